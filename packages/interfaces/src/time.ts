@@ -2,7 +2,7 @@
 export interface Clock {
   /** Monotonic milliseconds since an arbitrary start; fractions allowed. Never steps back. For durations and deadlines. */
   now(): number;
-  /** Milliseconds since 1970-01-01 UTC. May step either way. Only for certificates and for people. */
+  /** Milliseconds since 1970-01-01 UTC. May step either way. Only for certificates, for the age of files, and for people. */
   wallTime(): number;
 }
 

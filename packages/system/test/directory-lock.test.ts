@@ -255,3 +255,23 @@ test("a worker thread's directory is refused to the others of its process, and f
   await lock.release();
   expect(await readdir(directory)).toEqual([]);
 });
+
+test.runIf(process.platform === "linux")(
+  "the lock of a process that was killed is taken over before its parent has waited for it",
+  async () => {
+    // The shell becomes a program that never waits for its child.
+    const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
+    const statOf = (pid: number | undefined) => expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
+    try {
+      const pid = Number(String(await once(parent.stdout, "data")));
+      await statOf(parent.pid).toContain("(sleep)");
+      await writeClaim("lock", { pid, startTime: null, thread: null });
+      await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
+      process.kill(pid, "SIGKILL");
+      await statOf(pid).toContain(") Z ");
+      await (await fileSystem.lock(directory)).release();
+    } finally {
+      parent.kill();
+    }
+  },
+);

@@ -18,6 +18,10 @@ export interface ThreadIdentity {
   readonly startTime: string;
 }
 
+const stateField = 3;
+const threadCountField = 20;
+const startTimeField = 22;
+
 function readOrNull(path: string): string | null {
   try {
     return readFileSync(path, "utf8");
@@ -26,11 +30,21 @@ function readOrNull(path: string): string | null {
   }
 }
 
-/** Field 22 of a `stat` in `/proc`, counted after the command's name, which may itself hold spaces and parentheses. */
-function startTimeIn(path: string): string | null {
+/** A field of a `stat` in `/proc` by its number in proc(5), counted after the command's name, which may itself hold spaces and parentheses. */
+function statField(path: string, field: number): string | null {
   const stat = readOrNull(path);
   if (stat === null) return null;
-  return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[19] ?? null;
+  return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[field - 3] ?? null;
+}
+
+function startTimeIn(path: string): string | null {
+  return statField(path, startTimeField);
+}
+
+/** It has ended, and its parent has not waited for it yet. The state is that of the first thread alone: others may still be in a write. */
+function isZombie(pid: number): boolean {
+  const path = `/proc/${pid}/stat`;
+  return statField(path, stateField) === "Z" && statField(path, threadCountField) === "1";
 }
 
 function startTimeOf(pid: number): string | null {
@@ -71,6 +85,7 @@ export function isAlive(identity: ProcessIdentity): boolean {
     // EPERM: it is there and belongs to somebody else.
     if (errnoCode(error) === "ESRCH") return false;
   }
+  if (isZombie(identity.pid)) return false;
   const startTime = startTimeOf(identity.pid);
   if (startTime === null) return true;
   if (identity.startTime !== null && startTime !== identity.startTime) return false;

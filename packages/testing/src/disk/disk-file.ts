@@ -1,13 +1,16 @@
 import type { File } from "@octopii/interfaces";
+import { Slab } from "../slab.js";
 import type { DiskAccess } from "./disk-access.js";
 import type { DiskOperation } from "./faults.js";
 import type { FileNode } from "./nodes.js";
 import { systemError } from "./system-error.js";
 
+const writes = new Slab(16 * 1024);
+
 function join(buffers: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const buffer of buffers) length += buffer.length;
-  const joined = new Uint8Array(length);
+  const joined = writes.allocate(length);
   let position = 0;
   for (const buffer of buffers) {
     joined.set(buffer, position);
@@ -41,8 +44,8 @@ export class DiskFile implements File {
       if (bytes.length === 0) return;
       this.#reserve(position + bytes.length, "write");
       const reached = this.#access.disk.silentFaults.positionFor(this.#path, position, this.#node.cached.size);
-      this.#node.change({ kind: "write", position: reached, bytes });
-      if (this.#durableWrites) this.#flush(this.#node.version);
+      if (this.#durableWrites && this.#access.disk.flushes) this.#node.writeThrough(reached, bytes);
+      else this.#node.change({ kind: "write", position: reached, bytes });
     };
     const strike = (): void => {
       this.#node.failWrite(position, bytes, failures);

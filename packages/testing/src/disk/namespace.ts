@@ -4,14 +4,22 @@ import { DirectoryNode, type Entry, FileNode } from "./nodes.js";
 import type { SurvivalMode } from "./survival.js";
 import { systemError } from "./system-error.js";
 
+/** Few paths are asked for again and again, and a name that was looked up before has its hash already. */
+const splitPaths = new Map<string, readonly string[]>();
+const SPLIT_PATHS_MAX = 4096;
+
 /** The components of `path`, with `.` and `..` resolved. A relative path starts at the root. */
-export function splitPath(path: string): string[] {
+export function splitPath(path: string): readonly string[] {
+  const known = splitPaths.get(path);
+  if (known !== undefined) return known;
   const parts: string[] = [];
   for (const part of path.split("/")) {
     if (part === "" || part === ".") continue;
     if (part === "..") parts.pop();
     else parts.push(part);
   }
+  if (splitPaths.size === SPLIT_PATHS_MAX) splitPaths.clear();
+  splitPaths.set(path, parts);
   return parts;
 }
 
@@ -42,9 +50,9 @@ export class Namespace {
   /** The directory that holds `path`, and the last name in it. */
   parent(path: string, syscall: string): { readonly directory: DirectoryNode; readonly name: string } {
     const parts = splitPath(path);
-    const name = parts.pop();
+    const name = parts.at(-1);
     if (name === undefined) throw systemError("EISDIR", syscall, path);
-    const entry = this.walk(parts, "cached");
+    const entry = this.walk(parts.slice(0, -1), "cached");
     if (entry instanceof DirectoryNode) return { directory: entry, name };
     throw systemError(entry === null ? "ENOENT" : "ENOTDIR", syscall, path);
   }
@@ -120,6 +128,13 @@ export class Namespace {
     };
     visit(this.#root, "");
     return found;
+  }
+
+  /** The sizes of all files that processes see, together. */
+  usedBytes(directory: DirectoryNode = this.#root): number {
+    let bytes = 0;
+    for (const entry of directory.cached.values()) bytes += entry instanceof FileNode ? entry.cached.size : this.usedBytes(entry);
+    return bytes;
   }
 
   #reset(directory: DirectoryNode, mode: SurvivalMode, random: SeededRandom, seen: Set<Entry>): void {

@@ -41,6 +41,21 @@ export class FileNode {
     }
   }
 
+  /** Writes through the page cache, as `O_DSYNC` does: what was written before and elsewhere is as unsafe as it was. */
+  writeThrough(position: number, bytes: Uint8Array): void {
+    // The new size goes through the journal, behind every earlier cut.
+    this.flush(this.#settled + this.#pending.findLastIndex(({ kind }) => kind === "truncate") + 1);
+    this.cached.write(bytes, position);
+    this.durable.write(bytes, position);
+    // An older write that reaches the disk later does not bring back what it had put here.
+    for (const older of this.#pending) {
+      if (older.kind !== "write") continue;
+      const from = Math.max(position, older.position);
+      const to = Math.min(position + bytes.length, older.position + older.bytes.length);
+      if (from < to) older.bytes.set(bytes.subarray(from - position, to - position), from - older.position);
+    }
+  }
+
   /** Puts all changes up to `version` on the disk. */
   flush(version: number): void {
     for (const mutation of this.#take(version)) applyMutation(this.durable, mutation);

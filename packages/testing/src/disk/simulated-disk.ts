@@ -8,6 +8,7 @@ import { Namespace, splitPath } from "./namespace.js";
 import { DirectoryNode, FileNode } from "./nodes.js";
 import { type DiskConfig, type DiskOptions, type Latency, resolveDiskOptions } from "./options.js";
 import { type SilentFault, type SilentFaultKind, SilentFaults } from "./silent-faults.js";
+import type { Lead } from "./sparse-bytes.js";
 import type { SurvivalMode } from "./survival.js";
 import { systemError } from "./system-error.js";
 
@@ -137,15 +138,15 @@ export class SimulatedDisk {
     return entry instanceof DirectoryNode ? [...entry.cached.keys()].sort() : [];
   }
 
-  /** Whether a file right in `directory` would have `bytes` in a row, if the power failed now and everything unsynced were lost. For oracles. */
-  durablyHolds(directory: string, bytes: Uint8Array): boolean {
+  /**
+   * Whether a file right in `directory` would have `bytes` in a row, if the power failed now and everything unsynced were lost. For oracles.
+   * @param lead - other bytes that must stand before them.
+   */
+  durablyHolds(directory: string, bytes: Uint8Array, lead?: Lead): boolean {
     const entry = this.#namespace.walk(splitPath(directory), "durable");
     if (!(entry instanceof DirectoryNode)) return false;
-    const newestFirst = [...entry.durable.keys()].sort().reverse();
-    return newestFirst.some((name) => {
-      const file = entry.durable.get(name);
-      return file instanceof FileNode && file.durable.holds(bytes);
-    });
+    // Names stand in the order in which they were made, and the newest file is the likeliest.
+    return [...entry.durable.values()].reverse().some((file) => file instanceof FileNode && file.durable.holds(bytes, lead));
   }
 
   /** Every file that would survive if the power failed now and everything unsynced were lost. For oracles and for backups. */
@@ -228,8 +229,7 @@ export class SimulatedDisk {
   /** @internal Whether files may grow by `bytes` together. Counts exactly only when the rough sum of all growth says that it may matter. */
   reserve(bytes: number): boolean {
     if (this.#usedAtMost + bytes > this.#config.capacityBytes) {
-      this.#usedAtMost = 0;
-      for (const file of this.#namespace.files("cached").values()) this.#usedAtMost += file.cached.size;
+      this.#usedAtMost = this.#namespace.usedBytes();
       if (this.#usedAtMost + bytes > this.#config.capacityBytes) {
         this.shortages += 1;
         return false;

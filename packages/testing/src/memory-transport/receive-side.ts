@@ -8,6 +8,8 @@ export class ReceiveSide {
   state: ReceiveState;
   readonly #windowBytes: number;
   readonly #early = new Map<number, StreamFrame>();
+  /** The frame whose turn it is: most come in order, and need not go through the map. */
+  #due: StreamFrame | null = null;
   readonly #chunks: Uint8Array[] = [];
   #nextSequence = 0;
   #consumed = 0;
@@ -31,13 +33,15 @@ export class ReceiveSide {
 
   /** Takes a frame in, and gives the next one in order if it is there. */
   arrive(frame: StreamFrame): void {
-    this.#early.set(frame.sequence, frame);
+    if (frame.sequence === this.#nextSequence) this.#due = frame;
+    else this.#early.set(frame.sequence, frame);
   }
 
   next(): StreamFrame | null {
-    const frame = this.#early.get(this.#nextSequence);
+    const frame = this.#due ?? this.#early.get(this.#nextSequence);
     if (frame === undefined) return null;
-    this.#early.delete(this.#nextSequence);
+    this.#due = null;
+    if (this.#early.size > 0) this.#early.delete(this.#nextSequence);
     this.#nextSequence += 1;
     return frame;
   }
@@ -61,10 +65,11 @@ export class ReceiveSide {
 
   /** Drops everything unread. @returns how many bytes that was. */
   cut(state: "reset" | "stopped" | "lost"): number {
-    let dropped = 0;
+    let dropped = this.#due?.bytes?.length ?? 0;
     for (const chunk of this.#chunks) dropped += chunk.length;
     for (const frame of this.#early.values()) dropped += frame.bytes?.length ?? 0;
     this.#chunks.length = 0;
+    this.#due = null;
     this.#early.clear();
     this.state = state;
     return dropped;

@@ -1,9 +1,11 @@
 import { types } from "node:util";
 import type { StreamClose } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
+import { Slab } from "../slab.js";
 
 /** Writes that were taken although earlier ones gave false may add up to so many send buffers. */
 const MAX_OVERRUN_BUFFERS = 16;
+const SLAB_BYTES = 4096;
 
 /**
  * `open`, then `ending` once the owner ended it, `sent` when the peer was told, `finished` when the peer has it all; or cut short by us
@@ -26,6 +28,8 @@ export class SendSide {
   readonly #bufferBytes: number;
   readonly #queue: Uint8Array[] = [];
   #headOffset = 0;
+  /** One for each stream: where in its buffer a reader finds a chunk must not depend on other worlds. */
+  readonly #slab = new Slab(SLAB_BYTES);
 
   constructor(exists: boolean, windowBytes: number, bufferBytes: number) {
     this.state = exists ? "open" : "finished";
@@ -64,11 +68,12 @@ export class SendSide {
   /** Takes up to `most` bytes, copied: the writer's array must not show through at the reader's end. */
   take(most: number): Uint8Array {
     const length = Math.min(most, this.sendable);
-    const taken = new Uint8Array(length);
+    const taken = this.#slab.allocate(length);
     let filled = 0;
     while (filled < length) {
       const head = this.#queue[0] as Uint8Array;
-      const part = head.subarray(this.#headOffset, this.#headOffset + length - filled);
+      const isWhole = this.#headOffset === 0 && head.length <= length - filled;
+      const part = isWhole ? head : head.subarray(this.#headOffset, this.#headOffset + length - filled);
       taken.set(part, filled);
       filled += part.length;
       this.#headOffset += part.length;

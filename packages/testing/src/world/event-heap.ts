@@ -1,3 +1,4 @@
+import type { Lifetime } from "./lifetime.js";
 import type { SimulatedEvent } from "./simulated-event.js";
 
 const INITIAL_CAPACITY = 256;
@@ -58,15 +59,23 @@ export class EventHeap {
   /** Counts an event that was cancelled where it lies; sweeps when most are, so that re-armed timers do not pile up. */
   noteCancelled(): void {
     this.#cancelled += 1;
-    if (this.#cancelled > COMPACTION_MINIMUM && this.#cancelled * 2 > this.#events.length) this.#compact();
+    if (this.#cancelled > COMPACTION_MINIMUM && this.#cancelled * 2 > this.#events.length) this.#compact(null);
   }
 
-  #compact(): void {
+  /** Takes the events of one life out, each with its time. */
+  takeAllOf(lifetime: Lifetime): [time: number, event: SimulatedEvent][] {
+    const all = this.#events.map((event, index): [number, SimulatedEvent] => [this.#times[index] as number, event]);
+    this.#compact(lifetime);
+    return all.filter(([, event]) => event.lifetime === lifetime && event.callback !== null);
+  }
+
+  /** Drops what was cancelled, and all of `without`. */
+  #compact(without: Lifetime | null): void {
     const events = this.#events;
     let kept = 0;
     for (let index = 0; index < events.length; index += 1) {
       const event = events[index] as SimulatedEvent;
-      if (event.callback === null) continue;
+      if (event.callback === null || event.lifetime === without) continue;
       events[kept] = event;
       this.#times[kept] = this.#times[index] as number;
       this.#ranks[kept] = this.#ranks[index] as number;

@@ -71,6 +71,17 @@ export class EventLoop {
     for (const event of events) if (event.callback !== null) this.#insert(0, event);
   }
 
+  /** No time passes for the events of `lifetime` until {@link thaw}. */
+  freeze(lifetime: Lifetime): void {
+    lifetime.frozen = this.#heap.takeAllOf(lifetime).map(([time, event]) => [time - this.now, event]);
+  }
+
+  thaw(lifetime: Lifetime): void {
+    const { frozen } = lifetime;
+    lifetime.frozen = null;
+    for (const [delayUs, event] of frozen ?? []) this.#insert(delayUs, event);
+  }
+
   /** Runs the next event that is due by `limitUs`. False if there is none. */
   step(limitUs: number): boolean {
     const heap = this.#heap;
@@ -99,6 +110,7 @@ export class EventLoop {
   }
 
   #insert(delayUs: number, event: SimulatedEvent): void {
+    if (event.lifetime.frozen !== null) return void event.lifetime.frozen.push([delayUs, event]);
     let phase = 0;
     if (delayUs <= 0) {
       const turnsRunning = this.#phase % 2 === 1;

@@ -17,6 +17,8 @@ export class Lifetime {
   state: LifetimeState = "running";
   /** Events that came due while paused, in order. */
   held: SimulatedEvent[] = [];
+  /** While its machine sleeps: its events, each with the microseconds that it has yet to wait. Otherwise null. */
+  frozen: [delayUs: number, event: SimulatedEvent][] | null = null;
 
   constructor(name: string, pid: number) {
     this.name = name;

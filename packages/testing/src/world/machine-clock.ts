@@ -14,6 +14,10 @@ export class MachineClock {
   #anchorUs = 0;
   #anchorMs = 0;
   #wallOffsetMs = 0;
+  #isStopped = false;
+  /** What monotonic time showed when it was last stopped, and how much had elapsed when it went on. */
+  #shownMs = 0;
+  #startedAtMs = 0;
 
   /** @param wallStart - the wall time at the world's beginning, in milliseconds since 1970. */
   constructor(loop: EventLoop, wallStart: number) {
@@ -25,6 +29,22 @@ export class MachineClock {
   elapsed(): number {
     if (this.#rate === 1) return this.#anchorMs + (this.#loop.now - this.#anchorUs) / 1000;
     return this.#anchorMs + ((this.#loop.now - this.#anchorUs) / 1000) * this.#rate;
+  }
+
+  /** The same, without the time that the machine slept. */
+  monotonic(): number {
+    return this.#isStopped ? this.#shownMs : this.#shownMs + (this.elapsed() - this.#startedAtMs);
+  }
+
+  /** Monotonic time stands still until {@link start}. */
+  stop(): void {
+    this.#shownMs = this.monotonic();
+    this.#isStopped = true;
+  }
+
+  start(): void {
+    if (this.#isStopped) this.#startedAtMs = this.elapsed();
+    this.#isStopped = false;
   }
 
   wallTime(): number {
@@ -63,11 +83,11 @@ export class ProcessClock implements Clock {
 
   constructor(machine: MachineClock) {
     this.#machine = machine;
-    this.#bootMs = machine.elapsed();
+    this.#bootMs = machine.monotonic();
   }
 
   now(): number {
-    return this.#machine.elapsed() - this.#bootMs;
+    return this.#machine.monotonic() - this.#bootMs;
   }
 
   wallTime(): number {

@@ -125,11 +125,11 @@ export class SimulatedProcess {
 
   /**
    * The power fails: no callback of this process runs any more, what it had under way is gone without a word to anybody, and its disk
-   * loses unsynced state. Does nothing if it is dead.
+   * loses unsynced state, also where the process was dead already. Does nothing once another life has begun.
    */
   crash(options: PowerLossOptions = {}): void {
-    if (!this.#end("crash")) return;
-    this.disk.losePower(options);
+    this.#end("crash");
+    if (this.#machine.current === this) this.disk.losePower(options);
   }
 
   /** The process dies and the machine lives on (`kill -9`): as {@link SimulatedProcess.crash}, but the page cache stays. */
@@ -144,13 +144,26 @@ export class SimulatedProcess {
     this.#note("pause", 0);
   }
 
-  /** Ends a pause. What waited is due now, in an order that the seed decides. */
+  /**
+   * The machine sleeps until `resume`: as {@link SimulatedProcess.pause}, but its monotonic clock and its timers stand still, so the process cannot
+   * tell by them that it was away. Wall time goes on.
+   */
+  suspend(): void {
+    if (this.#lifetime.state !== "running") return;
+    this.pause();
+    this.#machine.clock.stop();
+    this.#machine.parts.loop.freeze(this.#lifetime);
+  }
+
+  /** Ends a pause, or a sleep. What waited is due now, in an order that the seed decides. */
   resume(): void {
     if (this.#lifetime.state !== "paused") return;
     this.#lifetime.state = "running";
     this.#note("resume", this.#lifetime.held.length);
     const held = this.#lifetime.held;
     this.#lifetime.held = [];
+    this.#machine.clock.start();
+    this.#machine.parts.loop.thaw(this.#lifetime);
     this.#machine.parts.loop.repost(held);
   }
 
@@ -161,13 +174,14 @@ export class SimulatedProcess {
     return new SimulatedProcess(this.#machine);
   }
 
-  #end(how: string): boolean {
-    if (!this.#lifetime.alive) return false;
+  #end(how: string): void {
+    if (!this.#lifetime.alive) return;
     this.#lifetime.state = "dead";
     this.#lifetime.held = [];
+    this.#lifetime.frozen = null;
+    this.#machine.clock.start();
     this.#note(how, this.incarnation);
     for (const disk of [this.disk, ...this.#mounted]) disk.loseProcess(this.#lifetime);
-    return true;
   }
 
   #note(kind: string, detail: number): void {

@@ -96,6 +96,16 @@ describe("bytes at a power failure", () => {
     expect(found.size).toBeGreaterThan(3);
   });
 
+  test("a durable write saves its own bytes, from older writes too, and nobody else's", async () => {
+    const found = await outcomes(30, async (lab) => {
+      await lab.write(await lab.durableFile("/f", "...."), "aaaa");
+      await lab.write(await lab.open("/f", { mode: "readWrite", durableWrites: true }), "BBB", 2);
+      lab.crash();
+      return String(lab.text("/f"));
+    });
+    expect([...found.keys()].sort()).toEqual(["..BBB", "aaBBB"]);
+  });
+
   test("a sync covers what was written before its call, not what came later", async () => {
     let missed = 0;
     for (let seed = 0; seed < 40; seed += 1) {
@@ -120,6 +130,14 @@ describe("bytes at a power failure", () => {
     lab.process.kill();
     lab.process = lab.process.restart();
     expect(lab.text("/f")).toBe("unsynced");
+    lab.crash({ unsynced: "lose" });
+    expect(lab.text("/f")).toBeNull();
+  });
+
+  test("the power fails also where no process lives", async () => {
+    const lab = new DiskLab(1);
+    await lab.write(await lab.open("/f"), "unsynced");
+    lab.process.kill();
     lab.crash({ unsynced: "lose" });
     expect(lab.text("/f")).toBeNull();
   });
