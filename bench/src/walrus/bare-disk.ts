@@ -1,31 +1,46 @@
 import { execFileSync, spawnSync } from "node:child_process";
-import { close, constants, openSync, rmSync, write, writeSync } from "node:fs";
+import { closeSync, constants, openSync, rmSync, write, writeSync } from "node:fs";
 
 /** What the disk gives without any log, measured on the same file system in the same run. */
 const blockBytes = 256;
 
-const leastFileBytes = 4 * 1024 * 1024;
+const fileBytes = 4 * 1024 * 1024;
 
 /** Flushed writes per second of a loop of asynchronous writes on an `O_DSYNC` descriptor, one at a time, over a zero-filled file. */
-export async function bareAsynchronousLoop(directory: string, milliseconds: number, writeBytes: number = blockBytes): Promise<number> {
+export async function bareAsynchronousLoop(directory: string, milliseconds: number): Promise<number> {
   const path = `${directory}/bare`;
-  const fileBytes = Math.max(leastFileBytes, 16 * writeBytes);
   const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC, 0o644);
   writeSync(descriptor, new Uint8Array(fileBytes));
-  const block = new Uint8Array(writeBytes).fill(7);
+  const block = new Uint8Array(blockBytes).fill(7);
   const start = performance.now();
   let count = 0;
   while (performance.now() - start < milliseconds) {
-    const position = (count * writeBytes) % (fileBytes - writeBytes);
-    await new Promise<void>((resolve, reject) => {
-      write(descriptor, block, 0, writeBytes, position, (error) => (error === null ? resolve() : reject(error)));
-    });
+    await writeAt(descriptor, block, (count * blockBytes) % fileBytes);
     count++;
   }
   const rate = (count / (performance.now() - start)) * 1000;
-  await new Promise<void>((resolve) => void close(descriptor, () => resolve()));
+  closeSync(descriptor);
   rmSync(path);
   return rate;
+}
+
+/** Writes per second of `count` asynchronous writes, one at a time, each at the end of a new file: a log that takes no time at all for its entries. */
+export async function bareAppends(directory: string, writeBytes: number, count: number, flush: "always" | "never"): Promise<number> {
+  const path = `${directory}/bare`;
+  const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | (flush === "always" ? constants.O_DSYNC : 0), 0o644);
+  const block = new Uint8Array(writeBytes).fill(7);
+  const start = performance.now();
+  for (let done = 0; done < count; done++) await writeAt(descriptor, block, done * writeBytes);
+  const rate = (count / (performance.now() - start)) * 1000;
+  closeSync(descriptor);
+  rmSync(path);
+  return rate;
+}
+
+function writeAt(descriptor: number, block: Uint8Array, position: number): Promise<void> {
+  return new Promise((resolve, reject) => {
+    write(descriptor, block, 0, block.length, position, (error) => (error === null ? resolve() : reject(error)));
+  });
 }
 
 /** What fio says of one job; null where fio is not installed. */

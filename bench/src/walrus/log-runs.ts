@@ -28,8 +28,13 @@ export function appendsPerSecond(
     await log.append("a", payload);
     let count = 0;
     const start = performance.now();
+    // To ask the clock for each entry would be measured along with it.
+    let isOver = false;
+    setTimeout(() => {
+      isOver = true;
+    }, milliseconds);
     const writer = async (): Promise<void> => {
-      while (performance.now() - start < milliseconds) {
+      while (!isOver) {
         await log.append("a", payload);
         count++;
       }

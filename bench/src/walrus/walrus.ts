@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import { type Figure, measuredOr, type Row, rowOf } from "../row.js";
-import { bareAsynchronousLoop, type FioResult, fioWriteAndSync } from "./bare-disk.js";
+import { bareAppends, bareAsynchronousLoop, type FioResult, fioWriteAndSync } from "./bare-disk.js";
 import { appendsPerSecond, batchedEntriesPerSecond, latencyUnderLoad, readGigabytesPerSecond } from "./log-runs.js";
 import { rustEntriesPerSecond } from "./walrus-in-rust.js";
 
@@ -15,6 +15,8 @@ const measured = [
   "bare",
   "bareMany",
   "bareMost",
+  "bareBatches",
+  "bareLong",
   "one",
   "blocking",
   "many",
@@ -62,19 +64,27 @@ async function measure(directory: string, samples: Samples): Promise<void> {
   const fio: FioResult | null = fioWriteAndSync(directory, milliseconds / 1000);
   samples.blocking.push(await appendsPerSecond(directory, 1, 256, milliseconds, { blocking: true }));
   samples.bare.push(bare);
-  samples.bareMany.push(256 * (await bareAsynchronousLoop(directory, milliseconds / 2, 256 * recordBytes)));
-  samples.bareMost.push(4096 * (await bareAsynchronousLoop(directory, milliseconds / 2, 4096 * recordBytes)));
   samples.one.push(one);
+  samples.bareMany.push(256 * (await bareAppends(directory, 256 * recordBytes, 2_000, "always")));
   samples.many.push(await appendsPerSecond(directory, 256, 256, milliseconds));
+  samples.bareMost.push(4096 * (await bareAppends(directory, 4096 * recordBytes, 400, "always")));
   samples.most.push(await appendsPerSecond(directory, 4096, 256, milliseconds));
+  samples.bareBatches.push(1000 * (await intoPageCache(directory, 1000 * recordBytes, 2_000)));
   samples.batches.push(await batchedEntriesPerSecond(directory, 1000, 256, 2_000_000));
   samples.flushedBatches.push(await batchedEntriesPerSecond(directory, 1000, 256, 300_000, "always"));
+  samples.bareLong.push((100 * 4096 * (await intoPageCache(directory, 100 * 4096, 1_500))) / 1e9);
   samples.long.push(((await batchedEntriesPerSecond(directory, 100, 4096, 150_000)) * 4096) / 1e9);
   samples.read.push(await readGigabytesPerSecond(directory, 1024, 300_000));
   samples.latency.push(await latencyUnderLoad(directory, one / 2, milliseconds));
   if (fio === null) return;
   samples.fioRate.push(fio.perSecond);
   samples.fioLatency.push(fio.p999Microseconds);
+}
+
+/** The second time counts: a virtual machine has to get memory from its host first, which would slow down whoever comes first, the log or its peer. */
+async function intoPageCache(directory: string, writeBytes: number, count: number): Promise<number> {
+  await bareAppends(directory, writeBytes, count, "never");
+  return bareAppends(directory, writeBytes, count, "never");
 }
 
 async function measureRust(start: StartRustPeer, directory: string, samples: Samples): Promise<void> {
@@ -111,11 +121,12 @@ function diskRows(samples: Samples): Row[] {
 
 /** Beside the disk alone: the same bytes, in one write for all writers, with nobody to wait for. */
 function ofTheDisk(writers: string, samples: readonly number[], peers: readonly number[]): Row {
-  const peer = { name: "bare O_DSYNC writes of as many entries at once, in this run", samples: peers };
+  const peer = { name: "bare O_DSYNC writes of as many entries at once to a growing file, in this run", samples: peers };
   return rowOf({ name: `walrus/append-always-${writers}-of-the-disk`, unit: "1/s", better: "more", samples, peer });
 }
 
 function speedRows(samples: Samples): Row[] {
+  const bare = "bare writes of as many bytes, in this run";
   return [
     rowOf({
       name: "walrus/append-never-batches-of-1000",
@@ -125,7 +136,21 @@ function speedRows(samples: Samples): Row[] {
       goal: 2_500_000,
       peer: measuredOr(1_205_762, "Walrus in Rust", samples.rustNever),
     }),
-    rowOf({ name: "walrus/append-never-4-kib", unit: "GB/s", better: "more", samples: samples.long, goal: 1.5 }),
+    rowOf({
+      name: "walrus/append-never-batches-of-the-page-cache",
+      unit: "1/s",
+      better: "more",
+      samples: samples.batches,
+      peer: { name: bare, samples: samples.bareBatches },
+    }),
+    rowOf({
+      name: "walrus/append-never-4-kib",
+      unit: "GB/s",
+      better: "more",
+      samples: samples.long,
+      goal: 1.5,
+      peer: { name: bare, samples: samples.bareLong },
+    }),
     rowOf({ name: "walrus/read-and-verify-1-kib", unit: "GB/s", better: "more", samples: samples.read, goal: 1.5 }),
   ];
 }

@@ -126,3 +126,9 @@ export function ioFailed(doing: string, path: string, cause: unknown, outcome?: 
 export function asWalrusError(error: unknown, doing: string, path: string): WalrusError {
   return isWalrusError(error) ? error : ioFailed(doing, path, error);
 }
+
+/** Null for bytes that are damaged. Anything else is thrown again: a read that failed says nothing of what is in the file. */
+export function nullIfCorrupt(error: unknown): null {
+  if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return null;
+  throw error;
+}

@@ -76,8 +76,8 @@ export interface WalrusOptions {
   /** How much memory may hold where the entries of sealed segments are, 8 bytes for each. At least 1 MiB. Default 64 MiB. */
   readonly indexCacheBytes?: number | undefined;
   /**
-   * What is read and checked before anything is changed. `tail`: the last segment, and the ends of the others, so that opening takes the same
-   * time however long the log is; the rest is checked when it is read. `all`: every byte. Default `tail`.
+   * What is read and checked before anything is changed. `tail`: the last segment, and the ends of the others, so that a long log opens
+   * quickly, too; the rest is checked when it is read. `all`: every byte. Default `tail`.
    */
   readonly verifyOnOpen?: "tail" | "all" | undefined;
   /**
@@ -196,7 +196,8 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
     verifyOnOpen: options.verifyOnOpen ?? walrusDefaults.verifyOnOpen,
     blocking: options.blocking ?? walrusDefaults.blocking,
   };
-  const problems = problemsOf(config);
+  const unknown = Object.keys(options).filter((name) => !Object.hasOwn(config, name));
+  const problems = [...unknown.map((name) => `${name} is not an option`), ...problemsOf(config)];
   if (problems.length > 0) {
     const message = `The options of the log cannot work: ${problems.join("; ")}.`;
     throw new WalrusError("OCTOPII_WALRUS_INVALID_OPTIONS", message, { details: { problems } });

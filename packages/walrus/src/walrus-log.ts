@@ -90,6 +90,8 @@ export class WalrusLog implements Walrus {
       kick,
       reclaim: () => this.#reclaimer.consider(),
       isReclaiming: () => this.#reclaimer.isRunning,
+      onFull: () => this.#cursors.releaseConsumed(),
+      isReleasing: () => this.#cursors.isReleasing,
       ...parts,
     });
     this.#intake = new Intake(state, this.#queue, config, this.#budget);
@@ -142,12 +144,25 @@ export class WalrusLog implements Walrus {
     }
   }
 
-  async truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void> {
-    await this.appendBatch([{ topic, truncateBack: index }], options);
+  truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void> {
+    return this.#truncate({ topic, truncateBack: index }, options);
   }
 
-  async truncateFront(topic: string, index: number, options?: AppendOptions): Promise<void> {
-    await this.appendBatch([{ topic, truncateFront: index }], options);
+  truncateFront(topic: string, index: number, options?: AppendOptions): Promise<void> {
+    return this.#truncate({ topic, truncateFront: index }, options);
+  }
+
+  /** Gives the very promise that the write resolves: one that is chained to it would resolve after those of later appends. */
+  #truncate(operation: BatchOperation, options?: AppendOptions): Promise<void> {
+    try {
+      this.#checkOpen();
+      options?.signal?.throwIfAborted();
+      const truncated = this.#intake.truncate(operation, options?.flush ?? this.#policy.flushesEveryCall);
+      this.#writer.kick();
+      return truncated;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   async get(topic: string, index: number): Promise<Entry | null> {

@@ -73,7 +73,7 @@ test("a seek that is refused does not take the cursor past what replaced the end
     go = hold(disk, "write");
     return Promise.all([2000, 900].map((length) => log.append("b", new Uint8Array(length))));
   });
-  const seeking = cursor.seek(1);
+  const seeking = cursor.seek(9);
   go();
   await expect(seeking).rejects.toMatchObject({ code: "OCTOPII_WALRUS_BUSY" });
   go();

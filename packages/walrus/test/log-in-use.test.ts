@@ -104,3 +104,40 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
     for (const topics of found) expect(topics).toMatchObject([{ name: "a" }]);
   });
 });
+
+describe("dumpWalrus beside a writer that is faster than its receiver", () => {
+  /** Dumps a log of 28 segments, which loses two and gains two with each frame that is given. */
+  async function dumpSlowly(onRecord: (record: DumpedRecord) => void): Promise<void> {
+    const disk = new CrashDisk();
+    const log = await open(disk, 4096);
+    const payload = new Uint8Array(3000);
+    for (let i = 0; i < 28; i++) await log.append("a", payload);
+    const ready = async (): Promise<void> => {
+      const { firstSegment } = log.status();
+      for (let i = 0; i < 2; i++) await log.append("a", payload);
+      await log.truncateFront("a", log.bounds("a").first + 2);
+      while (log.status().firstSegment < firstSegment + 2) await new Promise((resolve) => setImmediate(resolve));
+    };
+    try {
+      await dumpWalrus("/log", onRecord, { ready }, { fileSystem: disk });
+    } finally {
+      await log.close();
+    }
+  }
+
+  test("leaves out what is removed, however often that happens, and ends", async () => {
+    const segments = new Set<number>();
+    await dumpSlowly(({ segment }) => void segments.add(segment));
+    expect([...segments]).toEqual([1, 5, 9, 13, 17, 21, 25]);
+  });
+
+  test("ends with what the receiver throws", async () => {
+    const enough = new Error("enough");
+    let appends = 0;
+    const dumped = dumpSlowly(({ type }) => {
+      if (type === "append" && ++appends === 1) throw enough;
+    });
+    await expect(dumped).rejects.toBe(enough);
+    expect(appends).toBe(1);
+  });
+});

@@ -149,3 +149,16 @@ test("an append fails if a flush of zeros does while it is written, and takes it
   expect(log.status().state).toBe("poisoned");
   await log.close().catch(() => undefined);
 });
+
+test("the zeros behind the end do not come back in a closed log, though the flush of their cut failed at an earlier close", async () => {
+  const disk = new CrashDisk();
+  const open = (fileSystem: CrashDisk): Promise<Walrus> => openWalrus({ directory: "/log", fillAheadBytes: 1024 }, { fileSystem });
+  const log = await open(disk);
+  await log.append("a", payload("kept"));
+  const acknowledged = await describeLog(log);
+  await rest(5);
+  disk.flushesUntilFailure = 1;
+  await expect(log.close()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+  await (await open(disk)).close();
+  for (const crashed of disk.crashes(seededRandom(15))) expect(await open(crashed).then(describeLog)).toBe(acknowledged);
+});

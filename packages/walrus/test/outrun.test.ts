@@ -13,6 +13,8 @@ it("a log that evicts stays near its limit, however fast appends come while it m
   for (let i = 0; i < 28; i++) await log.append("kept", new Uint8Array(MIB / 4));
   for (let i = 0; i < 22; i++) await log.append("consumed", new Uint8Array(MIB));
   await log.truncateFront("consumed", 23);
+  // The peak differs by a few MiB with the step of the move at which the writers set in; were the log to go on moving, it would be twice as high.
+  await Promise.resolve();
   let most = 0;
   const writers = Array.from({ length: 8 }, async () => {
     for (let i = 0; i < 12; i++) {

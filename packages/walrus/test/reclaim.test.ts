@@ -263,8 +263,6 @@ describe("a full log that drops what was consumed", () => {
     await consumeAll(before.cursor("a", "reader"));
     await before.close();
     const log = await open(disk, options);
-    expect(await append(log)).toBe("OCTOPII_WALRUS_FULL");
-    await consumeAll(log.cursor("a", "reader"));
     expect(await append(log)).toBe("taken");
     await log.close();
   });

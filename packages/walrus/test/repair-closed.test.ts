@@ -112,3 +112,24 @@ it("a repair that loses only what passes for a torn write tells of it, and the l
   expect(report).toMatchObject({ changed: true, lostBytes: 472, newLogId: null });
   expect(report.otherLosses).toEqual([expect.stringContaining("Whatever else stood in the 472 bytes")]);
 });
+
+it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([
+  ["an entry", spoilLast],
+  ["an index", (files) => files.get(segment(1))?.fill(0, -8)],
+])("a repair of %s takes no read that fails for damage: it stops, and the next one loses no more for it", async (_, spoil) => {
+  const files = await replacedLog("never");
+  spoil(files);
+  const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
+  for (let failing = 1; ; failing++) {
+    const fileSystem = new CrashDisk(files);
+    let reads = 0;
+    fileSystem.fault = (operation) => (operation === "read" && ++reads === failing ? new Error("EIO") : null);
+    const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
+      expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+      return repairWalrus("/log", {}, { fileSystem });
+    });
+    if (reads < failing) return;
+    expect(await contentsOf(fileSystem)).toEqual(kept);
+    expect(report).toMatchObject({ lost, newLogId: newLogId === null ? null : expect.any(String) });
+  }
+});

@@ -158,7 +158,10 @@ describe("a repair", () => {
     const names = segmentsOf(files);
     let dropped = 0;
     for (const name of names) {
-      for (let at = 70; at < (files.get(name)?.length ?? 0); at += 150) {
+      const bytes = Buffer.from(files.get(name) as Uint8Array);
+      // The steps meet the last entry that was moved.
+      const moved = bytes.lastIndexOf(Buffer.alloc(10, 9));
+      for (let at = moved < 0 ? 70 : moved % 150; at < bytes.length; at += 150) {
         const disk = new CrashDisk(files);
         const damaged = disk.files();
         flip(damaged, name, at);

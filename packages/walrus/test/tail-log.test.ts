@@ -83,3 +83,18 @@ test("a process that is short of descriptors at first still gives only what is n
   expect(refusals).toBeGreaterThan(3);
   await log.close();
 });
+
+test("following ends at its signal, however much there is still to read", async () => {
+  const disk = new CrashDisk();
+  const log = await open(disk);
+  for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(1000));
+  const stop = new AbortController();
+  let last = 0;
+  const see = ({ index }: DumpedRecord): void => {
+    last = index;
+    if (index === 2) stop.abort();
+  };
+  await tailWalrus("/log", see, { onlyNew: false, signal: stop.signal }, { fileSystem: disk, scheduler });
+  expect(last).toBe(2);
+  await log.close();
+});

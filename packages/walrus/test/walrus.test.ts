@@ -340,3 +340,14 @@ test("isWalrusError goes by the shape, not by the class", () => {
   for (const other of [null, "OCTOPII_WALRUS_BUSY", new Error("x"), { code: "OCTOPII_WALRUS_BUSY" }])
     expect(isWalrusError(other)).toBe(false);
 });
+
+test("truncations resolve before the appends that were called after them", async () => {
+  const log = await open();
+  const append = (): Promise<number> => log.append("a", payload("x"));
+  const calls = [append(), log.truncateBack("a", 1), append(), log.truncateFront("a", 2), append()];
+  const order: number[] = [];
+  await Promise.all(calls.map((call, at) => call.then(() => order.push(at))));
+  expect(order).toEqual([0, 1, 2, 3, 4]);
+  expect(await Promise.all(calls)).toEqual([1, undefined, 1, undefined, 2]);
+  await log.close();
+});

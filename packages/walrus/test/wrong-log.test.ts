@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { openWalrus, prepareWalrus } from "../src/index.js";
+import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 import { simulatedSnapshotOf, snapshotOf } from "./support/snapshot.js";
 
@@ -118,4 +119,14 @@ test("on a simulated disk too, neither another log nor an empty directory is cha
   const same = await open("data/log", logId);
   expect(same.status().logId).toBe(logId);
   await world.runUntilSettled(same.close());
+});
+
+test("an option that is misspelt is refused, and no new log is begun for want of it", async () => {
+  const fileSystem = new CrashDisk();
+  const options = { directory: "/log", expectedLogID: "0".repeat(32) };
+  await expect(openWalrus(options, { fileSystem })).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_INVALID_OPTIONS",
+    details: { problems: ["expectedLogID is not an option"] },
+  });
+  expect(fileSystem.files().size).toBe(0);
 });

@@ -4,11 +4,11 @@ import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { CursorOptions } from "../types.js";
+import type { CursorOptions, Entry, ReadOptions } from "../types.js";
 import { checkTopicName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import type { Intake } from "../write/intake.js";
-import { type CursorHost, LogCursor } from "./log-cursor.js";
+import { type CursorHost, LogCursor, type Take } from "./log-cursor.js";
 
 const PERSIST_EVERY = 1000;
 
@@ -32,26 +32,17 @@ export class CursorBook {
   readonly #known = new Set<string>();
   /** The last drop of each key that is on its way to the disk: until it is there, the log still shows the place that it takes away. */
   readonly #dropping = new Map<string, Promise<unknown>>();
+  #releases = 0;
 
   constructor(parts: CursorBookParts) {
     this.#parts = parts;
-    const { state, reader, intake, budget } = parts;
+    const { state, budget } = parts;
     for (const { name: topic, cursors } of state.topics()) {
       for (const name of cursors.keys()) this.#known.add(keyOf(topic, name));
     }
     const clamp = (topic: string, position: number): number => state.topic(topic)?.clamp(position) ?? 1;
     this.#host = {
-      read: async (cursor, options) => {
-        this.#checkKnown(cursor);
-        const { topic } = cursor;
-        // What was passed before the log was opened may still be there.
-        if (budget.lacksRoom) this.#dropConsumed(topic);
-        // What would be read is about to be replaced.
-        while (this.#isBeingCut(topic)) await this.#applied();
-        const cuts = intake.cutsOf(topic);
-        return { entries: await reader.read(topic, clamp(topic, cursor.position), options), cuts };
-      },
-      isUncut: (topic, cuts) => intake.cutsOf(topic) === cuts,
+      read: (cursor, options, take) => this.#read(cursor, options, take),
       isWaitedFor: () => parts.config.retention === "consumed" && budget.lacksRoom,
       store: (cursor, placeNow) => this.#store(cursor, placeNow),
       watch: (topic, place) => state.watch(topic, place),
@@ -127,6 +118,32 @@ export class CursorBook {
     return Promise.allSettled(ahead.map(({ topic, name, handled }) => intake.cursor(topic, name, handled.position, true)));
   }
 
+  /** Drops what has been consumed, without waiting for consumers to ask for more: they may be waiting for the very append that needs the room. */
+  releaseConsumed(): void {
+    const { config, state } = this.#parts;
+    if (config.retention !== "consumed") return;
+    for (const { name } of state.topics()) this.#dropConsumed(name);
+    for (const cursor of this.#open.values()) {
+      // If that fails, its next `consume` tries again, and tells why not.
+      if (cursor.isAhead) this.#release(cursor.storeHandled());
+    }
+  }
+
+  /** Whether a drop of what was consumed, or a place that is stored for the sake of one, is on its way to the disk. */
+  get isReleasing(): boolean {
+    return this.#releases > 0;
+  }
+
+  /** Has appends that find no room wait for a step that may make some, however it ends. */
+  #release(step: Promise<void>): void {
+    const end = (): void => {
+      this.#releases--;
+      this.#parts.budget.serve();
+    };
+    this.#releases++;
+    step.then(end, end);
+  }
+
   /** A place that was stored behind the drop would bring the cursor back, with nobody to move it on. */
   #checkKnown(cursor: LogCursor): void {
     this.#parts.checkOpen();
@@ -136,17 +153,34 @@ export class CursorBook {
     throw new WalrusError("OCTOPII_WALRUS_CURSOR_DROPPED", message, { outcome: "failed" });
   }
 
-  /** A call has cut the topic's end, and the log does not know it yet. */
-  #isBeingCut(topic: string): boolean {
-    const { intake, state } = this.#parts;
-    return intake.cutsOf(topic) !== (state.topic(topic)?.cuts ?? 0);
+  async #read(cursor: LogCursor, options: ReadOptions, take?: Take): Promise<Entry[]> {
+    const { budget, intake, reader } = this.#parts;
+    const { topic } = cursor;
+    for (;;) {
+      this.#checkKnown(cursor);
+      // What could not be dropped when the log got full may still be there.
+      if (budget.lacksRoom) this.#dropConsumed(topic);
+      // What would be read is about to be replaced.
+      if (Number.isFinite(intake.cuts.lowest(topic))) await this.#applied();
+      const cut = intake.cuts.watch(topic);
+      try {
+        const read = await reader.read(topic, this.#host.clamp(topic, cursor.position), options);
+        const isCut = Number.isFinite(cut.lowest);
+        const entries = isCut ? read.filter(({ index }) => index < cut.lowest) : read;
+        if (isCut && entries.length === 0) continue;
+        await take?.(entries);
+        return entries;
+      } finally {
+        cut.end();
+      }
+    }
   }
 
   async #store(cursor: LogCursor, placeNow: () => number): Promise<void> {
     const { intake, kick } = this.#parts;
     const { topic, name } = cursor;
     this.#checkKnown(cursor);
-    while (this.#isBeingCut(topic)) {
+    while (placeNow() > intake.cuts.lowest(topic)) {
       await this.#applied();
       this.#checkKnown(cursor);
     }
@@ -170,13 +204,12 @@ export class CursorBook {
     const topic = state.topic(name);
     const run = topic?.runs[0];
     if (config.retention !== "consumed" || topic === undefined || run === undefined || topic.cursors.size === 0) return;
-    let passed = Number.POSITIVE_INFINITY;
+    // Nobody has passed what takes the place of the old end.
+    let passed = intake.cuts.lowest(name);
     for (const position of topic.cursors.values()) passed = Math.min(passed, position);
     if (passed < run.next || passed <= (intake.bounds(name)?.first ?? 0) || this.#hasUnstored(topic)) return;
-    // Nobody has passed what takes the place of the old end.
-    if (this.#isBeingCut(name)) return;
     // The place is stored, whatever becomes of this.
-    intake.dropFront([{ topic: name, index: passed }], false).catch(() => undefined);
+    this.#release(intake.dropFront([{ topic: name, index: passed }], false));
     kick();
   }
 }

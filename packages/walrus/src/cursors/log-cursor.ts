@@ -1,17 +1,18 @@
 import type { LiveCursor } from "../state/topic-index.js";
 import type { Cursor, Entry, ReadOptions } from "../types.js";
 
+/** Called with entries as soon as they are read, before anybody can replace them. */
+export type Take = (entries: readonly Entry[]) => Promise<void>;
+
 /** What a cursor needs of its log. */
 export interface CursorHost {
-  /** Entries from the cursor's position on, as `Walrus.read` gives them, and how often the topic's end had been cut when they were read. */
-  readonly read: (cursor: LogCursor, options: ReadOptions) => Promise<{ readonly entries: Entry[]; readonly cuts: number }>;
-  /** Whether no call has cut the topic's end since. */
-  readonly isUncut: (topic: string, cuts: number) => boolean;
+  /** Entries from the cursor's position on, as `Walrus.read` gives them, but none that were replaced while they were read. */
+  readonly read: (cursor: LogCursor, options: ReadOptions, take?: Take) => Promise<Entry[]>;
   /** Whether an append was refused that waits for what cursors have passed. */
   readonly isWaitedFor: () => boolean;
   /**
-   * Puts a cursor's place on stable storage. Rejects if the cursor was dropped, as `read` does. @param placeNow - asked when no end is being cut: a
-   * place of before would stand behind what takes the place of the old end.
+   * Puts a cursor's place on stable storage. Rejects if the cursor was dropped, as `read` does. @param placeNow - asked until no cut below it is
+   * under way: a place of before would stand behind what takes the place of the old end.
    */
   readonly store: (cursor: LogCursor, placeNow: () => number) => Promise<void>;
   /** Truncations of the topic move the place from now on. */
@@ -52,7 +53,7 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   peek(options: ReadOptions = {}): Promise<Entry[]> {
-    return this.#inTurn(() => this.#read(options));
+    return this.#inTurn(() => this.#host.read(this, options));
   }
 
   consume(options: ReadOptions = {}): Promise<Entry[]> {
@@ -61,12 +62,21 @@ export class LogCursor implements Cursor, LiveCursor {
       this.handled.position = this.position;
       this.#unhandled = 0;
       if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isWaitedFor())) await this.#store();
-      return this.#read(options, (entries) => this.#pass(entries));
+      return this.#host.read(this, options, (entries) => this.#pass(entries));
     });
   }
 
   checkpoint(): Promise<void> {
     return this.#inTurn(() => this.#store());
+  }
+
+  /** Stores the place before what was given last, if that is ahead of what is stored. */
+  storeHandled(): Promise<void> {
+    return this.#inTurn(async () => {
+      if (!this.isAhead) return;
+      await this.#host.store(this, () => this.handled.position);
+      this.#unstored = this.#unhandled;
+    });
   }
 
   async seek(index: number): Promise<void> {
@@ -81,19 +91,6 @@ export class LogCursor implements Cursor, LiveCursor {
       });
     } finally {
       this.#host.unwatch(this.topic, place);
-    }
-  }
-
-  /**
-   * What is there now: entries that were replaced while they were read are not given in the place of those that replaced them.
-   * @param take - called with them at once, before anybody can replace them.
-   */
-  async #read(options: ReadOptions, take?: (entries: readonly Entry[]) => Promise<void>): Promise<Entry[]> {
-    for (;;) {
-      const { entries, cuts } = await this.#host.read(this, options);
-      if (!this.#host.isUncut(this.topic, cuts)) continue;
-      await take?.(entries);
-      return entries;
     }
   }
 

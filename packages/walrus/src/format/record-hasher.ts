@@ -2,6 +2,8 @@ import { viewOf } from "./bytes.js";
 import { BENCH_AT, BENCH_BYTES, type Hasher } from "./hasher.js";
 import { CHECKSUM_AT, verifyRecord } from "./record-codec.js";
 
+const NO_BYTES = new Uint8Array(0);
+
 /**
  * The checksums of records that stand in one array: the array goes through the hasher's bench in long pieces, so that a record costs
  * neither a copy nor a view of its own. Leaves the array as it is.
@@ -11,7 +13,7 @@ export class RecordHasher {
   readonly #hasher: Hasher;
   readonly #view: DataView;
   readonly #hash: Hasher["hashAt"];
-  #bytes: Uint8Array = new Uint8Array(0);
+  #bytes: Uint8Array = NO_BYTES;
   #limit = 0;
   /** What of the array is on the bench, and since which filling. */
   #start = 0;
@@ -62,9 +64,11 @@ export class RecordHasher {
   /** Where in the hasher's memory the record is. */
   #place(at: number, end: number): number {
     if (end > this.#end || at < this.#start || this.#filling !== this.#hasher.fillings) {
-      this.#start = at;
-      this.#end = Math.max(end, Math.min(this.#limit, at + BENCH_BYTES));
-      this.#filling = this.#hasher.fill(this.#bytes.subarray(at, this.#end));
+      // Whoever goes backwards needs next what stands before the record.
+      const goesBack = at < this.#start && this.#filling === this.#hasher.fillings;
+      this.#start = goesBack ? Math.max(0, end - BENCH_BYTES) : at;
+      this.#end = Math.max(end, Math.min(this.#limit, this.#start + BENCH_BYTES));
+      this.#filling = this.#hasher.fill(this.#bytes.subarray(this.#start, this.#end));
     }
     return BENCH_AT + at - this.#start;
   }

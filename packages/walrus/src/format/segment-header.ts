@@ -60,10 +60,13 @@ export function decodeSegmentHeader(file: string, bytes: Uint8Array, hasher: Has
   };
 }
 
+/** What {@link segmentSeed} hashes; kept, because every read asks for a seed. */
+const seedInput = new Uint8Array(LOG_ID_BYTES + 8);
+const seedInputView = viewOf(seedInput);
+
 /** The seed of all checksums in a segment: the hash of the log's id and the segment's number. */
 export function segmentSeed(logId: Uint8Array, number: number, hasher: Hasher): bigint {
-  const bytes = new Uint8Array(LOG_ID_BYTES + 8);
-  bytes.set(logId);
-  setUint64(viewOf(bytes), LOG_ID_BYTES, number);
-  return hasher.hash(bytes, 0n);
+  seedInput.set(logId);
+  setUint64(seedInputView, LOG_ID_BYTES, number);
+  return hasher.hash(seedInput, 0n);
 }

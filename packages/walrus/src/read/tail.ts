@@ -24,7 +24,7 @@ export interface Followed {
 
 /** Entries from one on, and then those that come, until the signal, `return`, or the end of the log. What replaces others is given in its turn. */
 export class Follower implements AsyncIterableIterator<Entry>, LiveCursor {
-  /** The same as `#next`, except that it goes down when the topic's end is cut, until that has been looked at. */
+  /** Behind all that was given or read ahead. It goes down when the topic's end is cut: what lies below it still stands. */
   #place: number;
   readonly #log: Followed;
   readonly #from: number;
@@ -97,7 +97,7 @@ export class Follower implements AsyncIterableIterator<Entry>, LiveCursor {
       const entry = this.#take();
       if (entry !== undefined) return entry;
       if (this.#log.isClosed()) return null;
-      // Read before the end is cut, it is thrown away then.
+      this.#place = Math.max(this.#next, this.#log.bounds().next);
       this.#batch = await this.#log.read(this.#next, this.#options);
       this.#given = 0;
       if (this.#batch.length > 0) continue;
@@ -119,7 +119,6 @@ export class Follower implements AsyncIterableIterator<Entry>, LiveCursor {
     if (entry === undefined) return undefined;
     this.#given++;
     this.#next = entry.index + 1;
-    this.#place = this.#next;
     return entry;
   }
 
@@ -132,10 +131,9 @@ export class Follower implements AsyncIterableIterator<Entry>, LiveCursor {
     const cuts = this.#log.cuts();
     if (cuts !== this.#cuts) {
       this.#cuts = cuts;
-      this.#batch = [];
+      this.#batch = this.#batch.slice(this.#given).filter(({ index }) => index < this.#place);
       this.#given = 0;
       this.#next = Math.max(this.#from, Math.min(this.#next, this.#place));
-      this.#place = this.#next;
     }
     const following = this.#log.following(this.#next);
     if (following === this.#next) return;

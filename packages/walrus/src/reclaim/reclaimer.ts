@@ -181,9 +181,9 @@ export class Reclaimer {
     const places = [...state.topics()].flatMap((topic) => {
       const last = topic.runs.findLast(({ table }) => table.segment < kept);
       const first = intake.bounds(topic.name)?.first ?? 0;
-      // An end that is being cut just now: what takes its place is new, and has the indexes of what is old. The next round has it.
-      const isBeingCut = intake.cutsOf(topic.name) !== topic.cuts;
-      return last === undefined || last.next <= first || isBeingCut ? [] : [{ topic: topic.name, index: last.next }];
+      // An end that is being cut just now: what takes its place is new, and has the indexes of what is old.
+      const index = Math.min(last?.next ?? 0, intake.cuts.lowest(topic.name));
+      return index <= first ? [] : [{ topic: topic.name, index }];
     });
     const evicted = intake.dropFront(places, true);
     kick();

@@ -52,17 +52,22 @@ export class Rewriter {
     return moved;
   }
 
-  /** Takes some entries from `first` on into a step; gives 0 if the topic's bounds are being changed just now. */
+  /** Takes some entries from `first` on into a step; gives 0 if that one is being truncated just now. */
   async #gather(topic: TopicIndex, first: number, next: number, step: Step): Promise<number> {
-    const cuts = this.#intake.cutsOf(topic.name);
+    const { cuts } = this.#intake;
     // What was taken and is not applied yet may remove what would be read now.
-    if (cuts !== topic.cuts || (this.#intake.bounds(topic.name)?.first ?? 0) > first) return 0;
+    if (cuts.lowest(topic.name) <= first || (this.#intake.bounds(topic.name)?.first ?? 0) > first) return 0;
     const limits = { maxEntries: Math.min(next - first, STEP_ENTRIES), maxBytes: STEP_BYTES };
-    const entries = await this.#reader.read(topic.name, first, limits);
-    const done = this.#intake.move(topic.name, entries, cuts);
-    if (done === null) return 0;
-    step.add(done, entries);
-    return entries.length;
+    const cut = cuts.watch(topic.name);
+    try {
+      const entries = (await this.#reader.read(topic.name, first, limits)).filter(({ index }) => index < cut.lowest);
+      const done = this.#intake.move(topic.name, entries);
+      if (done === null) return 0;
+      step.add(done, entries);
+      return entries.length;
+    } finally {
+      cut.end();
+    }
   }
 
   async #finish({ waits }: Step): Promise<void> {

@@ -185,8 +185,10 @@ export class FrameScanner {
     for (let offset = from; offset + FRAME_HEADER_BYTES <= window.size; ) {
       const got = await window.load(offset);
       if (got < FRAME_HEADER_BYTES) return null;
+      // A Buffer searches many bytes at a time, and a log that is filled ahead ends in a MiB of zeros.
+      const bytes = Buffer.from(window.bytes.buffer, window.bytes.byteOffset, window.bytes.length);
       for (let at = 0; ; at++) {
-        at = window.bytes.indexOf(FRAME_MAGIC_FIRST_BYTE, at);
+        at = bytes.indexOf(FRAME_MAGIC_FIRST_BYTE, at);
         if (at === -1 || at + FRAME_HEADER_BYTES > got) break;
         const header = readFrameHeader(window.bytes, window.view, at, offset + at, this.#seed, this.#hasher);
         if (header !== null && header.durable >= durable) return offset + at;

@@ -24,8 +24,6 @@ export interface RecoveredLog {
   readonly end: LogEnd;
   /** The bytes after `end`, zeros that were written ahead left out, which pass for a torn write. */
   readonly tornBytes: number;
-  /** Whether the file is longer than `end`. */
-  readonly isLonger: boolean;
   /** Whether the log was closed properly. */
   readonly clean: boolean;
 }
@@ -179,7 +177,7 @@ class Recovery {
       try {
         const end = await scan.run();
         state.segments.lengthen(end.end - size);
-        return { logId: header.logId, end, tornBytes: clean ? 0 : await scan.tornBytes(end.end), isLonger: size > end.end };
+        return { logId: header.logId, end, tornBytes: clean ? 0 : await scan.tornBytes(end.end) };
       } finally {
         await window.settled();
       }

@@ -33,6 +33,8 @@ export interface FrameSink {
   damaged?(): void;
   /** All up to here is sound; a seal at the very end does not count. */
   reached?(end: LogEnd): void;
+  /** Waited for before the next frame is read. */
+  readonly ready?: (() => Promise<void>) | undefined;
 }
 
 /** What there is to know of a segment before it is scanned. */
@@ -82,6 +84,7 @@ export class SegmentScan {
       if (next.sealed) return this.#afterSeal(end, next);
       end = next;
       this.#sink.reached?.(end);
+      if (this.#sink.ready !== undefined) await this.#sink.ready();
     }
     if (!isLast) throw corrupt(path, end.end, `it ends without a seal, though ${segmentName(number + 1)} follows it`);
     return end;

@@ -20,7 +20,7 @@ export async function settleTail(
   fileSystem: FileSystem,
   directory: string,
   path: string,
-  log: Pick<RecoveredLog, "end" | "tornBytes" | "isLonger">,
+  log: Pick<RecoveredLog, "end" | "tornBytes">,
   logger: Logger | null,
 ): Promise<void> {
   const { end, lastFrame, durable } = log.end;
@@ -36,7 +36,8 @@ export async function settleTail(
       }
       await fileSystem.rename(path + TEMPORARY_SUFFIX, path);
     } else {
-      if (log.isLonger) await file.truncate(end);
+      // Even if it seems to end there: the flush of an earlier cut may have failed.
+      await file.truncate(end);
       await writeAnew(file, path, Math.min(lastFrame, durable), end, file);
     }
   } catch (error) {

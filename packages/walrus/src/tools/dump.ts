@@ -6,6 +6,8 @@ import { type Replay, Replayer } from "./replay.js";
 /** Options of {@link dumpWalrus}. */
 export interface DumpOptions {
   readonly onProgress?: ((progress: Progress) => void) | undefined;
+  /** Waited for after the records of each frame, so that a slow receiver need not hold more than those. Must not reject. Default: no waiting. */
+  readonly ready?: (() => Promise<void>) | undefined;
 }
 
 /**
@@ -16,7 +18,7 @@ export interface DumpOptions {
 export async function dumpWalrus(
   directory: string,
   onRecord: (record: DumpedRecord) => void,
-  { onProgress }: DumpOptions = {},
+  { onProgress, ready }: DumpOptions = {},
   ports: ToolPorts = {},
 ): Promise<void> {
   const names = new TopicNames();
@@ -29,15 +31,27 @@ export async function dumpWalrus(
     last = record;
     receiver.give(record);
   };
-  const dump = (log: LogDirectory): Promise<Replay> =>
-    new Replayer(log, {
+  let lastBefore = last;
+  let newest = 0;
+  const dump = async (log: LogDirectory): Promise<Pick<Replay, "problem" | "deadDamage">> => {
+    lastBefore = last;
+    receiver.rethrow();
+    const { segments } = log.contents;
+    if (last.segment === 0) newest = segments.at(-1) ?? 0;
+    // All that was there at the beginning is gone. A slow receiver would never catch up with what has come since.
+    if ((segments[0] ?? 0) > newest) return { problem: null, deadDamage: [] };
+    return new Replayer(log, {
       onFrame: (frame, segment, records) => {
         names.learn(records);
         recordsOf(frame, segment, records, names, give);
       },
       onProgress: (progress) => onProgress?.(progress),
+      ready,
     }).run();
-  const { problem, deadDamage } = await readInUse(directory, ports, dump, (replay) => replay.problem === null).catch((error: unknown) => {
+  };
+  const gotOn = (): boolean => last !== lastBefore;
+  const dumped = readInUse(directory, ports, dump, (replay) => replay.problem === null, gotOn);
+  const { problem, deadDamage } = await dumped.catch((error: unknown) => {
     receiver.rethrow();
     throw error;
   });

@@ -56,20 +56,24 @@ const ATTEMPTS = 5;
  * Reads a log that may be in use. What is wrong with it may come of files that went meanwhile, such as a segment in which nothing was live any
  * more, or the mark of a close that somebody has opened the log after: then it is read anew.
  * @param isSound - whether the result can stand whatever has changed.
+ * @param gotOn - whether the last attempt was of use all the same: then it is not counted.
  */
 export async function readInUse<T>(
   directory: string,
   ports: ToolPorts,
   read: (log: LogDirectory) => Promise<T>,
   isSound: (result: T) => boolean,
+  gotOn: () => boolean = () => false,
 ): Promise<T> {
-  for (let left = ATTEMPTS - 1; ; left--) {
+  let left = ATTEMPTS;
+  const triesAgain = async (log: LogDirectory): Promise<boolean> => (gotOn() || --left > 0) && hasLostFiles(log, ports);
+  for (;;) {
     const log = await listLog(directory, ports);
     try {
       const result = await read(log);
-      if (isSound(result) || left === 0 || !(await hasLostFiles(log, ports))) return result;
+      if (isSound(result) || !(await triesAgain(log))) return result;
     } catch (error) {
-      if (left === 0 || !(await hasLostFiles(log, ports))) throw error;
+      if (!(await triesAgain(log))) throw error;
     }
   }
 }

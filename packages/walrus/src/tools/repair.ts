@@ -1,6 +1,6 @@
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
-import { asWalrusError, corrupt, type WalrusError } from "../errors.js";
+import { asWalrusError, corrupt, nullIfCorrupt, type WalrusError } from "../errors.js";
 import { toHex } from "../format/bytes.js";
 import type { CleanMark } from "../format/clean-mark.js";
 import {
@@ -318,7 +318,7 @@ class Repair {
     const path = log.path(end.segment);
     await removeIfThere(this.#fileSystem, path + TEMPORARY_SUFFIX);
     // What follows calls all before it durable, and the last flush of whoever wrote it may have failed.
-    await settleTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0, isLonger: true }, null);
+    await settleTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0 }, null);
     const file = await this.#fileSystem.open(path, { mode: "readWrite" });
     try {
       await dropMissing(file, missing, replay, end, log.hasher);
@@ -337,7 +337,7 @@ class Repair {
     const seal = buildSeal(state, end.segment, place, log.hasher);
     const follows = await withFile(this.#fileSystem, log.path(next), (file, size) =>
       readHeader(log.path(next), file, size, next, log.hasher),
-    ).catch(() => null);
+    ).catch(nullIfCorrupt);
     if (follows?.previous !== seal.checksum || (await this.#isThere(path, end.end, seal))) return false;
     await this.#confirm();
     await this.#backup.keep([segmentName(end.segment)]);

@@ -1,4 +1,4 @@
-import { corrupt, isWalrusError, type WalrusError } from "../errors.js";
+import { corrupt, isWalrusError, nullIfCorrupt, type WalrusError } from "../errors.js";
 import type { CleanMark } from "../format/clean-mark.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
@@ -19,6 +19,8 @@ export interface ReplayWatcher {
   /** A frame whose checksums are right. @param kind - `checkpoint` or `commit`. */
   onFrame?(kind: "checkpoint" | "commit", segment: number, records: FrameRecords): void;
   onProgress?(progress: Progress): void;
+  /** Waited for after each frame. */
+  readonly ready?: (() => Promise<void>) | undefined;
 }
 
 /** How far a log could be read. */
@@ -116,7 +118,7 @@ export class Replayer {
     if (contents.marked) {
       this.#mark = await readMark(fileSystem, directory, hasher).catch((error: unknown) => {
         markProblem = error;
-        return null;
+        return nullIfCorrupt(error);
       });
     }
     const totalBytes = await this.#sizeOf(numbers);
@@ -218,6 +220,7 @@ export class Replayer {
           damaged: () => {
             this.#isDamaged = true;
           },
+          ready: this.#watcher.ready,
           reached: (end) => {
             this.#end = end;
           },

@@ -1,3 +1,4 @@
+import { nullIfCorrupt } from "../errors.js";
 import { toHex } from "../format/bytes.js";
 import type { CleanMark } from "../format/clean-mark.js";
 import { readHeader } from "../recovery/outline.js";
@@ -29,10 +30,10 @@ export async function judgeBelonging(log: LogDirectory): Promise<Belonging> {
       const { logId } = await readHeader(path(number), file, bytes, number, hasher);
       return { number, bytes, logId };
     });
-    const known = await named.catch(() => null);
+    const known = await named.catch(nullIfCorrupt);
     if (known !== null) segments.push(known);
   }
-  const mark = contents.marked ? await readMark(fileSystem, directory, hasher).catch(() => null) : null;
+  const mark = contents.marked ? await readMark(fileSystem, directory, hasher).catch(nullIfCorrupt) : null;
   const logId = ownId(segments, mark);
   return { logId, strangers: segments.filter((one) => logId !== null && !isSame(one.logId, logId)), mark };
 }

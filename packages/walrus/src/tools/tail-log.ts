@@ -20,6 +20,8 @@ export interface TailLogOptions {
   readonly pollIntervalMs?: number | undefined;
   /** Whether to give only what is written from now on. Default true. */
   readonly onlyNew?: boolean | undefined;
+  /** Waited for after the records of each frame, so that a slow receiver need not hold more than those. Must not reject. Default: no waiting. */
+  readonly ready?: (() => Promise<void>) | undefined;
 }
 
 /** What following needs from outside. */
@@ -29,7 +31,8 @@ export interface TailLogPorts extends ToolPorts {
 
 /**
  * Gives the records of a log as they are written, by another process if need be: takes no lock and changes nothing. A frame is given once
- * all of it is in the file, which may be before it is on stable storage. Resolves when the signal says so.
+ * all of it is in the file, which may be before it is on stable storage. Segments that are removed before their turn are left out, and so is
+ * the rest of one that is damaged. Resolves when the signal says so.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function tailWalrus(
@@ -40,7 +43,7 @@ export async function tailWalrus(
 ): Promise<void> {
   const { signal, pollIntervalMs = 200, onlyNew = true } = options;
   const scheduler = ports.scheduler ?? systemScheduler;
-  const follower = new LogFollower(directory, ports, onRecord);
+  const follower = new LogFollower(directory, ports, onRecord, options);
   let silent = onlyNew;
   const advance = async (): Promise<void> => {
     if (await follower.advance(silent)) silent = false;
@@ -65,15 +68,17 @@ class LogFollower {
   readonly #directory: string;
   readonly #ports: ToolPorts;
   readonly #receiver: RecordReceiver;
+  readonly #options: TailLogOptions;
   readonly #names = new TopicNames();
   readonly #records = new FrameRecords();
   #segment = 0;
   #offset = SEGMENT_HEADER_BYTES;
 
-  constructor(directory: string, ports: ToolPorts, onRecord: (record: DumpedRecord) => void) {
+  constructor(directory: string, ports: ToolPorts, onRecord: (record: DumpedRecord) => void, options: TailLogOptions) {
     this.#directory = directory;
     this.#ports = ports;
     this.#receiver = new RecordReceiver(onRecord);
+    this.#options = options;
   }
 
   /**
@@ -83,6 +88,7 @@ class LogFollower {
   async advance(silent: boolean): Promise<boolean> {
     const log = await listLog(this.#directory, this.#ports);
     for (const number of log.contents.segments.slice(silent ? -1 : 0)) {
+      if (this.#options.signal?.aborted === true) break;
       if (number < this.#segment) continue;
       if (number > this.#segment) this.#offset = SEGMENT_HEADER_BYTES;
       this.#segment = number;
@@ -104,13 +110,16 @@ class LogFollower {
       const { logId } = await readHeader(path(number), file, size, number, hasher);
       const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, WINDOW_BYTES)));
       const scanner = new FrameScanner(window, segmentSeed(logId, number, hasher), hasher);
-      while (this.#offset < size) {
+      const { signal, ready } = this.#options;
+      while (this.#offset < size && signal?.aborted !== true) {
         const frame = await scanner.read(this.#offset, this.#records);
         // A seal that no segment follows yet is cut when the log is opened anew, and commits come in its place.
         if (frame.damaged || frame.header.kind === FrameKind.seal) return;
         this.#offset = frame.end;
         this.#names.learn(this.#records);
-        if (!silent && frame.header.kind === FrameKind.commit) recordsOf("commit", number, this.#records, this.#names, this.#receiver.give);
+        if (silent || frame.header.kind !== FrameKind.commit) continue;
+        recordsOf("commit", number, this.#records, this.#names, this.#receiver.give);
+        if (ready !== undefined) await ready();
       }
     });
   }

@@ -17,6 +17,10 @@ export interface DiskBudgetParts {
   /** Starts to give disk back, if there is something to gain: for the first who waits, too. */
   readonly reclaim: () => void;
   readonly isReclaiming: () => boolean;
+  /** Called when an append finds no room, unless the one before found none either. */
+  readonly onFull: () => void;
+  /** Whether what was consumed is on its way to being dropped. `serve` is called when that is over. */
+  readonly isReleasing: () => boolean;
 }
 
 /** A call that waits for room. */
@@ -143,16 +147,18 @@ export class DiskBudget {
   }
 
   #fits(bytes: number): boolean {
+    const hadRoom = !this.#lacksRoom;
     this.#lacksRoom = this.#usedBytes + bytes > (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
+    if (hadRoom && this.#lacksRoom) this.#parts.onFull();
     return !this.#lacksRoom;
   }
 
   /** Whether there may be room later for what does not fit now. */
   #mayFit(bytes: number): boolean {
-    const { config, isReclaiming, queue, reclaim, state } = this.#parts;
+    const { config, isReclaiming, isReleasing, queue, reclaim, state } = this.#parts;
     if (bytes > (config.maxDiskBytes ?? 0)) return false;
     reclaim();
-    if (isReclaiming()) return true;
+    if (isReclaiming() || isReleasing()) return true;
     if (config.whenFull !== "wait") return false;
     if (queue.queuedBytes > 0) return true;
     // Truncation would not help where nothing is left to truncate. And what takes most of the disk may never fit, as long as any entry stays:

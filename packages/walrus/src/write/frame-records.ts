@@ -1,11 +1,12 @@
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 
-const START_CAPACITY = 64;
+/** Columns of up to 64 bytes lie on V8's heap and cost next to nothing; heads and seals mostly need no more. */
+const START_CAPACITY = 8;
 /** Columns that one huge frame has made longer than this are not kept for the next. */
 const KEEP_CAPACITY = 256 * 1024;
 
 function resized<T extends Uint8Array | Uint32Array | Float64Array>(from: T, to: T): T {
-  to.set(from.subarray(0, to.length));
+  to.set(from.length <= to.length ? from : from.subarray(0, to.length));
   return to;
 }
 

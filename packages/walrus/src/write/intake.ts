@@ -7,6 +7,7 @@ import type { BatchOperation, IndexRange } from "../types.js";
 import { checkPayload, checkRoom, checkTopicName, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
+import { EndCuts } from "./end-cuts.js";
 import { VECTORED_FROM_BYTES } from "./frame-builder.js";
 import type { Group, Settle } from "./group.js";
 
@@ -15,8 +16,6 @@ interface TakenTopic {
   readonly id: number;
   first: number;
   next: number;
-  /** How often its end was cut. Entries that were read before such a cut may not be those that have their indexes after it. */
-  cuts: number;
 }
 
 /** An entry that is to be written once more, further on. */
@@ -39,13 +38,15 @@ function keepAll(operations: readonly BatchOperation[]): BatchOperation[] {
  * either all of a call is taken or nothing.
  */
 export class Intake {
+  readonly cuts: EndCuts;
   readonly #topics = new Map<string, TakenTopic>();
   readonly #queue: CommitQueue;
   readonly #config: WalrusConfig;
   readonly #budget: DiskBudget;
 
   constructor(state: LogState, queue: CommitQueue, config: WalrusConfig, budget: DiskBudget) {
-    for (const { id, name, first, next, cuts } of state.topics()) this.#topics.set(name, { id, first, next, cuts });
+    for (const { id, name, first, next } of state.topics()) this.#topics.set(name, { id, first, next });
+    this.cuts = new EndCuts(state);
     this.#queue = queue;
     this.#config = config;
     this.#budget = budget;
@@ -95,6 +96,15 @@ export class Intake {
     return group.wait(plan.ranges, settle);
   }
 
+  /** Takes a truncation by itself, which never waits for room. */
+  truncate(operation: BatchOperation, durable: boolean): Promise<void> {
+    const { bytes, newTopics } = planBatch([operation], (name) => this.#topics.get(name), this.#config);
+    this.#checkLimits(bytes, newTopics);
+    const group = this.#queue.gather(bytes, durable);
+    this.#execute(operation, group);
+    return group.wait(undefined);
+  }
+
   /** Apart from {@link append}, so that one that need not wait makes no closure. */
   #appendLater(bytes: number, name: string, payload: Uint8Array, durable: boolean, signal?: AbortSignal): Promise<number> {
     const kept = keep(payload);
@@ -132,18 +142,10 @@ export class Intake {
     return group.wait(undefined);
   }
 
-  /** How often the end of a topic was cut, by calls that were taken. */
-  cutsOf(name: string): number {
-    return this.#topics.get(name)?.cuts ?? 0;
-  }
-
-  /**
-   * Has entries written once more, those that still exist; null if the topic's end was cut since they were read.
-   * @param cuts - {@link cutsOf} when they were read.
-   */
-  move(name: string, entries: readonly MovedEntry[], cuts: number): Promise<void> | null {
+  /** Has entries written once more, those that still exist; null if none are given. None may have been cut since it was read. */
+  move(name: string, entries: readonly MovedEntry[]): Promise<void> | null {
     const topic = this.#topics.get(name);
-    if (topic === undefined || topic.cuts !== cuts) return null;
+    if (topic === undefined || entries.length === 0) return null;
     let bytes = 0;
     for (const { payload } of entries) bytes += RECORD_HEADER_BYTES + payload.length;
     // Their old places go only when the new ones are durable.
@@ -184,7 +186,7 @@ export class Intake {
       if (known === undefined || index >= known.next) return;
       group.frame.add(RecordType.truncateBack, known.id, index, null);
       known.next = index;
-      known.cuts++;
+      this.cuts.add(operation.topic, index);
     } else {
       const index = operation.truncateFront;
       if (index <= (known?.first ?? 1)) return;
@@ -208,7 +210,7 @@ export class Intake {
   }
 
   #declare(name: string, group: Group): TakenTopic {
-    const topic: TakenTopic = { id: this.#topics.size + 1, first: 1, next: 1, cuts: 0 };
+    const topic: TakenTopic = { id: this.#topics.size + 1, first: 1, next: 1 };
     group.frame.addTopic(topic.id, name, 1, 1);
     this.#topics.set(name, topic);
     return topic;

@@ -1,0 +1,75 @@
+import { describe, expect, it } from "vitest";
+import { openWalrus, type Walrus } from "../src/index.js";
+import { follow, rest } from "./support/calls.js";
+import { CrashDisk } from "./support/crash-disk.js";
+
+const payload = new Uint8Array(1000);
+/** There is no room for it behind twelve of the others. */
+const long = new Uint8Array(4000);
+
+const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walrus> =>
+  openWalrus({ directory: "/log", segmentBytes: 4096, maxDiskBytes: 4 * 4096, whenFull, retention: "consumed" }, { fileSystem: disk });
+
+/** Appends twelve entries, and has a consumer ask for so many of them, one call after the other. */
+async function consumeOfTwelve(log: Walrus, ...counts: number[]): Promise<void> {
+  for (let i = 0; i < 12; i++) await log.append("a", payload);
+  const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
+  for (const maxEntries of counts) await cursor.consume({ maxEntries });
+}
+
+async function appendLong(log: Walrus): Promise<unknown> {
+  const call = follow(log.append("a", long));
+  await rest(100);
+  return call.outcome;
+}
+
+describe("a log that gets full while its consumer asks for nothing", () => {
+  it.each(["wait", "reject"] as const)("gives the room of what was consumed to the append that needs it, %s", async (whenFull) => {
+    const log = await open(whenFull);
+    await consumeOfTwelve(log, 12, 1);
+    expect(await appendLong(log)).toBe(13);
+    await log.close();
+  });
+
+  it("rejects that append if too little was consumed", async () => {
+    const log = await open("reject");
+    await consumeOfTwelve(log, 1, 1);
+    expect(await appendLong(log)).toBe("OCTOPII_WALRUS_FULL");
+    await log.close();
+  });
+
+  it("keeps what was given last, which the consumer may yet fail at", async () => {
+    const log = await open("wait");
+    await consumeOfTwelve(log, 7, 5);
+    expect(await appendLong(log)).toBe(13);
+    expect([log.bounds("a").first, log.cursors("a").get("worker")]).toEqual([8, 8]);
+    expect(await log.cursor("a", "worker").consume()).toMatchObject([{ index: 13 }]);
+    await log.close();
+  });
+
+  it("gives back what was consumed before it was opened", async () => {
+    const disk = new CrashDisk();
+    const before = await open("wait", disk);
+    await consumeOfTwelve(before, 12, 1);
+    await before.close();
+    const log = await open("wait", disk);
+    expect(await appendLong(log)).toBe(13);
+    await log.close();
+  });
+});
+
+describe("a log that has rejected an append", () => {
+  it.each(["strictly-at-once", "at-least-once"] as const)("takes it as soon as all is consumed, %s", async (mode) => {
+    const disk = new CrashDisk();
+    const log = await open("reject", disk);
+    await log.appendBatch([{ topic: "a", append: [long, long, long, payload] }]);
+    expect(await appendLong(log)).toBe("OCTOPII_WALRUS_FULL");
+    disk.onIo = () => rest(1);
+    const cursor = log.cursor("a", "worker", { mode });
+    expect(await cursor.consume()).toHaveLength(4);
+    expect(await cursor.consume()).toEqual([]);
+    // Neither a rejection nor an empty answer waits for the disk: a loop of the two would keep the drop from ever being written.
+    expect(await log.append("a", long)).toBe(5);
+    await log.close();
+  });
+});

@@ -1,0 +1,66 @@
+import { describe, expect, it } from "vitest";
+import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
+import { follow, rest } from "./support/calls.js";
+import { CrashDisk } from "./support/crash-disk.js";
+
+const SEGMENT_BYTES = 4096;
+const payload = (mark: number): Uint8Array => new Uint8Array(500).fill(mark);
+const lasting = [1, 2, 3, 4].map((index) => ({ index, payload: payload(index) }));
+
+/** A log of five entries, on a disk where no read is over before the next write. */
+async function begin(options: Partial<WalrusOptions> = {}): Promise<Walrus> {
+  const disk = new CrashDisk();
+  const log = await openWalrus({ directory: "/log", segmentBytes: SEGMENT_BYTES, ...options }, { fileSystem: disk });
+  for (let index = 1; index <= 5; index++) await log.append("a", payload(index));
+  disk.onIo = (operation) => rest(operation === "read" ? 20 : 1);
+  return log;
+}
+
+/** Writes some fifteen segments. */
+async function keepReplacingTheLast(log: Walrus): Promise<void> {
+  for (let round = 0; round < 100; round++) {
+    await log.appendBatch([
+      { topic: "a", truncateBack: 5 },
+      { topic: "a", append: [payload(round)] },
+    ]);
+  }
+}
+
+describe("beside a writer that replaces the last entry of a topic without a pause", () => {
+  it("room comes back", async () => {
+    const log = await begin();
+    await keepReplacingTheLast(log);
+    expect(log.status().segments).toBeLessThan(8);
+    expect(await log.read("a", 1)).toEqual([...lasting, { index: 5, payload: payload(99) }]);
+    await log.close();
+  });
+
+  it("eviction keeps the log at its limit", async () => {
+    const log = await begin({ maxDiskBytes: 4 * SEGMENT_BYTES, whenFull: "evict" });
+    await keepReplacingTheLast(log);
+    expect(log.status().bytes).toBeLessThan(6 * SEGMENT_BYTES);
+    expect(await log.get("a", 5)).toEqual({ index: 5, payload: payload(99) });
+    await log.close();
+  });
+
+  it.each(["strictly-at-once", "at-least-once"] as const)("a cursor gives the others, and they are dropped, %s", async (mode) => {
+    const log = await begin({ retention: "consumed" });
+    const cursor = log.cursor("a", "worker", { mode });
+    const consumed = follow(cursor.consume());
+    follow(cursor.checkpoint());
+    await keepReplacingTheLast(log);
+    expect(consumed.outcome).toEqual(lasting);
+    expect([log.cursors("a").get("worker"), log.bounds("a").first]).toEqual([5, 5]);
+    await log.close();
+  });
+
+  it("a tail gives the others, and nothing that was replaced", async () => {
+    const log = await begin();
+    const tail = log.tail("a", 1);
+    const given = follow(Promise.all(lasting.map(async () => (await tail.next()).value)));
+    await keepReplacingTheLast(log);
+    expect(given.outcome).toEqual(lasting);
+    expect((await tail.next()).value).toEqual({ index: 5, payload: payload(99) });
+    await log.close();
+  });
+});
