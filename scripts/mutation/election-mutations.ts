@@ -141,8 +141,8 @@ export const electionMutations: readonly Mutation[] = [
   {
     name: "campaign at anybody's word",
     file: "core/raft-core.ts",
-    find: 'raft.role === "follower" && message.from === raft.leaderId ? campaign',
-    replace: 'raft.role === "follower" ? campaign',
+    find: 'raft.role === "follower" && message.from === raft.leaderId',
+    replace: 'raft.role === "follower"',
     tests: ["core", "fuzz"],
   },
   {
@@ -204,8 +204,8 @@ export const electionMutations: readonly Mutation[] = [
   {
     name: "send callers to a leader that is gone",
     file: "core/raft-core.ts",
-    find: 'if (raft.role === "follower" && raft.leaderId !== 0) raft.follow(0);',
-    replace: "",
+    find: 'if (raft.role === "follower" && raft.leaderId !== 0) {',
+    replace: "if (false) {",
     tests: ["node/hangs"],
   },
   {

@@ -2,6 +2,7 @@ import { driverMutations } from "./driver-mutations.js";
 import { electionMutations } from "./election-mutations.js";
 import { logMutations } from "./log-mutations.js";
 import { membershipMutations } from "./membership-mutations.js";
+import { optionMutations } from "./option-mutations.js";
 import { readMutations } from "./read-mutations.js";
 import type { Mutation } from "./workbench.js";
 
@@ -12,4 +13,5 @@ export const mutations: readonly Mutation[] = [
   ...membershipMutations,
   ...readMutations,
   ...driverMutations,
+  ...optionMutations,
 ];

@@ -97,7 +97,7 @@ export const readMutations: readonly Mutation[] = [
   },
   {
     name: "count reads that nobody waits for any more",
-    file: "node/reads.ts",
+    file: "node/calls/reads.ts",
     find: "this.#abandoned.push(id);",
     replace: "",
     tests: ["node/reads"],

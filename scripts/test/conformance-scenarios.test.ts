@@ -42,7 +42,7 @@ describe("our scenarios of the Raft core", () => {
 
   it("name no command, option or condition that is not understood, and no assertion that fails", () => {
     const complaint =
-      /unknown command|has no option|nothing is known of|^there is no|is down$|must name each|^the .* (is|differ) .*, not /m;
+      /unknown command|has no option|nothing is known of|^there is no|is down$|must name each|^the nodes differ|^the .* (is|differ) .*, not /m;
     for (const file of files) for (const { expected } of parseDirectives(read(file))) expect(expected).not.toMatch(complaint);
   });
 });
@@ -296,6 +296,8 @@ describe("what the replay keeps besides the core", () => {
       configuration: nobody,
       configurationIndex: 10,
       transferTarget: 0,
+      isQuiescent: false,
+      isWitness: false,
       progress: [],
     };
     expect(() => view.compare(status)).not.toThrow();

@@ -17,6 +17,8 @@ export interface AppendEntries extends Envelope {
   readonly prevLogTerm: Term;
   readonly entries: readonly Entry[];
   readonly leaderCommit: Index;
+  /** Each command is replaced by a `noop`. Only a witness takes that, and it takes nothing else. */
+  readonly forWitness?: true;
 }
 
 /** Answers {@link AppendEntries}. Sent only when what it acknowledges is on stable storage. */
@@ -74,6 +76,23 @@ export interface PreVoteResponse extends Envelope, KnownCommit {
 export interface InstallSnapshot extends Envelope {
   readonly type: "InstallSnapshot";
   readonly snapshot: SnapshotMetadata;
+  /** It comes without data. Only a witness takes that, and it takes nothing else. */
+  readonly forWitness?: true;
+  /** The data goes on behind this, which the receiver has kept. */
+  readonly omitted?: SnapshotPrefix;
+}
+
+/** The beginning of a snapshot's data. */
+export interface SnapshotPrefix {
+  readonly bytes: number;
+  readonly sha256: Uint8Array;
+}
+
+/** A follower has kept so much of the snapshot of `index`, which broke off. Drivers exchange it; the core knows nothing of it. */
+export interface SnapshotKept extends Envelope {
+  readonly type: "SnapshotKept";
+  readonly index: Index;
+  readonly prefix: SnapshotPrefix;
 }
 
 /**
@@ -87,8 +106,17 @@ export interface Heartbeat extends Envelope {
   readonly readRound: number;
 }
 
+/** How far a state machine is. */
+export interface StateMachineWork {
+  readonly appliedIndex: Index;
+  /** Changes while it works at a long range or a snapshot, where `appliedIndex` stands still. */
+  readonly steps: number;
+}
+
 export interface HeartbeatResponse extends Envelope {
   readonly type: "HeartbeatResponse";
+  /** From one that has no vote, and may be waiting for it. */
+  readonly work?: StateMachineWork;
   readonly readRound: number;
 }
 
@@ -113,6 +141,17 @@ export interface TimeoutNow extends Envelope {
   readonly type: "TimeoutNow";
 }
 
+/** No heartbeats follow until something is asked: every member holds the whole log, which ends at `commitIndex`. Gets no answer. */
+export interface Quiesce extends Envelope {
+  readonly type: "Quiesce";
+  readonly commitIndex: Index;
+}
+
+/** Ends the receiver's quiescence, and does nothing else, whatever its term. */
+export interface Wake extends Envelope {
+  readonly type: "Wake";
+}
+
 /**
  * A follower passes its callers' commands on to the leader. Drivers exchange it; the core knows nothing of it. The follower learns the
  * results from its own state machine.
@@ -122,6 +161,9 @@ export interface ForwardProposals extends Envelope {
   readonly requestId: number;
   readonly commands: readonly Uint8Array[];
 }
+
+/** Commands that a node passes on in one turn, and so in one frame. An empty one takes four bytes there, and a hundred in memory. */
+export const forwardedCommandsMax = 65_536;
 
 /** Why a leader did not take all commands that were forwarded to it: the core's reasons, a full queue, and a sender that it has removed. */
 export type ForwardRefusal = ProposalRefusal | "busy" | "notMember";
@@ -154,6 +196,7 @@ export type Message =
   | AppendEntries
   | AppendEntriesResponse
   | InstallSnapshot
+  | SnapshotKept
   | RequestVote
   | RequestVoteResponse
   | PreVote
@@ -163,7 +206,14 @@ export type Message =
   | ReadIndexRequest
   | ReadIndexResponse
   | TimeoutNow
+  | Quiesce
+  | Wake
   | ForwardProposals
   | ForwardProposalsResponse;
 
 export type MessageType = Message["type"];
+
+/** Whether it brings entries, or what takes their place. */
+export function isReplicating(message: Message): message is AppendEntries | InstallSnapshot {
+  return message.type === "AppendEntries" || message.type === "InstallSnapshot";
+}

@@ -1,3 +1,5 @@
+import { areZones, type Zones } from "./quorum/index.js";
+
 /** Settings of the core. Every time is counted in ticks, whose length the driver chooses. */
 export interface RaftCoreOptions {
   /**
@@ -13,9 +15,15 @@ export interface RaftCoreOptions {
   readonly checkQuorum?: boolean;
   /**
    * Ticks that this node waits on top of its election timeout before it campaigns: the lower its priority, the more. It orders elections
-   * among nodes that could all win, and can neither prevent one nor stop one. At most 1,000.
+   * among nodes that could all win, and can neither prevent one nor stop one: who was refused a vote stands again without it. At most 1,000.
    */
   readonly electionDelayTicks?: number;
+  /**
+   * After so many ticks in which nothing was asked, and all members were there and up to date, the group stops its heartbeats and timers until
+   * something is. For processes with many groups, most of them idle. A leader that dies meanwhile is missed only then, or when the network tells.
+   * At least twice `electionTicks`, the same on every member, and needs `preVote`. 0: never.
+   */
+  readonly quiesceTicks?: number;
   /**
    * A leader answers `lease` reads from its own state while a quorum shields it from rivals. Must be the same on every member, with the same
    * ticks, and needs `checkQuorum`. A node that starts then grants no vote for an election timeout, since it may have promised the shield.
@@ -61,12 +69,24 @@ export interface RaftCoreOptions {
   /** Data bytes of committed entries given to the state machine at once, which never are more than 1,024. */
   readonly applyBytesMax?: number;
   /**
+   * Commands that the disks of others have committed are applied, and their callers answered, while this node's own disk lacks no more than so many
+   * bytes of them, some 256 for each besides its data: a hiccup of one disk then delays nobody. After a crash the node has applied less than
+   * before, until it hears from a leader. 0: only what the own disk has is applied. Source: `max_apply_unpersisted_log_limit` of raft-rs.
+   */
+  readonly applyAheadBytesMax?: number;
+  /**
    * For how many election timeouts storage, or the state machine, may work without bringing anything to an end. After that a leader steps down,
    * and nobody campaigns. Raise it if a batch of your commands takes longer to apply.
    */
   readonly stallTimeouts?: number;
   /** Questions for a confirmation of reads that wait. The reads of one turn share one. */
   readonly pendingReadsMax?: number;
+  /**
+   * Where the nodes stand, such as `{ 1: "east", 2: "east", 3: "west" }`. As leader, this node commits only what
+   * a quorum holds, and voters in two zones: so nothing that was acknowledged is lost with one zone. A voter that is not named counts for
+   * no zone. Give every member the same. Null: a quorum will do.
+   */
+  readonly zones?: Zones | null;
 }
 
 /** {@link RaftCoreOptions} with everything decided. */
@@ -82,6 +102,8 @@ export const raftCoreDefaults: RaftCoreConfig = {
   preVote: true,
   checkQuorum: true,
   electionDelayTicks: 0,
+  // The heartbeats of one group cost next to nothing, and have a dead leader replaced before anybody needs it.
+  quiesceTicks: 0,
   // Reads then depend on clocks; ReadIndex does not, and costs one round trip that all waiting reads share.
   leaseReads: false,
   // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a time server.
@@ -102,15 +124,19 @@ export const raftCoreDefaults: RaftCoreConfig = {
   entryBytesMax: 16 * mebibyte,
   cacheBytesMax: 64 * mebibyte,
   applyBytesMax: 4 * mebibyte,
+  // A state machine that keeps something on disk by itself may count on the log to hold all that it was ever given.
+  applyAheadBytesMax: 0,
   // Ten seconds at the driver's default tick: no disk that works takes so long, and callers wait no longer either.
   stallTimeouts: 10,
   pendingReadsMax: 65_536,
+  zones: null,
 };
 
 const booleans: readonly string[] = [
   ...["preVote", "checkQuorum", "leaseReads"],
   ...["settleChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"],
 ];
+const mayBeZero: readonly string[] = ["applyAheadBytesMax", "quiesceTicks"];
 const electionDelayTicksMax = 1_000;
 const clockDriftLimit = 0.5;
 
@@ -134,6 +160,8 @@ function valueProblems(config: RaftCoreConfig): string[] {
 /** What `value` should be; null if it is that. */
 function problemOf(name: string, value: unknown): string | null {
   if (booleans.includes(name)) return typeof value === "boolean" ? null : "true or false";
+  if (name === "zones")
+    return value === null || areZones(value) ? null : 'null, or put nodes into two zones at least, as in { 1: "east", 2: "west" }';
   const isWhole = Number.isSafeInteger(value);
   const number = value as number;
   if (name === "clockDriftMax")
@@ -142,6 +170,7 @@ function problemOf(name: string, value: unknown): string | null {
     const isFine = isWhole && number >= 0 && number <= electionDelayTicksMax;
     return isFine ? null : `a whole number from 0 to ${electionDelayTicksMax}, not ${String(value)}`;
   }
+  if (mayBeZero.includes(name)) return isWhole && number >= 0 ? null : `a whole number, 0 or more, not ${String(value)}`;
   return isWhole && number >= 1 ? null : `a whole number above 0, not ${String(value)}`;
 }
 
@@ -154,5 +183,12 @@ function relationProblems(config: RaftCoreConfig): string[] {
     problems.push(`uncommittedBytesMax (${config.uncommittedBytesMax}) must be at least entryBytesMax (${config.entryBytesMax})`);
   }
   if (config.leaseReads && !config.checkQuorum) problems.push("leaseReads needs checkQuorum: without it nobody shields the leader");
+  if (config.quiesceTicks > 0 && config.quiesceTicks < 2 * config.electionTicks) {
+    problems.push(
+      `quiesceTicks (${config.quiesceTicks}) must be at least twice electionTicks (${config.electionTicks}): so long it takes to miss a member`,
+    );
+  }
+  if (config.quiesceTicks > 0 && !config.preVote)
+    problems.push("quiesceTicks needs preVote: without it a member that restarts deposes the leader");
   return problems;
 }

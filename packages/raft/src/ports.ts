@@ -28,7 +28,10 @@ export interface LogStorage {
    * @returns nothing instead of a promise if all of it is durable already, which spares the node a turn: for storage in memory.
    */
   append(group: GroupId, hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined;
-  /** Entries in `[from, to]`, oldest first: at least one, and no more than about `maxBytes` of data; none if `from` was compacted away. */
+  /**
+   * Entries in `[from, to]`, oldest first: at least one, and no more than about `maxBytes` of data; none if `from` was compacted away. `to` is never
+   * beyond what storage has acknowledged.
+   */
   read(group: GroupId, from: Index, to: Index, maxBytes: number): Promise<readonly Entry[]>;
   /**
    * Forgets the entries up to `index`, but not the term of that one. Need not be durable when it resolves: after a crash they may be back.
@@ -126,6 +129,9 @@ export interface StateMachine<Result> {
    * from what it copied then. Without this method nothing is ever compacted. Whoever reads it reads it to the end, or calls the iterator's `return`.
    */
   snapshot?(): AsyncIterable<Uint8Array>;
-  /** Becomes what a snapshot holds, whatever it was before. Chunks are not those in which it was written. */
+  /**
+   * Becomes what a snapshot holds, whatever it was before. Chunks are not those in which it was written. One that takes no chunk for `stallTimeouts`
+   * is reported as hanging.
+   */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, ConfigurationChange } from "./configuration/index.js";
-import type { ChangeRefusal, PeerProgress, ProposalRefusal } from "./core/input-output.js";
-import type { Message, PreVote, RequestVote } from "./messages.js";
+import type { ChangeRefusal, PeerProgress } from "./core/input-output.js";
+import type { ForwardRefusal, Message, PreVote, RequestVote } from "./messages.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "./types.js";
 
 /** Why a message from a peer had no effect. */
@@ -23,6 +23,8 @@ export type DropReason =
   | "contradictsCommitted"
   /** It holds a change of the membership that only a later version of this software can read: update this node. */
   | "unknownFormat"
+  /** The leader takes this node for a witness and it is none, or the other way round. */
+  | "witnessMismatch"
   /** This node knows another leader of that term. */
   | "secondLeader";
 
@@ -42,10 +44,13 @@ export type ProgressCause =
   | "unreachable";
 
 /** Why a node did not campaign though it was time, or was told to. */
-export type CampaignObstacle = "leader" | "notVoter" | "restoring" | "shielding" | "stalled" | "unappliedChange";
+export type CampaignObstacle = "leader" | "notVoter" | "witness" | "restoring" | "shielding" | "stalled" | "unappliedChange";
 
 /** What of a node may hang while its heartbeats go on. */
 export type StallingPart = "storage" | "stateMachine";
+
+/** `oneZone`: nothing is committed, for lack of a second zone. `witnessStandsIn`: fewer than a quorum hold the commands that are committed now. */
+export type Degradation = "oneZone" | "witnessStandsIn";
 
 /** Elections. */
 export type ElectionEvent =
@@ -87,6 +92,8 @@ export type ElectionEvent =
   | { readonly type: "quorumLost"; readonly term: Term }
   /** This node's storage or state machine has brought nothing to an end for `stallTimeouts`. Until it does, it neither leads nor campaigns. */
   | { readonly type: "stalled"; readonly part: StallingPart; readonly term: Term }
+  /** This node has stopped its clocks, since the group has nothing to do, or has started them again. */
+  | { readonly type: "quiescence"; readonly isQuiescent: boolean }
   /** How far a leader has come with handing over to `target`. `timeoutNow`: it was told to campaign, and may win from then on. */
   | {
       readonly type: "transfer";
@@ -139,8 +146,10 @@ export type ReplicationEvent =
       readonly acknowledgedIndex: Index;
       readonly lastIndex: Index;
     }
-  /** The last `count` of the commands that were proposed in a step were not taken. */
-  | { readonly type: "proposalsDropped"; readonly refusal: ProposalRefusal; readonly count: number; readonly term: Term };
+  /** On a leader: so it is from now on, and at most until its role changes; null: all is well again. */
+  | { readonly type: "degraded"; readonly cause: Degradation | null }
+  /** So many commands, or a change, were not taken: by the core, or before that by its driver. */
+  | { readonly type: "proposalsDropped"; readonly refusal: ForwardRefusal; readonly count: number; readonly term: Term };
 
 /** Membership and snapshots. */
 export type MembershipEvent =

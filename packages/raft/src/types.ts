@@ -44,6 +44,8 @@ export interface HardState {
    * Default 0: nothing keeps it from voting.
    */
   readonly votelessUntil?: Index;
+  /** True in the storage of a witness, whose log must never pass for one with commands in it. Otherwise absent. */
+  readonly isWitness?: true;
 }
 
 /** A replica's part at present. Source: Raft §5.1; preCandidate: thesis §9.6. */

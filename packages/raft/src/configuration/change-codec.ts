@@ -14,7 +14,7 @@ import {
  *
  * | bytes | what |
  * | --- | --- |
- * | 1 | format version: 1 |
+ * | 1 | format version: 1, or 2 if a step is `addWitness`, which a reader of format 1 must not take for damage |
  * | 1 | transition: 0 auto, 1 implicit, 2 explicit |
  * | 2 | how many steps |
  *
@@ -23,20 +23,24 @@ import {
  * | bytes | what |
  * | --- | --- |
  * | 8 | node id |
- * | 1 | type: 1 addVoter, 2 addLearner, 3 removeNode, 4 updateNode |
+ * | 1 | type: 1 addVoter, 2 addLearner, 3 removeNode, 4 updateNode, 5 addWitness |
  * | 1 | 1 if it has a context, otherwise 0 |
  * | 2 | the context's length |
  * | … | the context |
  */
 const version = 1;
+const witnessVersion = 2;
 const headerBytes = 4;
 const stepBytes = 12;
 const what = "configuration change";
 
 const transitionCodes: Readonly<Record<Transition, number>> = { auto: 0, implicit: 1, explicit: 2 };
 const transitionOf: readonly (Transition | undefined)[] = ["auto", "implicit", "explicit"];
-const typeCodes: Readonly<Record<MemberChangeType, number>> = { addVoter: 1, addLearner: 2, removeNode: 3, updateNode: 4 };
-const typeOf: readonly (MemberChangeType | undefined)[] = [undefined, "addVoter", "addLearner", "removeNode", "updateNode"];
+const typeCodes: Readonly<Record<MemberChangeType, number>> = { addVoter: 1, addLearner: 2, removeNode: 3, updateNode: 4, addWitness: 5 };
+const typeOf: readonly (MemberChangeType | undefined)[] = [undefined, "addVoter", "addLearner", "removeNode", "updateNode", "addWitness"];
+
+const versionOf = (changes: readonly MemberChange[]): number =>
+  changes.some(({ type }) => type === "addWitness") ? witnessVersion : version;
 
 /**
  * A change as the data of an entry of kind `configuration`.
@@ -48,7 +52,7 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
   let length = headerBytes;
   for (const { context } of change.changes) length += stepBytes + (context?.length ?? 0);
   const writer = new ByteWriter(length);
-  writer.u8(version);
+  writer.u8(versionOf(change.changes));
   writer.u8(transitionCodes[change.transition]);
   writer.u16(change.changes.length);
   for (const { type, nodeId, context } of change.changes) {
@@ -66,7 +70,7 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
   const reader = new ByteReader(bytes);
   if (reader.remaining < 1) return malformed(what, "they are empty");
   const found = reader.u8();
-  if (found !== version) return unknownVersion(what, found);
+  if (found !== version && found !== witnessVersion) return unknownVersion(what, found);
   if (bytes.length < headerBytes) return malformed(what, `${bytes.length} bytes are less than a header`);
   const transitionCode = reader.u8();
   const transition = transitionOf[transitionCode];
@@ -79,6 +83,7 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
     if (typeof step === "string") return malformed(what, `step ${read + 1} of ${count} ${step}`);
     changes.push(step);
   }
+  if (found !== versionOf(changes)) return malformed(what, `their steps are not those of format ${found}`);
   return reader.remaining === 0
     ? { accepted: true, value: { transition, changes } }
     : malformed(what, `${reader.remaining} bytes follow the last step`);

@@ -4,9 +4,10 @@ import { isNodeId } from "./validate.js";
 
 /**
  * What happens to one node. `addVoter` also promotes a learner; `addLearner` also demotes a voter; `removeNode` takes it out
- * whichever it was; `updateNode` changes no membership and only carries its context to whoever applies it.
+ * whichever it was; `updateNode` changes no membership and only carries its context to whoever applies it. `addWitness` adds a
+ * learner that is a witness, and stays one when `addVoter` promotes it.
  */
-export type MemberChangeType = "addVoter" | "addLearner" | "removeNode" | "updateNode";
+export type MemberChangeType = "addVoter" | "addLearner" | "removeNode" | "updateNode" | "addWitness";
 
 /** One step of a {@link ConfigurationChange}. */
 export interface MemberChange {
@@ -54,7 +55,7 @@ export function routeOf(change: ConfigurationChange): ChangeRoute {
 }
 
 const transitions: readonly string[] = ["auto", "implicit", "explicit"] satisfies Transition[];
-const changeTypes: readonly string[] = ["addVoter", "addLearner", "removeNode", "updateNode"] satisfies MemberChangeType[];
+const changeTypes: readonly string[] = ["addVoter", "addLearner", "removeNode", "updateNode", "addWitness"] satisfies MemberChangeType[];
 
 /**
  * Checks a change on its own, before it is proposed: types, ids and limits. Whether the membership admits it, the changer says.
@@ -78,7 +79,7 @@ export function validateConfigurationChange(change: ConfigurationChange): Member
 
 function validateStep({ type, nodeId, context }: MemberChange): MembershipRefusal | null {
   if (!changeTypes.includes(type))
-    return refuse("unknownChange", `${type} is no change: use addVoter, addLearner, removeNode or updateNode`);
+    return refuse("unknownChange", `${type} is no change: use addVoter, addLearner, addWitness, removeNode or updateNode`);
   if (nodeId !== 0 && !isNodeId(nodeId)) return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [nodeId]);
   if (context !== undefined && context.length > changeContextBytesMax) {
     const limit = `at most ${changeContextBytesMax} are allowed`;

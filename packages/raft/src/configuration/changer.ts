@@ -6,7 +6,7 @@ import { type Configuration, emptyConfiguration, isJoint, membersOf } from "./co
 import type { Membership, MembershipOutcome } from "./membership.js";
 import { type MembershipRefusal, type MembershipRefusalCode, refuse } from "./refusal.js";
 import { Roster } from "./roster.js";
-import { checkSize, validateConfiguration } from "./validate.js";
+import { checkSize, checkWitnesses, validateConfiguration } from "./validate.js";
 
 /** The membership of a node that was neither bootstrapped nor told of a group. */
 export const emptyMembership: Membership = { configuration: emptyConfiguration, progress: [] };
@@ -91,6 +91,11 @@ function takeApart(membership: Membership, changes: readonly MemberChange[]): Ro
   if (problem !== null) return problem;
   const { configuration, progress } = membership;
   const members = membersOf(configuration);
+  const full = changes.find(
+    ({ type, nodeId }) => type === "addWitness" && members.includes(nodeId) && !configuration.witnesses?.includes(nodeId),
+  );
+  if (full !== undefined)
+    return refuse("notWitness", `node ${full.nodeId} was added as one that holds the data: remove it first`, [full.nodeId]);
   const matches = (id: NodeId, at: number): boolean =>
     progress[at]?.id === id && progress[at].isLearner === configuration.learners.includes(id);
   if (members.length === progress.length && members.every(matches)) return new Roster(membership);
@@ -100,8 +105,8 @@ function takeApart(membership: Membership, changes: readonly MemberChange[]): Ro
 function finish(before: Membership, roster: Roster, lastIndex: Index): MembershipOutcome {
   if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0)) broken(`last index ${lastIndex}`);
   const membership = roster.toMembership(lastIndex);
-  const oversize = checkSize(membership.configuration);
-  if (oversize !== null) return { accepted: false, refusal: oversize };
+  const excess = checkSize(membership.configuration) ?? checkWitnesses(membership.configuration);
+  if (excess !== null) return { accepted: false, refusal: excess };
   const problem = validateConfiguration(membership.configuration);
   if (problem !== null) broken(`a change made the configuration unsound: ${problem?.message}`);
   const kept = roster.keptMembers();

@@ -15,6 +15,11 @@ export interface Configuration {
   readonly learnersNext: readonly NodeId[];
   /** While joint: the leader leaves it by itself as soon as the change is applied. Otherwise false. */
   readonly autoLeave: boolean;
+  /**
+   * Those of the members above that are sent no commands and no state, only the terms of the log and the membership, and never lead. A member is
+   * one from when it is added until it is removed. Absent where there are none. Source: thesis §11.7.2.
+   */
+  readonly witnesses?: readonly NodeId[];
 }
 
 /** Nobody: a node that was neither bootstrapped nor told of a group. */
@@ -44,19 +49,25 @@ export function membersOf(configuration: Configuration): NodeId[] {
   return [...new Set([...voters, ...votersOutgoing, ...learners])].sort(ascending);
 }
 
+/** The voters of both halves that are no witnesses, each once. */
+export function fullVotersOf({ voters, votersOutgoing, witnesses = [] }: Configuration): NodeId[] {
+  return [...new Set([...voters, ...votersOutgoing])].filter((id) => !witnesses.includes(id));
+}
+
 /** Compares ids for sorting. */
 export function ascending(a: NodeId, b: NodeId): number {
   return a - b;
 }
 
 /** A configuration in a few words, for people. */
-export function describeConfiguration({ voters, votersOutgoing, learners, learnersNext }: Configuration): string {
+export function describeConfiguration({ voters, votersOutgoing, learners, learnersNext, witnesses = [] }: Configuration): string {
   const part = (name: string, ids: readonly NodeId[]): string[] => (ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`]);
   const parts = [
     ...part("voters", voters),
     ...part("outgoing voters", votersOutgoing),
     ...part("learners", learners),
     ...part("learners to be", learnersNext),
+    ...part("of these witnesses", witnesses),
   ];
   return parts.length === 0 ? "no members" : parts.join(", ");
 }

@@ -8,6 +8,8 @@ import type { NodeId } from "@octopii/interfaces";
  * - `noVotersYet`: a joint configuration needs voters to begin with.
  * - `noVotersLeft`: the change would leave nobody to vote.
  * - `jointRequired`: more than one voter would change in one step, so the old and the new majority might not overlap.
+ * - `tooManyWitnesses`: witnesses would be a majority of the voters, and could commit what none of the voters holds.
+ * - `notWitness`: a member that holds the data cannot become a witness.
  * - `tooManyMembers`, `tooManyChanges`, `contextTooLong`: over a documented limit.
  * - `invalidNodeId`, `unknownChange`: the request itself is malformed.
  * - `inconsistent`: the parts of a configuration contradict each other.
@@ -19,6 +21,8 @@ export type MembershipRefusalCode =
   | "noVotersYet"
   | "noVotersLeft"
   | "jointRequired"
+  | "tooManyWitnesses"
+  | "notWitness"
   | "tooManyMembers"
   | "tooManyChanges"
   | "contextTooLong"

@@ -9,6 +9,7 @@ interface Member {
   votes: boolean;
   votesOutgoing: boolean;
   learns: "no" | "now" | "afterJoint";
+  isWitness: boolean;
   /** What it had before the change; null for one whose progress begins anew. */
   known: MemberProgress | null;
 }
@@ -21,12 +22,13 @@ export class Roster {
   constructor({ configuration, progress }: Membership) {
     this.#autoLeave = configuration.autoLeave;
     for (const record of progress) {
-      this.#members.set(record.id, { votes: false, votesOutgoing: false, learns: "no", known: record });
+      this.#members.set(record.id, { votes: false, votesOutgoing: false, learns: "no", isWitness: false, known: record });
     }
     for (const id of configuration.voters) this.#member(id).votes = true;
     for (const id of configuration.votersOutgoing) this.#member(id).votesOutgoing = true;
     for (const id of configuration.learners) this.#member(id).learns = "now";
     for (const id of configuration.learnersNext) this.#member(id).learns = "afterJoint";
+    for (const id of configuration.witnesses ?? []) this.#member(id).isWitness = true;
   }
 
   get hasVoters(): boolean {
@@ -55,6 +57,7 @@ export class Roster {
       if (nodeId === 0) continue;
       if (type === "addVoter") this.#addVoter(nodeId);
       else if (type === "addLearner") this.#addLearner(nodeId);
+      else if (type === "addWitness") this.#addWitness(nodeId);
       else if (type === "removeNode") this.#remove(nodeId);
     }
   }
@@ -62,12 +65,14 @@ export class Roster {
   toMembership(lastIndex: Index): Membership {
     const ids = [...this.#members.keys()].sort(ascending);
     const pick = (has: (member: Member) => boolean): NodeId[] => ids.filter((id) => has(this.#member(id)));
+    const witnesses = pick((member) => member.isWitness);
     const configuration: Configuration = {
       voters: pick((member) => member.votes),
       votersOutgoing: pick((member) => member.votesOutgoing),
       learners: pick((member) => member.learns === "now"),
       learnersNext: pick((member) => member.learns === "afterJoint"),
       autoLeave: this.#autoLeave,
+      ...(witnesses.length > 0 && { witnesses }),
     };
     return { configuration, progress: ids.map((id) => this.#progressOf(id, lastIndex)) };
   }
@@ -92,6 +97,12 @@ export class Roster {
     member.learns = member.votesOutgoing ? "afterJoint" : "now";
   }
 
+  #addWitness(id: NodeId): void {
+    const member = this.#member(id);
+    member.isWitness = true;
+    if (!member.votes) this.#addLearner(id);
+  }
+
   #remove(id: NodeId): void {
     const member = this.#members.get(id);
     if (member === undefined) return;
@@ -107,7 +118,7 @@ export class Roster {
   #member(id: NodeId): Member {
     let member = this.#members.get(id);
     if (member === undefined) {
-      member = { votes: false, votesOutgoing: false, learns: "no", known: null };
+      member = { votes: false, votesOutgoing: false, learns: "no", isWitness: false, known: null };
       this.#members.set(id, member);
     }
     return member;

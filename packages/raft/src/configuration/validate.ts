@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, configurationMembersMax, isJoint } from "./configuration.js";
+import { type Configuration, configurationMembersMax, isJoint, membersOf } from "./configuration.js";
 import { type MembershipRefusal, refuse } from "./refusal.js";
 
-type List = "voters" | "votersOutgoing" | "learners" | "learnersNext";
-const lists: readonly List[] = ["voters", "votersOutgoing", "learners", "learnersNext"];
+type List = "voters" | "votersOutgoing" | "learners" | "learnersNext" | "witnesses";
+const lists: readonly List[] = ["voters", "votersOutgoing", "learners", "learnersNext", "witnesses"];
 
 /** Whether `id` can be a node's: a safe integer above 0. */
 export function isNodeId(id: number): boolean {
@@ -19,7 +19,7 @@ export function validateConfiguration(configuration: Configuration): MembershipR
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;
   }
-  return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration);
+  return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration) ?? checkWitnesses(configuration);
 }
 
 /** Refuses a configuration with more than {@link configurationMembersMax} members. */
@@ -29,14 +29,35 @@ export function checkSize(configuration: Configuration): MembershipRefusal | nul
   return members > configurationMembersMax ? tooManyMembers(members) : null;
 }
 
+/** Witnesses are members, and every quorum has somebody else in it. */
+export function checkWitnesses(configuration: Configuration): MembershipRefusal | null {
+  const { voters, votersOutgoing, witnesses } = configuration;
+  if (witnesses === undefined) return null;
+  for (const half of [voters, votersOutgoing]) {
+    const voting = common(witnesses, half);
+    if (2 * voting.length <= half.length) continue;
+    return refuse(
+      "tooManyWitnesses",
+      `witnesses ${voting.join(", ")} would be a majority of the voters: have more voters that hold the data`,
+      voting,
+    );
+  }
+  const members = membersOf(configuration);
+  return refuseAny(
+    witnesses.filter((id) => !members.includes(id)),
+    "are witnesses though they are neither voters nor learners",
+  );
+}
+
 function tooManyMembers(members: number): MembershipRefusal {
   return refuse("tooManyMembers", `${members} members are too many: remove some, at most ${configurationMembersMax} are allowed`);
 }
 
 function checkList(configuration: Configuration, name: List): MembershipRefusal | null {
-  if (configuration[name].length > configurationMembersMax) return tooManyMembers(configuration[name].length);
+  const ids = configuration[name] ?? [];
+  if (ids.length > configurationMembersMax) return tooManyMembers(ids.length);
   let previous = 0;
-  for (const id of configuration[name]) {
+  for (const id of ids) {
     if (!isNodeId(id)) return refuse("invalidNodeId", `${id} in ${name} is no node id: ids are safe integers above 0`, [id]);
     if (id <= previous) return refuse("inconsistent", `${name} must be ascending with each id once, but ${id} follows ${previous}`, [id]);
     previous = id;

@@ -46,6 +46,7 @@ export function campaignIfTold(raft: Replica): void {
 function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null {
   if (raft.role === "leader") return "leader";
   if (!raft.isVoter) return "notVoter";
+  if (!mayLead(raft)) return "witness";
   if (raft.log.restoringIndex !== 0) return "restoring";
   if (stalledPart(raft) !== null) return "stalled";
   // Our own vote must not depose a leader whose lease rests on our shield, whoever told us to campaign; only that leader itself may.
@@ -58,8 +59,10 @@ function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null 
 
 /** Whether the election timer drives this node at all. */
 export function mayCampaign(raft: Replica): boolean {
-  return (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && raft.log.restoringIndex === 0;
+  return (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && mayLead(raft) && raft.log.restoringIndex === 0;
 }
+
+const mayLead = ({ id, isWitness, fullVoters }: Replica): boolean => !isWitness && fullVoters.includes(id);
 
 /** Whether it campaigns because somebody said so. It goes on with that, however often it must ask: whoever shields a leader does not answer. */
 const isUnderOrders = (raft: Replica): boolean => raft.isCampaignOrdered && isCampaigning(raft);
@@ -198,8 +201,8 @@ export function handleVoteResponse(raft: Replica, message: RequestVoteResponse |
   if (!raft.votes.has(message.from)) raft.votes.set(message.from, message.granted);
   traceCount(raft, message);
   const result = raft.quorumVote((id) => raft.votes.get(id));
-  if (result === "lost") return raft.becomeFollower(raft.currentTerm, 0);
-  if (result === "pending") return;
+  if (result === "lost") raft.becomeFollower(raft.currentTerm, 0);
+  if (result !== "won") return;
   if (raft.role === "preCandidate") return askForVotes(raft, false);
   raft.becomeLeader();
   announceLeadership(raft);

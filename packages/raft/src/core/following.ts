@@ -2,13 +2,14 @@ import type { NodeId } from "@octopii/interfaces";
 import { decodeConfiguration, decodeConfigurationChange, restoreMembership } from "../configuration/index.js";
 import type { AppendEntries, Heartbeat, InstallSnapshot } from "../messages.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
-import { switchTo } from "./membership.js";
+import { hasUnappliedChange, switchTo } from "./membership.js";
 import { heedCommit, untold } from "./newcomer.js";
 import type { Replica } from "./replica.js";
 
 /** A follower takes entries, or says where the logs may match. Source: Raft §5.3. */
 export function handleAppendEntries(raft: Replica, message: AppendEntries): void {
   const { log } = raft;
+  if ((message.forWitness === true) !== raft.isWitness) return raft.drop(message, "witnessMismatch");
   heedCommit(raft, message.leaderCommit);
   // The sender is behind on what we have committed: tell it, so that it goes on from there.
   if (message.prevLogIndex < log.committedIndex) return acknowledge(raft, message.from, log.committedIndex);
@@ -86,7 +87,10 @@ export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
   raft.isToldToCampaign = false;
   raft.commitTo(message.commitIndex);
   const { group, id: from, currentTerm: term } = raft;
-  raft.send({ type: "HeartbeatResponse", group, from, to: message.from, term, readRound: message.readRound });
+  const answer = { type: "HeartbeatResponse", group, from, to: message.from, term, readRound: message.readRound } as const;
+  // Whoever replays the log may pass through configurations in which its id had a vote.
+  const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
+  raft.send(mayBeLearner ? Object.assign(answer, { work: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports } }) : answer);
 }
 
 function tellOfLoss(raft: Replica, { from: leader, term, commitIndex: acknowledgedIndex }: Heartbeat): void {
@@ -96,7 +100,9 @@ function tellOfLoss(raft: Replica, { from: leader, term, commitIndex: acknowledg
 }
 
 /** A follower takes a snapshot in the place of its log, or says how far it is without. Source: Raft §7. */
-export function handleInstallSnapshot(raft: Replica, { from, snapshot }: InstallSnapshot): void {
+export function handleInstallSnapshot(raft: Replica, message: InstallSnapshot): void {
+  const { from, snapshot, forWitness } = message;
+  if ((forWitness === true) !== raft.isWitness) return raft.drop(message, "witnessMismatch");
   const accepted = restoreSnapshot(raft, snapshot);
   // What a newcomer acknowledges may earn it a vote, so it has to know from when on it may use that: the next append tells.
   if (raft.votelessUntil === untold) return;

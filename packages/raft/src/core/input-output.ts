@@ -1,12 +1,13 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, ConfigurationChange, MembershipRefusalCode } from "../configuration/index.js";
-import type { Message } from "../messages.js";
+import type { Message, StateMachineWork } from "../messages.js";
+import type { Zones } from "../quorum/index.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
 import type { ReplicationState } from "./progress.js";
 
 /** Entries that the driver fetched from storage because the core's cache no longer held them. */
 export interface FetchedEntries {
-  /** The follower that they are for. */
+  /** The request's `peer`. */
   readonly peer: NodeId;
   /** The request's `from`. */
   readonly from: Index;
@@ -34,6 +35,8 @@ export interface ChangeRequest {
   readonly mustKeepVotes?: boolean;
   /** Refuse the change if one whom it names is no member: a removal may have come before it. */
   readonly mustBeMembers?: boolean;
+  /** Refuse the change if one whom it gives a vote has it already: a replacement would then leave a voter less. */
+  readonly mustGainVotes?: boolean;
 }
 
 /** What became of the snapshot that a follower was sent. */
@@ -64,11 +67,11 @@ export interface RaftInput {
   /** The highest `LogWrite.sequence` that is now on stable storage, all earlier ones included. */
   readonly durableSequence?: number | undefined;
   readonly applied?: Applied | undefined;
-  /** The state machine has finished a batch of a range that it is still at: it works, however long that takes. */
+  /** The state machine has finished a batch of a range that it is still at, or taken a chunk of a snapshot: it works, however long that takes. */
   readonly isApplying?: boolean | undefined;
   /** The state machine holds the snapshot of this index, which a {@link LogWrite} carried. What was applied comes from before it. */
   readonly restoredIndex?: Index | undefined;
-  /** A snapshot of our own is safe in storage, and followers may be sent it. Its index was applied. */
+  /** A snapshot of our own is safe in storage, and followers may be sent it. Its index was applied, and is durable in the log. */
   readonly snapshot?: SnapshotMetadata | undefined;
   /** Forget entries up to here; storage may drop them after this step. At or below the index of `snapshot`. */
   readonly compactTo?: Index | undefined;
@@ -76,6 +79,8 @@ export interface RaftInput {
   readonly messages?: readonly Message[] | undefined;
   /** Ticks of the clock that have passed. */
   readonly ticks?: number | undefined;
+  /** Somebody waits for the group: it must not be quiescent. Proposals, reads, orders and unreachable peers say so by themselves. */
+  readonly wake?: boolean | undefined;
   /** Peers that the network failed to reach. */
   readonly unreachable?: readonly NodeId[] | undefined;
   readonly snapshotReports?: readonly SnapshotReport[] | undefined;
@@ -87,6 +92,8 @@ export interface RaftInput {
   readonly enableElection?: boolean | undefined;
   /** As a follower, forget who leads: the next election need not wait until the leader's shield has expired. */
   readonly forgetLeader?: boolean | undefined;
+  /** Takes the place of the option `zones`. Ownership passes to the core. */
+  readonly zones?: Zones | null | undefined;
   /** Hand leadership to this voter. */
   readonly transferTo?: NodeId | undefined;
   /** Commands to append, in order. Ownership passes to the log. */
@@ -133,8 +140,18 @@ export interface ProposalResult {
   readonly refusal: ProposalRefusal | null;
 }
 
-/** Why a change was not proposed. `changePending`: an earlier one is not applied yet. The last two: see {@link ChangeRequest}. */
-export type ChangeRefusal = ProposalRefusal | MembershipRefusalCode | "changePending" | "wouldLoseQuorum" | "notMember";
+/**
+ * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who has outlived the quiescence is not known yet; ask
+ * again after a tick. The last three: see {@link ChangeRequest}.
+ */
+export type ChangeRefusal =
+  | ProposalRefusal
+  | MembershipRefusalCode
+  | "changePending"
+  | "waking"
+  | "wouldLoseQuorum"
+  | "notMember"
+  | "votesAlready";
 
 /** What became of the input's change. Accepted means appended; it takes effect when it is applied, unless another leader's entry replaces it. */
 export type ChangeResult =
@@ -152,7 +169,7 @@ export interface ApplyRange {
   readonly hasNext: boolean;
 }
 
-/** A wish to read `[from, to]` from storage for a follower that is behind the cache. */
+/** A wish to read `[from, to]` from storage for a follower that is behind the cache, or for this node itself. */
 export interface FetchRequest {
   readonly peer: NodeId;
   readonly from: Index;
@@ -174,7 +191,7 @@ export type ReadReady =
  */
 export interface RaftOutput {
   readonly write: LogWrite | null;
-  /** An `InstallSnapshot` among them goes with the data of its snapshot; how it went is told by `snapshotReports`. */
+  /** An `InstallSnapshot` among them goes with the data of its snapshot, unless it is `forWitness`; how it went is told by `snapshotReports`. */
   readonly messages: readonly Message[];
   readonly apply: ApplyRange | null;
   readonly fetch: readonly FetchRequest[];
@@ -207,6 +224,10 @@ export interface RaftStatus {
   readonly configurationIndex: Index;
   /** Whom a leader is handing over to; 0 for nobody. */
   readonly transferTarget: NodeId;
+  /** Whether this node was opened as a witness. */
+  readonly isWitness: boolean;
+  /** Its clocks stand still: see `quiesceTicks`. */
+  readonly isQuiescent: boolean;
   /** On the leader: what it knows of each member, itself included; otherwise empty. */
   readonly progress: readonly PeerProgress[];
 }
@@ -227,4 +248,8 @@ export interface PeerProgress {
   /** Appends with entries that it has not answered. */
   readonly inflight: number;
   readonly isInflightFull: boolean;
+  /** Of a learner: how far its state machine is, by its last answer to a heartbeat. */
+  readonly work?: StateMachineWork;
+  /** With `work`: how many heartbeats of this leader it has answered. */
+  readonly heartbeats?: number;
 }

@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import { fullVotersOf } from "../configuration/configuration.js";
 import {
   applyConfigurationChange,
   type Configuration,
@@ -11,7 +12,7 @@ import {
   type MembershipOutcome,
   restoreMembership,
 } from "../configuration/index.js";
-import { majorityVoteResult } from "../quorum/index.js";
+import { majorityVoteResult, twoZonesIndex } from "../quorum/index.js";
 import type { Entry, Index } from "../types.js";
 import type { ChangeRefusal, ChangeRequest } from "./input-output.js";
 import { confirmReads } from "./read-index.js";
@@ -42,15 +43,34 @@ export function changeFor({ configuration }: Replica, { change, mustKeepVotes = 
 export function judgeChange(raft: Replica, request: ChangeRequest): { refusal: ChangeRefusal; reason: string } | null {
   const stranger = request.mustBeMembers === true ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId)) : undefined;
   if (stranger !== undefined) return { refusal: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
+  const voter = request.change.changes.find(({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId));
+  if (request.mustGainVotes === true && voter !== undefined)
+    return { refusal: "votesAlready", reason: `node ${voter.nodeId} has got a vote meanwhile` };
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, request.change),
   );
   if (!outcome.accepted) return { refusal: outcome.refusal.code, reason: outcome.refusal.message };
   const { voters } = outcome.membership.configuration;
-  if (!request.mustKeepQuorum || majorityVoteResult(voters, (id) => isWorking(raft, id)) === "won") return null;
+  const isEnough = (works: (id: NodeId) => boolean): boolean => canCommit(raft, outcome.membership.configuration, works);
+  if (!request.mustKeepQuorum || isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)) return null;
+  if (isEnough((id) => isWorking(raft, id)))
+    return { refusal: "waking", reason: "the group was quiescent, and not enough voters have answered since" };
   const silent = voters.filter((id) => !isWorking(raft, id));
+  if (majorityVoteResult(voters, (id) => isWorking(raft, id)) === "won") {
+    const remedy = canCommit(raft, raft.configuration, (id) => isWorking(raft, id))
+      ? "tell every voter of new ones by setZones first"
+      : "nor are they now, so call setZones(null), make the change, and set the zones again";
+    const reason = `it would leave voters ${voters.join(", ")}, and those that work are not in two zones: ${remedy}`;
+    return { refusal: "wouldLoseQuorum", reason };
+  }
   const reason = `it would leave voters ${voters.join(", ")}, of whom ${silent.join(", ")} have not been heard of lately, or store nothing, and so no quorum`;
   return { refusal: "wouldLoseQuorum", reason };
+}
+
+/** Whether those of the incoming voters that work are enough. */
+function canCommit({ zones }: Replica, configuration: Configuration, works: (id: NodeId) => boolean): boolean {
+  if (majorityVoteResult(configuration.voters, works) !== "won") return false;
+  return zones === null || twoZonesIndex(fullVotersOf({ ...configuration, votersOutgoing: [] }), zones, (id) => Number(works(id))) > 0;
 }
 
 function isWorking(raft: Replica, id: NodeId): boolean {

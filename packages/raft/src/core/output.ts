@@ -1,4 +1,4 @@
-import type { HardState } from "../types.js";
+import type { HardState, Index } from "../types.js";
 import type { ApplyRange, ChangeResult, LogWrite, ProposalResult, RaftOutput } from "./input-output.js";
 import type { Replica } from "./replica.js";
 
@@ -46,21 +46,31 @@ function takeWrite(raft: Replica, last: HardState): LogWrite | null {
   return { sequence, hardState, snapshot, entries, lazy, awaited, releases };
 }
 
-function hardStateOf({ currentTerm, votedFor, votelessUntil, log: { committedIndex: commitIndex } }: Replica): HardState {
-  return votelessUntil === 0 ? { currentTerm, votedFor, commitIndex } : { currentTerm, votedFor, commitIndex, votelessUntil };
+function hardStateOf({ currentTerm, votedFor, votelessUntil, isWitness, log: { committedIndex: commitIndex } }: Replica): HardState {
+  const state = votelessUntil === 0 ? { currentTerm, votedFor, commitIndex } : { currentTerm, votedFor, commitIndex, votelessUntil };
+  return isWitness ? { ...state, isWitness } : state;
 }
 
-function takeApplicable({ log, config }: Replica): ApplyRange | null {
+/** How far the state machine may go. A change of the membership never goes ahead of the disk: a restart must find it. */
+function applicableIndexOf({ log, config, changesAhead }: Replica): Index {
+  const { committedIndex, durableIndex } = log;
+  if (config.applyAheadBytesMax === 0 || committedIndex <= durableIndex || changesAhead.length > 0) return log.applicableIndex;
+  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.applyAheadBytesMax ? committedIndex : durableIndex;
+}
+
+function takeApplicable(raft: Replica): ApplyRange | null {
+  const { log, config } = raft;
+  const applicableIndex = applicableIndexOf(raft);
   // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes before everything that follows it.
-  if (log.restoringIndex !== 0 || log.applyingIndex !== log.appliedIndex || log.applyingIndex >= log.applicableIndex) return null;
+  if (log.restoringIndex !== 0 || log.applyingIndex !== log.appliedIndex || log.applyingIndex >= applicableIndex) return null;
   const from = log.applyingIndex + 1;
   if (!log.isCached(from)) {
-    const to = Math.min(log.applicableIndex, log.firstCachedIndex - 1);
+    const to = Math.min(applicableIndex, log.firstCachedIndex - 1);
     log.applyingIndex = to;
-    return { from, to, entries: null, hasNext: to < log.applicableIndex };
+    return { from, to, entries: null, hasNext: to < applicableIndex };
   }
-  const entries = log.cached(from, Math.min(log.applicableIndex, from + applyEntriesMax - 1), config.applyBytesMax);
+  const entries = log.cached(from, Math.min(applicableIndex, from + applyEntriesMax - 1), config.applyBytesMax);
   const to = from + entries.length - 1;
   log.applyingIndex = to;
-  return { from, to, entries, hasNext: to < log.applicableIndex };
+  return { from, to, entries, hasNext: to < applicableIndex };
 }

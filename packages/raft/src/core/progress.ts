@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { StateMachineWork } from "../messages.js";
 import type { Index } from "../types.js";
 import { Inflights } from "./inflights.js";
 import type { PeerProgress } from "./input-output.js";
@@ -20,6 +21,7 @@ export class Progress {
   readonly id: NodeId;
   readonly inflights: Inflights;
   isLearner: boolean;
+  isWitness = false;
   state: ReplicationState = "probe";
   /** The highest index known to be durable on the follower and equal to ours. */
   matchIndex: Index;
@@ -27,12 +29,18 @@ export class Progress {
   nextIndex: Index;
   /** It answered since the last check of the quorum, or was added since: a newcomer has until the next one to answer. */
   recentlyActive = false;
+  /** All that is known of it is from before the group was quiescent, however long ago that is. */
+  isPresumed = false;
+  /** This leader is too new to have missed it. */
+  isUntried = false;
   /** It was heard of since the last check. */
   #heard = false;
   /** It was heard of between the last check and the one before. */
   #heardBefore = false;
   /** It stored nothing from one check to the next, though it lacked entries all the while: its disk may hang. */
   #hangs = false;
+  /** At the last check it lacked entries that were there at the one before. */
+  #lags = false;
   /** How far it held the log at the last check, and how far the log reached then. */
   #heldAtCheck: Index = 0;
   #wantedAtCheck: Index;
@@ -42,6 +50,9 @@ export class Progress {
   resumedInTick = -1;
   /** In `snapshot`: what it was sent; otherwise 0. */
   pendingSnapshot: Index = 0;
+  /** See {@link PeerProgress}. */
+  work: StateMachineWork | undefined;
+  heartbeats = 0;
   /** The highest commit index that a message in this state has told it. */
   sentCommit: Index = 0;
   /** The tick in which a heartbeat last lowered `sentCommit`. */
@@ -91,8 +102,10 @@ export class Progress {
   /** The quorum was checked: activity counts anew. @param lastIndex - of the leader's log. */
   beginActivityPeriod(isOwn: boolean, lastIndex: Index): void {
     this.#hangs = this.matchIndex === this.#heldAtCheck && this.matchIndex < this.#wantedAtCheck;
+    this.#lags = this.matchIndex < this.#wantedAtCheck;
     this.#heldAtCheck = this.matchIndex;
     this.#wantedAtCheck = lastIndex;
+    this.isUntried = false;
     this.#heardBefore = this.#heard;
     this.#heard = false;
     this.recentlyActive = isOwn;
@@ -100,6 +113,7 @@ export class Progress {
 
   /** It answered. */
   answered(): void {
+    this.isPresumed = false;
     this.recentlyActive = true;
     this.#heard = true;
   }
@@ -112,6 +126,11 @@ export class Progress {
   /** It was heard of within the last election timeout, or a little before, and stores what it is sent: it can help to commit. */
   get worksLately(): boolean {
     return (this.#heard || this.#heardBefore) && !this.#hangs;
+  }
+
+  /** It works, and is no further behind than an election timeout or two: it is worth waiting for. */
+  get keepsUp(): boolean {
+    return this.isUntried || (this.worksLately && !this.#lags);
   }
 
   becomeProbe(): void {
@@ -145,6 +164,7 @@ export class Progress {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;
     this.#hangs = false;
+    if (index >= this.#wantedAtCheck) this.#lags = false;
     this.nextIndex = Math.max(this.nextIndex, index + 1);
     this.flowPaused = false;
     return true;
@@ -203,6 +223,7 @@ export class Progress {
       pendingSnapshot,
       inflight: inflights.count,
       isInflightFull: inflights.isFull,
+      ...(this.work !== undefined && { work: this.work, heartbeats: this.heartbeats }),
     };
   }
 }

@@ -2,10 +2,11 @@ import type { NodeId, Random } from "@octopii/interfaces";
 import { broken } from "../assert.js";
 import { type Configuration, validateConfiguration } from "../configuration/index.js";
 import { type LogStart, RaftLog } from "../log/raft-log.js";
-import type { Message } from "../messages.js";
+import type { Message, Wake } from "../messages.js";
 import { type RaftCoreOptions, resolveRaftCoreOptions } from "../options.js";
 import type { TraceSink } from "../trace.js";
 import type { GroupId, HardState, Index, SnapshotMetadata, Term } from "../types.js";
+import { checkPlacement } from "./degradation.js";
 import {
   answerPreVote,
   answerVote,
@@ -27,9 +28,10 @@ import type { Applied, RaftInput, RaftOutput, RaftStatus } from "./input-output.
 import { applyConfigurations, forgetAppliedChanges, hasUnappliedChange, leaveJointIfDue } from "./membership.js";
 import { takeOutput } from "./output.js";
 import { propose, proposeChange } from "./proposing.js";
+import { callForLeader, handleQuiesce, handleWake, quiesceIfIdle, wakeForInput, wakeForMessage } from "./quiescence.js";
 import { beat, confirmReadsOfStep, handleReadIndex, handleReadIndexResponse, requestRead } from "./read-index.js";
 import { Replica } from "./replica.js";
-import { handleAppendEntriesResponse, handleFetched, handleHeartbeatResponse, handleOwnDurability } from "./replication.js";
+import { handleAppendEntriesResponse, handleFetched, handleHeartbeatResponse, handleOwnDurability, setZones } from "./replication.js";
 import { endLingering, handleSnapshotReport, handleUnreachable, sendAllDue, sendDue } from "./sending.js";
 import { beginSettling, endSettling } from "./settling.js";
 import { countStall, stalledPart } from "./stall.js";
@@ -92,14 +94,11 @@ export class RaftCore {
     this.#takeStorage(input);
     if (input.messages !== undefined) for (const message of input.messages) this.#receive(message);
     for (let tick = 0; tick < (input.ticks ?? 0); tick++) this.#tick();
+    wakeForInput(raft, input);
     if (input.unreachable !== undefined) for (const id of input.unreachable) handleUnreachable(raft, id);
     if (input.snapshotReports !== undefined)
       for (const { peer, delivered } of input.snapshotReports) handleSnapshotReport(raft, peer, delivered);
-    if (input.orderCampaign === true) orderCampaign(raft);
-    if (input.campaign === true) campaign(raft, "timeout", true);
-    if (input.enableElection !== undefined) enableElection(raft, input.enableElection);
-    if (input.forgetLeader === true) forgetLeader(raft);
-    if (input.transferTo !== undefined) transferLeadership(raft, input.transferTo);
+    this.#takeOrders(input);
     const proposed = input.proposals === undefined ? null : propose(raft, input.proposals);
     const changed = input.change === undefined ? null : proposeChange(raft, input.change);
     if (input.abandonedReads !== undefined) for (const id of input.abandonedReads) raft.reads.takeForwarded(id);
@@ -138,6 +137,16 @@ export class RaftCore {
     return restoringIndex === 0 ? appliedIndex : 0;
   }
 
+  /** The snapshot that is to take the place of the state, or is taking it; 0 for none. */
+  get restoringIndex(): Index {
+    return this.#raft.log.restoringIndex;
+  }
+
+  /** While it is, ticks only tell whether the state machine hangs: a driver may stop its timer when that is idle. */
+  get isQuiescent(): boolean {
+    return this.#raft.isQuiescent;
+  }
+
   get currentTerm(): Term {
     return this.#raft.currentTerm;
   }
@@ -174,6 +183,8 @@ export class RaftCore {
       configuration: raft.configuration,
       configurationIndex: raft.configurationIndex,
       transferTarget: raft.transferTarget,
+      isWitness: raft.isWitness,
+      isQuiescent: raft.isQuiescent,
       progress: raft.progress.map((progress) => progress.view()),
     };
   }
@@ -183,7 +194,10 @@ export class RaftCore {
     const raft = this.#raft;
     if (input.durableSequence !== undefined) this.#onDurable(input.durableSequence);
     if (input.applied !== undefined) this.#onApplied(input.applied);
-    if (input.isApplying === true) raft.unappliedTicks = 0;
+    if (input.isApplying === true) {
+      raft.unappliedTicks = 0;
+      raft.workReports++;
+    }
     if (input.restoredIndex !== undefined) {
       raft.log.markRestored(input.restoredIndex);
       raft.unappliedTicks = 0;
@@ -193,6 +207,17 @@ export class RaftCore {
     if (raft.role !== "leader") raft.log.shrinkCache(raft.log.durableIndex);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (input.fetched !== undefined) for (const fetched of input.fetched) handleFetched(raft, fetched);
+  }
+
+  /** What whoever runs this node has told it to do. */
+  #takeOrders(input: RaftInput): void {
+    const raft = this.#raft;
+    if (input.orderCampaign === true) orderCampaign(raft);
+    if (input.campaign === true) campaign(raft, "timeout", true);
+    if (input.enableElection !== undefined) enableElection(raft, input.enableElection);
+    if (input.forgetLeader === true) forgetLeader(raft);
+    if (input.zones !== undefined) setZones(raft, input.zones);
+    if (input.transferTo !== undefined) transferLeadership(raft, input.transferTo);
   }
 
   #onDurable(sequence: number): void {
@@ -251,6 +276,8 @@ export class RaftCore {
     if (isResponse(message) && message.from !== raft.id && !this.knows(message.from)) return raft.drop(message, "unknownSender");
     // These a stranger never sends, and by its term alone it would depose a leader.
     if (message.term > raft.currentTerm && isAmongMembers(message) && !this.knows(message.from)) return raft.drop(message, "unknownSender");
+    if (message.type === "Wake") return handleWake(raft, message);
+    wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;
     if (message.term < raft.currentTerm) return this.#answerFromThePast(message);
     this.#dispatch(message);
@@ -307,7 +334,7 @@ export class RaftCore {
     raft.drop(message, "staleTerm");
   }
 
-  #dispatch(message: Message): void {
+  #dispatch(message: Exclude<Message, Wake>): void {
     const raft = this.#raft;
     switch (message.type) {
       case "RequestVote":
@@ -323,6 +350,8 @@ export class RaftCore {
         return this.#followSender(message) ? handleInstallSnapshot(raft, message) : undefined;
       case "Heartbeat":
         return this.#followSender(message) ? handleHeartbeat(raft, message) : undefined;
+      case "Quiesce":
+        return this.#followSender(message) ? handleQuiesce(raft, message) : undefined;
       case "AppendEntriesResponse":
         return raft.role === "leader" ? handleAppendEntriesResponse(raft, message) : raft.drop(message, "unexpected");
       case "HeartbeatResponse":
@@ -335,6 +364,7 @@ export class RaftCore {
         return raft.role === "follower" && message.from === raft.leaderId
           ? campaign(raft, "transfer", true)
           : raft.drop(message, "unexpected");
+      case "SnapshotKept":
       case "ForwardProposals":
       case "ForwardProposalsResponse":
         // They are the driver's.
@@ -352,17 +382,21 @@ export class RaftCore {
     if (raft.role !== "follower") raft.becomeFollower(raft.currentTerm, message.from);
     else if (raft.leaderId === 0) raft.follow(message.from);
     raft.electionElapsedTicks = -raft.ticksToCount;
+    raft.silentLeader = 0;
     return true;
   }
 
   #tick(): void {
     const raft = this.#raft;
+    if (raft.isQuiescent) return countStall(raft);
     raft.tickCount++;
     if (raft.olderShieldTicks > 0) raft.olderShieldTicks--;
     raft.electionElapsedTicks++;
     countStall(raft);
     if (raft.role === "leader") return this.#tickLeader();
+    if (raft.role === "follower" && raft.leaderId === 0) callForLeader(raft);
     if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
+    if (raft.leaderId !== 0) raft.silentLeader = raft.leaderId;
     // If something keeps us from it, the time that we have waited stands: we try again, and shield no leader meanwhile.
     if (mayCampaign(raft)) campaign(raft, "timeout", !raft.isElectionEnabled);
     // Whoever asks us must not be sent to a leader that is gone.
@@ -384,12 +418,14 @@ export class RaftCore {
         raft.trace({ type: "quorumLost", term: raft.currentTerm });
         return raft.becomeFollower(raft.currentTerm, 0);
       }
+      checkPlacement(raft);
     }
     if (raft.transferTarget !== 0 && ++raft.transferElapsedTicks >= raft.config.electionTicks) {
       abortTransfer(raft);
       // It may have waited for the transfer.
       leaveJointIfDue(raft);
     }
+    if (quiesceIfIdle(raft)) return;
     if (raft.heartbeatElapsedTicks >= raft.config.heartbeatTicks) beat(raft);
     // The word to campaign may be lost, or come before the target has applied the change that gave it its vote.
     if (raft.transferTarget !== 0) continueTransfer(raft, raft.transferTarget);
@@ -409,5 +445,5 @@ function isFromLeader({ type }: Message): boolean {
 
 /** What a member says to those that it knows to be members, and that know it: whoever is new has been sent entries before. */
 function isAmongMembers({ type }: Message): boolean {
-  return type === "TimeoutNow" || type === "ReadIndex" || type === "ReadIndexResponse";
+  return type === "TimeoutNow" || type === "Quiesce" || type === "ReadIndex" || type === "ReadIndexResponse";
 }

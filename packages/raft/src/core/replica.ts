@@ -1,11 +1,12 @@
 import type { NodeId, Random } from "@octopii/interfaces";
+import { fullVotersOf } from "../configuration/configuration.js";
 import { type Configuration, membersOf } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
 import type { Message } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
-import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
+import { jointCommittedIndex, jointVoteResult, twoZonesIndex, type VoteResult, type Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
-import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
+import type { Degradation, DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import type { Entry, GroupId, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
 import type { FetchRequest, ReadReady } from "./input-output.js";
 import { Lease } from "./lease.js";
@@ -23,6 +24,14 @@ export interface ReplicaStart {
   readonly log: RaftLog;
 }
 
+/** How far a leader has looked through its log for changes of the membership that are not in effect yet, and what they come to. */
+export interface Outlook {
+  index: Index;
+  configuration: Configuration;
+  /** From when on storage may be asked, or asked again. */
+  fetchInTick: number;
+}
+
 /**
  * The state of one replica, and the moves that every part of the protocol shares: changing role, sending, appending.
  * Elections, replication, membership and reads are functions over it, each in its own file.
@@ -30,6 +39,8 @@ export interface ReplicaStart {
 export class Replica {
   readonly id: NodeId;
   readonly group: GroupId;
+  /** By its own storage, whatever a configuration says. */
+  readonly isWitness: boolean;
   readonly config: RaftCoreConfig;
   readonly log: RaftLog;
   readonly reads: PendingReads;
@@ -40,6 +51,9 @@ export class Replica {
   configuration: Configuration;
   /** Where it comes from: of its entry, or of a snapshot. */
   configurationIndex: Index;
+  /** Those of its voters that hold the data. */
+  fullVoters: readonly NodeId[];
+  zones: Zones | null;
   role: Role = "follower";
   currentTerm: Term;
   votedFor: NodeId;
@@ -55,10 +69,16 @@ export class Replica {
   tickCount = 0;
   electionElapsedTicks = 0;
   heartbeatElapsedTicks = 0;
+  /** On a leader: ticks in which the group had nothing to do. */
+  idleTicks = 0;
+  /** Ticks count towards a stall, and nothing else. */
+  isQuiescent = false;
   /** Ticks since storage last reported a write, while it had one to report. */
   unstoredTicks = 0;
   /** Ticks since the state machine last finished a batch, while it had one. */
   unappliedTicks = 0;
+  /** How often it has told that it is at work. */
+  workReports = 0;
   /** Ticks of this step that are still to be counted: they passed before its messages were read. */
   ticksToCount = 0;
   /** What the election timeout varies by. */
@@ -99,6 +119,11 @@ export class Replica {
   settlingIndex: Index = 0;
   /** Indexes of configuration entries that this process saw appended and that are not applied yet, ascending. */
   changesAhead: Index[] = [];
+  outlook: Outlook | null = null;
+  /** On a leader: what it has told last. */
+  degradation: Degradation | null = null;
+  /** The leader that this node has waited for in vain, until it hears of one again; otherwise 0. */
+  silentLeader: NodeId = 0;
   /** The last term in which it was told that entries are missing which this node has acknowledged. */
   lossToldInTerm: Term = 0;
   /** Entries up to here came from a restart, and may hold changes that `changesAhead` does not list. */
@@ -121,9 +146,12 @@ export class Replica {
   constructor(start: ReplicaStart, config: RaftCoreConfig, random: Random, trace: TraceSink | null) {
     this.id = start.id;
     this.group = start.group;
+    this.isWitness = start.hardState.isWitness === true;
     this.config = config;
     this.log = start.log;
     this.configuration = start.configuration;
+    this.fullVoters = fullVotersOf(start.configuration);
+    this.zones = config.zones && { ...config.zones };
     this.configurationIndex = start.log.appliedIndex;
     this.snapshot = start.snapshot;
     this.currentTerm = start.hardState.currentTerm;
@@ -167,6 +195,16 @@ export class Replica {
   /** The highest index that a quorum, or both quorums of a joint configuration, holds. */
   quorumMatchIndex(): Index {
     return jointCommittedIndex(this.configuration.voters, this.configuration.votersOutgoing, this.#matchIndexOf);
+  }
+
+  /** What a quorum holds, and where there are zones, two of them. */
+  committableIndex(): Index {
+    return this.withinZones(this.quorumMatchIndex());
+  }
+
+  /** `index`, or less if two zones do not hold so much. */
+  withinZones(index: Index): Index {
+    return this.zones === null ? index : Math.min(index, twoZonesIndex(this.fullVoters, this.zones, this.#matchIndexOf));
   }
 
   /** The latest read round that a quorum has confirmed. */
@@ -241,6 +279,8 @@ export class Replica {
     const { learners } = this.configuration;
     for (const id of membersOf(this.configuration)) this.#addProgress(id, learners.includes(id), this.log.lastIndex + 1);
     for (const id of electors) this.progressOf(id)?.heardOf();
+    for (const progress of this.progress) progress.isUntried = progress.id !== this.silentLeader;
+    this.silentLeader = 0;
     const own = this.progressOf(this.id);
     if (own === undefined) return;
     own.matchIndex = this.log.durableIndex;
@@ -252,6 +292,7 @@ export class Replica {
   /** Takes a configuration into effect. @param added - members whose progress begins anew. */
   configure(configuration: Configuration, index: Index, added: readonly NodeId[]): void {
     this.configuration = configuration;
+    this.fullVoters = fullVotersOf(configuration);
     this.configurationIndex = index;
     this.trace({ type: "configuration", index, configuration });
     if (this.role !== "leader") return;
@@ -331,6 +372,8 @@ export class Replica {
     this.isToldToCampaign = false;
     this.unappliedBytes = 0;
     this.settlingIndex = 0;
+    this.outlook = null;
+    this.degradation = null;
     this.pendingChangeIndex = 0;
     this.votes.clear();
     this.progress = [];
@@ -342,6 +385,7 @@ export class Replica {
   #addProgress(id: NodeId, isLearner: boolean, nextIndex: Index): Progress {
     const { inflightCountMax, inflightBytesMax } = this.config;
     const progress = new Progress(id, isLearner, 0, nextIndex, inflightCountMax, inflightBytesMax);
+    progress.isWitness = this.configuration.witnesses?.includes(id) ?? false;
     this.progress.push(progress);
     this.#progressById.set(id, progress);
     return progress;

@@ -1,8 +1,10 @@
 import { encodeConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, HeartbeatResponse } from "../messages.js";
+import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
 import { type Entry, type EntryKind, entryMemoryBytes, entryWireBytes, type Index } from "../types.js";
 import type { FetchedEntries } from "./input-output.js";
+import { handleOwnFetched } from "./outlook.js";
 import type { Progress } from "./progress.js";
 import { confirmReads, releaseEarlyReads } from "./read-index.js";
 import type { Replica } from "./replica.js";
@@ -34,6 +36,7 @@ export function appendOwn(raft: Replica, kind: EntryKind, datas: readonly Uint8A
 
 /** Entries that an earlier step asked storage for. */
 export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
+  if (fetched.peer === raft.id) return handleOwnFetched(raft, fetched);
   const progress = raft.progressOf(fetched.peer);
   if (progress === undefined || progress.awaitingReadFrom !== fetched.from) return;
   progress.endRead();
@@ -89,6 +92,8 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   const progress = raft.progressOf(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
   progress.answered();
+  progress.work = message.work;
+  progress.heartbeats++;
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
   // Read rounds bring such answers by the thousand, and each would have us repeat what is still on its way.
   if (isBehind && progress.resumedInTick !== raft.tickCount) {
@@ -118,13 +123,19 @@ export function handleOwnDurability(raft: Replica): void {
   if (own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex)) broadcastCommit(raft);
 }
 
+/** What has waited for a zone that counts no more is committed at once. */
+export function setZones(raft: Replica, zones: Zones | null): void {
+  raft.zones = zones;
+  if (raft.role === "leader" && advanceCommit(raft, raft.log.lastIndex)) broadcastCommit(raft);
+}
+
 /**
  * Commits what a quorum holds, counting only entries of our own term. Source: Raft §5.4.2, figure 8.
  * @param heldIndex - how far somebody was heard to hold the log: nothing beyond it is new.
  */
 export function advanceCommit(raft: Replica, heldIndex: Index): boolean {
   if (heldIndex <= raft.log.committedIndex) return false;
-  const index = raft.quorumMatchIndex();
+  const index = raft.committableIndex();
   if (raft.log.termAt(index) !== raft.currentTerm) return false;
   if (!raft.commitTo(index)) return false;
   releaseEarlyReads(raft);

@@ -1,7 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
+import type { AppendEntries } from "../messages.js";
 import type { Entry } from "../types.js";
 import type { Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
+import { withoutCommands, witnessedIndex } from "./witness.js";
 
 const nothing: readonly Entry[] = [];
 
@@ -24,7 +26,8 @@ export function broadcastEntries(raft: Replica): void {
 export function sendDue(raft: Replica): void {
   for (const progress of raft.progress) {
     const { due } = progress;
-    if (due === "nothing") continue;
+    // What a witness may be sent moves with what others do.
+    if (due === "nothing" && !progress.isWitness) continue;
     progress.due = "nothing";
     if (sendAppend(raft, progress, due === "always")) while (sendAppend(raft, progress, false));
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
@@ -56,23 +59,23 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
   const from = progress.nextIndex;
   // What it would continue from was compacted away.
   if (from <= log.compactedIndex) return sendSnapshot(raft, progress);
-  if (!hasEntriesFor(raft, progress)) {
+  const to = progress.isWitness ? witnessedIndex(raft) : log.lastIndex;
+  if (from > to || !isTimeForEntries(raft, progress)) {
     if (evenIfEmpty) emitAppend(raft, progress, nothing, 0);
     return evenIfEmpty;
   }
   if (!log.isCached(from)) {
     progress.beginRead(from, raft.tickCount, config.electionTicks);
-    raft.fetches.push({ peer: progress.id, from, to: log.lastIndex, maxBytes: config.appendBytesMax });
+    raft.fetches.push({ peer: progress.id, from, to: Math.min(to, log.durableIndex), maxBytes: config.appendBytesMax });
     return false;
   }
-  const entries = log.cached(from, log.lastIndex, config.appendBytesMax);
+  const entries = log.cached(from, to, config.appendBytesMax);
   emitAppend(raft, progress, entries, log.wireBytes(from, from + entries.length - 1));
   return true;
 }
 
-/** Whether there are entries to send, and now is the time: with several messages in flight the next waits until it is full. */
-function hasEntriesFor({ log, config }: Replica, { nextIndex, state, inflights }: Progress): boolean {
-  if (nextIndex > log.lastIndex) return false;
+/** With several messages in flight the next waits until it is full. */
+function isTimeForEntries({ log, config }: Replica, { nextIndex, state, inflights }: Progress): boolean {
   if (state !== "replicate") return true;
   if (inflights.isFull) return false;
   return inflights.count < config.eagerAppendsMax || log.wireBytesReach(nextIndex, config.appendBytesMax);
@@ -84,7 +87,18 @@ export function emitAppend(raft: Replica, progress: Progress, entries: readonly 
   const { group, id: from, currentTerm: term, log } = raft;
   const leaderCommit = log.committedIndex;
   const prevLogTerm = log.termAt(prevLogIndex);
-  raft.send({ type: "AppendEntries", group, from, to: progress.id, term, prevLogIndex, prevLogTerm, entries, leaderCommit });
+  const message: AppendEntries = {
+    type: "AppendEntries",
+    group,
+    from,
+    to: progress.id,
+    term,
+    prevLogIndex,
+    prevLogTerm,
+    entries,
+    leaderCommit,
+  };
+  raft.send(progress.isWitness ? withoutCommands(message) : message);
   progress.sent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
 }
 
@@ -96,7 +110,7 @@ function sendSnapshot(raft: Replica, progress: Progress): false {
   raft.traceProgress("snapshotSent", progress);
   progress.becomeSnapshot(snapshot.index);
   raft.traceProgress("snapshotPaused", progress);
-  raft.send({ type: "InstallSnapshot", group, from, to: progress.id, term, snapshot });
+  raft.send({ type: "InstallSnapshot", group, from, to: progress.id, term, snapshot, ...(progress.isWitness && { forWitness: true }) });
   return false;
 }
 

@@ -40,7 +40,7 @@ export function endSettling(raft: Replica): void {
 /** Nothing follows the last entry, since a leader that leaves takes no proposals. So whoever holds that one can be elected at once. */
 function handOver(raft: Replica): void {
   const { log, currentTerm, configuration, transferTarget } = raft;
-  const isReady = (id: NodeId): boolean => raft.progressOf(id)?.matchIndex === log.lastIndex;
+  const isReady = (id: NodeId): boolean => raft.fullVoters.includes(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
   // Two that campaign at once would share the votes.
   const successor = isReady(transferTarget) ? transferTarget : configuration.voters.find(isReady);
   if (successor !== undefined) sendTimeoutNow(raft, successor);

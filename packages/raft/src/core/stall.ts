@@ -6,7 +6,10 @@ export function countStall(raft: Replica): void {
   const { log, writes } = raft;
   const wasStalled = stalledPart(raft) !== null;
   raft.unstoredTicks = writes.size > 0 ? raft.unstoredTicks + 1 : 0;
-  raft.unappliedTicks = log.applyingIndex > log.appliedIndex ? raft.unappliedTicks + 1 : 0;
+  raft.unappliedTicks =
+    log.applyingIndex > log.appliedIndex || (log.restoringIndex !== 0 && log.durableIndex >= log.restoringIndex)
+      ? raft.unappliedTicks + 1
+      : 0;
   const part = stalledPart(raft);
   if (part !== null && !wasStalled) raft.trace({ type: "stalled", part, term: raft.currentTerm });
 }

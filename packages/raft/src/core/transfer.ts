@@ -7,7 +7,7 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   if (raft.role !== "leader") return;
   const { currentTerm: term } = raft;
   const progress = raft.progressOf(target);
-  const isVoter = raft.configuration.voters.includes(target) || raft.configuration.votersOutgoing.includes(target);
+  const isVoter = raft.fullVoters.includes(target);
   if (target === raft.id || progress === undefined || !isVoter) {
     return raft.trace({ type: "transfer", phase: "refused", term, target });
   }

@@ -1,5 +1,13 @@
 import { validateConfiguration } from "../configuration/index.js";
-import { forwardRefusals, type Message, type PreVote, type RequestVote, readRefusals } from "../messages.js";
+import {
+  forwardRefusals,
+  type Message,
+  type PreVote,
+  type RequestVote,
+  readRefusals,
+  type SnapshotPrefix,
+  type StateMachineWork,
+} from "../messages.js";
 import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.js";
 
 /** No log and no group comes to so many entries or terms. Whoever claims it would have us run out of the integers that can be counted on. */
@@ -41,9 +49,15 @@ export function isWellFormed(message: Message): boolean {
     case "Heartbeat":
       return message.term > 0 && isPosition(message.commitIndex) && isCount(message.readRound);
     case "HeartbeatResponse":
-      return isCount(message.readRound);
+      return isCount(message.readRound) && isWork(message.work);
     case "InstallSnapshot":
-      return isSnapshot(message.snapshot) && message.snapshot.term <= message.term;
+      return (
+        isSnapshot(message.snapshot) &&
+        message.snapshot.term <= message.term &&
+        (message.omitted === undefined || isPrefix(message.omitted))
+      );
+    case "SnapshotKept":
+      return isPosition(message.index) && isPrefix(message.prefix);
     case "ReadIndex":
       return isCount(message.requestId) && typeof message.lease === "boolean";
     case "ReadIndexResponse":
@@ -55,6 +69,9 @@ export function isWellFormed(message: Message): boolean {
     case "RequestVoteResponse":
     case "PreVoteResponse":
       return typeof message.granted === "boolean" && isKnownCommit(message);
+    case "Quiesce":
+      return message.term > 0 && isPosition(message.commitIndex);
+    case "Wake":
     case "TimeoutNow":
       return true;
     case "ForwardProposals":
@@ -100,7 +117,16 @@ function isSnapshot(snapshot: SnapshotMetadata): boolean {
   if (!isObject(snapshot) || !isObject(snapshot.configuration)) return false;
   const { index, term, configuration } = snapshot;
   if (!nodeLists.every((name) => isNodeList(configuration[name])) || typeof configuration.autoLeave !== "boolean") return false;
+  if (configuration.witnesses !== undefined && !isNodeList(configuration.witnesses)) return false;
   return isPosition(index) && index >= 1 && isPosition(term) && term >= 1 && validateConfiguration(configuration) === null;
+}
+
+function isPrefix(prefix: SnapshotPrefix): boolean {
+  return isObject(prefix) && isCount(prefix.bytes) && prefix.sha256 instanceof Uint8Array && prefix.sha256.length === 32;
+}
+
+function isWork(work: StateMachineWork | undefined): boolean {
+  return work === undefined || (isObject(work) && isPosition(work.appliedIndex) && isCount(work.steps));
 }
 
 function areCommands(commands: readonly Uint8Array[]): boolean {

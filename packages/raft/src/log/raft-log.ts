@@ -21,6 +21,7 @@ export interface LogStart {
  *
  *     compacted ≤ applied ≤ applying ≤ min(committed, durable);   durable ≤ handedOver ≤ last
  *
+ * With `applyAheadBytesMax`, `applied` and `applying` may pass `durable`.
  * While a snapshot is being restored, `applied`, `applying` and `durable` still tell of the log that it replaces, and lie below `compacted`.
  *
  * It holds terms of all entries and the data of the newest; the rest is on disk, and the driver fetches it when asked to.

@@ -12,7 +12,7 @@ export interface ApplierEvents<Result> {
   secureCommit(): Promise<void> | undefined;
   /** @param results - one for each of the commands among `entries`, in order. */
   applied(entries: readonly Entry[], results: readonly Result[]): void;
-  /** A part of a long range is done. */
+  /** A part of a long range, or of a snapshot, is done. */
   progressed(): void;
   /** All of a range is done. @param configurations - those of its entries that change the membership. */
   finished(range: ApplyRange, configurations: readonly Entry[]): void;
@@ -107,10 +107,17 @@ export class Applier<Result> {
       this.#superseded = false;
       if (this.#stopped) return;
       if (this.#stateMachine.restore === undefined) throw new Error("The leader sent a snapshot, but this state machine has no restore.");
-      await this.#stateMachine.restore(chunks);
+      await this.#stateMachine.restore(this.#reported(chunks));
       this.#appliedIndex = snapshot.index;
       if (!this.#stopped) this.#events.restored(snapshot);
     });
+  }
+
+  async *#reported(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of chunks) {
+      this.#events.progressed();
+      yield chunk;
+    }
   }
 
   /** Resolves when no command is being applied any more. */
@@ -168,7 +175,8 @@ export class Applier<Result> {
         `The state machine's apply gave ${given} for ${commands.length} commands; it must give an array with one result for each.`,
       );
     }
-    if (commands.length < entries.length) this.#stateMachine.membershipApplied?.(entries.filter(changesMembership));
+    if (commands.length < entries.length && entries.some(changesMembership))
+      this.#stateMachine.membershipApplied?.(entries.filter(changesMembership));
     this.#appliedIndex = entries.at(-1)?.index ?? this.#appliedIndex;
     if (!this.#stopped) this.#events.applied(entries, results);
   }

@@ -2,14 +2,14 @@ import type { NodeId } from "@octopii/interfaces";
 import type { ChangeResult, FetchRequest, LogWrite, ProposalResult, RaftInput, ReadReady } from "../core/input-output.js";
 import type { RaftCore } from "../core/raft-core.js";
 import { isWellFormed } from "../core/well-formed.js";
-import type { ForwardProposals, ForwardProposalsResponse, InstallSnapshot, Message } from "../messages.js";
+import type { ForwardProposals, ForwardProposalsResponse, Heartbeat, InstallSnapshot, Message } from "../messages.js";
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
 import type { Inbox } from "./inbox.js";
 import type { CompletePorts } from "./node-ports.js";
 import { Outbox } from "./outbox.js";
-import type { Snapshots } from "./snapshots.js";
+import type { Snapshots } from "./snapshots/snapshots.js";
 import { WriteQueue } from "./write-queue.js";
 
 /** How often the core is stepped again within a turn for what was done at once; then others get theirs. */
@@ -136,12 +136,23 @@ export class Driver<Result> {
         if (misfit === null) this.#host.forwardAnswered(message);
         return misfit;
       }
+      case "SnapshotKept": {
+        const misfit = this.#misfitOf(message) ?? (this.#core.knows(message.from) ? null : "unknownSender");
+        if (misfit === null) this.#snapshots?.kept(message);
+        return misfit;
+      }
       case "InstallSnapshot":
         // The data of a snapshot comes by another way, and its message with it.
         return "unexpected";
       default:
+        if (message.type === "Heartbeat") this.#reportKept(message);
         return this.#inbox.add(message) ? null : "inboxFull";
     }
+  }
+
+  #reportKept(heartbeat: Heartbeat): void {
+    const report = this.#snapshots?.receptions.reportFor(heartbeat) ?? null;
+    if (report !== null) this.#outbox.add(report);
   }
 
   #misfitOf(message: Message): DropReason | null {
@@ -151,16 +162,20 @@ export class Driver<Result> {
 
   /** A snapshot comes in: its data is stored first, and then the core gets to know. */
   async receiveSnapshot(from: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const { currentTerm, commitIndex } = this.#core.status();
+    const { currentTerm, commitIndex, isWitness } = this.#core.status();
     const isOurs = message.type === "InstallSnapshot" && message.from === from && this.#misfitOf(message) === null;
     if (!isOurs || message.term < currentTerm || this.#stopped) throw new Error("The snapshot is not for this node, or out of date.");
+    if ((message.forWitness === true) !== isWitness)
+      throw new Error(
+        `This node is ${isWitness ? "a" : "no"} witness, whatever the leader takes it for: remove it, and add it as what it is.`,
+      );
     // What we hold already needs no data; the core answers with how far we are.
     if (message.snapshot.index > commitIndex) {
       // Noticed later, it would have replaced a log that is sound.
       if (this.#snapshots === null || this.#ports.stateMachine.restore === undefined) {
         throw new Error("This node has nowhere to keep snapshots, or a state machine that cannot restore one.");
       }
-      await this.#snapshots.receive(message, chunks);
+      await this.#snapshots.receptions.receive(message, chunks);
     }
     if (this.#stopped || !this.#inbox.add(message)) throw new Error("The node cannot take the snapshot now.");
     this.wake();

@@ -1,6 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Applied, ChangeRequest, FetchedEntries, RaftInput, ReadRequest, SnapshotReport } from "../core/input-output.js";
 import type { Message } from "../messages.js";
+import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
 
@@ -12,12 +13,14 @@ export class Inbox {
   snapshot: SnapshotMetadata | undefined;
   /** 0 where no entries may go, but older snapshots. */
   compactTo: Index | undefined;
+  zones: Zones | null | undefined;
   transferTo: NodeId | undefined;
   change: ChangeRequest | undefined;
   isApplying = false;
   campaign = false;
   enableElection: boolean | undefined;
   forgetLeader = false;
+  wake = false;
   ticks = 0;
   fetched: FetchedEntries[] = [];
   unreachable: NodeId[] = [];
@@ -61,11 +64,13 @@ export class Inbox {
       fetched: orNone(this.fetched),
       messages: orNone(this.#messages),
       ticks: this.ticks,
+      wake: this.wake,
       unreachable: orNone(this.unreachable),
       snapshotReports: orNone(this.snapshotReports),
       orderCampaign: this.campaign,
       enableElection: this.enableElection,
       forgetLeader: this.forgetLeader,
+      zones: this.zones,
       transferTo: this.transferTo,
       proposals: orNone(proposals),
       change: this.change,
@@ -83,12 +88,14 @@ export class Inbox {
     this.isApplying = false;
     this.snapshot = undefined;
     this.compactTo = undefined;
+    this.zones = undefined;
     this.transferTo = undefined;
     this.change = undefined;
     this.campaign = false;
     this.enableElection = undefined;
     this.forgetLeader = false;
     this.ticks = 0;
+    this.wake = false;
     if (this.fetched.length > 0) this.fetched = [];
     if (this.unreachable.length > 0) this.unreachable = [];
     if (this.snapshotReports.length > 0) this.snapshotReports = [];

@@ -1,9 +1,27 @@
 import type { Logger } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
-import type { TraceEvent } from "../trace.js";
+import type { Degradation, TraceEvent, TraceSink } from "../trace.js";
+
+const degradations: Readonly<Record<Degradation, string>> = {
+  oneZone: "The voters that work are not in two zones, so nothing is committed. Bring another zone back, or go on without it by setZones.",
+  witnessStandsIn:
+    "A witness stands in for a replica, so fewer disks than a quorum hold new commands. Bring the replica back, or replace it.",
+};
 
 /** Renders what an operator wants to know of a replica; what happens all the time is left out. */
-export function logEvent(logger: Logger, event: TraceEvent): void {
+export function createEventLog(logger: Logger): TraceSink {
+  let misfitTerm = 0;
+  return (event) => {
+    // A leader sends again with each heartbeat what this node can never take.
+    if (event.type === "drop" && (event.reason === "witnessMismatch" || event.reason === "unknownFormat")) {
+      if (misfitTerm === event.message.term) return;
+      misfitTerm = event.message.term;
+    }
+    logEvent(logger, event);
+  };
+}
+
+function logEvent(logger: Logger, event: TraceEvent): void {
   switch (event.type) {
     case "role":
       return logger.info({ role: event.role, term: event.term, leaderId: event.leaderId }, "The role changed.");
@@ -19,8 +37,12 @@ export function logEvent(logger: Logger, event: TraceEvent): void {
         { term: event.term, part: event.part },
         event.part === "storage"
           ? "Storage has finished no write for too long: this node cannot lead. Look at the disk; it takes part again when writes go on."
-          : "The state machine has finished no batch for too long: this node cannot lead. It takes part again when apply returns.",
+          : "The state machine has made no progress for too long: this node cannot lead. It takes part again when apply or restore returns.",
       );
+    case "degraded":
+      return event.cause === null
+        ? logger.info({}, "Enough replicas work again.")
+        : logger.warn({ cause: event.cause }, degradations[event.cause]);
     case "transfer":
       return logger.info({ phase: event.phase, target: event.target, term: event.term }, "Leadership is being handed over.");
     case "configuration":
@@ -37,6 +59,11 @@ export function logEvent(logger: Logger, event: TraceEvent): void {
     case "compact":
       return logger.info({ index: event.index }, "The log was compacted.");
     case "drop":
+      if (event.reason === "witnessMismatch")
+        return logger.error(
+          { from: event.message.from },
+          "The leader and this node differ on whether it is a witness. Remove it; add a witness by addWitness, and any other node by addVoter or addLearner.",
+        );
       if (event.reason === "unknownFormat")
         return logger.error(
           { from: event.message.from },

@@ -31,6 +31,11 @@ export interface RaftNodeOptions extends RaftCoreOptions {
    */
   readonly snapshotFlushMs?: number;
   /**
+   * For how long leader and follower may lose each other, and still go on with a snapshot where it broke off. Both keep their part meanwhile, the
+   * leader the log behind it too, within `catchUpBytesMax`. An election or a restart has it begin anew. Default 120,000: most outages are shorter; 0 for never.
+   */
+  readonly snapshotResumeMs?: number;
+  /**
    * Bytes of entries that the log keeps, beyond `tailEntries`, for followers that are being sent a snapshot or catch up from one. Default 1 GiB.
    * A follower for which that is not enough needs another snapshot: raise it where a snapshot takes long to deliver and much is written.
    */
@@ -52,6 +57,7 @@ export interface RaftNodeConfig {
   readonly snapshotBytesPerSecond: number;
   readonly snapshotStallMs: number;
   readonly snapshotFlushMs: number;
+  readonly snapshotResumeMs: number;
   readonly catchUpBytesMax: number;
   readonly catchUpRounds: number;
 }
@@ -71,15 +77,23 @@ export const raftNodeDefaults: RaftNodeConfig = {
   snapshotBytesPerSecond: 64 * mebibyte,
   snapshotStallMs: 10_000,
   snapshotFlushMs: 600_000,
+  snapshotResumeMs: 120_000,
   catchUpBytesMax: 1024 * mebibyte,
   catchUpRounds: 10,
 };
 
 /** Durations may be fractions; what is counted may not. */
-const durations: readonly string[] = ["tickMs", "requestTimeoutMs", "snapshotStallMs", "snapshotFlushMs"];
+const durations: readonly string[] = ["tickMs", "requestTimeoutMs", "snapshotStallMs", "snapshotFlushMs", "snapshotResumeMs"];
 /** Beyond it a timer fires at once: Node.js counts milliseconds in 32 bits. */
 export const durationMax: number = 2 ** 31 - 1;
-const mayBeZero: readonly string[] = ["snapshotEntries", "snapshotBytes", "tailEntries", "snapshotBytesPerSecond", "catchUpBytesMax"];
+const mayBeZero: readonly string[] = [
+  "snapshotEntries",
+  "snapshotBytes",
+  "tailEntries",
+  "snapshotBytesPerSecond",
+  "snapshotResumeMs",
+  "catchUpBytesMax",
+];
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {

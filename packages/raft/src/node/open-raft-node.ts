@@ -1,3 +1,4 @@
+import { Assembly } from "./assembly.js";
 import type { RaftNodeOptions } from "./node-options.js";
 import { completePorts, type RaftNodeEvent, type RaftNodeIdentity, type RaftNodePorts } from "./node-ports.js";
 import { readStart } from "./open.js";
@@ -7,6 +8,7 @@ import { RaftNode } from "./raft-node.js";
  * Reads the group back from storage and starts to take part in it.
  * @param options - `signal` ends the opening, with its reason. A `restore` that has begun gets no more chunks, and is waited for: nobody else may
  *   use the state machine until it is over.
+ * @param onEvent - told of everything that the node does, synchronously; must not throw.
  * @throws {RaftError} `STORAGE_INCONSISTENT`, or what storage throws.
  */
 export async function openRaftNode<Result>(
@@ -18,5 +20,5 @@ export async function openRaftNode<Result>(
   const { signal } = options;
   signal?.throwIfAborted();
   const start = await readStart(identity, ports, signal);
-  return new RaftNode(identity.id, start, completePorts(ports), options, onEvent);
+  return new RaftNode(new Assembly(identity.id, start, completePorts(ports), options, onEvent));
 }

@@ -27,14 +27,19 @@ export async function readStart<Result>(
   identity: RaftNodeIdentity,
   ports: RaftNodePorts<Result>,
   signal: AbortSignal = new AbortController().signal,
+  isWitness = false,
 ): Promise<NodeStart> {
-  refuseMisuse(identity, ports);
+  refuseMisuse(identity, ports, isWitness);
   const { group = 0 } = identity;
   const stored = await orAborted(ports.storage.load(group), signal);
   const snapshots = ports.snapshots === undefined ? [] : await orAborted(ports.snapshots.list(group), signal);
   const snapshot = newestOf(snapshots, stored);
   const isNewcomer = identity.configuration.voters.length === 0;
-  const hardState = stored.hardState ?? (isNewcomer ? { ...nothingYet, votelessUntil: untold } : nothingYet);
+  const hardState = stored.hardState ?? { ...nothingYet, ...(isNewcomer && { votelessUntil: untold }), ...(isWitness && { isWitness }) };
+  if ((hardState.isWitness === true) !== isWitness) {
+    const [whose, opener] = isWitness ? ["a replica with a state", "openRaftNode"] : ["a witness", "openRaftWitness"];
+    throw inconsistent(`This is the storage of ${whose}: open it by ${opener}, or add a new member with empty storage.`, {});
+  }
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
     const message = `The log ends at ${lastIndex}, but entry ${hardState.commitIndex} was committed: acknowledged entries are missing from this disk.`;
@@ -46,7 +51,7 @@ export async function readStart<Result>(
     throw inconsistent(message, { lastTerm, currentTerm: hardState.currentTerm });
   }
   if (compactedIndex > 0 && snapshot === null) {
-    const message = `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: restore it, or replace this node by a new one.`;
+    const message = `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: ${ports.snapshots === undefined ? "give the port snapshots" : "restore it"}, or replace this node by a new one.`;
     throw inconsistent(message, { compactedIndex });
   }
   if (snapshot !== null && ports.snapshots !== undefined) {
@@ -55,6 +60,8 @@ export async function readStart<Result>(
     await ports.stateMachine.restore(untilAborted(ports.snapshots.read(group, snapshot.index), signal));
     signal.throwIfAborted();
   }
+  // Before anything else is stored, an empty snapshot above all.
+  if (isWitness && stored.hardState === null) await ports.storage.append(group, hardState, []);
   const appliedIndex = snapshot?.index ?? 0;
   const commitIndex = Math.max(hardState.commitIndex, appliedIndex);
   const configuration = snapshot?.configuration ?? identity.configuration;

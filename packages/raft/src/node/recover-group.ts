@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
+import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
 import type { SnapshotStorage } from "../ports.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 import type { RaftNodePorts } from "./node-ports.js";
@@ -31,6 +31,8 @@ export interface SurvivingGroup {
 export async function surveyGroup({ storage, snapshots }: GroupStorage, group: GroupId = 0): Promise<SurvivingGroup> {
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
+  if (hardState?.isWitness === true)
+    throw inconsistent("This is the storage of a witness, which holds no commands: take another survivor.", {});
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
   const own = newestOf(all, stored);
   const hasBeginning = compactedIndex === 0 || own !== null;
@@ -41,6 +43,8 @@ export async function surveyGroup({ storage, snapshots }: GroupStorage, group: G
   const ahead = all.reduce<SnapshotMetadata | null>((best, one) => (isAhead(one, best ?? log) ? one : best), null);
   const last = ahead ?? log;
   if (last.index === 0) {
+    if (!hasBeginning && snapshots === undefined)
+      throw inconsistent("The log was compacted: give the port snapshots as well.", { compactedIndex });
     const problem = hasBeginning
       ? "There is nothing in this log"
       : `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: there is nothing`;
@@ -68,10 +72,17 @@ export async function surveyGroup({ storage, snapshots }: GroupStorage, group: G
  * reach them. Indexes that only they knew are given again: whoever has kept one, as a name for something, must forget it.
  * @param found - what was found in the same storage. After a failure, look again.
  * @returns the index of that entry.
- * @throws what storage throws.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` is not what is there now. Or what storage throws.
  */
 export async function recoverGroup({ storage, snapshots }: GroupStorage, survivor: NodeId, found: SurvivingGroup): Promise<Index> {
   const { group, snapshot, resumesAfter } = found;
+  const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
+  // This may be the last copy, and by another's survey it would be cut short.
+  const now = await surveyGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
+  const places = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
+  if (places.some((place) => now[place] !== found[place]) || now.snapshot?.index !== snapshot?.index) {
+    throw inconsistent("The survey is of other storage, or this has changed since. Nothing was done: survey it again.", { found, now });
+  }
   // Above that of every snapshot, too: none of them can ever pass for one of the new log's.
   const term = found.currentTerm + 1;
   if (snapshot !== null && snapshots !== undefined) {
@@ -81,10 +92,7 @@ export async function recoverGroup({ storage, snapshots }: GroupStorage, survivo
     await storage.install(group, null, base);
   }
   const index = resumesAfter + 1;
-  const configuration: Configuration = { ...emptyConfiguration, voters: [survivor] };
-  await storage.append(group, { currentTerm: term, votedFor: 0, commitIndex: index }, [
-    { index, term, kind: "founding", data: encodeConfiguration(configuration) },
-  ]);
+  await storage.append(group, { currentTerm: term, votedFor: 0, commitIndex: index }, [{ index, term, kind: "founding", data }]);
   return index;
 }
 

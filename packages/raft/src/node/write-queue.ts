@@ -1,6 +1,7 @@
 import type { LogWrite } from "../core/input-output.js";
 import type { LogStorage } from "../ports.js";
 import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
+import { MergedAppends } from "./merged-appends.js";
 
 /** What became of writes. */
 export interface WriteEvents {
@@ -26,6 +27,7 @@ interface PendingWrite {
  */
 export class WriteQueue {
   readonly #storage: LogStorage;
+  readonly #appends: MergedAppends;
   readonly #group: GroupId;
   readonly #events: WriteEvents;
   /** Oldest first, from {@link #first} on: after a hang there may be a hundred thousand, and taking each off the front would move all others. */
@@ -37,6 +39,7 @@ export class WriteQueue {
 
   constructor(storage: LogStorage, group: GroupId, events: WriteEvents) {
     this.#storage = storage;
+    this.#appends = new MergedAppends(storage, group);
     this.#group = group;
     this.#events = events;
   }
@@ -64,6 +67,7 @@ export class WriteQueue {
 
   /** Resolves when nothing is on its way any more, whatever came of it. */
   async atRest(): Promise<void> {
+    this.#appends.abandon(new Error("The node has stopped."));
     await Promise.allSettled(this.#inFlight.map(({ stored }) => stored ?? Promise.resolve()));
   }
 
@@ -71,7 +75,8 @@ export class WriteQueue {
   flush(): Promise<void> | undefined {
     const carried = this.#carried;
     this.#carried = null;
-    if (carried !== null) this.#await(this.#lastSequence, null, this.#storage.append(this.#group, carried, []));
+    if (carried !== null) this.#await(this.#lastSequence, null, this.#appends.append(carried, []));
+    this.#appends.release();
     if (this.#oldest === undefined) return undefined;
     return this.#allStored();
   }
@@ -81,12 +86,14 @@ export class WriteQueue {
   }
 
   #store({ snapshot, entries }: LogWrite, hardState: HardState | null): Promise<void> | undefined {
-    if (snapshot === null) return this.#storage.append(this.#group, hardState, entries);
+    if (snapshot === null) return this.#appends.append(hardState, entries);
+    this.#appends.release();
+    if (this.#appends.failed !== null) return this.#appends.failed;
     if (entries.length === 0) return this.#storage.install(this.#group, hardState, snapshot);
     // A crash may come between the two: until the entries are there, nothing is committed beyond the snapshot.
     const ofSnapshot = hardState === null ? null : { ...hardState, commitIndex: Math.min(hardState.commitIndex, snapshot.index) };
     const installed = this.#storage.install(this.#group, ofSnapshot, snapshot);
-    const appended = this.#storage.append(this.#group, hardState, entries);
+    const appended = this.#appends.append(hardState, entries);
     return appended === undefined ? installed : Promise.all([installed, appended]).then(() => undefined);
   }
 
@@ -102,6 +109,7 @@ export class WriteQueue {
       },
       (error: unknown) => {
         this.#failed = true;
+        this.#appends.abandon(error);
         this.#events.failed(error);
       },
     );

@@ -1,7 +1,7 @@
 import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/interfaces";
-import type { ChangeRefusal, ProposalRefusal } from "../core/input-output.js";
+import type { ChangeRefusal } from "../core/input-output.js";
 import type { ReplicationState } from "../core/progress.js";
-import type { MessageType } from "../messages.js";
+import type { ForwardRefusal, MessageType } from "../messages.js";
 import type { Ballot, CampaignObstacle, DropReason, ProgressCause, StallingPart } from "../trace.js";
 import type { EntryKind, Role } from "../types.js";
 import * as values from "./label-values.js";
@@ -26,6 +26,8 @@ export class Instruments {
   readonly configurationIndex: Gauge;
   readonly followerLag: Gauge;
   readonly stopped: Gauge;
+  readonly degraded: Gauge;
+  readonly quiescent: Gauge;
 
   readonly campaigns: ByBallot<"timeout" | "transfer">;
   readonly campaignsRefused: Counters<CampaignObstacle>;
@@ -48,7 +50,7 @@ export class Instruments {
   readonly appendsRefused: Counter;
   readonly appendsRejected: Counter;
   readonly progress: Counters<ProgressCause>;
-  readonly proposalsDropped: Counters<ProposalRefusal>;
+  readonly proposalsDropped: Counters<ForwardRefusal>;
   readonly appendBatch: Histogram;
   readonly commitBatch: Histogram;
 
@@ -88,6 +90,8 @@ export class Instruments {
     this.configurationIndex = gauge("configuration_index");
     this.followerLag = gauge("follower_lag_entries_max");
     this.stopped = gauge("stopped");
+    this.degraded = gauge("degraded");
+    this.quiescent = gauge("quiescent");
 
     this.campaigns = byBallot("campaigns_total", "kind", values.campaignKinds);
     this.campaignsRefused = counters("campaigns_refused_total", "obstacle", values.obstacles);

@@ -1,6 +1,6 @@
 import type { ChangeRefusal, ProposalRefusal } from "../core/input-output.js";
 import type { ReplicationState } from "../core/progress.js";
-import type { MessageType } from "../messages.js";
+import type { ForwardRefusal, MessageType } from "../messages.js";
 import type { Ballot, CampaignObstacle, DropReason, ProgressCause, StallingPart, TraceEvent } from "../trace.js";
 import type { EntryKind, Role } from "../types.js";
 
@@ -27,6 +27,7 @@ export const changeSteps: Values<ChangeStep> = { proposed: true, refused: true, 
 export const obstacles: Values<CampaignObstacle> = {
   leader: true,
   notVoter: true,
+  witness: true,
   restoring: true,
   shielding: true,
   stalled: true,
@@ -63,7 +64,7 @@ export const progressCauses: Values<ProgressCause> = {
   unreachable: true,
 };
 
-export const proposalRefusals: Values<ProposalRefusal> = {
+const coreRefusals: Values<ProposalRefusal> = {
   notLeader: true,
   removed: true,
   transferring: true,
@@ -71,16 +72,22 @@ export const proposalRefusals: Values<ProposalRefusal> = {
   entryTooLarge: true,
 };
 
+export const proposalRefusals: Values<ForwardRefusal> = { ...coreRefusals, busy: true, notMember: true };
+
 export const changeRefusals: Values<ChangeRefusal> = {
-  ...proposalRefusals,
+  ...coreRefusals,
   changePending: true,
+  waking: true,
   wouldLoseQuorum: true,
+  votesAlready: true,
   notMember: true,
   alreadyJoint: true,
   notJoint: true,
   noVotersYet: true,
   noVotersLeft: true,
   jointRequired: true,
+  tooManyWitnesses: true,
+  notWitness: true,
   tooManyMembers: true,
   tooManyChanges: true,
   contextTooLong: true,
@@ -102,6 +109,7 @@ export const dropReasons: Values<DropReason> = {
   contradictsCommitted: true,
   unknownFormat: true,
   secondLeader: true,
+  witnessMismatch: true,
 };
 
 /** `unknown` stands for what a peer made up. */
@@ -109,6 +117,7 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   AppendEntries: true,
   AppendEntriesResponse: true,
   InstallSnapshot: true,
+  SnapshotKept: true,
   RequestVote: true,
   RequestVoteResponse: true,
   PreVote: true,
@@ -118,6 +127,8 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   ReadIndex: true,
   ReadIndexResponse: true,
   TimeoutNow: true,
+  Quiesce: true,
+  Wake: true,
   ForwardProposals: true,
   ForwardProposalsResponse: true,
   unknown: true,

@@ -104,6 +104,8 @@ class Recorder {
         return to.candidatesShielded[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
       case "quorumLost":
         return to.quorumsLost.add(1);
+      case "quiescence":
+        return to.quiescent.set(Number(event.isQuiescent));
       case "stalled":
         return to.stalls[event.part].add(1);
       case "laterTerm":
@@ -134,6 +136,8 @@ class Recorder {
         return to.appendsRejected.add(1);
       case "entriesLost":
         return to.entriesLost.add(event.acknowledgedIndex - event.lastIndex);
+      case "degraded":
+        return to.degraded.set(Number(event.cause !== null));
       case "progress":
         return to.progress[event.cause].add(1);
       case "proposalsDropped":
@@ -174,12 +178,14 @@ class Recorder {
     this.#commitIndex = hardState.commitIndex;
     to.compactedIndex.set(terms[0]?.firstIndex ?? 0);
     to.stopped.set(0);
+    to.quiescent.set(0);
   }
 
   #setRole(role: Role, term: number): void {
     this.#to.role[this.#role].set(0);
     this.#to.role[role].set(1);
     this.#role = role;
+    if (role !== "leader") this.#to.degraded.set(0);
     this.#to.term.set(term);
   }
 
@@ -246,6 +252,7 @@ type ElectionLike = Extract<
     readonly type:
       | "restore"
       | "role"
+      | "quiescence"
       | "leader"
       | "campaign"
       | "campaignRefused"

@@ -121,6 +121,7 @@ export const idsOf = (ids: readonly NodeId[]): string[] => ids.map(String);
 const actions: Readonly<Record<MemberChange["type"], "AddNewServer" | "AddLearner" | "RemoveServer" | null>> = {
   addVoter: "AddNewServer",
   addLearner: "AddLearner",
+  addWitness: "AddLearner",
   removeNode: "RemoveServer",
   updateNode: null,
 };

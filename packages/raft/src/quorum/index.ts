@@ -7,3 +7,4 @@ export {
   type VoteOf,
   type VoteResult,
 } from "./majority.js";
+export { areZones, twoZonesIndex, type Zones } from "./zones.js";

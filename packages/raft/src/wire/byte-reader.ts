@@ -6,12 +6,10 @@ export class MalformedBytes extends Error {}
 /** Reads the fields that `ByteWriter` wrote; every length is checked before it is used. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
   #position = 0;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   get remaining(): number {
@@ -23,21 +21,31 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.#view.getUint32(this.#take(4), true);
+    return this.#u32At(this.#take(4));
   }
 
   /** A safe integer; larger values are malformed. */
   u64(): number {
     const at = this.#take(8);
-    const high = this.#view.getUint32(at + 4, true);
+    const high = this.#u32At(at + 4);
     if (high >= 2 ** 21) throw new MalformedBytes("a number exceeds 2^53 - 1");
-    return high * twoTo32 + this.#view.getUint32(at, true);
+    // A product would be a float to V8, and so would be every index and term that comes of it.
+    return high === 0 ? this.#u32At(at) : high * twoTo32 + this.#u32At(at);
   }
 
   /** A view of the next `length` bytes, not a copy. */
   bytes(length: number): Uint8Array {
     const at = this.#take(length);
     return this.#bytes.subarray(at, at + length);
+  }
+
+  /** Without a `DataView`, which costs more to make than a short frame to read. */
+  #u32At(at: number): number {
+    const bytes = this.#bytes;
+    return (
+      ((bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>>
+      0
+    );
   }
 
   #take(length: number): number {

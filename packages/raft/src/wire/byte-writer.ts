@@ -3,18 +3,20 @@ const chunkBytesMin = 16 * 1024;
 
 const twoTo32 = 2 ** 32;
 
-/** Builds a frame as a few chunks: fixed-width little-endian fields and small data copied together, large data by reference. */
+/** Where every frame begins. Most are a few dozen bytes, which are copied out for far less than a buffer and a view of their own cost. */
+const scratch = new Uint8Array(16 * 1024);
+const scratchView = new DataView(scratch.buffer);
+
+/**
+ * Builds a frame as a few chunks: fixed-width little-endian fields and small data copied together, large data by reference. Writers share their
+ * first buffer: finish one before the next is made.
+ */
 export class ByteWriter {
-  #buffer: Uint8Array;
-  #view: DataView;
+  #buffer: Uint8Array = scratch;
+  #view: DataView = scratchView;
   #position = 0;
   readonly #chunks: Uint8Array[] = [];
   #flushedBytes = 0;
-
-  constructor(initialBytes: number) {
-    this.#buffer = new Uint8Array(initialBytes);
-    this.#view = new DataView(this.#buffer.buffer);
-  }
 
   get length(): number {
     return this.#flushedBytes + this.#position;
@@ -34,7 +36,7 @@ export class ByteWriter {
   /** @param value - a safe integer from 0. */
   u64(value: number): void {
     this.#reserve(8);
-    this.#view.setUint32(this.#position, value % twoTo32, true);
+    this.#view.setUint32(this.#position, value >>> 0, true);
     this.#view.setUint32(this.#position + 4, value / twoTo32, true);
     this.#position += 8;
   }
@@ -59,16 +61,16 @@ export class ByteWriter {
 
   #flush(): void {
     if (this.#position === 0) return;
-    this.#chunks.push(this.#buffer.subarray(0, this.#position));
+    this.#chunks.push(this.#buffer === scratch ? scratch.slice(0, this.#position) : this.#buffer.subarray(0, this.#position));
     this.#flushedBytes += this.#position;
-    this.#buffer = this.#buffer.subarray(this.#position);
-    this.#view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, this.#buffer.length);
+    this.#buffer = scratch;
+    this.#view = scratchView;
     this.#position = 0;
   }
 
   #reserve(bytes: number): void {
     if (this.#position + bytes <= this.#buffer.length) return;
-    const grown = new Uint8Array(Math.max(this.#buffer.length * 2, this.#position + bytes, 256));
+    const grown = new Uint8Array(Math.max(this.#buffer.length * 2, this.#position + bytes));
     grown.set(this.#buffer.subarray(0, this.#position));
     this.#buffer = grown;
     this.#view = new DataView(grown.buffer);

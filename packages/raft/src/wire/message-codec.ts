@@ -1,6 +1,14 @@
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
 import { isWellFormed } from "../core/well-formed.js";
-import { forwardRefusals, type Message, type MessageType, readRefusals } from "../messages.js";
+import {
+  forwardedCommandsMax,
+  forwardRefusals,
+  isReplicating,
+  type Message,
+  type MessageType,
+  readRefusals,
+  type SnapshotPrefix,
+} from "../messages.js";
 import type { Entry, EntryKind, SnapshotMetadata } from "../types.js";
 import { ByteReader, MalformedBytes } from "./byte-reader.js";
 import { ByteWriter } from "./byte-writer.js";
@@ -24,7 +32,14 @@ const messageTypes: readonly MessageType[] = [
   "InstallSnapshot",
   "ForwardProposals",
   "ForwardProposalsResponse",
+  "Quiesce",
+  "Wake",
+  "SnapshotKept",
 ];
+/** Added to the number of an `AppendEntries` or `InstallSnapshot` that is `forWitness`. */
+const witnessFlag = 0x80;
+/** Added to that of an `InstallSnapshot` which is followed by `omitted`, and of a `HeartbeatResponse` which is followed by `work`. */
+const sequelFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
 
 /** The least bytes that a message, and an entry, take: a count of them can be checked against what is there. */
@@ -34,10 +49,11 @@ const commandBytesMin = 4;
 
 /**
  * Encodes the messages of one turn for one peer as one frame: `version u8, count u32, messages`. Numbers are little-endian.
+ * Several turns in one frame may exceed the 65,536 forwarded commands that a receiver takes.
  * @returns the frame in chunks, in order. Large entry data is referenced, not copied: nobody may change it.
  */
 export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
-  const writer = new ByteWriter(256 * messages.length);
+  const writer = new ByteWriter();
   writer.u8(messageFormatVersion);
   writer.u32(messages.length);
   for (const message of messages) writeMessage(writer, message);
@@ -57,9 +73,12 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     const count = reader.u32();
     if (count * messageBytesMin > reader.remaining) return `${count} messages cannot fit in ${reader.remaining} bytes.`;
     const messages: Message[] = [];
+    let commands = 0;
     for (let i = 0; i < count; i++) {
       const message = readMessage(reader);
       if (!isWellFormed(message)) return `A ${message.type} holds impossible values.`;
+      if (message.type === "ForwardProposals") commands += message.commands.length;
+      if (commands > forwardedCommandsMax) return `The frame holds more than ${forwardedCommandsMax} commands.`;
       messages.push(message);
     }
     return reader.remaining === 0 ? messages : `${reader.remaining} bytes are left over after ${count} messages.`;
@@ -70,7 +89,7 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
 }
 
 function writeMessage(writer: ByteWriter, message: Message): void {
-  writer.u8(messageTypes.indexOf(message.type));
+  writer.u8(messageTypes.indexOf(message.type) | flagsOf(message));
   writer.u64(message.group);
   writer.u64(message.from);
   writer.u64(message.to);
@@ -103,9 +122,16 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.commitIndex);
       return writer.u64(message.readRound);
     case "HeartbeatResponse":
-      return writer.u64(message.readRound);
+      writer.u64(message.readRound);
+      if (message.work === undefined) return;
+      writer.u64(message.work.appliedIndex);
+      return writer.u64(message.work.steps);
     case "InstallSnapshot":
-      return writeSnapshot(writer, message.snapshot);
+      writeSnapshot(writer, message.snapshot);
+      return message.omitted === undefined ? undefined : writePrefix(writer, message.omitted);
+    case "SnapshotKept":
+      writer.u64(message.index);
+      return writePrefix(writer, message.prefix);
     case "ReadIndex":
       writer.u64(message.requestId);
       return writer.u8(message.lease ? 1 : 0);
@@ -113,6 +139,9 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.requestId);
       writer.u64(message.index);
       return writeRefusal(writer, message.refusal, readRefusals);
+    case "Quiesce":
+      return writer.u64(message.commitIndex);
+    case "Wake":
     case "TimeoutNow":
       return;
     case "ForwardProposals":
@@ -125,6 +154,12 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u64(message.entryTerm);
       return writeRefusal(writer, message.refusal, forwardRefusals);
   }
+}
+
+function flagsOf(message: Message): number {
+  if (isReplicating(message) && message.forWitness === true) return witnessFlag;
+  if (message.type === "HeartbeatResponse" && message.work !== undefined) return sequelFlag;
+  return message.type === "InstallSnapshot" && message.omitted !== undefined ? sequelFlag : 0;
 }
 
 type Ballot = Extract<Message, { readonly type: "RequestVote" | "PreVote" | "RequestVoteResponse" | "PreVoteResponse" }>;
@@ -146,18 +181,31 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
 }
 
 function readMessage(reader: ByteReader): Message {
-  const type = messageTypes[reader.u8()];
+  const number = reader.u8();
+  const flags = number & (witnessFlag | sequelFlag);
+  const message = readOfType(reader, messageTypes[number - flags]);
+  if (flags === 0) return message;
+  if (flags === witnessFlag && isReplicating(message)) return { ...message, forWitness: true };
+  if (flags === sequelFlag && message.type === "HeartbeatResponse")
+    return Object.assign(message, { work: { appliedIndex: reader.u64(), steps: reader.u64() } });
+  if (flags === sequelFlag && message.type === "InstallSnapshot") return { ...message, omitted: readPrefix(reader) };
+  throw new MalformedBytes("a message is of an unknown type");
+}
+
+function readOfType(reader: ByteReader, type: MessageType | undefined): Message {
   if (type === undefined) throw new MalformedBytes("a message is of an unknown type");
   const envelope = { group: reader.u64(), from: reader.u64(), to: reader.u64(), term: reader.u64() };
+  // The messages of writes and reads name these one by one: V8 adds each field behind a spread by a call into its runtime.
+  const { group, from, to, term } = envelope;
   switch (type) {
     case "AppendEntries": {
       const prevLogIndex = reader.u64();
       const prevLogTerm = reader.u64();
       const leaderCommit = reader.u64();
-      return { type, ...envelope, prevLogIndex, prevLogTerm, entries: readEntries(reader, prevLogIndex), leaderCommit };
+      return { type, group, from, to, term, prevLogIndex, prevLogTerm, entries: readEntries(reader, prevLogIndex), leaderCommit };
     }
     case "AppendEntriesResponse":
-      return { type, ...envelope, rejected: flag(reader), index: reader.u64(), hintIndex: reader.u64(), hintTerm: reader.u64() };
+      return { type, group, from, to, term, rejected: flag(reader), index: reader.u64(), hintIndex: reader.u64(), hintTerm: reader.u64() };
     case "RequestVote":
       return {
         type,
@@ -181,29 +229,31 @@ function readMessage(reader: ByteReader): Message {
     case "PreVoteResponse":
       return { type, ...envelope, granted: flag(reader), commitIndex: reader.u64(), commitTerm: reader.u64() };
     case "Heartbeat":
-      return { type, ...envelope, commitIndex: reader.u64(), readRound: reader.u64() };
+      return { type, group, from, to, term, commitIndex: reader.u64(), readRound: reader.u64() };
     case "HeartbeatResponse":
-      return { type, ...envelope, readRound: reader.u64() };
+      return { type, group, from, to, term, readRound: reader.u64() };
     case "InstallSnapshot":
       return { type, ...envelope, snapshot: readSnapshot(reader) };
+    case "SnapshotKept":
+      return { type, ...envelope, index: reader.u64(), prefix: readPrefix(reader) };
     case "ReadIndex":
-      return { type, ...envelope, requestId: reader.u64(), lease: flag(reader) };
+      return { type, group, from, to, term, requestId: reader.u64(), lease: flag(reader) };
     case "ReadIndexResponse":
-      return { type, ...envelope, requestId: reader.u64(), index: reader.u64(), refusal: readRefusal(reader, readRefusals) };
+      return { type, group, from, to, term, requestId: reader.u64(), index: reader.u64(), refusal: readRefusal(reader, readRefusals) };
+    case "Quiesce":
+      return { type, ...envelope, commitIndex: reader.u64() };
+    case "Wake":
     case "TimeoutNow":
       return { type, ...envelope };
     case "ForwardProposals":
-      return { type, ...envelope, requestId: reader.u64(), commands: readCommands(reader) };
-    case "ForwardProposalsResponse":
-      return {
-        type,
-        ...envelope,
-        requestId: reader.u64(),
-        count: reader.u32(),
-        firstIndex: reader.u64(),
-        entryTerm: reader.u64(),
-        refusal: readRefusal(reader, forwardRefusals),
-      };
+      return { type, group, from, to, term, requestId: reader.u64(), commands: readCommands(reader) };
+    case "ForwardProposalsResponse": {
+      const requestId = reader.u64();
+      const count = reader.u32();
+      const firstIndex = reader.u64();
+      const entryTerm = reader.u64();
+      return { type, group, from, to, term, requestId, count, firstIndex, entryTerm, refusal: readRefusal(reader, forwardRefusals) };
+    }
   }
 }
 
@@ -231,6 +281,7 @@ function writeCommands(writer: ByteWriter, commands: readonly Uint8Array[]): voi
 function readCommands(reader: ByteReader): Uint8Array[] {
   const count = reader.u32();
   if (count * commandBytesMin > reader.remaining) throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
+  if (count > forwardedCommandsMax) throw new MalformedBytes(`it holds more than ${forwardedCommandsMax} commands`);
   const commands: Uint8Array[] = [];
   for (let i = 0; i < count; i++) commands.push(reader.bytes(reader.u32()));
   return commands;
@@ -263,6 +314,15 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
   const decoded = decodeConfiguration(reader.bytes(reader.u32()));
   if (!decoded.accepted) throw new MalformedBytes(`a snapshot's configuration cannot be read: ${decoded.refusal.message}`);
   return { index, term, configuration: decoded.value };
+}
+
+function writePrefix(writer: ByteWriter, { bytes, sha256 }: SnapshotPrefix): void {
+  writer.u64(bytes);
+  writer.bytes(sha256);
+}
+
+function readPrefix(reader: ByteReader): SnapshotPrefix {
+  return { bytes: reader.u64(), sha256: reader.bytes(32) };
 }
 
 function flag(reader: ByteReader): boolean {

@@ -115,8 +115,8 @@ describe("bytes that are no such record", () => {
 
   it("are refused in an unknown version, with a sentence", () => {
     for (const [bytes, decode] of [[configuration, decodeConfiguration] as const, [change, decodeConfigurationChange] as const]) {
-      expect(decode(bytes.with(0, 2))).toMatchObject({
-        refusal: { code: "unknownVersion", message: expect.stringMatching(/version 2.*upgrade/) },
+      expect(decode(bytes.with(0, 3))).toMatchObject({
+        refusal: { code: "unknownVersion", message: expect.stringMatching(/version 3.*upgrade/) },
       });
     }
   });

@@ -85,7 +85,7 @@ describe("a change on its own", () => {
       });
     expect(check("addVoter", 1, "auto", context)).toMatchObject({ code: "contextTooLong", nodes: [1] });
     expect(check("addVoter", -1)).toMatchObject({ code: "invalidNodeId" });
-    expect(check("addWitness", 1)).toMatchObject({ code: "unknownChange" });
+    expect(check("addJudge", 1)).toMatchObject({ code: "unknownChange" });
     expect(check("addVoter", 1, "sometimes")).toMatchObject({ code: "unknownChange" });
   });
 });

@@ -242,7 +242,7 @@ describe("a change in the format of a later version", () => {
   it.each(["founding", "configuration"] as const)("is not taken, or this node would judge quorums by another membership: %s", (kind) => {
     const follower = new TestCluster(3).at(2);
     const append = { type: "AppendEntries", group: 0, from: 1, to: 2, term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 1 } as const;
-    follower.answer({ ...append, entries: [{ index: 1, term: 1, kind, data: new Uint8Array([2, 0, 0]) }] });
+    follower.answer({ ...append, entries: [{ index: 1, term: 1, kind, data: new Uint8Array([3, 0, 0]) }] });
     expect(follower.traced("drop")).toMatchObject([{ reason: "unknownFormat" }]);
     expect(follower.status).toMatchObject({ lastIndex: 0, leaderId: 1 });
   });

@@ -113,7 +113,7 @@ describe("changes of the membership", () => {
     ["contextTooLong", { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] }],
     ["invalidNodeId", { transition: "auto", changes: [step(-1)] }],
     ["invalidNodeId", { transition: "auto", changes: [step(2 ** 53)] }],
-    ["unknownChange", { transition: "auto", changes: [JSON.parse('{ "type": "addWitness", "nodeId": 4 }')] }],
+    ["unknownChange", { transition: "auto", changes: [JSON.parse('{ "type": "addJudge", "nodeId": 4 }')] }],
     ["unknownChange", JSON.parse('{ "transition": "later", "changes": [] }')],
   ];
 

@@ -9,6 +9,7 @@ export const responses = ["AppendEntriesResponse", "HeartbeatResponse", "Request
 export const types: readonly MessageType[] = [
   ...responses,
   ...(["AppendEntries", "InstallSnapshot", "RequestVote", "PreVote", "Heartbeat", "ReadIndex", "ReadIndexResponse", "TimeoutNow"] as const),
+  ...(["Quiesce", "Wake", "SnapshotKept"] as const),
 ];
 
 export const configurationOf = (parts: Partial<Configuration>): Configuration => ({
@@ -89,6 +90,11 @@ export function plausible(victim: Victim, type: MessageType, from: number, term:
           ? { index: 0, refusal: random.pick(["noLeader", "tooManyReads"] as const) }
           : { index: 1 + somewhere(victim), refusal: null }),
       };
+    case "Quiesce":
+      return { type, ...head, commitIndex: somewhere(victim) };
+    case "SnapshotKept":
+      return { type, ...head, index: somewhere(victim), prefix: { bytes: somewhere(victim), sha256: random.bytes(32) } };
+    case "Wake":
     case "TimeoutNow":
       return { type, ...head };
     case "ForwardProposals":

@@ -13,6 +13,13 @@ const samples: readonly object[] = [
   { ...head, type: "AppendEntries", prevLogIndex: 0, prevLogTerm: 0, entries: [entry], leaderCommit: 0 },
   { ...head, type: "AppendEntriesResponse", rejected: false, index: 0, hintIndex: 0, hintTerm: 0 },
   { ...head, type: "InstallSnapshot", snapshot: { index: 9, term: 1, configuration } },
+  { ...head, type: "InstallSnapshot", snapshot: { index: 9, term: 1, configuration }, omitted: { bytes: 1, sha256: new Uint8Array(32) } },
+  {
+    ...head,
+    type: "InstallSnapshot",
+    snapshot: { index: 9, term: 1, configuration: { ...configuration, witnesses: [3] } },
+    forWitness: true,
+  },
   { ...head, type: "RequestVote", lastLogIndex: 9, lastLogTerm: 1, leadershipTransfer: false, commitIndex: 1, commitTerm: 1 },
   { ...head, type: "RequestVoteResponse", granted: true, commitIndex: 1, commitTerm: 1 },
   { ...head, type: "PreVote", lastLogIndex: 9, lastLogTerm: 1, commitIndex: 1, commitTerm: 1 },
@@ -22,6 +29,9 @@ const samples: readonly object[] = [
   { ...head, type: "ReadIndex", requestId: 1, lease: false },
   { ...head, type: "ReadIndexResponse", requestId: 1, index: 1, refusal: null },
   { ...head, type: "TimeoutNow" },
+  { ...head, type: "Quiesce", commitIndex: 0 },
+  { ...head, type: "Wake" },
+  { ...head, type: "SnapshotKept", index: 1, prefix: { bytes: 1, sha256: new Uint8Array(32) } },
   { ...head, type: "ForwardProposals", requestId: 1, commands: [Uint8Array.of(1)] },
   { ...head, type: "ForwardProposalsResponse", requestId: 1, count: 1, firstIndex: 1, entryTerm: 1, refusal: null },
 ];

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Waiter } from "../../src/node/waiter.js";
-import { WaitingEntries } from "../../src/node/waiting-entries.js";
+import { Waiter } from "../../src/node/calls/waiter.js";
+import { WaitingEntries } from "../../src/node/calls/waiting-entries.js";
 
 const waiter = (): Waiter<number> =>
   new Waiter<number>(

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import type { RaftStatus } from "../../src/index.js";
-import { CatchUp } from "../../src/node/catch-up.js";
+import { CatchUp } from "../../src/node/calls/catch-up.js";
+import { Waiter } from "../../src/node/calls/waiter.js";
 import { stoppedError } from "../../src/node/refusals.js";
-import { Waiter } from "../../src/node/waiter.js";
 import { drain, votersOf } from "./group.js";
 
 const electionTimeoutMs = 100;
@@ -15,10 +15,23 @@ function statusOf(
   { nextIndex = (matchIndex ?? 0) + 1, pendingSnapshot = 0 } = {},
 ): RaftStatus {
   const peer = { id: 4, isLearner: true, nextIndex, state: "replicate", recentlyActive: true, paused: false } as const;
-  const progress = matchIndex === null ? [] : [{ ...peer, matchIndex, pendingSnapshot, inflight: 0, isInflightFull: false }];
+  const progress =
+    matchIndex === null
+      ? []
+      : [
+          {
+            ...peer,
+            matchIndex,
+            pendingSnapshot,
+            heartbeats: matchIndex,
+            work: { appliedIndex: matchIndex, steps: 0 },
+            inflight: 0,
+            isInflightFull: false,
+          },
+        ];
   const indexes = { compactedIndex: 0, lastIndex, durableIndex: lastIndex, commitIndex: lastIndex, appliedIndex: lastIndex };
   return {
-    ...{ id: 1, role, currentTerm: 1, votedFor: 1, leaderId: 1, snapshotIndex: 0, transferTarget: 0 },
+    ...{ id: 1, role, currentTerm: 1, votedFor: 1, leaderId: 1, snapshotIndex: 0, transferTarget: 0, isQuiescent: false, isWitness: false },
     ...indexes,
     configuration: votersOf(1, 2, 3),
     configurationIndex: 1,
@@ -35,6 +48,7 @@ function lab(rounds = 3, patienceMs: number | null = null): { catchUp: CatchUp; 
   };
   const waiter = new Waiter<void>(patienceMs ?? 5_000, undefined, () => settle("caught up"), settle);
   catchUp.add(4, waiter, 10, 0, patienceMs);
+  catchUp.check(statusOf(10, 0), 0);
   return { catchUp, outcome: () => drain().then(() => outcome) };
 }
 

@@ -91,10 +91,12 @@ describe("a new member", () => {
   });
 
   it("that votes by addVoter is never one that was removed meanwhile", async () => {
-    const group = await Group.open();
+    // The learner is heard of before its removal is on the disks.
+    const group = await Group.open({ writeMs: 20 });
     const leader = await group.elect(1);
     await group.start(4);
     await group.settled(leader.node.addLearner(4));
+    await group.pass(200);
     const removed = leader.node.removeMember(4);
     const added = outcomeOf(leader.node.addVoter(4));
     await group.settled(removed);

@@ -94,6 +94,22 @@ describe("recovering a group from one disk", () => {
       refusal(/of index 4 .+ is damaged\. .+ take that snapshot away/),
     );
     await storage.compact(0, 3);
-    await expect(surveyGroup({ storage })).rejects.toMatchObject(refusal(/begins after entry 3, and no snapshot .+ take another survivor/));
+    await expect(surveyGroup({ storage })).rejects.toThrow("give the port snapshots");
+    await expect(surveyGroup({ storage, snapshots: createMemorySnapshotStorage() })).rejects.toMatchObject(
+      refusal(/begins after entry 3, and no snapshot .+ take another survivor/),
+    );
   });
+});
+
+it("recovers no storage by the survey of another, which would cut it short", async () => {
+  const group = await Group.open();
+  const leader = await group.elect();
+  group.hub.isolate(3);
+  await group.write(leader, 5);
+  await group.close();
+  const before = await leader.log.load(0);
+  await expect(recoverGroup({ storage: leader.log }, 1, await surveyGroup({ storage: group.member(3).log }))).rejects.toThrow(
+    /survey it again/,
+  );
+  expect(await leader.log.load(0)).toEqual(before);
 });

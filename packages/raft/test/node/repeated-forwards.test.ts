@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ForwardProposals, Message, PeerNetwork } from "../../src/index.js";
-import { idsPerProcess, TakenRequests } from "../../src/node/taken-requests.js";
+import { idsPerProcess, TakenRequests } from "../../src/node/calls/taken-requests.js";
 import { FakePeer, Group, outcomeOf, set } from "./group.js";
 
 /** Says proposals that are passed on twice, as a network may, and lets the second of two answers overtake. */

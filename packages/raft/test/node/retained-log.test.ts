@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { RetainedLog } from "../../src/node/retained-log.js";
+import { RetainedLog } from "../../src/node/snapshots/retained-log.js";
 
 /** A log of which each entry has a byte, with snapshots at 100 and 200; follower 2 is sent the first of them. */
 function lab(): { retained: RetainedLog; time: ReturnType<typeof createManualTime> } {

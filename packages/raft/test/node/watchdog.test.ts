@@ -1,6 +1,6 @@
 import { createManualTime } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { Watchdog } from "../../src/node/watchdog.js";
+import { Watchdog } from "../../src/node/snapshots/watchdog.js";
 import { drain, outcomeOf } from "./group.js";
 
 interface Source extends AsyncIterable<Uint8Array> {

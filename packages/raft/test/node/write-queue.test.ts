@@ -59,6 +59,7 @@ describe("the write queue", () => {
     const { queue, held, told } = lab();
     const count = 100_000;
     for (let sequence = 1; sequence <= count; sequence++) queue.push(write(sequence, { entries: [entry(sequence)] }));
+    void queue.flush();
     const before = process.cpuUsage();
     for (const { resolve } of held) resolve();
     await drain();

@@ -160,6 +160,8 @@ describe("raft metrics", () => {
         configuration,
         configurationIndex: 9,
         transferTarget: 0,
+        isQuiescent: false,
+        isWitness: false,
         ...indexes,
       },
       progress: [

@@ -2,6 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import {
   type Configuration,
   type ConfigurationChange,
+  emptyConfiguration,
   jointVoteResult,
   type Message,
   membersOf,
@@ -21,6 +22,8 @@ export interface ClusterSetup {
   readonly voters: number;
   /** All ids, founders first: the others wait to be added. */
   readonly nodes: number;
+  /** Who is opened as a witness, founder or not. Default: nobody. */
+  readonly witnesses?: readonly NodeId[];
   readonly options: RaftCoreOptions;
   /** Each node's ticks per tick of a perfect clock. */
   readonly clockRates: readonly number[];
@@ -56,17 +59,18 @@ export class SimulatedCluster implements ReplicaHost {
   readonly #onEvent: ClusterWatchers["onEvent"];
 
   constructor(
-    { seed, voters, nodes, options, clockRates, isDiskHonest = true }: ClusterSetup,
+    { seed, voters, nodes, options, clockRates, isDiskHonest = true, witnesses = [] }: ClusterSetup,
     { createOracle = (founding) => new Oracle(founding), onEvent }: ClusterWatchers = {},
   ) {
     this.random = new Seeded(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    const founding = { voters: ids.slice(0, voters), votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const founders = witnesses.filter((id) => id <= voters);
+    const founding = { ...emptyConfiguration, voters: ids.slice(0, voters), ...(founders.length > 0 && { witnesses: founders }) };
     this.oracle = createOracle(founding);
     this.#onEvent = onEvent;
     this.replicas = ids.map((id) => {
       const parts = { host: this, options, random: this.random.fork(`node ${id}`), clockRate: clockRates[id - 1] ?? 1, isDiskHonest };
-      return new SimulatedReplica(id, founding, parts);
+      return new SimulatedReplica(id, founding, { ...parts, isWitness: witnesses.includes(id) });
     });
   }
 
@@ -177,6 +181,10 @@ export class SimulatedCluster implements ReplicaHost {
       if (gone.has(replica.id)) replica.crash(0);
       else if (replica.core === null) replica.start();
     }
+    // Whoever sleeps does so until it is asked for something.
+    for (const { inbox } of this.replicas) inbox.wake = true;
+    // Changes by force may have left one zone only.
+    for (const { inbox } of this.replicas) inbox.zones = null;
     for (let part = 0; part < 3 * ticks; part++) {
       this.advance(1 / 3, () => false);
       this.settle(20);

@@ -9,6 +9,7 @@ export interface Profile {
   readonly voters: readonly number[];
   /** Nodes besides the founders. */
   readonly others: number;
+  readonly witnesses?: readonly number[];
   readonly options?: RaftCoreOptions;
   readonly actions: number;
 }
@@ -24,7 +25,7 @@ export function scheduleOf(seed: number, profile: Profile): Schedule {
   const options = drawOptions(random, profile.options ?? {});
   const voters = random.pick(profile.voters);
   const nodes = voters + profile.others;
-  const setup = { seed, voters, nodes, options, clockRates: drawClockRates(random, nodes, options) };
+  const setup = { seed, voters, nodes, witnesses: profile.witnesses ?? [], options, clockRates: drawClockRates(random, nodes, options) };
   return { setup, actions: drawActions(random, profile.weights, profile.actions) };
 }
 

@@ -10,7 +10,7 @@ type Task = { readonly kind: "apply"; readonly range: ApplyRange } | { readonly 
 export class SimulatedMachine {
   readonly #id: number;
   readonly #disk: Disk;
-  readonly #oracle: Judge;
+  readonly #oracle: Judge | null;
   #index: number;
   #chained: number;
   #tasks: Task[] = [];
@@ -18,8 +18,8 @@ export class SimulatedMachine {
   #taking: { readonly stored: StoredSnapshot; readonly tail: number } | null = null;
   #lastSnapshotIndex: number;
 
-  /** @param stored - the snapshot that it starts from. */
-  constructor(id: number, disk: Disk, oracle: Judge, stored: StoredSnapshot | null) {
+  /** @param oracle - null on a witness, which has no state to judge. @param stored - the snapshot that it starts from. */
+  constructor(id: number, disk: Disk, oracle: Judge | null, stored: StoredSnapshot | null) {
     this.#id = id;
     this.#disk = disk;
     this.#oracle = oracle;
@@ -33,9 +33,9 @@ export class SimulatedMachine {
   }
 
   /** Nothing is given out that a crash could take from the own log, nor what a snapshot stands for. */
-  give(range: ApplyRange): void {
+  give(range: ApplyRange, mayBeAhead: boolean): void {
     const { durable, view } = this.#disk;
-    const isThere = range.from > view.compactedIndex && durable.termAt(range.to) === view.termAt(range.to);
+    const isThere = range.from > view.compactedIndex && (mayBeAhead || durable.termAt(range.to) === view.termAt(range.to));
     promise(isThere, () => {
       return `node ${this.#id} is to apply [${range.from}, ${range.to}]; on its disk is (${durable.compactedIndex}, ${durable.lastIndex}]`;
     });
@@ -66,7 +66,7 @@ export class SimulatedMachine {
     });
     for (const entry of entries) this.#chained = chain(this.#chained, hashOf(entry));
     this.#index = to;
-    this.#oracle.applied(this.#id, to, this.#chained);
+    this.#oracle?.applied(this.#id, to, this.#chained);
     inbox.applied(
       to,
       entries.filter(({ kind }) => kind === "configuration" || kind === "founding"),
@@ -85,13 +85,13 @@ export class SimulatedMachine {
   take(metadata: SnapshotMetadata | null, tail: number): void {
     // What was applied last may not have come to the core's ears yet.
     if (this.isBusy || metadata?.index !== this.#index || metadata.index === this.#lastSnapshotIndex) return;
-    this.#oracle.snapshotted(this.#id, metadata, this.#chained);
+    this.#oracle?.snapshotted(this.#id, metadata, this.#chained);
     this.#taking = { stored: { metadata, hash: this.#chained }, tail };
   }
 
   /** The snapshot that was begun is on the disk. */
-  finishSnapshot(inbox: Inbox): void {
-    if (this.#taking === null) return;
+  finishSnapshot(inbox: Inbox, durableIndex: number): void {
+    if (this.#taking === null || this.#taking.stored.metadata.index > durableIndex) return;
     const { stored, tail } = this.#taking;
     const { index } = stored.metadata;
     this.#taking = null;

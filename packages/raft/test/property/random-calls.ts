@@ -145,6 +145,7 @@ export class RandomCalls {
 /** Three founders and two who may join, with limits so tight that everything happens, on slow disks or quick ones. */
 async function openGroup(random: Seeded): Promise<Group> {
   const applyMsMax = random.pick([0, 0, 1, 15]);
+  const preVote = random.chance(0.9);
   const group = await Group.open({
     writeMs: random.pick([0, 0, 1, 4]),
     options: {
@@ -160,7 +161,10 @@ async function openGroup(random: Seeded): Promise<Group> {
       snapshotStallMs: 200,
       uncommittedBytesMax: random.pick([3_000, 64e6]),
       entryBytesMax: 1_000,
-      preVote: random.chance(0.9),
+      preVote,
+      quiesceTicks: preVote ? random.pick([0, 20]) : 0,
+      applyAheadBytesMax: random.pick([0, 5_000]),
+      zones: random.pick([null, null, { 1: "a", 2: "a", 3: "b", 4: "b" }]),
     },
     ports: (_id, ports) => (applyMsMax === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(applyMsMax)) }),
   });

@@ -41,6 +41,7 @@ interface PendingRead {
 export class SimulatedReplica {
   readonly id: NodeId;
   readonly disk: Disk;
+  readonly isWitness: boolean;
   core: RaftCore | null = null;
   inbox: Inbox = new Inbox(1000);
   status: RaftStatus;
@@ -61,16 +62,17 @@ export class SimulatedReplica {
   constructor(
     id: NodeId,
     founding: Configuration,
-    parts: { host: ReplicaHost; options: RaftCoreOptions; random: Seeded; clockRate: number; isDiskHonest: boolean },
+    parts: { host: ReplicaHost; options: RaftCoreOptions; random: Seeded; clockRate: number; isDiskHonest: boolean; isWitness: boolean },
   ) {
     this.id = id;
+    this.isWitness = parts.isWitness;
     this.#founding = founding.voters.includes(id) || founding.learners.includes(id) ? founding : emptyConfiguration;
     this.#host = parts.host;
     this.#options = parts.options;
     this.#random = parts.random;
     this.#clockRate = parts.clockRate;
     this.disk = new Disk(parts.isDiskHonest);
-    this.#machine = new SimulatedMachine(id, this.disk, parts.host.oracle, null);
+    this.#machine = new SimulatedMachine(id, this.disk, null, null);
     this.status = this.start();
   }
 
@@ -96,7 +98,7 @@ export class SimulatedReplica {
     );
     const appliedIndex = stored?.metadata.index ?? 0;
     this.inbox = new Inbox(1000);
-    this.#machine = new SimulatedMachine(this.id, disk, this.#host.oracle, stored);
+    this.#machine = new SimulatedMachine(this.id, disk, this.isWitness ? null : this.#host.oracle, stored);
     this.#fetches = [];
     this.#proposals = [];
     this.#reads = [];
@@ -110,7 +112,14 @@ export class SimulatedReplica {
     };
     const configuration = stored?.metadata.configuration ?? this.#founding;
     const snapshot = stored?.metadata ?? null;
-    const begin = { id: this.id, group: 0, hardState, configuration, snapshot, log };
+    const begin = {
+      id: this.id,
+      group: 0,
+      hardState: this.isWitness ? { ...hardState, isWitness: true as const } : hardState,
+      configuration,
+      snapshot,
+      log,
+    };
     this.core = new RaftCore(begin, this.#options, this.#random.fork(`start ${this.#nextReadId}`), (event) => this.#traced(event));
     this.#nextTickAt = this.now + 1;
     this.status = this.core.status();
@@ -146,7 +155,7 @@ export class SimulatedReplica {
     for (const message of output.messages) this.#send(message);
     for (const { id, index } of output.reads) this.#readable(id, index);
     this.#fetches.push(...output.fetch);
-    if (output.apply !== null) this.#machine.give(output.apply);
+    if (output.apply !== null) this.#machine.give(output.apply, (this.#options.applyAheadBytesMax ?? 0) > 0);
     if (compactTo !== undefined) this.#compact(compactTo);
   }
 
@@ -167,7 +176,12 @@ export class SimulatedReplica {
       promise(first.index > commitIndex, () => `node ${this.id} replaces the committed entry ${first.index}`);
     }
     const durable = disk.push(write);
-    this.#host.oracle.written(this.id, disk.view, write.entries);
+    if (this.isWitness)
+      promise(
+        write.entries.every(({ kind }) => kind !== "command"),
+        () => `witness ${this.id} stores a command`,
+      );
+    else this.#host.oracle.written(this.id, disk.view, write.entries);
     if (durable !== null) this.inbox.durableSequence = durable;
   }
 
@@ -176,6 +190,7 @@ export class SimulatedReplica {
     promise(after.currentTerm >= before.currentTerm, () => `node ${this.id} went back to term ${after.currentTerm}`);
     promise(after.commitIndex >= before.commitIndex, () => `node ${this.id} takes its commit index back to ${after.commitIndex}`);
     const isNewLeader = after.role === "leader" && (before.role !== "leader" || before.currentTerm !== after.currentTerm);
+    promise(!this.isWitness || after.role === "follower", () => `witness ${this.id} is ${after.role}`);
     if (isNewLeader) oracle.elected(this.id, after, this.disk, this.disk.view);
     if (after.commitIndex === before.commitIndex) return;
     const leaderTerm = before.role === "leader" ? before.currentTerm : after.role === "leader" ? after.currentTerm : 0;
@@ -264,7 +279,7 @@ export class SimulatedReplica {
   }
 
   finishSnapshot(): void {
-    if (this.core !== null) this.#machine.finishSnapshot(this.inbox);
+    if (this.core !== null) this.#machine.finishSnapshot(this.inbox, this.status.durableIndex);
   }
 
   /** @returns whether the snapshot was taken, as its sender is told. */

@@ -47,7 +47,12 @@ function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationCha
   });
   if (a % 6 === 0) return { transition: "auto", changes: [] };
   const transition = pick<Transition>(["auto", "auto", "implicit", "explicit"], a >> 8) as Transition;
-  return { transition, changes: Array.from({ length: 1 + (b % 3) }, (_, at) => step((a ^ (b << at)) >>> at)) };
+  const changes = Array.from({ length: 1 + (b % 3) }, (_, at) => step((a ^ (b << at)) >>> at));
+  const addsWitness = ({ type, nodeId }: MemberChange): boolean => type.startsWith("add") && cluster.at(nodeId).isWitness;
+  return {
+    transition,
+    changes: changes.flatMap((one): MemberChange[] => (addsWitness(one) ? [{ ...one, type: "addWitness" }, one] : [one])),
+  };
 }
 
 const actions = {
@@ -132,6 +137,13 @@ const actions = {
     for (let tick = 0; tick < 4; tick++) {
       cluster.advance(1, () => false);
       cluster.settle(3);
+    }
+  },
+  /** Long enough for a group to become quiescent. */
+  idle: (cluster, { a }) => {
+    for (let tick = 6 + (a % 12); tick > 0; tick--) {
+      cluster.advance(1, () => false);
+      if (tick > 1) cluster.settle(6);
     }
   },
   /** A leader is cut off, and asked by lease all the while in which the others elect the next one and write. */

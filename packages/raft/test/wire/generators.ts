@@ -84,6 +84,8 @@ const installSnapshot = fc.record({ head: fc.record(envelope), index: positive, 
   }),
 );
 
+const prefix = fc.record({ bytes: count, sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }) });
+
 const readAnswers = fc
   .record({
     head: fc.record({ ...envelope, requestId: count }),
@@ -105,16 +107,30 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     hintIndex: count,
     hintTerm: count,
   }),
-  InstallSnapshot: installSnapshot,
+  InstallSnapshot: fc.oneof(
+    installSnapshot,
+    fc.tuple(installSnapshot, prefix).map(([offer, omitted]) => ({ ...offer, omitted })),
+  ),
+  SnapshotKept: fc.record({ type: fc.constant("SnapshotKept" as const), ...envelope, index: count, prefix }),
   RequestVote: ballots,
   PreVote: ballots,
   RequestVoteResponse: fc.record({ type: fc.constant("RequestVoteResponse" as const), ...envelope, ...knownCommit, granted: fc.boolean() }),
   PreVoteResponse: fc.record({ type: fc.constant("PreVoteResponse" as const), ...envelope, ...knownCommit, granted: fc.boolean() }),
   Heartbeat: fc.record({ type: fc.constant("Heartbeat" as const), ...envelope, term: positive, commitIndex: count, readRound: count }),
-  HeartbeatResponse: fc.record({ type: fc.constant("HeartbeatResponse" as const), ...envelope, readRound: count }),
+  HeartbeatResponse: fc.record(
+    {
+      type: fc.constant("HeartbeatResponse" as const),
+      ...envelope,
+      readRound: count,
+      work: fc.record({ appliedIndex: count, steps: count }),
+    },
+    { requiredKeys: ["type", "group", "from", "to", "term", "readRound"] },
+  ),
   ReadIndex: fc.record({ type: fc.constant("ReadIndex" as const), ...envelope, requestId: count, lease: fc.boolean() }),
   ReadIndexResponse: readAnswers,
   TimeoutNow: fc.record({ type: fc.constant("TimeoutNow" as const), ...envelope }),
+  Quiesce: fc.record({ type: fc.constant("Quiesce" as const), ...envelope, term: positive, commitIndex: count }),
+  Wake: fc.record({ type: fc.constant("Wake" as const), ...envelope }),
   ForwardProposals: fc.record({
     type: fc.constant("ForwardProposals" as const),
     ...envelope,

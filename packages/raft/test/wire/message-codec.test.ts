@@ -13,7 +13,7 @@ describe("message codec", () => {
       }),
       { numRuns: 300 },
     );
-    expect(seen.size).toBe(14);
+    expect(seen.size).toBe(17);
   });
 
   it("hands large data on without a copy", () => {
@@ -68,7 +68,7 @@ describe("message codec", () => {
       return decodeMessages(frame);
     };
     expect(changed(0, 1)).toEqual([offer]);
-    expect(changed(0, 2)).toMatch(/format version 2/);
+    expect(changed(0, 3)).toMatch(/format version 3/);
     // The first voter's id, behind the header of ten bytes: 3 comes before 2 then, and 0 is no id.
     expect(changed(10, 3)).toMatch(/ascending/);
     expect(changed(10, 0)).toMatch(/no node id/);
@@ -96,4 +96,10 @@ describe("message codec", () => {
     ];
     for (const one of impossible) expect(decodeMessages(join(encodeMessages([one])))).toBe(`A ${one.type} holds impossible values.`);
   });
+});
+
+it.each([[65_537], [40_000, 40_000]])("refuses a flood of empty commands, in one message or several: %d", (...counts) => {
+  const head = { type: "ForwardProposals", group: 0, from: 1, to: 2, term: 1, requestId: 1 } as const;
+  const messages = counts.map((count) => ({ ...head, commands: new Array<Uint8Array>(count).fill(new Uint8Array(0)) }));
+  expect(decodeMessages(join(encodeMessages(messages)))).toMatch(/more than 65536 commands/);
 });

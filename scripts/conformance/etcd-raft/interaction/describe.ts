@@ -26,11 +26,18 @@ export const roleNames: Readonly<Record<Role, string>> = {
 
 const progressNames = { probe: "StateProbe", replicate: "StateReplicate", snapshot: "StateSnapshot" } as const;
 
-const changeLetters: Readonly<Record<MemberChange["type"], string>> = { addVoter: "v", addLearner: "l", removeNode: "r", updateNode: "u" };
+const changeLetters: Readonly<Record<MemberChange["type"], string>> = {
+  addVoter: "v",
+  addLearner: "l",
+  addWitness: "l",
+  removeNode: "r",
+  updateNode: "u",
+};
 
 const changeNames: Readonly<Record<MemberChange["type"], string>> = {
   addVoter: "ConfChangeAddNode",
   addLearner: "ConfChangeAddLearnerNode",
+  addWitness: "ConfChangeAddLearnerNode",
   removeNode: "ConfChangeRemoveNode",
   updateNode: "ConfChangeUpdateNode",
 };

@@ -37,7 +37,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
     return {
       write: async (chunk) => {
         // The chunk is the caller's again as soon as this resolves.
-        if (!isOver) chunks.push(chunk.slice());
+        if (!isOver) chunks.push(new Uint8Array(chunk));
       },
       commit: async () => {
         if (isOver || this.#crashed) throw new Error(`The snapshot of index ${metadata.index} was given up.`);
@@ -56,7 +56,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
     if (stored === undefined) throw new Error(`There is no snapshot of index ${index} of group ${group}.`);
     for (const chunk of stored.chunks) {
       if (stored.isDamaged) break;
-      yield chunk.slice();
+      yield new Uint8Array(chunk);
     }
     if (stored.isDamaged) throw new Error(`The snapshot of index ${index} of group ${group} is damaged.`);
   }

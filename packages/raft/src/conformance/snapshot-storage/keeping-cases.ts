@@ -76,7 +76,7 @@ async function removed(lab: SnapshotLab): Promise<void> {
 async function readAround(bench: SnapshotBench, index: number, what: () => Promise<void>, data: Uint8Array): Promise<void> {
   const iterator = bench.storage.read(0, index)[Symbol.asyncIterator]();
   const first = await iterator.next();
-  const begun = first.done === true ? [] : [first.value.slice()];
+  const begun = first.done === true ? [] : [new Uint8Array(first.value)];
   await what();
   assertBytes(await collect(iterator, begun), data, `snapshot ${index}, read while it went`);
 }

@@ -65,7 +65,7 @@ export const notAssertion = (error: unknown): boolean => !(error instanceof asse
 /** What is left of an iteration. */
 export async function collect(iterator: AsyncIterator<Uint8Array>, before: readonly Uint8Array[] = []): Promise<Uint8Array> {
   const chunks = [...before];
-  for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) chunks.push(next.value.slice());
+  for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) chunks.push(new Uint8Array(next.value));
   const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const chunk of chunks) {

@@ -67,7 +67,8 @@ async function sizes(lab: SnapshotLab): Promise<void> {
 async function reusedBuffer(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
   const data = dataOf(4);
-  const buffer = new Uint8Array(500);
+  // A Buffer, as files and sockets give: its `slice` makes no copy.
+  const buffer = Buffer.alloc(500);
   const writer = await bench.storage.create(0, sampleSnapshot(4, 1));
   for (let at = 0; at < data.length; at += buffer.length) {
     const piece = data.subarray(at, at + buffer.length);

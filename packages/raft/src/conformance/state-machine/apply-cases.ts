@@ -21,7 +21,7 @@ async function batches(lab: MachineLab<unknown>): Promise<void> {
 
 async function untouched(lab: MachineLab<unknown>): Promise<void> {
   const { stateMachine } = await lab.create();
-  const entries = lab.commands.map((data, at): Entry => ({ index: at + 1, term: 1, kind: "command", data: data.slice() }));
+  const entries = lab.commands.map((data, at): Entry => ({ index: at + 1, term: 1, kind: "command", data: new Uint8Array(data) }));
   const results = await stateMachine.apply(entries);
   assert.equal(results.length, entries.length, "apply gives one result for each command");
   for (const [at, { data }] of entries.entries()) {

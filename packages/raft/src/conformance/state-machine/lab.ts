@@ -23,7 +23,7 @@ export class Replayed<Result> {
     while (this.#applied < count) {
       const from = this.#applied;
       const datas = this.#commands.slice(from, Math.min(count, from + batch));
-      const entries = datas.map((data, at): Entry => ({ index: from + at + 1, term: 1, kind: "command", data: data.slice() }));
+      const entries = datas.map((data, at): Entry => ({ index: from + at + 1, term: 1, kind: "command", data: new Uint8Array(data) }));
       const given = await this.stateMachine.apply(entries);
       assert.equal(given.length, entries.length, "apply gives one result for each command");
       results.push(...given);

@@ -16,6 +16,7 @@ export function refusedCampaignLine({ obstacle }: Event<"campaignRefused">, { id
   switch (obstacle) {
     case "leader":
       return debug(`${hex(id)} ignoring MsgHup because already leader`);
+    case "witness":
     case "notVoter":
     case "restoring":
       return warn(`${hex(id)} is unpromotable and can not campaign`);

@@ -53,6 +53,8 @@ export function droppedProposalLines({ refusal }: Event<"proposalsDropped">, vie
       return [warn(`${hex(id)} appending new entries to log would exceed uncommitted entry size limit; dropping proposal`)];
     case "entryTooLarge":
       return [warn(`${hex(id)} entry is larger than the limit; dropping proposal`)];
+    case "busy":
+    case "notMember":
     case "removed":
       return [];
   }

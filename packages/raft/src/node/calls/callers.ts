@@ -1,20 +1,22 @@
 import type { NodeId } from "@octopii/interfaces";
-import { membersOf } from "../configuration/index.js";
-import type { ChangeResult, ProposalResult, RaftInput, ReadReady } from "../core/input-output.js";
-import type { RaftError } from "../errors.js";
-import type { ForwardProposals, ForwardProposalsResponse, Message } from "../messages.js";
-import type { RaftCoreConfig } from "../options.js";
-import type { DropReason, TraceEvent } from "../trace.js";
-import { type Entry, entryWireBytes, type GroupId, type Index, type Term } from "../types.js";
+import { membersOf } from "../../configuration/index.js";
+import type { ChangeResult, ProposalResult, RaftInput, ReadReady } from "../../core/input-output.js";
+import type { RaftError } from "../../errors.js";
+import type { ForwardProposals, ForwardProposalsResponse, ForwardRefusal, Message } from "../../messages.js";
+import { forwardedCommandsMax } from "../../messages.js";
+import type { RaftCoreConfig } from "../../options.js";
+import type { DropReason, TraceEvent } from "../../trace.js";
+import { type Entry, entryWireBytes, type GroupId, type Index, type Term } from "../../types.js";
+import type { Inbox } from "../inbox.js";
+import type { RaftNodeConfig } from "../node-options.js";
+import { notMember, unconfirmedRead } from "../refusals.js";
 import { CatchUp } from "./catch-up.js";
 import { Changes } from "./changes.js";
+import { FairShares } from "./fair-shares.js";
 import { Forwarding } from "./forwarding.js";
-import type { Inbox } from "./inbox.js";
 import { LeaderWaits } from "./leader-waits.js";
-import type { RaftNodeConfig } from "./node-options.js";
 import { type Batch, Proposals } from "./proposals.js";
 import { Reads } from "./reads.js";
-import { notMember, unconfirmedRead } from "./refusals.js";
 import { ForwardedBatches, type PartResult, refused } from "./submission.js";
 import { idsPerProcess } from "./taken-requests.js";
 import { Transfers } from "./transfers.js";
@@ -28,11 +30,13 @@ export interface CallersHost {
   readonly firstMembers: readonly NodeId[];
   leaderId(): NodeId;
   currentTerm(): number;
+  restoringIndex(): Index;
   /** No change of the membership in this node's log is yet to be applied, so that an old one cannot pass for the newest. */
   hasAppliedChanges(): boolean;
   /** Whether a node is of the group, as far as this one knows. */
   knows(id: NodeId): boolean;
   send(message: Message): void;
+  trace(event: TraceEvent): void;
 }
 
 /** Everybody who waits for something of this replica, from the call to its outcome. */
@@ -45,6 +49,7 @@ export class Callers<Result> {
   readonly transfers: Transfers;
   readonly leaderWaits: LeaderWaits = new LeaderWaits();
   readonly #forwarded: ForwardedBatches;
+  readonly #shares: FairShares;
   readonly #mayForward: boolean;
   /** Of commands on their way to the leader: more would only overflow the network's queue, and be lost there, nobody knows how far. */
   readonly #unansweredBytesMax: number;
@@ -66,8 +71,10 @@ export class Callers<Result> {
     this.#unansweredBytesMax = config.inflightBytesMax;
     this.reads = new Reads(electionTimeoutMs, processId * idsPerProcess);
     this.forwarding = new Forwarding(this.proposals, electionTimeoutMs, processId * idsPerProcess);
-    this.#forwarded = new ForwardedBatches(config.queuedProposalsMax, config.uncommittedBytesMax, config.entryBytesMax);
-    this.catchUp = new CatchUp(electionTimeoutMs, config.catchUpRounds);
+    this.#shares = new FairShares(config.uncommittedBytesMax, config.electionTicks);
+    this.#forwarded = new ForwardedBatches(config.queuedProposalsMax, config.uncommittedBytesMax, config.entryBytesMax, this.#shares);
+    // What a learner has applied is heard with the next heartbeat.
+    this.catchUp = new CatchUp(electionTimeoutMs + config.heartbeatTicks * config.tickMs, config.catchUpRounds);
     this.transfers = new Transfers(electionTimeoutMs);
   }
 
@@ -85,6 +92,11 @@ export class Callers<Result> {
     return queuedCount + this.forwarding.count + (this.#host.leaderId() === this.#host.id ? 0 : placedCount);
   }
 
+  /** Nobody waits for anything. */
+  get isIdle(): boolean {
+    return this.proposals.isEmpty && this.forwarding.count + this.reads.count + this.controlCount === 0;
+  }
+
   /** The input of the next turn. @param now - in ticks. */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
     const leaderId = this.#host.leaderId();
@@ -92,6 +104,7 @@ export class Callers<Result> {
     if (isForwarding) this.#forward(leaderId);
     const own = isForwarding || this.proposals.queuedCount === 0 ? nothing : this.proposals.submit();
     const proposals = this.#forwarded.submit(own);
+    if (proposals.length === 0 && this.#forwarded.isJudging) this.proposed(noneAdmitted);
     if (this.changes.hasNext) inbox.change = this.changes.submit();
     return inbox.take(now, proposals, this.reads.takeQueued(), this.reads.takeAbandoned());
   }
@@ -101,10 +114,10 @@ export class Callers<Result> {
     if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#unansweredBytesMax) return;
     const { commands, waiters } = this.proposals.takeQueued();
     for (let from = 0; from < commands.length; ) {
-      if (this.forwarding.bytes >= this.#unansweredBytesMax) {
+      if (this.forwarding.bytes >= this.#unansweredBytesMax || from === forwardedCommandsMax) {
         return this.proposals.putBack(commands.slice(from), waiters.slice(from));
       }
-      const to = endOfBatch(commands, from, this.#forwardBytesMax);
+      const to = Math.min(endOfBatch(commands, from, this.#forwardBytesMax), forwardedCommandsMax);
       this.#send(leaderId, { commands: commands.slice(from, to), waiters: waiters.slice(from, to) });
       from = to;
     }
@@ -118,9 +131,20 @@ export class Callers<Result> {
   }
 
   proposed(result: ProposalResult): void {
+    this.#dropped(result.refusal ?? "tooManyUncommittedBytes", this.#forwarded.withheldCount);
     const own = this.#forwarded.judged(result, this.#answer);
     const isRemoved = own.refusal === "notLeader" && this.#isRemoved;
     this.proposals.judged(isRemoved ? { ...own, refusal: "notMember" } : own, this.#host.leaderId());
+  }
+
+  /** Refuses a proposal before it is queued. */
+  refuse(waiter: Waiter<Result>, refusal: ForwardRefusal, error: RaftError): void {
+    waiter.reject(error);
+    this.#dropped(refusal, 1);
+  }
+
+  #dropped(refusal: ForwardRefusal, count: number): void {
+    if (count > 0) this.#host.trace({ type: "proposalsDropped", refusal, count, term: this.#host.currentTerm() });
   }
 
   /** Whoever has heard of its own removal waits for a leader in vain. */
@@ -155,7 +179,9 @@ export class Callers<Result> {
     if (this.#forwarded.isRepeated(message)) return dropped;
     // Whom a leader of old misses, a later one may have added again.
     const exclusion = this.#host.leaderId() === this.#host.id ? "notMember" : "notLeader";
+    const before = this.#forwarded.count;
     const refusal = dropped === null ? this.#forwarded.add(message) : exclusion;
+    this.#dropped(refusal ?? "entryTooLarge", message.commands.length - (this.#forwarded.count - before));
     if (refusal !== null) this.#answer(from, requestId, refused(refusal));
     return dropped;
   }
@@ -171,21 +197,28 @@ export class Callers<Result> {
 
   /** All up to `index` is applied. @param configurations - what it holds of them takes effect with the next turn. */
   finished(index: Index, configurations: readonly Entry[]): void {
+    this.#shares.appliedTo(index);
     this.changes.applied(index, configurations);
-    this.reads.appliedTo(index);
+    this.#releaseReads(index);
   }
 
   /** A snapshot took the place of everything up to `index`. */
   restored(index: Index): void {
     this.proposals.skippedTo(index);
     this.changes.skippedTo(index);
-    this.reads.appliedTo(index);
+    this.#releaseReads(index);
+  }
+
+  /** Not if a restore is about to begin: the readers would find half a state. */
+  #releaseReads(index: Index): void {
+    if (this.#host.restoringIndex() <= index) this.reads.appliedTo(index);
   }
 
   observe(event: TraceEvent): void {
     if (event.type === "role" || event.type === "leader") {
       this.forwarding.follow(event.leaderId, event.term);
       if (event.leaderId === this.#host.id) this.#ledSince = Math.min(this.#ledSince, event.term);
+      this.#shares.clear();
       this.changes.unblock();
       if (event.leaderId !== this.#host.id) this.changes.deposed();
     } else if (event.type === "configuration") {
@@ -199,8 +232,9 @@ export class Callers<Result> {
     this.leaderWaits.observe(event);
   }
 
-  /** Rejects what is past its deadline. */
+  /** Once a tick: rejects what is past its deadline. */
   expire(now: number): void {
+    this.#shares.tick();
     this.proposals.expire(now);
     this.forwarding.expire(now);
     this.reads.expire(now);
@@ -208,6 +242,7 @@ export class Callers<Result> {
     this.catchUp.expire(now);
     this.transfers.expire(now);
     this.leaderWaits.expire(now);
+    if (this.reads.count > 0 && this.#host.leaderId() === 0 && this.#isRemoved) this.reads.rejectAll(notMember());
     if (this.leaderWaits.count > 0 && this.#isRemoved) this.leaderWaits.rejectAll(notMember());
   }
 
@@ -241,3 +276,4 @@ function endOfBatch(commands: readonly Uint8Array[], from: number, bytesMax: num
 }
 
 const nothing: readonly Uint8Array[] = [];
+const noneAdmitted: ProposalResult = { count: 0, firstIndex: 0, term: 0, refusal: null };

@@ -1,4 +1,4 @@
-import type { Index } from "../types.js";
+import type { Index } from "../../types.js";
 import type { Waiter } from "./waiter.js";
 
 /** Taken slots leave holes at the front of the array; it is compacted when they are most of it. */

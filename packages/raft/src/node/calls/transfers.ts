@@ -1,7 +1,7 @@
 import type { NodeId, Outcome } from "@octopii/interfaces";
-import { RaftError } from "../errors.js";
-import type { TraceEvent } from "../trace.js";
-import { timeoutError } from "./refusals.js";
+import { RaftError } from "../../errors.js";
+import type { TraceEvent } from "../../trace.js";
+import { timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
 interface PendingTransfer {
@@ -59,7 +59,7 @@ export class Transfers {
   #phase(phase: (TraceEvent & { type: "transfer" })["phase"], target: NodeId): void {
     const why =
       phase === "refused"
-        ? "it is no voter, or leads already"
+        ? "it is no voter, is a witness, or leads already"
         : phase === "aborted"
           ? "it was not elected within an election timeout, or is no voter any more"
           : phase === "replaced"

@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, type ConfigurationChange, isJoint, type MemberChangeType } from "../configuration/index.js";
-import { isNodeId } from "../configuration/validate.js";
-import type { ChangeRefusal, ChangeRequest, ChangeResult } from "../core/input-output.js";
-import { RaftError, type RaftErrorCode } from "../errors.js";
-import type { Entry, Index, Term } from "../types.js";
-import { leadershipLost, notANodeId, resultMissed, timeoutError, unsettledChange } from "./refusals.js";
+import { type Configuration, type ConfigurationChange, isJoint, type MemberChangeType } from "../../configuration/index.js";
+import { isNodeId } from "../../configuration/validate.js";
+import type { ChangeRefusal, ChangeRequest, ChangeResult } from "../../core/input-output.js";
+import { RaftError, type RaftErrorCode } from "../../errors.js";
+import type { Entry, Index, Term } from "../../types.js";
+import { leadershipLost, notANodeId, resultMissed, timeoutError, unsettledChange } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
 interface Change {
@@ -43,6 +43,8 @@ export class Changes {
   #appended: AppendedChange[] = [];
   /** An earlier change, ours or an earlier leader's, is not applied yet: until more is applied, no other can be proposed. */
   #isBlocked = false;
+  /** It is blocked until the next tick only: the group wakes. */
+  #isWaking = false;
 
   enqueue(request: ChangeRequest, waiter: Waiter<Configuration>): void {
     this.#queued.push({ request, waiter });
@@ -78,9 +80,10 @@ export class Changes {
       return;
     }
     const { refusal, reason } = result;
-    if (refusal === "changePending") {
+    if (refusal === "changePending" || refusal === "waking") {
       // Its turn has not come yet.
       this.#isBlocked = true;
+      this.#isWaking = refusal === "waking";
       this.#queued.unshift(change);
       return;
     }
@@ -138,6 +141,7 @@ export class Changes {
   }
 
   expire(now: number): void {
+    if (this.#isWaking) this.unblock();
     this.#reject(
       ({ waiter }) => waiter.settled || waiter.deadline <= now,
       () => timeoutError("commit"),

@@ -1,8 +1,8 @@
 import type { Logger } from "@octopii/interfaces";
-import type { SnapshotMetadata } from "../types.js";
-import { snapshotFailed, timeoutError } from "./refusals.js";
+import type { SnapshotMetadata } from "../../types.js";
+import type { Waiter } from "../calls/waiter.js";
+import { snapshotFailed, timeoutError } from "../refusals.js";
 import type { Snapshots } from "./snapshots.js";
-import type { Waiter } from "./waiter.js";
 
 /** Wishes for a snapshot: those of callers, and the policy's. */
 export class SnapshotCalls {

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import { RaftError } from "../errors.js";
-import type { ForwardProposalsResponse } from "../messages.js";
-import type { Term } from "../types.js";
+import { RaftError } from "../../errors.js";
+import type { ForwardProposalsResponse } from "../../messages.js";
+import type { Term } from "../../types.js";
+import { timeoutError } from "../refusals.js";
 import type { Batch, Proposals } from "./proposals.js";
-import { timeoutError } from "./refusals.js";
 import type { Waiter } from "./waiter.js";
 
 interface Forwarded<Result> {

@@ -1,5 +1,5 @@
 import type { Clock, Logger, NodeId } from "@octopii/interfaces";
-import type { Index } from "../types.js";
+import type { Index } from "../../types.js";
 
 /** What a follower goes on from. */
 interface Held {
@@ -8,6 +8,8 @@ interface Held {
   isDelivered: boolean;
   /** When it was last seen to have come further. */
   movedAt: number;
+  /** Its snapshot broke off, and may go on until then. */
+  resumableUntil?: number;
 }
 
 /**
@@ -47,6 +49,22 @@ export class RetainedLog {
   /** `peer` is being sent the snapshot of `index`. */
   hold(peer: NodeId, index: Index): void {
     this.#held.set(peer, { index, isDelivered: false, movedAt: 0 });
+  }
+
+  /** Its snapshot broke off. For so long that one is kept for it, and the log behind. */
+  interrupted(peer: NodeId, keepMs: number): void {
+    const held = this.#held.get(peer);
+    if (held !== undefined) held.resumableUntil = this.#clock.now() + keepMs;
+  }
+
+  /** Whether `peer` could go on from the snapshot of `index`. */
+  holds(peer: NodeId, index: Index): boolean {
+    return this.#held.get(peer)?.index === index;
+  }
+
+  /** The oldest snapshot that has yet to reach somebody; infinite for none. */
+  get oldestUndelivered(): Index {
+    return Math.min(...[...this.#held.values()].filter(({ isDelivered }) => !isDelivered).map(({ index }) => index));
   }
 
   delivered(peer: NodeId): void {
@@ -89,7 +107,8 @@ export class RetainedLog {
   }
 
   /** It has caught up, or stands still. */
-  #hasEnded({ isDelivered, index, movedAt }: Held, snapshotIndex: Index): boolean {
+  #hasEnded({ isDelivered, index, movedAt, resumableUntil }: Held, snapshotIndex: Index): boolean {
+    if (resumableUntil !== undefined) return this.#clock.now() >= resumableUntil;
     return isDelivered && (index >= snapshotIndex || this.#clock.now() - movedAt >= this.#stallMs);
   }
 

@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import { RaftError, type RaftErrorCode } from "../errors.js";
-import type { ForwardRefusal } from "../messages.js";
-import { withItem } from "../short-list.js";
-import type { Entry, Index, Term } from "../types.js";
-import { leadershipLost, removed, resultMissed, timeoutError } from "./refusals.js";
+import { RaftError, type RaftErrorCode } from "../../errors.js";
+import type { ForwardRefusal } from "../../messages.js";
+import { withItem } from "../../short-list.js";
+import type { Entry, Index, Term } from "../../types.js";
+import { leadershipLost, removed, resultMissed, timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 import { WaitingEntries } from "./waiting-entries.js";
 
@@ -54,6 +54,10 @@ export class Proposals<Result> {
   /** Those whose place in the log is known, and that are not applied here yet. */
   get placedCount(): number {
     return this.#entries.count;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queued.length + this.#entries.count + this.#cut.count === 0;
   }
 
   enqueue(command: Uint8Array, waiter: Waiter<Result>): void {

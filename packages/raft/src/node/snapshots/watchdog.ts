@@ -1,5 +1,5 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
-import { untilAborted } from "./or-aborted.js";
+import { untilAborted } from "../or-aborted.js";
 
 /** How long a {@link Watchdog} waits. */
 export interface Patience {

@@ -1,7 +1,7 @@
-import type { ReadReady, ReadRequest } from "../core/input-output.js";
-import type { RaftError } from "../errors.js";
-import type { Index } from "../types.js";
-import { busy, timeoutError } from "./refusals.js";
+import type { ReadReady, ReadRequest } from "../../core/input-output.js";
+import type { RaftError } from "../../errors.js";
+import type { Index } from "../../types.js";
+import { busy, timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
 /** One question for a read index, for all reads of a turn that want it confirmed in the same way. */

@@ -1,6 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
-import type { Term } from "../types.js";
-import { misuseOf } from "./refusals.js";
+import type { Term } from "../../types.js";
+import { misuseOf } from "../refusals.js";
 
 /** Deadline and cancellation of one call. */
 export interface WaitOptions {

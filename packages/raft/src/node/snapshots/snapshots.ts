@@ -1,15 +1,16 @@
 import type { NodeId } from "@octopii/interfaces";
-import { begun } from "../begun.js";
-import { membersOf } from "../configuration/index.js";
-import type { SnapshotReport } from "../core/input-output.js";
-import type { InstallSnapshot } from "../messages.js";
-import type { SnapshotWriter } from "../ports.js";
-import type { TraceEvent } from "../trace.js";
-import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata, type Term } from "../types.js";
-import type { RaftNodeConfig } from "./node-options.js";
-import { orAborted, untilAborted } from "./or-aborted.js";
-import { snapshotFailed } from "./refusals.js";
+import { begun } from "../../begun.js";
+import { membersOf } from "../../configuration/index.js";
+import type { SnapshotReport } from "../../core/input-output.js";
+import type { InstallSnapshot, SnapshotKept } from "../../messages.js";
+import type { SnapshotWriter } from "../../ports.js";
+import type { TraceEvent } from "../../trace.js";
+import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
+import type { RaftNodeConfig } from "../node-options.js";
+import { orAborted, untilAborted } from "../or-aborted.js";
+import { snapshotFailed } from "../refusals.js";
 import { RetainedLog } from "./retained-log.js";
+import { SnapshotReceptions } from "./snapshot-receptions.js";
 import { SnapshotSends } from "./snapshot-sends.js";
 import { type SnapshotPorts, SnapshotWork } from "./snapshot-work.js";
 
@@ -18,6 +19,12 @@ export interface SnapshotEvents {
   /** A snapshot of our own is safe; entries up to `compactTo` may go. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
   reported(report: SnapshotReport): void;
+  /** Resolves when the log holds `index` on stable storage. @returns nothing if it does already. */
+  logStored(index: Index): Promise<void> | undefined;
+  /** A transfer that failed has brought a follower further all the same. */
+  advanced(peer: NodeId): void;
+  /** What a follower had of a snapshot is lost: to a newer one, or to its restart. */
+  setBack(peer: NodeId): void;
   /** A new snapshot is wanted, at the next moment at which one can be begun. */
   wanted(): void;
   /** How much of the log a follower is known to hold; 0 for nothing, or for none of ours. */
@@ -29,13 +36,12 @@ export interface SnapshotEvents {
  * to a rate, and beside the log: none of them makes a proposal wait.
  */
 export class Snapshots {
+  readonly receptions: SnapshotReceptions;
   readonly #work: SnapshotWork;
   readonly #events: SnapshotEvents;
   readonly #retained: RetainedLog;
   readonly #sends: SnapshotSends;
   #taking: Promise<SnapshotMetadata> | null = null;
-  /** The snapshot that comes in. */
-  #receiving: { readonly term: Term; readonly given: AbortController; readonly ended: Promise<unknown> } | null = null;
   #lastIndex: Index;
   #entriesSince = 0;
   #bytesSince = 0;
@@ -46,11 +52,14 @@ export class Snapshots {
   constructor(ports: SnapshotPorts, config: RaftNodeConfig, lastIndex: Index, events: SnapshotEvents) {
     const limits = { bytesMax: config.catchUpBytesMax, stallMs: config.snapshotStallMs };
     this.#work = new SnapshotWork(ports, config);
+    this.receptions = new SnapshotReceptions(this.#work);
     this.#lastIndex = lastIndex;
     this.#events = events;
     this.#retained = new RetainedLog(ports.clock, ports.logger, limits, lastIndex);
     this.#sends = new SnapshotSends(this.#work, this.#retained, {
       reported: (report) => events.reported(report),
+      advanced: (peer) => events.advanced(peer),
+      setBack: (peer) => events.setBack(peer),
       unreadable: (index) => this.#replace(index),
     });
   }
@@ -95,12 +104,15 @@ export class Snapshots {
       const source = begun(snapshot);
       const { signal } = watchdog;
       const chunks = this.#work.throttle().limit(untilAborted(source, signal), signal);
-      const writer = await this.#create(metadata, signal).catch(async (error: unknown) => {
+      const writer = await this.#work.create(metadata, signal).catch(async (error: unknown) => {
         // Nobody reads it, and it may hold something until somebody has.
         await this.#work.ended(source.return());
         throw error;
       });
       await this.#fill(writer, watchdog.watch(chunks), signal);
+      // A restart takes no snapshot that is ahead of its log, so until then this one cannot replace any other.
+      const stored = this.#events.logStored(metadata.index);
+      if (stored !== undefined) await orAborted(stored, signal);
     } catch (error) {
       throw snapshotFailed("it could not be taken", error);
     } finally {
@@ -132,39 +144,16 @@ export class Snapshots {
     this.#sends.send(message);
   }
 
+  /** A follower has kept the beginning of one that broke off. */
+  kept(message: SnapshotKept): void {
+    this.#sends.kept(message);
+  }
+
   /** What followers need of one that leads no more is another's to send, and who was taken out needs nothing. */
   observe(event: TraceEvent): void {
+    this.receptions.observe(event);
     if (event.type === "role" && event.role !== "leader") this.#sends.giveUp("this node does not lead any more");
     else if (event.type === "configuration") this.#sends.keepOnly(new Set(membersOf(event.configuration)));
-  }
-
-  /** Stores a snapshot that the leader sends. Resolves when it is safe. That of a later leader takes the place of one that is on its way. */
-  async receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const before = this.#receiving;
-    if (before !== null && before.term < message.term) {
-      before.given.abort(snapshotFailed("a later leader sends another one"));
-      await before.ended;
-    }
-    if (this.#work.stopping.aborted || this.#receiving !== null) throw snapshotFailed("this node takes another one just now");
-    const given = new AbortController();
-    const received = this.#receive(message, chunks, given.signal);
-    const receiving = { term: message.term, given, ended: received.catch(() => undefined) };
-    this.#receiving = receiving;
-    try {
-      await received;
-    } finally {
-      this.#receiving = null;
-    }
-  }
-
-  async #receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>, given: AbortSignal): Promise<void> {
-    const watchdog = this.#work.watchdog();
-    try {
-      const writer = await this.#work.track(this.#create(message.snapshot, watchdog.signal));
-      await this.#work.track(this.#fill(writer, untilAborted(watchdog.watch(chunks), given), watchdog.signal));
-    } finally {
-      watchdog.end();
-    }
   }
 
   /** The leader's snapshot of `index` took the place of the log. */
@@ -175,9 +164,10 @@ export class Snapshots {
     this.#retained.snapshotAt(index);
   }
 
-  /** Drops what newer snapshots have replaced. */
+  /** Drops what newer snapshots have replaced, but for those whose transfer may have to go on. */
   async removeBelow(index: Index): Promise<void> {
-    const removed = this.#work.ports.storage.removeBelow(this.#work.ports.group, index);
+    const below = this.#work.config.snapshotResumeMs === 0 ? index : Math.min(index, this.#retained.oldestUndelivered);
+    const removed = this.#work.ports.storage.removeBelow(this.#work.ports.group, below);
     await this.#work.track(this.#work.ended(removed));
     return removed;
   }
@@ -185,19 +175,9 @@ export class Snapshots {
   /** Gives up what is under way; resolves when nothing is. */
   async stop(): Promise<void> {
     this.#sends.giveUp("the node was closed");
+    this.receptions.discard();
     await this.#work.stop();
     await this.#sends.readsEnded();
-  }
-
-  /** A storage that hangs is given up like a stream that does; what it makes after that is thrown away, which a close waits for. */
-  async #create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
-    const created = this.#work.ports.storage.create(this.#work.ports.group, metadata);
-    try {
-      return await orAborted(created, signal);
-    } catch (error) {
-      void this.#work.track(this.#work.ended(created.then((writer) => writer.abort())));
-      throw error;
-    }
   }
 
   async #fill(writer: SnapshotWriter, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {

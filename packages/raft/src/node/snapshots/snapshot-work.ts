@@ -1,8 +1,9 @@
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import type { PeerNetwork, SnapshotStorage, StateMachine } from "../ports.js";
-import type { GroupId } from "../types.js";
-import type { RaftNodeConfig } from "./node-options.js";
-import { snapshotFailed } from "./refusals.js";
+import type { PeerNetwork, SnapshotStorage, SnapshotWriter, StateMachine } from "../../ports.js";
+import type { GroupId, SnapshotMetadata } from "../../types.js";
+import type { RaftNodeConfig } from "../node-options.js";
+import { orAborted } from "../or-aborted.js";
+import { snapshotFailed } from "../refusals.js";
 import { Throttle } from "./throttle.js";
 import { Watchdog } from "./watchdog.js";
 
@@ -51,6 +52,17 @@ export class SnapshotWork {
   watchdog(): Watchdog {
     const { snapshotStallMs, snapshotFlushMs } = this.config;
     return new Watchdog(this.ports.scheduler, { stallMs: snapshotStallMs, flushMs: snapshotFlushMs }, this.stopping);
+  }
+
+  /** A storage that hangs is given up like a stream that does; what it makes after that is thrown away, which a close waits for. */
+  async create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
+    const created = this.ports.storage.create(this.ports.group, metadata);
+    try {
+      return await orAborted(created, signal);
+    } catch (error) {
+      void this.track(this.ended(created.then((writer) => writer.abort())));
+      throw error;
+    }
   }
 
   /** Waits for the end of what cannot be aborted, though not for ever: what hangs must not keep others, or a close, waiting. */

@@ -1,0 +1,294 @@
+import type { NodeId, Timer } from "@octopii/interfaces";
+import { membersOf } from "../configuration/index.js";
+import type { RaftStatus } from "../core/input-output.js";
+import { RaftCore } from "../core/raft-core.js";
+import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
+import { type RaftCoreConfig, resolveRaftCoreOptions } from "../options.js";
+import type { TraceEvent, TraceSink } from "../trace.js";
+import type { GroupId, Index } from "../types.js";
+import { Applier } from "./applier.js";
+import { Callers, type CallersHost } from "./calls/callers.js";
+import { newProcessId } from "./calls/taken-requests.js";
+import { Waiter, type WaitOptions } from "./calls/waiter.js";
+import { Driver, type DriverHost } from "./driver.js";
+import { Inbox } from "./inbox.js";
+import { createEventLog } from "./log-event.js";
+import { type RaftNodeConfig, type RaftNodeOptions, resolveRaftNodeOptions } from "./node-options.js";
+import type { CompletePorts, RaftNodeEvent } from "./node-ports.js";
+import type { NodeStart } from "./open.js";
+import { misuseOf, stoppedError } from "./refusals.js";
+import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
+import { Snapshots } from "./snapshots/snapshots.js";
+
+/** The parts of a running node, wired to each other and to the ports, from its start until it stops. */
+export class Assembly<Result> {
+  readonly core: RaftCore;
+  readonly id: NodeId;
+  readonly config: RaftNodeConfig;
+  readonly coreConfig: RaftCoreConfig;
+  readonly ports: CompletePorts<Result>;
+  readonly #onEvent: ((event: RaftNodeEvent) => void) | null;
+  readonly #log: TraceSink | null;
+  readonly #metrics: RaftMetrics | null;
+  readonly inbox: Inbox;
+  readonly driver: Driver<Result>;
+  readonly #applier: Applier<Result>;
+  readonly #snapshots: Snapshots | null;
+  readonly callers: Callers<Result>;
+  readonly #detach: () => void;
+  readonly snapshotCalls: SnapshotCalls;
+  #tickTimer: Timer | null = null;
+  /** Null at the beginning of each turn. */
+  #defaultDeadline: number | null = null;
+  #stopped = false;
+  stoppedBy: unknown = null;
+
+  constructor(
+    id: NodeId,
+    start: NodeStart,
+    ports: CompletePorts<Result>,
+    options: RaftNodeOptions,
+    onEvent: ((event: RaftNodeEvent) => void) | null,
+  ) {
+    this.id = id;
+    this.ports = ports;
+    this.#onEvent = onEvent;
+    this.#log = ports.logger === undefined ? null : createEventLog(ports.logger);
+    this.config = resolveRaftNodeOptions(options);
+    this.coreConfig = resolveRaftCoreOptions(options);
+    const { group } = start;
+    this.#metrics = ports.metrics === undefined ? null : createRaftMetrics(ports.metrics, { node: `${id}`, group: `${group}` });
+    this.inbox = new Inbox(this.config.inboxMessagesMax);
+    this.callers = this.#createCallers(group, membersOf(start.configuration));
+    this.core = new RaftCore({ id, ...start }, options, ports.random.fork(`raft ${group} ${id}`), (event) => this.#traced(event));
+    this.callers.restored(start.log.appliedIndex);
+    this.#snapshots = this.#createSnapshots(group, start.snapshot?.index ?? 0);
+    this.snapshotCalls = new SnapshotCalls(this.#snapshots, ports.logger, (error) => this.#tell({ type: "snapshotFailed", error }));
+    this.#applier = this.#createApplier(group);
+    this.driver = this.#createDriver(group);
+    this.#detach = this.#attach(group);
+    this.#metrics?.sample(this.status());
+    this.#scheduleTick();
+    this.driver.wake();
+  }
+
+  status(): RaftStatus {
+    const status = this.core.status();
+    // What the state machine has just done goes to the core with its next step.
+    const { appliedIndex } = this.#applier;
+    return appliedIndex > status.appliedIndex ? { ...status, appliedIndex } : status;
+  }
+
+  async close(): Promise<void> {
+    const wasRunning = !this.#stopped;
+    this.#stop(null);
+    // Now or never: whoever stops waiting may open the node again, and a later write would take its next vote back.
+    const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch((error: unknown) => {
+      // It would have spared the next start some waiting, no more.
+      this.ports.logger?.warn({ error }, "The commit index could not be stored.");
+    });
+    await this.#applier.stop();
+    await this.#snapshots?.stop();
+    await stored;
+  }
+
+  /** Null if the call was rejected already. */
+  waiter<Value>(options: WaitOptions, resolve: (value: Value) => void, reject: (error: unknown) => void): Waiter<Value> | null {
+    if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
+    else if (options.signal?.aborted === true) reject(options.signal.reason);
+    else if (options.timeoutMs !== undefined && misuseOf(options) !== null) reject(misuseOf(options));
+    else return new Waiter<Value>(this.#deadlineOf(options), options.signal, resolve, reject);
+    return null;
+  }
+
+  /** Who sets none gets that of the first such call of the turn: thousands may come in one, and asking the clock each time is felt. */
+  #deadlineOf({ timeoutMs }: WaitOptions): number {
+    if (timeoutMs !== undefined) return this.ports.clock.now() + timeoutMs;
+    // In a quiescent group the next turn may be days away.
+    if (this.core.isQuiescent) return this.ports.clock.now() + this.config.requestTimeoutMs;
+    this.#defaultDeadline ??= this.ports.clock.now() + this.config.requestTimeoutMs;
+    return this.#defaultDeadline;
+  }
+
+  #createCallers(group: GroupId, firstMembers: readonly NodeId[]): Callers<Result> {
+    const host: CallersHost = {
+      id: this.id,
+      group,
+      firstMembers,
+      leaderId: () => this.core.leaderId,
+      currentTerm: () => this.core.currentTerm,
+      restoringIndex: () => this.core.restoringIndex,
+      hasAppliedChanges: () => this.core.hasAppliedChanges,
+      knows: (id) => this.core.knows(id),
+      send: (message) => this.driver.post(message),
+      trace: (event) => this.#traced(event),
+    };
+    const config = { ...this.coreConfig, ...this.config };
+    return new Callers<Result>(host, config, newProcessId(this.ports));
+  }
+
+  /** In ticks, for leases alone. */
+  #now(): number | undefined {
+    return this.coreConfig.leaseReads ? this.ports.clock.now() / this.config.tickMs : undefined;
+  }
+
+  #createDriver(group: GroupId): Driver<Result> {
+    const callers = this.callers;
+    const host: DriverHost = {
+      takeInput: () => {
+        this.#defaultDeadline = null;
+        if (this.coreConfig.quiesceTicks > 0) this.inbox.wake = !callers.isIdle;
+        return callers.takeInput(this.inbox, this.#now());
+      },
+      proposed: (result) => callers.proposed(result),
+      changed: (result) => callers.changed(result),
+      read: (ready) => callers.read(ready, this.core.readableIndex),
+      takeForwarded: (message) => callers.takeForwarded(message),
+      forwardAnswered: (message) => callers.forwardAnswered(message),
+      atRest: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
+      turned: () => {
+        if (this.core.isQuiescent) this.#defaultDeadline = null;
+        if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
+        if (callers.catchUp.count > 0) callers.catchUp.check(this.core.status(), this.ports.clock.now());
+        // One with each turn.
+        if (callers.changes.hasNext) this.driver.wake();
+      },
+      failed: (error) => this.fail(error),
+    };
+    return new Driver({
+      core: this.core,
+      id: this.id,
+      group,
+      ports: this.ports,
+      inbox: this.inbox,
+      host,
+      applier: this.#applier,
+      snapshots: this.#snapshots,
+    });
+  }
+
+  #createApplier(group: GroupId): Applier<Result> {
+    const { stateMachine, storage } = this.ports;
+    return new Applier(stateMachine, storage, group, this.coreConfig.applyBytesMax, {
+      secureCommit: () => this.driver.flush(),
+      applied: (entries, results) => {
+        if (this.#isWatched) this.#tell({ type: "applied", entries });
+        if (this.#snapshots?.isDueAfter(entries) === true) this.snapshotCalls.due();
+        this.callers.applied(entries, results);
+      },
+      progressed: () => {
+        this.inbox.isApplying = true;
+      },
+      finished: ({ to, hasNext }, configurations) => {
+        this.inbox.applied(to, configurations);
+        this.callers.finished(to, configurations);
+        this.driver.completed(hasNext || configurations.length > 0);
+      },
+      restored: (snapshot) => {
+        this.inbox.restoredIndex = snapshot.index;
+        this.callers.restored(snapshot.index);
+        // What it has replaced can go.
+        this.inbox.compactTo ??= 0;
+        this.#tell({ type: "restored", snapshot });
+        this.driver.wake();
+      },
+      failed: (error) => this.fail(error),
+    });
+  }
+
+  #createSnapshots(group: GroupId, lastIndex: Index): Snapshots | null {
+    const { snapshots: storage, stateMachine, network, clock, scheduler, logger } = this.ports;
+    if (storage === undefined) return null;
+    return new Snapshots({ group, storage, stateMachine, network, clock, scheduler, logger }, this.config, lastIndex, {
+      taken: (snapshot, compactTo) => {
+        this.inbox.snapshot = snapshot;
+        // Older snapshots can go, even where no entries can.
+        this.inbox.compactTo = compactTo;
+        this.driver.wake();
+      },
+      reported: (report) => {
+        this.inbox.snapshotReports.push(report);
+        // It may have been kept for this follower alone.
+        if (report.delivered) this.inbox.compactTo ??= 0;
+        this.driver.wake();
+      },
+      logStored: (index) => (this.#stopped || this.core.status().durableIndex >= index ? undefined : this.driver.flush()),
+      advanced: (peer) => this.callers.catchUp.advanced(peer),
+      setBack: (peer) => this.callers.catchUp.setBack(peer),
+      wanted: () => {
+        this.snapshotCalls.due();
+        this.driver.wake();
+      },
+      matchIndexOf: (peer) => this.core.status().progress.find(({ id }) => id === peer)?.matchIndex ?? 0,
+    });
+  }
+
+  #attach(group: GroupId): () => void {
+    return this.ports.network.attach(group, {
+      receive: (from, messages) => {
+        this.driver.receive(from, messages, (message, reason) => {
+          if (message === null) this.#tell({ type: "noMessage", from });
+          else this.#traced({ type: "drop", message, reason });
+        });
+      },
+      receiveSnapshot: (from, message, chunks) => this.driver.receiveSnapshot(from, message, chunks),
+      unreachable: (peer) => {
+        this.inbox.unreachable.push(peer);
+        this.callers.forwarding.unreachable(peer);
+        this.driver.wake();
+      },
+    });
+  }
+
+  #scheduleTick(): void {
+    this.#tickTimer = this.ports.scheduler.setTimer(this.config.tickMs, () => {
+      const now = this.ports.clock.now();
+      this.callers.expire(now);
+      this.snapshotCalls.expire(now);
+      this.#metrics?.sample(this.status());
+      this.#tickTimer = null;
+      // The next turn, whatever brings it, sets the timer again.
+      if (this.core.isQuiescent && this.#applier.isIdle && this.callers.isIdle && this.snapshotCalls.count === 0) return;
+      this.inbox.ticks++;
+      this.#scheduleTick();
+      this.driver.wake();
+    });
+  }
+
+  get #isWatched(): boolean {
+    return this.#onEvent !== null || this.#metrics !== null;
+  }
+
+  #tell(event: RaftNodeEvent): void {
+    this.#onEvent?.(event);
+    this.#metrics?.observe(event);
+  }
+
+  #traced(event: TraceEvent): void {
+    this.#tell(event);
+    this.callers.observe(event);
+    this.#snapshots?.observe(event);
+    this.#log?.(event);
+  }
+
+  fail(error: unknown): void {
+    if (this.#stopped) return;
+    this.ports.logger?.error({ error }, "The node stops: what it holds can no longer be trusted to grow.");
+    this.#stop(error);
+    this.#tell({ type: "stopped", error });
+  }
+
+  #stop(error: unknown): void {
+    if (this.#stopped) return;
+    this.#stopped = true;
+    this.stoppedBy = error;
+    this.driver.stop();
+    this.#detach();
+    this.#tickTimer?.cancel();
+    // Its gauges outlive it, and must not show a second leader.
+    this.#metrics?.sample({ ...this.status(), role: "follower", leaderId: 0, progress: [] });
+    void this.#snapshots?.stop();
+    this.callers.rejectAll((outcome) => stoppedError(error, outcome));
+    this.snapshotCalls.rejectAll((outcome) => stoppedError(error, outcome));
+  }
+}

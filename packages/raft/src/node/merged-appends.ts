@@ -1,0 +1,85 @@
+import type { LogStorage } from "../ports.js";
+import { type Entry, entryMemoryBytes, type GroupId, type HardState } from "../types.js";
+
+/** Enough to keep a disk busy. Storage that flushes for each has so many flushes ahead of a new entry, and no more. */
+const inFlightMax = 4;
+/** An append of this size is worth a flush of its own. */
+const mergedBytesMax = 1024 * 1024;
+
+/** Appends that wait, as one. */
+class Merged {
+  hardState: HardState | null = null;
+  readonly entries: Entry[] = [];
+  bytes = 0;
+  settle: (stored: Promise<void> | undefined) => void = () => undefined;
+  readonly stored: Promise<void> = new Promise((resolve) => {
+    this.settle = resolve;
+  });
+
+  add(hardState: HardState | null, entries: readonly Entry[]): void {
+    this.hardState = hardState ?? this.hardState;
+    const replacedFrom = entries[0]?.index ?? Number.POSITIVE_INFINITY;
+    while ((this.entries.at(-1)?.index ?? 0) >= replacedFrom) this.entries.pop();
+    for (const entry of entries) {
+      this.entries.push(entry);
+      this.bytes += entry.data.length + entryMemoryBytes;
+    }
+  }
+}
+
+/** Group commit for any storage: while it is at several appends, further ones gather into one. Otherwise each turn would cost it a flush. */
+export class MergedAppends {
+  readonly #storage: LogStorage;
+  readonly #group: GroupId;
+  #inFlight = 0;
+  #waiting: Merged | null = null;
+  /** Rejected with what storage threw at a merged append; null if it never did. Its callers hear of that later, and nothing may be written meanwhile. */
+  failed: Promise<void> | null = null;
+
+  constructor(storage: LogStorage, group: GroupId) {
+    this.#storage = storage;
+    this.#group = group;
+  }
+
+  /** As {@link LogStorage.append}. */
+  append(hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
+    if (this.failed !== null) return this.failed;
+    if (this.#waiting === null && this.#inFlight < inFlightMax) return this.#store(hardState, entries);
+    this.#waiting ??= new Merged();
+    const merged = this.#waiting;
+    merged.add(hardState, entries);
+    if (merged.bytes >= mergedBytesMax) this.release();
+    return merged.stored;
+  }
+
+  /** Hands to storage what waits, however busy that is. */
+  release(): void {
+    const merged = this.#waiting;
+    if (merged === null) return;
+    this.#waiting = null;
+    try {
+      merged.settle(this.#store(merged.hardState, merged.entries));
+    } catch (error) {
+      merged.settle(Promise.reject(error));
+      this.failed = merged.stored;
+    }
+  }
+
+  /** What waits is never written, and rejects with `error`. */
+  readonly abandon = (error: unknown): void => {
+    this.#waiting?.settle(Promise.reject(error));
+    this.#waiting = null;
+  };
+
+  #store(hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
+    const stored = this.#storage.append(this.#group, hardState, entries);
+    if (stored === undefined) return undefined;
+    this.#inFlight++;
+    stored.then(this.#onStored, this.abandon);
+    return stored;
+  }
+
+  readonly #onStored = (): void => {
+    if (--this.#inFlight < inFlightMax) this.release();
+  };
+}
