@@ -61,3 +61,5 @@ const second = sender.sendFile(connection, "cargo.bin", {
 console.log(`ship: the second cargo was called back: ${await second.catch(String)}`);
 
 for (const part of [sender, receiver, ship, transport]) await part.close();
+// A receiver that closes before it hears of the change keeps what has come, so that the transfer could resume. Nobody will send it again.
+await receiver.cleanUp("inbox");

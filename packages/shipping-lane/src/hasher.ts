@@ -19,3 +19,10 @@ export interface RunningHash {
   /** The digest of everything: 32 bytes, which the caller owns. The last call. */
   digest(): Promise<Uint8Array>;
 }
+
+/** The digest of bytes that are all at hand. */
+export async function digestOf(hasher: Hasher, bytes: Uint8Array): Promise<Uint8Array> {
+  const hash = hasher.begin();
+  await hash.update(bytes);
+  return hash.digest();
+}

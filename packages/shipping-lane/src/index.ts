@@ -1,5 +1,5 @@
 /**
- * Verified bulk transfer over any Octopii transport: files and memory, in constant memory, checked before they are published.
+ * Verified, resumable bulk transfer over any Octopii transport: files and memory, in constant memory, checked before they are published.
  *
  * @packageDocumentation
  */

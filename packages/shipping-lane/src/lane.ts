@@ -9,6 +9,7 @@ import { failureNumber } from "./protocol/failure-codes.js";
 import { idBytes, laneProtocol } from "./protocol/frame-format.js";
 import { abortFrame } from "./protocol/incoming-protocol.js";
 import { Inbox } from "./receiving/inbox.js";
+import { Partials } from "./receiving/partials.js";
 import { Reception } from "./receiving/reception.js";
 import { MemoryBudget } from "./receiving/target.js";
 import { Sender } from "./sending/sender.js";
@@ -33,7 +34,8 @@ export interface ShippingLane {
   /** Decides about what peers offer. While it is null, everything is refused. */
   onOffer: OfferHandler | null;
   /**
-   * Sends a file, in constant memory; resolves when the peer has checked it and published it.
+   * Sends a file, in constant memory; resolves when the peer has checked it and published it. After `DISCONNECTED`, `TIMEOUT`, `CLOSED` or
+   * a crash, call it again: what the peer has saved of it does not travel twice.
    * @throws {LaneError} with the codes that the README lists; the signal's reason if it aborts.
    */
   sendFile(connection: LaneConnection, path: string, options?: SendOptions): Promise<TransferResult>;
@@ -50,14 +52,14 @@ export interface ShippingLane {
   /** Receives what comes on a connection which carries nothing else: takes its `onStream`, and refuses other protocols. */
   serve(connection: Connection): void;
   /**
-   * Removes what a crash has left of unfinished files in a directory. Done by itself when the first file is received into it.
+   * Removes all that interrupted transfers have left in a directory, so that none of them resumes. Those under way are left alone.
    * @returns how many there were. @throws what the file system throws if the directory cannot be read.
    */
   cleanUp(directory: string): Promise<number>;
   stats(): ShippingLaneStats;
   /**
-   * Gives up all transfers, tells the peers, and resolves when every file is closed and nothing unfinished is left. What is being published
-   * is finished; handlers that still run are not waited for. Connections stay open: they are their owner's. Repeating the call gives the same
+   * Gives up all transfers, tells the peers, and resolves when every file is closed; what has come of files is kept, to be resumed. What is being
+   * published is finished; handlers that still run are not waited for. Connections stay open: they are their owner's. Repeating the call gives the same
    * promise.
    */
   close(): Promise<void>;
@@ -82,6 +84,7 @@ class Lane implements ShippingLane {
   onOffer: OfferHandler | null = null;
   readonly #ports: LanePorts;
   readonly #config: ShippingLaneConfig;
+  readonly #partials: Partials;
   readonly #inbox: Inbox;
   readonly #budget: MemoryBudget;
   readonly #slots = new Map<LaneConnection, Slots>();
@@ -99,7 +102,8 @@ class Lane implements ShippingLane {
   constructor(ports: LanePorts, config: ShippingLaneConfig) {
     this.#ports = ports;
     this.#config = config;
-    this.#inbox = new Inbox(ports.fileSystem, ports.random, ports.logger);
+    this.#partials = new Partials(ports, config);
+    this.#inbox = new Inbox(ports, this.#partials);
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
   }
 
@@ -116,7 +120,7 @@ class Lane implements ShippingLane {
     if (stream.protocol !== laneProtocol) return false;
     const refusal = this.#refusal(connection.peer);
     if (refusal !== null) this.#turnAway(stream, connection.peer, refusal);
-    else this.#receive(stream, connection.peer);
+    else this.#receive(stream, connection);
     return true;
   }
 
@@ -130,7 +134,7 @@ class Lane implements ShippingLane {
   }
 
   cleanUp(directory: string): Promise<number> {
-    return this.#inbox.clean(directory);
+    return this.#partials.clear(directory);
   }
 
   stats(): ShippingLaneStats {
@@ -247,11 +251,13 @@ class Lane implements ShippingLane {
     stream.stop(failureNumber(refusal));
   }
 
-  #receive(stream: Stream, peer: PeerIdentity): void {
+  #receive(stream: Stream, connection: LaneConnection): void {
+    const { peer } = connection;
     const reception = new Reception({
       ports: this.#ports,
       config: this.#config,
       peer,
+      connection,
       stream,
       inbox: this.#inbox,
       budget: this.#budget,

@@ -1,3 +1,4 @@
+import { posix, win32 } from "node:path";
 import { LaneError } from "./errors.js";
 import { metadataBytesLimit, metadataFieldsLimit, nameBytesLimit } from "./protocol/frame-format.js";
 
@@ -51,13 +52,11 @@ export function encodeMetadata(metadata: Readonly<Record<string, string>>): (rea
 }
 
 /** The last component of a path. */
-export function baseName(path: string): string {
-  return path.replace(/\/+$/, "").split("/").at(-1) ?? "";
+export function baseName(path: string, isWindows: boolean = process.platform === "win32"): string {
+  return (isWindows ? win32 : posix).basename(path);
 }
 
 /** The directory that a path is in. */
-export function directoryOf(path: string): string {
-  const slash = path.lastIndexOf("/");
-  if (slash === -1) return ".";
-  return slash === 0 ? "/" : path.slice(0, slash);
+export function directoryOf(path: string, isWindows: boolean = process.platform === "win32"): string {
+  return (isWindows ? win32 : posix).dirname(path);
 }

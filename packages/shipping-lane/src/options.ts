@@ -20,6 +20,12 @@ export interface ShippingLaneOptions {
   readonly maxReceivingPerPeer?: number;
   /** Transfers that are received at once from all peers. More are refused. */
   readonly maxReceiving?: number;
+  /** Partial files of interrupted transfers that are kept in one directory, to be resumed; the oldest go first. 0 keeps none. */
+  readonly maxPartialFiles?: number;
+  /** What the partial files of one directory may take together. */
+  readonly maxPartialBytes?: number;
+  /** An older partial file is not resumed, and goes when the next file is received into its directory. */
+  readonly maxPartialAgeMs?: number;
 }
 
 /** {@link ShippingLaneOptions} with every default filled in and every value checked. */
@@ -45,6 +51,12 @@ export const shippingLaneDefaults: ShippingLaneConfig = Object.freeze({
   maxReceivingPerPeer: 32,
   /** Four peers at their limit; at 256 KiB a chunk, some 64 MiB. */
   maxReceiving: 128,
+  /** All that can be under way when the receiver stops. */
+  maxPartialFiles: 128,
+  /** One of the largest files. */
+  maxPartialBytes: 68_719_476_736,
+  /** Three days: what broke off on Friday is resumed on Monday. */
+  maxPartialAgeMs: 259_200_000,
 });
 
 const limits: Readonly<Record<keyof ShippingLaneConfig, readonly [least: number, most: number]>> = {
@@ -57,6 +69,9 @@ const limits: Readonly<Record<keyof ShippingLaneConfig, readonly [least: number,
   maxWaitingPerConnection: [0, 1_048_576],
   maxReceivingPerPeer: [1, 65_536],
   maxReceiving: [1, 1_048_576],
+  maxPartialFiles: [0, 4_096],
+  maxPartialBytes: [0, Number.MAX_SAFE_INTEGER],
+  maxPartialAgeMs: [1, Number.MAX_SAFE_INTEGER],
 };
 
 /**

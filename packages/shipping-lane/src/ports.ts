@@ -7,7 +7,7 @@ import { sha256Hasher } from "./sha256-hasher.js";
 export interface ShippingLanePorts {
   /** The files that are sent and received. */
   readonly fileSystem?: FileSystem;
-  /** For durations, and for the time since the last progress. */
+  /** For durations, the time since the last progress, and the age of partial files. */
   readonly clock?: Clock;
   /** For the no-progress timeout. */
   readonly scheduler?: Scheduler;

@@ -2,7 +2,7 @@ import type { PeerIdentity } from "@octopii/interfaces";
 
 /** How far a transfer has come. */
 export interface TransferProgress {
-  /** Bytes that the receiver has checked, and written to its file or memory. */
+  /** Bytes that the receiver has checked, and written to its file or memory; those that it had from an earlier attempt count. */
   readonly transferredBytes: number;
   readonly totalBytes: number;
 }
@@ -18,6 +18,8 @@ export interface TransferResult {
   /** Who is at the other end, as its certificate says. */
   readonly peer: PeerIdentity;
   readonly bytes: number;
+  /** Those of `bytes` that did not travel, because the receiver had them from an attempt that was interrupted. */
+  readonly resumedBytes: number;
   /** SHA-256 of the content, in hexadecimal digits: what `sha256sum` says of the file. */
   readonly checksum: string;
   /** From the offer to the receiver's confirmation. */
@@ -66,6 +68,7 @@ export interface IncomingOffer {
   /**
    * Receives into the file at `path`, in constant memory. Until all of it has come, been checked and flushed, it lies under a temporary name
    * beside `path`; then it is renamed, and the directory flushed; then the sender hears of it and the promise resolves.
+   * If the same peer's last transfer to `path` was interrupted, only what is missing or different travels.
    * @param path - its directory must exist. Take care with paths that come from a peer; `offer.name` is safe to join to a directory.
    * @throws {LaneError} `EXISTS`, `TOO_LARGE`, `CORRUPT`, `STORAGE_FAILED`, `TIMEOUT`, `CANCELLED`, `DISCONNECTED`, …; or the signal's reason.
    * Nothing is at `path` then that was not there before, unless `outcome` is `unknown`.

@@ -1,7 +1,7 @@
 import type { PowerLossOptions } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { LaneError } from "../src/index.js";
-import { content, errorOf, LaneLab, print, tampered } from "./support/lane-lab.js";
+import type { LaneError, OfferHandler } from "../src/index.js";
+import { content, errorOf, LaneLab, partialName, print, tampered } from "./support/lane-lab.js";
 
 const chunkBytes = 10_000;
 const bytes = content(45_000);
@@ -74,7 +74,7 @@ describe("a byte that changes on the way", () => {
 });
 
 describe("a stream that is cut", () => {
-  it("before, at or within any frame leaves nothing, and both sides know", async () => {
+  it("before, at or within any frame publishes nothing, and both sides know", async () => {
     for (let cut = 0; cut <= 12; cut++) {
       for (const within of [false, true]) {
         const lab = await LaneLab.open(cut, { chunkBytes });
@@ -105,7 +105,7 @@ describe("a stream that is cut", () => {
           if (received !== null) expect([label, received]).toEqual([label, expect.objectContaining({ code, outcome: "failed" })]);
           expect([label, received === null]).toEqual([label, cut === 0]);
         }
-        expect([label, (await lab.names()).filter((name) => name !== "x")]).toEqual([label, []]);
+        expect([label, await lab.published()]).toEqual([label, isWhole ? ["x"] : []]);
         expect([label, lab.sender.stats().sending, lab.receiver.stats().receiving]).toEqual([label, 0, 0]);
       }
     }
@@ -122,7 +122,7 @@ describe("a stream that is cut", () => {
       const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), bytes, { name: "x" })));
       await lab.world.runFor(5_000);
       expect([cut, error]).toEqual([cut, expect.objectContaining({ name: "LaneError" })]);
-      const names = await lab.names();
+      const names = await lab.published();
       if (names.length > 0) expect([cut, names, print(lab.cached("/in/x"))]).toEqual([cut, ["x"], print(bytes)]);
       expect([cut, lab.receiver.stats().receiving]).toEqual([cut, 0]);
     }
@@ -154,8 +154,8 @@ describe("a disk that fails at the receiver", () => {
       // The peer learns what happened, and not where.
       expect((error as LaneError).message).toContain(code);
       expect((error as LaneError).message).not.toContain("/in");
-      expect(received).toMatchObject({ ...expected, cause: { code } });
       await lab.world.runFor(1_000);
+      expect(received).toMatchObject({ ...expected, cause: { code } });
       expect(await lab.names()).toEqual([]);
       // And the next one is fine.
       lab.receiver.onOffer = async (offer) => {
@@ -175,16 +175,16 @@ describe("a disk that fails at the receiver", () => {
     expect(print(lab.cached("/in/x"))).toBe(print(bytes));
   });
 
-  it("so that an unfinished file cannot be removed: the next transfer does it", async () => {
+  it("so that an unfinished file cannot be removed: the next attempt does it", async () => {
     const lab = await LaneLab.open(1, { chunkBytes });
     const connection = await lab.connect();
     lab.disk.failNext("write", { code: "EIO", path: "/in", skip: 2 });
     lab.disk.failNext("remove", { code: "EIO", path: "/in" });
     await errorOf(lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" })));
     await lab.world.runFor(1_000);
-    expect(await lab.names()).toEqual([expect.stringMatching(/^\.octopii-lane-[0-9a-f]{24}$/)]);
-    await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "y" }));
-    expect(await lab.names()).toEqual(["y"]);
+    expect(await lab.names()).toEqual([expect.stringMatching(partialName)]);
+    await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" }));
+    expect(await lab.names()).toEqual(["x"]);
   });
 
   it("by being full: the rest of the machine gets its space back", async () => {
@@ -203,15 +203,16 @@ describe("a disk that fails at the receiver", () => {
 describe("a receiver that crashes at any moment", () => {
   const losses: readonly (PowerLossOptions | null)[] = [null, { unsynced: "lose" }, { unsynced: "prefix" }, { unsynced: "subset" }];
   const old = content(7_000, 9);
+  const replacing: OfferHandler = async (offer) => {
+    await offer.saveTo("/in/x", { replace: true });
+  };
 
   it.each(losses.map((loss) => [JSON.stringify(loss), loss] as const))(
     "%s: has the old file or the new one, whole",
     async (_name, loss) => {
       for (let events = 0, isOver = false; !isOver; events += 3) {
         const lab = await LaneLab.open(events + 1, { chunkBytes, noProgressTimeoutMs: 5_000 });
-        lab.receiver.onOffer = async (offer) => {
-          await offer.saveTo("/in/x", { replace: true });
-        };
+        lab.receiver.onOffer = replacing;
         const connection = await lab.connect();
         await lab.wait(lab.sender.sendBytes(connection, old, { name: "x" }));
         const start = lab.world.events;
@@ -229,11 +230,12 @@ describe("a receiver that crashes at any moment", () => {
         const label = `${JSON.stringify(loss)}, event ${events}`;
         const found = print(lab.cached("/in/x"));
         expect([label, isSent ? [print(bytes)] : [print(old), print(bytes)]]).toEqual([label, expect.arrayContaining([found])]);
-        // The sender hears of it one way or the other, and what was left goes with the next transfer.
+        // The sender hears of it one way or the other, and what was left goes with its next attempt.
         await lab.wait(sent);
         const again = await lab.connect();
-        await lab.wait(lab.sender.sendBytes(again, bytes, { name: "y" }));
-        expect([label, await lab.names()]).toEqual([label, ["x", "y"]]);
+        lab.receiver.onOffer = replacing;
+        await lab.wait(lab.sender.sendBytes(again, bytes, { name: "x" }));
+        expect([label, await lab.names(), print(lab.disk.readDurable("/in/x"))]).toEqual([label, ["x"], print(bytes)]);
         if (isOver) expect(events).toBeGreaterThan(20);
       }
     },

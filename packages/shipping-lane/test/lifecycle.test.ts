@@ -192,7 +192,7 @@ describe("when nothing moves", () => {
     expect(error).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
     await lab.world.runFor(10_000);
     expect(received).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
-    expect(await lab.names()).toEqual([]);
+    expect(await lab.published()).toEqual([]);
 
     lab.receiver.onOffer = async (offer) => {
       await offer.saveTo("/in/y", { onProgress: () => lab.disk.stall(500) });
@@ -210,7 +210,7 @@ describe("when nothing moves", () => {
     lab.world.network.partition(["a"], ["b"]);
     expect(await lab.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
     await lab.world.runFor(3_000);
-    expect(await lab.names()).toEqual([]);
+    expect(await lab.published()).toEqual([]);
     expect(lab.receiver.stats().receiving).toBe(0);
   });
 });
@@ -282,9 +282,16 @@ describe("a disk that is slow at the receiver", () => {
       return data;
     });
     const bytes = content(8 * MiB);
-    const sending = lab.sender.sendBytes(connection, bytes, { name: "x" });
+    await lab.put("/out/x", bytes);
+    let chunksRead = 0;
+    lab.a.disk.faults.hook = (operation) => {
+      if (operation === "read") chunksRead += 1;
+      return null;
+    };
+    const sending = lab.sender.sendFile(connection, "/out/x");
     await lab.world.runFor(10_000);
     expect(isStalled).toBe(true);
+    expect(Math.abs(chunksRead - written / (64 * 1024))).toBeLessThan(3);
     expect(written).toBeLessThan(MiB);
     await lab.wait(sending);
     expect(print(lab.cached("/in/x"))).toBe(print(bytes));
@@ -343,7 +350,7 @@ describe("limits", () => {
 });
 
 describe("closing a lane", () => {
-  it("ends everything, tells the peers, and leaves no file", async () => {
+  it("ends everything, tells the peers, and publishes no file", async () => {
     const lab = await LaneLab.open(1, { chunkBytes });
     const connection = await lab.connect();
     let received: unknown = null;
@@ -355,7 +362,7 @@ describe("closing a lane", () => {
     expect(lab.receiver.stats().receiving).toBe(1);
     await lab.wait(lab.receiver.close());
     expect(received).toMatchObject({ code: "OCTOPII_LANE_CLOSED" });
-    expect(await lab.names()).toEqual([]);
+    expect(await lab.published()).toEqual([]);
     const message = "b did not take the transfer: its shipping lane was closed.";
     expect(await lab.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_CLOSED", message });
     expect(await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" })))).toMatchObject({

@@ -101,7 +101,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     expect(received.size).toBe(10);
   });
 
-  it("a connection that is dropped within a transfer: both sides know, nothing stays, and the next one succeeds", {
+  it("a connection that is dropped within a transfer: both sides know, nothing is published, and the next one succeeds", {
     timeout: 60_000,
   }, async () => {
     const here = await open(kind);
@@ -123,6 +123,7 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     }
     expect(results).toBe(4);
     while (here.receiver.stats().receiving > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    await here.receiver.cleanUp(here.directory);
     expect(await readdir(here.directory)).toEqual(["d0", "d2", "d3", "d5"]);
   });
 

@@ -6,7 +6,7 @@
 export const laneProtocol = "octopii/shipping-lane/1";
 
 /** The kinds of frames. Which side may send which, and when, is up to `OutgoingProtocol` and `IncomingProtocol`. */
-export const frameKinds = { offer: 1, accept: 2, chunk: 3, taken: 4, end: 5, done: 6, abort: 7 } as const;
+export const frameKinds = { offer: 1, accept: 2, chunk: 3, taken: 4, end: 5, done: 6, abort: 7, have: 8, copy: 9 } as const;
 
 /** More than any chunk with what stands before it; a frame that claims to be longer is refused before anything is allocated. */
 export const chunkBytesLimit = 4_194_304;
@@ -31,7 +31,9 @@ export const hashSha256 = 1;
 /** The one encoding of this version, by its number in a chunk: data as it is. */
 export const encodingPlain = 0;
 /**
- * What a transfer needs that is not in this version's base, as bits in an offer. A receiver that does not know one of them refuses. None is
- * defined yet; resumption, compression and several streams will be.
+ * The bit by which an offer says that its sender understands `have`, and answers with `copy`. It is the only feature so far; a receiver refuses
+ * an offer with a bit that it does not know.
  */
-export const knownFeatures = 0;
+export const featureResume = 1;
+/** So many `have` may be unanswered: with the default chunks 16 MiB are compared per round trip, and a sender holds 2 KiB for it. */
+export const havesAheadLimit = 64;

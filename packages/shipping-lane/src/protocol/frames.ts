@@ -136,8 +136,8 @@ export function decodeChunk(bytes: Uint8Array): { readonly offset: bigint; reado
   return { offset: view.getBigUint64(2, true), data };
 }
 
-/** `accept` and `taken`: one u64. */
-export function encodeCount(kind: "accept" | "taken", count: number): Uint8Array {
+/** `accept`, `taken` and `copy`: one u64. */
+export function encodeCount(kind: "accept" | "taken" | "copy", count: number): Uint8Array {
   const { frame: whole, view, at } = frame(frameKinds[kind], 8);
   view.setBigUint64(at, BigInt(count), true);
   return whole;
@@ -146,6 +146,18 @@ export function encodeCount(kind: "accept" | "taken", count: number): Uint8Array
 /** The u64 of a frame that holds nothing else; null if it does not. */
 export function decodeCount(bytes: Uint8Array): bigint | null {
   return bytes.length === 9 ? viewOf(bytes).getBigUint64(1, true) : null;
+}
+
+/** `have`: the digest of the next chunk that the receiver has kept. */
+export function encodeHave(digest: Uint8Array): Uint8Array {
+  const { frame: whole, at } = frame(frameKinds.have, digestBytes);
+  whole.set(digest, at);
+  return whole;
+}
+
+/** A copy of the digest in a frame of kind `have`; null if it holds none. */
+export function decodeHave(bytes: Uint8Array): Uint8Array | null {
+  return bytes.length === 1 + digestBytes ? new Uint8Array(bytes.subarray(1)) : null;
 }
 
 /** `end` and `done`: size u64, then the digest. */

@@ -1,13 +1,32 @@
 import { LaneError, type LaneErrorCode } from "../errors.js";
 import { nameProblem } from "../name.js";
 import { failureNumber } from "./failure-codes.js";
-import { chunkBytesLimit, frameKinds, hashSha256, knownFeatures } from "./frame-format.js";
-import { decodeChunk, decodeOffer, encodeAbort, encodeCount, encodeTotal, type Offer, type Total, totalFits } from "./frames.js";
+import { chunkBytesLimit, featureResume, frameKinds, hashSha256, havesAheadLimit } from "./frame-format.js";
+import {
+  decodeChunk,
+  decodeCount,
+  decodeOffer,
+  encodeAbort,
+  encodeCount,
+  encodeHave,
+  encodeTotal,
+  type Offer,
+  type Total,
+  totalFits,
+} from "./frames.js";
+
+/** Where a chunk is in the content. */
+export interface Span {
+  readonly offset: number;
+  readonly length: number;
+}
 
 /** What a sender's frame means. */
 export type Arrival =
   /** The next bytes, whose checksum fits. A view of the frame. */
   | { readonly type: "chunk"; readonly data: Uint8Array }
+  /** The next bytes are those that were kept. */
+  | ({ readonly type: "copy" } & Span)
   /** That was all. Whether it is what was sent, {@link IncomingProtocol.check} says. */
   | { readonly type: "end" };
 
@@ -19,15 +38,24 @@ export class IncomingProtocol {
   readonly #peer: string;
   #offer: Offer | null = null;
   #received = 0;
+  #resumed = 0;
+  /** Up to here chunks were kept, and up to here the sender has been told their digests. */
+  #kept = 0;
+  #told = 0;
   #end: Uint8Array | null = null;
 
   constructor(peer: string) {
     this.#peer = peer;
   }
 
-  /** Bytes that have arrived and whose checksums fitted. */
+  /** Bytes that have arrived and whose checksums fitted, or that did not have to. */
   get received(): number {
     return this.#received;
+  }
+
+  /** Those of them that did not travel. */
+  get resumed(): number {
+    return this.#resumed;
   }
 
   /** Takes the first frame. @throws `PROTOCOL`, `UNSUPPORTED`, `NAME_INVALID` */
@@ -35,7 +63,7 @@ export class IncomingProtocol {
     if (frame[0] !== frameKinds.offer) throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer does not begin with its offer");
     const offer = decodeOffer(frame);
     if (typeof offer === "string") throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer makes no sense: ${offer}`);
-    const unknown = (offer.features & ~knownFeatures) >>> 0;
+    const unknown = (offer.features & ~featureResume) >>> 0;
     if (unknown !== 0) throw this.#error("OCTOPII_LANE_UNSUPPORTED", `it needs features that this version does not have (bits ${unknown})`);
     if (offer.hash !== hashSha256)
       throw this.#error("OCTOPII_LANE_UNSUPPORTED", `it is checked by a hash that is unknown here (${offer.hash})`);
@@ -48,8 +76,23 @@ export class IncomingProtocol {
     return offer;
   }
 
-  accept(): Uint8Array {
-    return encodeCount("accept", 0);
+  /** @param keptBytes - how much an earlier attempt has left; whole chunks of it count. */
+  accept(keptBytes: number): Uint8Array {
+    const { features, size, chunkBytes } = this.#expectOffer();
+    if ((features & featureResume) !== 0) this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
+    return encodeCount("accept", this.#kept);
+  }
+
+  /** The kept chunk whose digest is to be told now; null if there is none, or the sender has to answer first. */
+  dueHave(): Span | null {
+    const isDue = this.#told < this.#kept && this.#told - this.#received < havesAheadLimit * this.#expectOffer().chunkBytes;
+    return isDue ? this.#keptAt(this.#told) : null;
+  }
+
+  /** The frame for the chunk that is due. */
+  have(digest: Uint8Array): Uint8Array {
+    this.#told += this.#keptAt(this.#told).length;
+    return encodeHave(digest);
   }
 
   /** Takes a frame after the offer. @throws `CORRUPT`, `PROTOCOL` */
@@ -60,6 +103,7 @@ export class IncomingProtocol {
       this.#end = frame;
       return { type: "end" };
     }
+    if (frame[0] === frameKinds.copy) return this.#copy(frame);
     if (frame[0] !== frameKinds.chunk) throw this.#error("OCTOPII_LANE_PROTOCOL", `a frame makes no sense (kind ${frame[0] ?? "missing"})`);
     const chunk = decodeChunk(frame);
     if (chunk === null) throw this.#error("OCTOPII_LANE_CORRUPT", `the checksum of the chunk at byte ${this.#received} does not fit`);
@@ -99,6 +143,20 @@ export class IncomingProtocol {
   /** The last frame: this is why not. */
   abort(error: unknown): Uint8Array {
     return abortFrame(error);
+  }
+
+  #copy(frame: Uint8Array): Arrival {
+    if (this.#received >= this.#told || decodeCount(frame) !== BigInt(this.#received)) {
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk is to be copied that was not kept, or is not due");
+    }
+    const span = this.#keptAt(this.#received);
+    this.#received += span.length;
+    this.#resumed += span.length;
+    return { type: "copy", ...span };
+  }
+
+  #keptAt(offset: number): Span {
+    return { offset, length: Math.min(this.#expectOffer().chunkBytes, this.#kept - offset) };
   }
 
   #expectOffer(): Offer {

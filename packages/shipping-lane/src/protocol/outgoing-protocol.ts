@@ -2,8 +2,18 @@ import type { Outcome } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { checkName, encodeMetadata } from "../name.js";
 import { failureCode } from "./failure-codes.js";
-import { frameKinds, hashSha256, knownFeatures } from "./frame-format.js";
-import { decodeAbort, decodeCount, encodeChunk, encodeOffer, encodeTotal, type Total, totalFits } from "./frames.js";
+import { featureResume, frameKinds, hashSha256, havesAheadLimit } from "./frame-format.js";
+import {
+  decodeAbort,
+  decodeCount,
+  decodeHave,
+  encodeChunk,
+  encodeCount,
+  encodeOffer,
+  encodeTotal,
+  type Total,
+  totalFits,
+} from "./frames.js";
 
 /** What a transfer is, from its sender's side. */
 export interface Shipment {
@@ -17,6 +27,8 @@ export interface Shipment {
 /** What a receiver's frame means. */
 export type Answer =
   | { readonly type: "accepted" }
+  /** The digest of a chunk that the receiver has kept. */
+  | { readonly type: "have" }
   /** So many bytes have been checked and written at the receiver. */
   | { readonly type: "taken"; readonly bytes: number }
   /** The whole is published, and is what was sent. */
@@ -32,6 +44,11 @@ export class OutgoingProtocol {
   #state: "offered" | "accepted" | "ended" | "done" = "offered";
   #sent = 0;
   #taken = 0;
+  #resumed = 0;
+  /** Up to here the receiver has kept chunks of an earlier attempt. */
+  #kept = 0;
+  /** The digests of those that come next. */
+  readonly #haves: Uint8Array[] = [];
   #total: Total | null = null;
 
   constructor(peer: string, size: number) {
@@ -49,11 +66,26 @@ export class OutgoingProtocol {
     return this.#taken;
   }
 
+  /** Bytes that did not have to be sent. */
+  get resumed(): number {
+    return this.#resumed;
+  }
+
+  /** Whether the receiver has kept something in the place of the next chunk. */
+  get isNextKept(): boolean {
+    return this.#sent < this.#kept;
+  }
+
+  /** Whether the receiver has to speak before the next chunk can go: to accept, or to say what it has in its place. */
+  get mustWait(): boolean {
+    return this.#state === "offered" || (this.isNextKept && this.#haves.length === 0);
+  }
+
   /** The first frame. @throws `NAME_INVALID` */
   offer({ id, name, chunkBytes, metadata }: Shipment): Uint8Array {
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
-    return encodeOffer({ id, name: bytes, fields, size: this.#size, chunkBytes, hash: hashSha256, features: knownFeatures });
+    return encodeOffer({ id, name: bytes, fields, size: this.#size, chunkBytes, hash: hashSha256, features: featureResume });
   }
 
   /** The frame for the next bytes, which are referenced. */
@@ -61,6 +93,16 @@ export class OutgoingProtocol {
     const frame = encodeChunk(this.#sent, data);
     this.#sent += data.length;
     return frame;
+  }
+
+  /** The frame for the next bytes, in whose place the receiver has kept something: they travel only if that is something else. */
+  chunkOrCopy(data: Uint8Array, digest: Uint8Array): Uint8Array[] {
+    const theirs = this.#haves.shift();
+    if (!digest.every((byte, at) => byte === theirs?.[at])) return this.chunk(data);
+    const frame = encodeCount("copy", this.#sent);
+    this.#sent += data.length;
+    this.#resumed += data.length;
+    return [frame];
   }
 
   /** The last frame. */
@@ -74,9 +116,20 @@ export class OutgoingProtocol {
   answer(frame: Uint8Array): Answer {
     const kind = frame[0];
     if (kind === frameKinds.abort) throw this.#aborted(frame);
-    if (kind === frameKinds.accept && this.#state === "offered" && decodeCount(frame) === 0n) {
-      this.#state = "accepted";
-      return { type: "accepted" };
+    if (kind === frameKinds.accept && this.#state === "offered") {
+      const kept = decodeCount(frame);
+      if (kept !== null && kept <= BigInt(this.#size)) {
+        this.#kept = Number(kept);
+        this.#state = "accepted";
+        return { type: "accepted" };
+      }
+    }
+    if (kind === frameKinds.have && this.isNextKept && this.#haves.length < havesAheadLimit) {
+      const digest = decodeHave(frame);
+      if (digest !== null) {
+        this.#haves.push(digest);
+        return { type: "have" };
+      }
     }
     if (kind === frameKinds.taken && this.#state !== "offered") {
       const count = decodeCount(frame);

@@ -2,13 +2,14 @@ import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import type { AbortWatch } from "../abort-watch.js";
 import { LaneError } from "../errors.js";
 import { hex, localError, withFacts } from "../facts.js";
+import { digestOf } from "../hasher.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { checkNumber } from "../options.js";
-import type { LanePorts } from "../ports.js";
+import type { LaneConnection, LanePorts } from "../ports.js";
 import { cutShort, failureNumber } from "../protocol/failure-codes.js";
-import { chunkHeadBytes, offerBytesLimit } from "../protocol/frame-format.js";
+import { chunkHeadBytes, digestBytes, offerBytesLimit } from "../protocol/frame-format.js";
 import type { Offer } from "../protocol/frames.js";
-import { IncomingProtocol } from "../protocol/incoming-protocol.js";
+import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
 import { ProgressWatch } from "../stream/progress-watch.js";
 import type { IncomingOffer, OfferHandler, OnProgress, ReceiveOptions, SaveOptions, TransferResult } from "../transfer.js";
@@ -20,6 +21,7 @@ export interface ReceptionParts {
   readonly ports: LanePorts;
   readonly config: ShippingLaneConfig;
   readonly peer: PeerIdentity;
+  readonly connection: LaneConnection;
   readonly stream: Stream;
   readonly inbox: Inbox;
   readonly budget: MemoryBudget;
@@ -97,7 +99,8 @@ export class Reception {
   }
 
   #offered(offer: Offer): IncomingOffer {
-    const { config, inbox, budget, peer } = this.#parts;
+    const { config, inbox, budget, peer, connection } = this.#parts;
+    const claimant = { connection, signal: this.#over.signal, giveUp: (reason: unknown) => this.#giveUp(reason) };
     return {
       id: hex(offer.id),
       name: offer.name,
@@ -107,7 +110,7 @@ export class Reception {
       signal: this.#over.signal,
       saveTo: (path, options: SaveOptions = {}) =>
         this.#take(async () => {
-          const open = () => inbox.open(path, options.replace === true);
+          const open = () => inbox.open(path, options.replace === true, claimant);
           const { result } = await this.#receive(offer, options, config.maxFileBytes, open);
           return { ...result, path };
         }),
@@ -162,7 +165,7 @@ export class Reception {
       return { result: await this.#publish(offer, target, digest), target };
     } catch (error) {
       this.#giveUp(error, true);
-      await target?.discard();
+      await target?.abandon(error);
       throw withFacts(error, this.#facts(offer));
     } finally {
       unwatch();
@@ -173,11 +176,14 @@ export class Reception {
   /** @returns the digest of what has come. */
   async #content(offer: Offer, target: Target, onProgress: OnProgress): Promise<Uint8Array> {
     const hash = this.#parts.ports.hasher.begin();
-    await this.#frames.write([this.#protocol.accept()]);
+    await this.#frames.write([this.#protocol.accept(target.basis?.size ?? 0)]);
     for (;;) {
+      await this.#tellKept(target);
       const arrival = this.#protocol.arrival(await this.#nextFrame());
       if (arrival.type === "end") break;
-      await Promise.all([hash.update(arrival.data), target.write(arrival.data)]);
+      const isCopy = arrival.type === "copy";
+      const data = isCopy ? await readKept(target, arrival) : arrival.data;
+      await Promise.all([hash.update(data), target.write(data, isCopy)]);
       this.#over.signal.throwIfAborted();
       const transferredBytes = this.#protocol.received;
       this.#frames.tryWrite(this.#protocol.taken(transferredBytes));
@@ -185,6 +191,17 @@ export class Reception {
     }
     if ((await this.#frames.next()) !== null) throw new LaneError("OCTOPII_LANE_PROTOCOL", "The transfer goes on after its end.");
     return hash.digest();
+  }
+
+  /** Tells the digests of kept chunks, a little ahead of the sender: so frames keep moving both ways, however much there is to compare. */
+  async #tellKept(target: Target): Promise<void> {
+    for (let span = this.#protocol.dueHave(); span !== null; span = this.#protocol.dueHave()) {
+      const data = await readKept(target, span).catch(() => null);
+      // What cannot be read is like nothing that the sender has, and is sent.
+      const digest = data === null ? new Uint8Array(digestBytes) : await digestOf(this.#parts.ports.hasher, data);
+      this.#over.signal.throwIfAborted();
+      await this.#frames.write([this.#protocol.have(digest)]);
+    }
   }
 
   async #publish(offer: Offer, target: Target, digest: Uint8Array): Promise<TransferResult> {
@@ -197,7 +214,15 @@ export class Reception {
     await target.publish();
     this.#frames.finish(this.#protocol.done(total), 0);
     const durationMs = ports.clock.now() - this.#startedAt;
-    return { id: hex(offer.id), name: offer.name, peer, bytes: total.size, checksum: hex(digest), durationMs };
+    return {
+      id: hex(offer.id),
+      name: offer.name,
+      peer,
+      bytes: total.size,
+      resumedBytes: this.#protocol.resumed,
+      checksum: hex(digest),
+      durationMs,
+    };
   }
 
   async #nextFrame(): Promise<Uint8Array> {
@@ -225,6 +250,11 @@ export class Reception {
     const durationMs = ports.clock.now() - this.#startedAt;
     return { peer: peer.name, name: offer.name, bytes: this.#protocol.received, durationMs };
   }
+}
+
+function readKept({ basis }: Target, { offset, length }: Span): Promise<Uint8Array> {
+  if (basis === null) throw new Error("Nothing is kept without a basis.");
+  return basis.read(offset, length);
 }
 
 function tooLarge({ name, size }: Offer, maxBytes: number): LaneError {

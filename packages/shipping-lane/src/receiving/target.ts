@@ -1,14 +1,17 @@
 import { LaneError } from "../errors.js";
 import { localError } from "../facts.js";
+import type { Basis } from "./basis.js";
 
 /** Where a transfer goes. Calls come one after the other. */
 export interface Target {
-  /** Takes the next bytes. They stay the caller's, who leaves them alone until it settles. */
-  write(data: Uint8Array): Promise<void>;
+  /** What an earlier attempt has left; null if nothing. */
+  readonly basis: Basis | null;
+  /** Takes the next bytes. They stay the caller's, who leaves them alone until it settles. @param isCopy - they are from the basis. */
+  write(data: Uint8Array, isCopy: boolean): Promise<void>;
   /** Everything has come and is what was sent. @throws {LaneError} `STORAGE_FAILED`, `EXISTS` */
   publish(): Promise<void>;
-  /** Drops what has come. Never rejects. After {@link publish} it does nothing. */
-  discard(): Promise<void>;
+  /** Drops what has come, or keeps it for another attempt if `reason` allows. Never rejects. After {@link publish} it does nothing. */
+  abandon(reason: unknown): Promise<void>;
 }
 
 /** What all transfers into memory may take together. */
@@ -36,6 +39,7 @@ export class MemoryBudget {
 
 /** Bytes in memory. */
 export class MemoryTarget implements Target {
+  readonly basis = null;
   readonly data: Uint8Array;
   readonly #budget: MemoryBudget;
   #filled = 0;
@@ -62,7 +66,7 @@ export class MemoryTarget implements Target {
     this.#release();
   }
 
-  async discard(): Promise<void> {
+  async abandon(): Promise<void> {
     this.#release();
   }
 

@@ -1,6 +1,7 @@
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
 import { hex, withFacts } from "../facts.js";
+import { digestOf } from "../hasher.js";
 import type { LanePorts } from "../ports.js";
 import { cutShort, failureNumber } from "../protocol/failure-codes.js";
 import { answerBytesLimit } from "../protocol/frame-format.js";
@@ -27,7 +28,8 @@ export class Sender {
   readonly #protocol: OutgoingProtocol;
   readonly #frames: FrameStream;
   readonly #startedAt: number;
-  #accepted: () => void = () => undefined;
+  #hasFailed = false;
+  #wake: () => void = () => undefined;
   #reported = -1;
 
   constructor(parts: SenderParts) {
@@ -49,7 +51,15 @@ export class Sender {
       const digest = await this.#send();
       this.#frames.release(null);
       const durationMs = ports.clock.now() - this.#startedAt;
-      return { id: hex(shipment.id), name: shipment.name, peer, bytes: shipment.size, checksum: hex(digest), durationMs };
+      return {
+        id: hex(shipment.id),
+        name: shipment.name,
+        peer,
+        bytes: shipment.size,
+        resumedBytes: this.#protocol.resumed,
+        checksum: hex(digest),
+        durationMs,
+      };
     } catch (error) {
       this.#frames.release(failureNumber(error));
       throw withFacts(error, this.#facts());
@@ -61,14 +71,15 @@ export class Sender {
 
   /** @returns the digest, when the peer has confirmed it. */
   async #send(): Promise<Uint8Array> {
-    const accepted = new Promise<void>((resolve) => {
-      this.#accepted = resolve;
-    });
     const answers = this.#readAnswers();
     // Whoever waits for room waits in vain once the peer has given up.
-    answers.catch((error: unknown) => this.#frames.fail(error));
+    answers.catch((error: unknown) => {
+      this.#frames.fail(error);
+      this.#hasFailed = true;
+      this.#wake();
+    });
     await this.#write([this.#protocol.offer(this.#parts.shipment)], answers);
-    await Promise.race([accepted, answers]);
+    await this.#hearReceiver(answers);
     const digest = await this.#sendContent(answers);
     await this.#write([this.#protocol.end(digest)], answers);
     this.#frames.end();
@@ -88,10 +99,27 @@ export class Sender {
       // The next chunk is read while this one is checked and leaves.
       reading = this.#read(offset);
       await hash.update(data);
-      await this.#write(this.#protocol.chunk(data), answers);
+      await this.#write(await this.#frameFor(data, answers), answers);
     }
     await source.checkSize();
     return hash.digest();
+  }
+
+  async #frameFor(data: Uint8Array, answers: Promise<void>): Promise<Uint8Array[]> {
+    if (!this.#protocol.isNextKept) return this.#protocol.chunk(data);
+    const digest = await digestOf(this.#parts.ports.hasher, data);
+    await this.#hearReceiver(answers);
+    return this.#protocol.chunkOrCopy(data, digest);
+  }
+
+  /** Waits until the next chunk can go. No race with `answers`: each would hold memory until the transfer ends. */
+  async #hearReceiver(answers: Promise<void>): Promise<void> {
+    while (this.#protocol.mustWait && !this.#hasFailed) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if (this.#hasFailed) await answers;
   }
 
   #read(offset: number): Promise<Uint8Array> {
@@ -116,8 +144,8 @@ export class Sender {
       if (frame === null) throw cutShort(this.#parts.peer.name, null, this.#protocol.outcome);
       const answer = this.#protocol.answer(frame);
       if (answer.type === "done") return;
-      if (answer.type === "accepted") this.#accepted();
-      else this.#report(answer.bytes);
+      if (answer.type === "taken") this.#report(answer.bytes);
+      else this.#wake();
     }
   }
 

@@ -19,6 +19,8 @@ export class FrameStream {
   #closure: { readonly reason: unknown } | null = null;
   /** The writer found the direction closed by the peer. */
   #isStopped = false;
+  /** What the stream said at the last write, until it has drained. */
+  #hasRoom = true;
   #isReleased = false;
   #wakeReader: (() => void) | null = null;
   #wakeWriter: (() => void) | null = null;
@@ -35,6 +37,7 @@ export class FrameStream {
       this.#wakeReader();
     };
     stream.onDrain = () => {
+      this.#hasRoom = true;
       this.onMoved?.();
       this.#wakeWriter?.();
     };
@@ -79,7 +82,7 @@ export class FrameStream {
 
   /** Writes a frame if there is room for it, and drops it otherwise. */
   tryWrite(frame: Uint8Array): void {
-    if (this.#wakeWriter === null && !this.#isStopped && this.#failure === null) this.#put([frame]);
+    if (this.#hasRoom && !this.#isStopped && this.#failure === null) this.#put([frame]);
   }
 
   /** Ends every wait, the present ones and all that come, with `reason`. The first one holds. */
@@ -138,15 +141,14 @@ export class FrameStream {
 
   /** @returns false if there is no more room now, or never again. */
   #put(parts: readonly Uint8Array[]): boolean {
-    let hasRoom = true;
     try {
-      for (const part of parts) hasRoom = this.#stream.write(part);
+      for (const part of parts) this.#hasRoom = this.#stream.write(part);
     } catch {
       this.#isStopped = true;
       return false;
     }
     this.onMoved?.();
-    return hasRoom;
+    return this.#hasRoom;
   }
 
   #more(): Promise<void> {

@@ -13,6 +13,9 @@ import {
 } from "@octopii/testing";
 import { createShippingLane, type OfferHandler, type ShippingLane, type ShippingLaneOptions } from "../../src/index.js";
 
+/** What an unfinished file is called. */
+export const partialName: RegExp = /^\.octopii-lane-1-[0-9a-f]{32}-\d+-[0-9a-f]{24}$/;
+
 /** Bytes that differ from place to place, and from those of another seed. */
 export function content(length: number, seed = 1): Uint8Array {
   const bytes = new Uint8Array(length);
@@ -148,6 +151,11 @@ export class LaneLab {
   /** The names in `b`'s inbox, as processes see them. */
   names(): Promise<string[]> {
     return this.wait(this.b.fileSystem.readDirectory("/in"));
+  }
+
+  /** Those of them that are not partial files. */
+  async published(): Promise<string[]> {
+    return (await this.names()).filter((name) => !partialName.test(name));
   }
 
   cached(path: string): Uint8Array | null {
