@@ -83,6 +83,7 @@ describe("octopii send and octopii receive", () => {
     expect(told).toEqual({
       id: expect.stringMatching(/^[0-9a-f]{32}$/),
       name: "again.txt",
+      resumedBytes: 0,
       bytes: 5,
       checksum: sha256(small),
       peer: "node-9",
@@ -110,7 +111,7 @@ describe("octopii send and octopii receive", () => {
     const receiver = await receive("--directory", inbox, "--max-bytes", "1000", "--count", "1");
     const exists = await send(path("small.txt"), "--to", receiver.address);
     expect(exists).toMatchObject({ code: 1, stdout: "" });
-    expect(exists.stderr).toBe("octopii: node-9 did not take the transfer: a file of that name is there already.\n");
+    expect(exists.stderr).toBe(`octopii: ${path("small.txt")}: node-9 did not take the transfer: a file of that name is there already.\n`);
     const tooLarge = await send(path("large.bin"), "--to", receiver.address);
     expect(tooLarge).toMatchObject({ code: 1, stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received.") });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
@@ -120,6 +121,17 @@ describe("octopii send and octopii receive", () => {
       { event: "failed", name: "large.bin", peer: "laptop", code: "OCTOPII_LANE_TOO_LARGE" },
     ]);
     expect(readFileSync(join(inbox, "small.txt"), "utf8")).toBe("mine");
+  });
+
+  it("get past the files that an interrupted send has delivered, and name them", async () => {
+    const inbox = path("again");
+    mkdirSync(inbox);
+    writeFileSync(join(inbox, "large.bin"), large);
+    const receiver = await receive("--directory", inbox, "--count", "1");
+    const again = await send(path("large.bin"), path("small.txt"), "--to", receiver.address);
+    expect(again).toMatchObject({ code: 1, stdout: `${sha256(small)}  small.txt\n` });
+    expect(again.stderr).toContain(`octopii: ${path("large.bin")}: node-9 did not take the transfer: a file of that name is there`);
+    expect(await receiver.ended).toBe(0);
   });
 
   it("replace files when told to", async () => {

@@ -1,7 +1,10 @@
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { PassThrough, Writable } from "node:stream";
 import { openWalrus, tailWalrus } from "@octopii/walrus";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import type { Io } from "../src/command.js";
+import { run } from "../src/program.js";
 import { octopii } from "./support/in-process.js";
 
 let directory: string;
@@ -120,5 +123,66 @@ describe("octopii wal", () => {
     await following;
     expect(seen).toEqual(Array.from({ length: seen.length }, (_, at) => (seen[0] ?? 0) + at));
     await log.close();
+  });
+});
+
+const failure = (code: string): Error => Object.assign(new Error(code), { code });
+const failing = (code: string): Writable => new Writable({ write: (_, __, done) => done(failure(code)) });
+
+describe("octopii wal dump", () => {
+  const dumpTo = (stdout: Writable): Promise<number> =>
+    run(["wal", "dump", directory], { stdout, stderr: new PassThrough(), env: {} } as unknown as Io);
+
+  it("keeps the pace of a slow reader", async () => {
+    let [text, mostWaiting] = ["", 0];
+    const stdout = new Writable({
+      highWaterMark: 1,
+      write(line: Buffer, _, done) {
+        text += line.toString();
+        mostWaiting = Math.max(mostWaiting, this.writableLength);
+        setImmediate(done);
+      },
+    });
+    expect(await dumpTo(stdout)).toBe(0);
+    // No commit has more than two lines.
+    expect(mostWaiting).toBeLessThan(70);
+    expect(text).toBe((await octopii("wal", "dump", directory)).stdout);
+  });
+
+  it("reads no further when its reader has gone", async () => {
+    await spoil(3, 1000);
+    expect(await dumpTo(failing("EPIPE"))).toBe(0);
+  });
+
+  it("fails when its lines cannot be written", async () => {
+    expect(await dumpTo(failing("ENOSPC"))).toBe(1);
+  });
+});
+
+describe("octopii wal tail", () => {
+  /** Appends until the command ends. */
+  async function tailTo(stdout: Writable): Promise<number> {
+    const log = await openWalrus({ directory, flush: "never" });
+    const ended = run(["wal", "tail", directory], { stdout, stderr: new PassThrough(), env: {} } as unknown as Io);
+    while ((await Promise.race([ended, Promise.resolve(null)])) === null) await log.append("jobs", new Uint8Array(1));
+    await log.close();
+    return ended;
+  }
+
+  it("keeps the pace of a slow reader, and ends with it", async () => {
+    let [lines, mostWaiting] = [0, 0];
+    const stdout = new Writable({
+      highWaterMark: 1,
+      write(_, __, done) {
+        mostWaiting = Math.max(mostWaiting, this.writableLength);
+        setImmediate(done, ++lines < 10 ? null : failure("EPIPE"));
+      },
+    });
+    expect(await tailTo(stdout)).toBe(0);
+    expect(mostWaiting).toBeLessThan(70);
+  });
+
+  it("fails when its lines cannot be written", async () => {
+    expect(await tailTo(failing("ENOSPC"))).toBe(1);
   });
 });

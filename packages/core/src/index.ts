@@ -26,6 +26,7 @@ export type { MemberStatus, NodeRole, NodeStatus, PeerProgress } from "./node/st
 export type { Operations } from "./operations/operations.js";
 // For tests of your own.
 export { createNetworkFaults, type LinkFaults, type NetworkFaults } from "./peers/network-faults.js";
+export type { MessageTap } from "./peers/tapped-network.js";
 export type { Halt } from "./replica/halt.js";
 // For background work, a node's own or yours.
 export * from "./runtime/index.js";

@@ -48,6 +48,7 @@ describe("a cluster of three nodes", () => {
         const call = keyValueClient(node).put(`k${i}`, bytes("v"), { timeoutMs: 3_000 });
         calls.push(call.catch(() => undefined).finally(() => settled++));
       };
+      put(leaving, -1);
       const closed = leaving.close();
       for (let i = 0; i < 40; i++) {
         for (const node of nodes) if (node !== leaving) put(node, i);

@@ -202,6 +202,36 @@ it("a newcomer that nobody can reach says so, and is a member once the others kn
   await world.runUntil(() => node.status().lastIndex > 0, { withinMs: 30_000 });
 });
 
+it("a newcomer whose contact has halted is told so, once, and joins all the same", async () => {
+  const apply = (): never => {
+    throw new Error("a bug");
+  };
+  const { world, nodes, leader } = await start(103, () => ({ apply, query: apply }));
+  await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({ code: "OCTOPII_CORE_HALTED" });
+  await world.runUntil(() => nodes.every((member) => member.status().halted !== null));
+  const { warnings, logger } = listening();
+  const options = { join: address(1), listenAddress: address(4), members: [{ id: 4, address: "nowhere:7000" }] };
+  await world.runUntilSettled(nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger }).start());
+  await world.runFor(5_000);
+  expect(warnings).toEqual([expect.stringContaining(`${address(1)} has halted at entry ${leader().status().halted?.index}`)]);
+  expect(leader().membership()).toHaveLength(4);
+});
+
+it("a newcomer whose snapshot takes long is not told that nothing has come", async () => {
+  const { world, leader } = await start(104, keyValueStore, { tailEntries: 0 });
+  await world.runUntilSettled(keyValueClient(leader()).put("k", new Uint8Array(300_000)));
+  await world.runUntilSettled(leader().snapshot());
+  world.process(`n${leader().id}`).disk.configure({ readLatency: { minMs: 2_000, meanMs: 2_000 } });
+  const { warnings, logger } = listening();
+  const options = { join: address((leader().id % 3) + 1), members: [{ id: 4, address: address(4) }] };
+  const node = nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger });
+  await world.runUntilSettled(node.start());
+  await world.runFor(5_000);
+  expect(node.status().lastIndex).toBe(0);
+  await world.runUntil(() => node.membership().length === 4, { withinMs: 30_000 });
+  expect(warnings).toEqual([]);
+});
+
 it("a busy contact, which never has applied all that is committed, is believed when it has applied what was committed before", () => {
   const busy = { members: [], leaderId: 1, appliedIndex: 990, commitIndex: 1_000 };
   const removed = { lastIndex: 500, leaderId: 0 };

@@ -14,6 +14,7 @@ describe("the limits of a node's log", () => {
     const { maxRecordBytes, maxQueuedBytes } = logLimits(200 * mebibyte, { uncommittedBytesMax: 500 * mebibyte });
     expect(maxRecordBytes).toBeGreaterThan(200 * mebibyte);
     expect(maxQueuedBytes).toBeGreaterThanOrEqual(700 * mebibyte);
+    expect(logLimits(mebibyte, { inflightBytesMax: 256 * mebibyte }).maxQueuedBytes).toBeGreaterThan(257 * mebibyte);
   });
 
   it("are never more than the log can be set to", () => {

@@ -58,10 +58,16 @@ describe("faults that a test gives to a node", () => {
     for (const node of nodes) faultsOf(node).drop(0.2);
     const store = keyValueClient(nodes[0] as Node);
     const keys = Array.from({ length: 30 }, (_, i) => `k${String(i).padStart(2, "0")}`);
-    for (const key of keys) await world.runUntilSettled(store.put(key, bytes(key), { timeoutMs: 60_000 }).catch(() => undefined));
+    const acknowledged: string[] = [];
+    for (const key of keys) {
+      await world.runUntilSettled(failure(store.put(key, bytes(key), { timeoutMs: 500 }).then(() => acknowledged.push(key))));
+    }
+    expect(acknowledged.length).toBeGreaterThan(10);
+    for (const node of nodes) faultsOf(node).drop(1);
+    await world.runUntil(() => nodes.every((node) => !node.isLeader), { withinMs: 2_000 });
     for (const node of nodes) faultsOf(node).clear();
-    for (const key of keys) await world.runUntilSettled(store.put(key, bytes(key)));
-    for (const node of nodes) expect(await world.runUntilSettled(keyValueClient(node).keys())).toEqual(keys);
+    for (const node of nodes)
+      expect(await world.runUntilSettled(keyValueClient(node).keys())).toEqual(expect.arrayContaining(acknowledged));
   });
 
   it("are refused where they make no sense", () => {

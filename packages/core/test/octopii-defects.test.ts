@@ -51,7 +51,23 @@ describe("a state machine of one's own", () => {
     for (const { lines } of made) expect(lines).toEqual(expected);
   });
 
-  it("that rejects a command is asked for it again by no restart: the result stands, and all go on", async () => {
+  it("sees no Buffer where one was given, for the other replicas see none, and would come to another state", async () => {
+    const { world, nodes, leader } = await start(101, () => {
+      let last = "";
+      return {
+        apply: (command) => {
+          last = command.toString();
+          return bytes("");
+        },
+        query: (request) => bytes(`${last} ${request.toString()}`),
+      };
+    });
+    await world.runUntilSettled(leader().propose(Buffer.from("-ab-").subarray(1, 3)));
+    const answers = await world.runUntilSettled(Promise.all(nodes.map((node) => node.query(Buffer.from("c")))));
+    expect(answers.map(text)).toEqual(Array(3).fill("97,98 99"));
+  });
+
+  it("that rejects a command is stopped by it at no restart: the result stands, and all go on", async () => {
     const { world, nodes, leader } = await start(102, ledger);
     await world.runUntilSettled(leader().propose(bytes("before")));
     expect(await world.runUntilSettled(caught(leader().propose(bytes("# poison"))))).toMatchObject({ code: "OCTOPII_CORE_REJECTED" });
@@ -92,7 +108,7 @@ it("a query changes nothing, whatever bytes it is given: a command among them is
   for (const node of nodes) {
     for (const consistency of ["linearizable", "stale"] as const) {
       expect(command).not.toBeNull();
-      await world.runUntilSettled(caught(node.query((command ?? bytes("")).slice(), { consistency })));
+      await expect(world.runUntilSettled(node.query((command ?? bytes("")).slice(), { consistency }))).rejects.toThrow(Rejection);
     }
     expect(text(await world.runUntilSettled(keyValueClient(node).get("k")))).toBe("original");
   }

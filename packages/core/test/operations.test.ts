@@ -200,6 +200,17 @@ describe("an operation", () => {
     expect(text(await world.runUntilSettled(keyValueClient(again).get("k19")))).toBe("v19");
   });
 
+  it("moves a member though that closes the connection on which it was passed on", async () => {
+    const { world, leader, follower } = await start(66);
+    const asked = follower();
+    // Whichever of the two has dialed the other hangs up.
+    for (const { id } of [asked, leader()]) {
+      await world.runUntilSettled(asked.updateAddress(id, `n${id}:7900`));
+      expect(leader().membership()).toContainEqual(expect.objectContaining({ id, address: `n${id}:7900` }));
+      await world.runUntilSettled(asked.updateAddress(id, `n${id}:7000`));
+    }
+  });
+
   it("that a peer words wrongly is refused in a sentence", () => {
     const wrong: unknown[] = [null, 1, "x", {}, { type: "format" }, { type: "remove", id: 1.5 }, { type: "addVoter", id: 1, address: 7 }];
     for (const request of [...wrong, { type: "replace", id: 1, address: "a:1" }]) {

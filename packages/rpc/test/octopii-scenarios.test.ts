@@ -121,7 +121,10 @@ async function storm(seed: number, network: LinkOptions): Promise<{ outcomes: Ou
       const call = client.call("work", bytes(id), { timeoutMs: 300 });
       if (i % 10 === 9) accepted[i % accepted.length]?.close(1, "dropped on purpose");
       const outcome = await call.then(
-        (answer) => (text(answer) === id ? ("answered" as const) : "unknown"),
+        (answer) => {
+          expect(text(answer)).toBe(id);
+          return "answered" as const;
+        },
         (error: unknown) => (isRpcError(error) ? error.outcome : "unknown"),
       );
       outcomes.push({ id, outcome });

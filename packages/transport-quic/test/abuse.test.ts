@@ -142,8 +142,14 @@ describe("a QUIC listener under abuse", () => {
     const slow = await (await nodes.node(6)).connect(address);
     const streams = Array.from({ length: 200 }, () => slow.openStream("slow"));
     const before = residentBytes();
+    // Each round waits for the echo of the one before: all share one thread, and on a busy machine a fixed rate is a flood.
+    const pace = slow.openStream("slow");
+    const round = (): void => {
+      for (const stream of [...streams, pace]) stream.write(Uint8Array.of(1));
+    };
+    round();
     const drip = setInterval(() => {
-      for (const stream of streams) stream.write(Uint8Array.of(1));
+      if (pace.read() !== null) round();
     }, 20);
     toClose.push(() => clearInterval(drip));
     for (const id of [2, 3, 4]) await expectService(address, id);

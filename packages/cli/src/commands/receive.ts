@@ -5,11 +5,13 @@ import { describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
 import { type InboxNews, type InboxOptions, openInbox } from "../lane/inbox.js";
 import { Interruption } from "../lane/interruption.js";
-import { ProgressLine, size } from "../lane/progress.js";
+import { ProgressLine, summary } from "../lane/progress.js";
 import { toJson } from "./send.js";
 
 const help = `Receives files into a directory, from whoever has a certificate of the same
 cluster, until Ctrl-C. A file appears when it is complete, checked and flushed.
+What has come of an interrupted one is kept as .octopii-lane-*, and is not sent
+again if its sender comes back within three days.
 
 usage: octopii receive --config FILE --listen ADDRESS [OPTIONS]
 
@@ -95,12 +97,13 @@ async function receive({ config, listen, directory, inbox, count, json }: Receiv
     interruption.signal.addEventListener("abort", () => resolve());
   });
   const tell = (news: InboxNews): void => {
-    report(news, line, json, io);
+    const { aborted, reason } = interruption.signal;
+    report(news.event === "failed" && aborted ? { ...news, error: reason } : news, line, json, io);
     if (news.event === "received") received += 1;
     if (received >= count) enough();
   };
   try {
-    lane.onOffer = await openInbox(directory, { ...inbox, signal: interruption.signal }, tell);
+    lane.onOffer = await openInbox(directory, inbox, tell);
     const { address } = await listenAt(transport, listen, (connection) => {
       connections.add(connection.closed);
       void connection.closed.then(() => connections.delete(connection.closed));
@@ -127,6 +130,6 @@ function report(news: InboxNews, line: ProgressLine, json: boolean, io: Io): voi
     return;
   }
   const { result } = news;
-  line.say(`${result.name} came from ${result.peer.name}: ${size(result.bytes)} in ${(result.durationMs / 1_000).toFixed(1)} s`);
+  line.say(`${result.name} came from ${result.peer.name}: ${summary(result)}`);
   io.stdout.write(`${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`);
 }

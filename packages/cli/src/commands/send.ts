@@ -1,12 +1,12 @@
 import { accessSync, constants, type Stats, statSync } from "node:fs";
-import { createShippingLane, type TransferResult } from "@octopii/shipping-lane";
+import { createShippingLane, isLaneError, type TransferResult } from "@octopii/shipping-lane";
 import { type Command, type Io, parseCommandLine, usageError } from "../command.js";
 import { clientConfigDefault } from "../config/client-config.js";
 import { reasonOf } from "../config/config-file.js";
-import { CliError } from "../errors.js";
+import { CliError, describeError } from "../errors.js";
 import { openTransport, reach } from "../lane/endpoint.js";
 import { Interruption } from "../lane/interruption.js";
-import { ProgressLine, size } from "../lane/progress.js";
+import { ProgressLine, summary } from "../lane/progress.js";
 
 const help = `Sends files to a node, or to octopii receive: checked, and safe on the other
 side's disk when this ends.
@@ -27,8 +27,9 @@ examples:
   octopii send report.pdf --to 10.0.0.2:7001
   octopii send *.png --to 127.0.0.1:7700 --config node-2.json --json
 
-Progress goes to stderr. A file that was not sent as a whole leaves nothing at
-the other side.
+Progress goes to stderr. If a transfer is interrupted, send the file again: only
+what is missing travels. Until it is whole, nothing has its name over there.
+A file whose name is taken there is not sent; the files after it are.
 
 Exit code: 0 all were sent; 1 one was not, and stderr says why; 2 bad input.
 `;
@@ -63,30 +64,43 @@ export const sendCommand: Command = {
       config: typeof config === "string" ? config : clientConfigDefault,
       json: values.json === true,
     };
-    await send(sending, io);
-    return 0;
+    return send(sending, io);
   },
 };
 
-async function send({ files, to, name, config, json }: Sending, io: Io): Promise<void> {
+/** @returns the exit code. */
+async function send({ files, to, name, config, json }: Sending, io: Io): Promise<0 | 1> {
   const remedies = config === clientConfigDefault ? { unreadable: "run octopii dev in this directory, or give --config FILE" } : {};
   for (const file of files) expectFile(file);
   const transport = openTransport(config, { remedies });
   const lane = createShippingLane();
   const interruption = new Interruption();
   const { signal } = interruption;
+  // Closed, not cancelled: the receiver then keeps what it has.
+  signal.addEventListener("abort", () => void lane.close());
   try {
     const connection = await reach(transport, to, signal);
     const line = new ProgressLine(io);
+    let code: 0 | 1 = 0;
     for (const file of files) {
-      const result = await lane.sendFile(connection, file, {
-        ...(name !== null && { name }),
-        signal,
-        onProgress: (progress) => line.tell(file, progress),
-      });
-      line.say(`${result.name} is at ${result.peer.name}: ${size(result.bytes)} in ${(result.durationMs / 1_000).toFixed(1)} s`);
-      io.stdout.write(`${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`);
+      try {
+        const result = await lane.sendFile(connection, file, {
+          ...(name !== null && { name }),
+          onProgress: (progress) => line.tell(file, progress),
+        });
+        line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
+        io.stdout.write(`${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`);
+      } catch (error) {
+        // The same command, run again after an interruption, has to get past what it delivered the first time.
+        if (!isLaneError(error, "OCTOPII_LANE_EXISTS")) throw error;
+        line.say(`octopii: ${file}: ${describeError(error)}`);
+        code = 1;
+      }
     }
+    return code;
+  } catch (error) {
+    signal.throwIfAborted();
+    throw error;
   } finally {
     interruption.release();
     await lane.close();

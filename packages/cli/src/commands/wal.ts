@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import {
   containsWalrus,
   type DumpedRecord,
@@ -32,8 +33,9 @@ examples:
 A cluster's member whose log has lost something in a repair does not start any
 more: replace it (octopii members replace), for it may have forgotten votes.
 
-Only repair changes anything, and only a log that nobody has open. Progress of
-dump, verify and repair goes to stderr; info reads no more than opening does.
+Only repair changes anything, and only a log that nobody has open; run it as
+the user who owns the log. Progress of dump, verify and repair goes to stderr;
+info reads no more than opening does.
 
 Exit code: 0 the log is sound, or was made so; 1 it is damaged, or there is no
 log; 2 bad input, which includes a log that is in use.
@@ -102,8 +104,33 @@ async function info({ directory, json, io }: Call): Promise<number> {
 
 async function dump({ directory, json, io }: Call): Promise<number> {
   if (!(await containsWalrus(directory))) return noLog(directory, io);
-  await dumpWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), { onProgress: progressTo(io) });
+  const { stdout } = io;
+  const output = new AbortController();
+  const stop = (error: unknown): void => output.abort(error);
+  const print = (record: DumpedRecord): void => {
+    output.signal.throwIfAborted();
+    stdout.write(lineOf(record, json));
+  };
+  stdout.once("error", stop);
+  try {
+    await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
+    output.signal.throwIfAborted();
+  } catch (error) {
+    if (!isReaderGone(error)) throw error;
+  } finally {
+    stdout.removeListener("error", stop);
+  }
   return 0;
+}
+
+/** Resolves when stdout takes more, or the output is over. */
+async function drained({ stdout }: Io, output: AbortController): Promise<void> {
+  if (stdout.writableNeedDrain) await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) => output.abort(error));
+}
+
+/** A reader such as `head` has had enough. */
+function isReaderGone(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === "EPIPE";
 }
 
 function lineOf(record: DumpedRecord, json: boolean): string {
@@ -146,7 +173,7 @@ async function repair({ directory, json, io }: Call): Promise<number> {
   if (report.lostBytes > 0) io.stdout.write(`lost: ${report.lostBytes} bytes in all\n`);
   if (report.newLogId !== null)
     io.stdout.write(
-      `The log has a new id, ${report.newLogId}, since something is lost. If it is that of a cluster's member, replace the member: octopii members replace.\n`,
+      `The log has a new id, ${report.newLogId}, since something may be lost. If it is that of a cluster's member, replace the member: octopii members replace.\n`,
     );
   if (report.backup !== null) io.stdout.write(`The files as they were are in ${report.backup}.\n`);
   return 0;
@@ -154,17 +181,20 @@ async function repair({ directory, json, io }: Call): Promise<number> {
 
 async function tail({ directory, json, io }: Call): Promise<number> {
   if (!(await containsWalrus(directory))) return noLog(directory, io);
-  const controller = new AbortController();
-  const stop = (): void => controller.abort();
+  const output = new AbortController();
+  const { signal } = output;
+  const stop = (): void => output.abort(null);
+  const fail = (error: unknown): void => output.abort(error);
   process.once("SIGINT", stop);
   process.once("SIGTERM", stop);
-  io.stdout.once("error", stop);
+  io.stdout.once("error", fail);
   try {
-    await tailWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), { signal: controller.signal });
+    await tailWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), { signal, ready: () => drained(io, output) });
+    if (signal.reason !== null && !isReaderGone(signal.reason)) throw signal.reason;
   } finally {
     process.removeListener("SIGINT", stop);
     process.removeListener("SIGTERM", stop);
-    io.stdout.removeListener("error", stop);
+    io.stdout.removeListener("error", fail);
   }
   return 0;
 }

@@ -24,6 +24,7 @@ const plainOptions: Record<Exclude<keyof NodeOptions, "credentials" | "directory
   snapshotBytesPerSecond: true,
   snapshotStallMs: true,
   snapshotFlushMs: true,
+  snapshotResumeMs: true,
   catchUpBytesMax: true,
   catchUpRounds: true,
   electionTicks: true,

@@ -16,8 +16,6 @@ export interface InboxOptions {
   readonly replace: boolean;
   /** Null: as much as the lane takes by default. */
   readonly maxBytes: number | null;
-  /** Gives up what is under way, with its reason. */
-  readonly signal?: AbortSignal;
 }
 
 /**
@@ -39,7 +37,6 @@ export async function openInbox(directory: string, options: InboxOptions, tell: 
       const result = await offer.saveTo(join(directory, name), {
         replace: options.replace,
         ...(options.maxBytes !== null && { maxBytes: options.maxBytes }),
-        ...(options.signal && { signal: options.signal }),
         onProgress: (progress) => tell({ event: "progress", name, peer, progress }),
       });
       tell({ event: "received", result });
@@ -52,8 +49,8 @@ export async function openInbox(directory: string, options: InboxOptions, tell: 
 /** What a node's log says of its inbox. */
 export function logInbox(logger: Logger, news: InboxNews): void {
   if (news.event === "received") {
-    const { name, peer, bytes, checksum, path } = news.result;
-    logger.info({ file: name, peer: peer.name, bytes, checksum, path }, "A file was received.");
+    const { name, peer, bytes, resumedBytes, checksum, path } = news.result;
+    logger.info({ file: name, peer: peer.name, bytes, resumedBytes, checksum, path }, "A file was received.");
   } else if (news.event === "failed") {
     logger.warn({ file: news.name, peer: news.peer, error: news.error }, "A file was not received.");
   }

@@ -1,4 +1,4 @@
-import type { TransferProgress } from "@octopii/shipping-lane";
+import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import type { Io } from "../command.js";
 
 /** How often a line on a terminal changes, and how often a new one is printed elsewhere. */
@@ -31,6 +31,12 @@ export class ProgressLine {
     this.#stderr.write(`${this.#isOnLine ? "\r\x1b[K" : ""}${line}\n`);
     this.#isOnLine = false;
   }
+}
+
+/** How much a transfer was and how long it took, for people. */
+export function summary({ bytes, resumedBytes, durationMs }: TransferResult): string {
+  const resumed = resumedBytes === 0 ? "" : `, resumed with ${size(resumedBytes)} from an earlier attempt`;
+  return `${size(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
 }
 
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
@@ -14,6 +14,9 @@ let node: LoneNode;
 let client: string;
 const path = (...names: string[]): string => join(house, ...names);
 const digest = (file: string): string => createHash("sha256").update(readFileSync(file)).digest("hex");
+/** Whether a file in the directory has several chunks. */
+const hasBegun = (inbox: string): boolean => readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 1_000_000);
+const partial = expect.stringMatching(/^\.octopii-lane-/);
 
 beforeAll(async () => {
   checkBuild();
@@ -55,7 +58,7 @@ describe("octopii send", () => {
     expect((await run.ended).code).toBe(0);
   });
 
-  it("ends with 1 when the receiver is killed; what that leaves is no file of the name, and goes with the next one", async () => {
+  it("ends with 1 when the receiver is killed; what that leaves is no file of the name, and the next attempt resumes with it", async () => {
     const [port = 0] = await findFreePorts(1);
     const inbox = path("killed");
     mkdirSync(inbox);
@@ -67,22 +70,23 @@ describe("octopii send", () => {
     const first = receive();
     await first.seen(/go into/);
     const sending = octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender);
-    await eventually(() => readdirSync(inbox).some((name) => name.startsWith(".octopii-lane-")), "the transfer begins");
+    await eventually(() => hasBegun(inbox), "the transfer begins");
     first.child.kill("SIGKILL");
     await first.ended;
     const { code, stdout, stderr } = await sending;
     expect({ code, stdout }).toEqual({ code: 1, stdout: "" });
     expect(stderr).toMatch(/^octopii: /m);
-    expect(readdirSync(inbox)).toEqual([expect.stringMatching(/^\.octopii-lane-[0-9a-f]{24}$/)]);
+    expect(readdirSync(inbox)).toEqual([partial]);
     const second = receive("--count", "1");
     await second.seen(/go into/);
-    expect((await octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender)).code).toBe(0);
-    expect((await second.ended).code).toBe(0);
+    const resumed = { code: 0, stderr: expect.stringMatching(/resumed with [\d.]+ MiB/) };
+    expect(await octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender)).toMatchObject(resumed);
+    expect(await second.ended).toMatchObject(resumed);
     expect(readdirSync(inbox)).toEqual(["file.bin"]);
     expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
   });
 
-  it("is cancelled by Ctrl-C, on both sides, and octopii receive ends with 0 by it", async () => {
+  it("is interrupted by Ctrl-C on either side, which keeps what has come, and octopii receive ends with 0 by it", async () => {
     const [port = 0] = await findFreePorts(1);
     const inbox = path("cancelled");
     mkdirSync(inbox);
@@ -90,16 +94,17 @@ describe("octopii send", () => {
     const receiver = start(["receive", "--config", config, "--listen", `127.0.0.1:${port}`, "--directory", inbox]);
     await receiver.seen(/go into/);
     const sender = start(["send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", client]);
-    await eventually(() => readdirSync(inbox).length > 0, "the transfer begins");
+    await eventually(() => hasBegun(inbox), "the transfer begins");
     sender.child.kill("SIGINT");
     expect(await sender.ended).toMatchObject({ code: 1, stdout: "", stderr: expect.stringContaining("Interrupted") });
     await receiver.seen(/was not received/);
-    expect(readdirSync(inbox)).toEqual([]);
+    const kept = readdirSync(inbox);
+    expect(kept).toEqual([partial]);
     const interrupted = octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", client);
-    await eventually(() => readdirSync(inbox).length > 0, "the next transfer begins");
+    await eventually(() => readdirSync(inbox).some((name) => !kept.includes(name)), "the next transfer begins");
     receiver.child.kill("SIGINT");
     expect(await receiver.ended).toMatchObject({ code: 0, stderr: expect.stringContaining("was not received: Interrupted; ") });
-    expect(await interrupted).toMatchObject({ code: 1, stderr: expect.stringContaining("the receiver cancelled it.") });
-    expect(readdirSync(inbox)).toEqual([]);
+    expect(await interrupted).toMatchObject({ code: 1, stderr: expect.stringContaining("its shipping lane was closed.") });
+    expect(readdirSync(inbox)).toEqual([partial]);
   });
 });

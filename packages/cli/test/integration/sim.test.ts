@@ -14,6 +14,12 @@ describe("octopii sim", () => {
     expect([both.code, counted(both.stdout)]).toEqual([0, counted(alone.stdout)]);
   });
 
+  it("prints the verdict as JSON where --json names no file", { timeout: 60_000 }, async () => {
+    const { code, stdout } = await octopii("sim", "--json", "--seeds", "1", "--start", "1", "--repeat", "0", "--profile", "calm");
+    expect(code).toBe(0);
+    expect(JSON.parse(stdout)).toMatchObject({ passed: 1, failed: 0 });
+  });
+
   it("refuses a file that it could not write in the end, before it runs anything", async () => {
     const { code, stdout, stderr } = await octopii("sim", "--seeds", "1", "--json", "/nowhere/verdict.json");
     expect([code, stdout]).toEqual([2, ""]);

@@ -7,23 +7,33 @@ import { CoreError, type CoreErrorCode, configurationError, notBytes, refusalOf 
 import type { NodeStatus } from "../node/status.js";
 import { type Operations, Operator } from "../operations/operations.js";
 import { type OperationRequest, operateMethod, operationProblem } from "../operations/request.js";
+import { toCallerError } from "../service/error-mapping.js";
 import { proposeMethod, queryMethod, snapshotMethod, staleQueryMethod, statusMethod } from "../service/methods.js";
 import { Pauses } from "../service/pauses.js";
 import { Attempts, longestCallMs } from "../service/retry.js";
 import { encodePlain } from "../sessions/envelope.js";
 import { openSession, type Session } from "../sessions/session.js";
 import { silence } from "../silence.js";
+import { isRejection } from "../state-machine/state-machine.js";
+import { hedged } from "./hedged.js";
+import { LeaderSearch } from "./leader-search.js";
 import { MemberConnections } from "./member-connections.js";
 import { RaceLost, type RaceWon, race } from "./race.js";
 import { unreachedError } from "./unreached.js";
 
 /** Settings of a {@link Client}. */
 export interface ClientOptions {
-  /** Where the cluster's members listen: some of them suffice, in order of preference. */
+  /**
+   * Where the cluster's members listen; some of them suffice, and no other is dialed. The client begins with one by chance, and turns to the leader
+   * where that is listed as the membership spells it.
+   */
   readonly addresses: readonly string[];
   /** How long a call waits, retries included, when it does not say. Default 10,000. */
   readonly requestTimeoutMs?: number;
-  /** How long to wait for one member before it counts as unreachable. The next one is tried long before. Default 2,000. */
+  /**
+   * How long to dial one member before it counts as unreachable; the next one is dialed long before. When a call has had no answer for as long,
+   * later calls go to the next member, and a query is put to that one as well. Default 2,000, about the time of an election.
+   */
   readonly connectTimeoutMs?: number;
   /** The longest command, query and answer: the same as the nodes', or answers that they send do not arrive. Default 16 MiB, as for nodes. */
   readonly entryBytesMax?: number;
@@ -62,6 +72,7 @@ export interface Client extends Operations {
 }
 
 const requestTimeoutMsDefault = 10_000;
+const connectTimeoutMsDefault = 2_000;
 const entryBytesMaxDefault = 16 * 1024 * 1024;
 
 /** How long one member is dialed before the next is dialed as well. Source: RFC 8305 section 8. */
@@ -90,7 +101,8 @@ class ClusterClient extends Operator implements Client {
   readonly #pauses: Pauses;
   readonly #rpc: Rpc;
   readonly #connections: MemberConnections;
-  /** Position in the addresses of the member that served last. */
+  readonly #search: LeaderSearch;
+  /** Position in the addresses of the member to ask next: the leader once it is found, else the one that served last. */
   #preferred: number;
   #closing: Promise<void> | null = null;
 
@@ -105,7 +117,9 @@ class ClusterClient extends Operator implements Client {
     const ports = { clock: this.#clock, scheduler: this.#scheduler, logger: parts.logger ?? silence };
     const limits = { maxFrameBytes, maxQueuedBytes: 4 * maxFrameBytes, maxInboundBytes: 4 * maxFrameBytes, maxTimeoutMs: longestCallMs };
     this.#rpc = createRpc(ports, limits);
-    this.#connections = new MemberConnections(parts.transport, this.#rpc, options.connectTimeoutMs ?? 2_000);
+    const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = options;
+    this.#connections = new MemberConnections(parts.transport, this.#rpc, connectTimeoutMs);
+    this.#search = new LeaderSearch(addresses, this.#clock, (address) => this.status(address, { timeoutMs: connectTimeoutMs }));
     // Many clients with the same list begin at different members.
     this.#preferred = (parts.random ?? systemRandom).uint32() % options.addresses.length;
   }
@@ -113,7 +127,7 @@ class ClusterClient extends Operator implements Client {
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     const refusal = refusalOf(command, this.#options.entryBytesMax ?? entryBytesMaxDefault);
     if (refusal !== null) return Promise.reject(refusal);
-    return this.#callAny(proposeMethod, encodePlain(command), options);
+    return this.#callAny(proposeMethod, encodePlain(command), this.#attempts(options));
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
@@ -123,7 +137,7 @@ class ClusterClient extends Operator implements Client {
       pauses: this.#pauses,
       requestTimeoutMs,
       refusalOf: (command: Uint8Array) => refusalOf(command, entryBytesMax),
-      send: (bytes: Uint8Array, limits: CallOptions) => this.#callAny(proposeMethod, bytes, limits),
+      send: (bytes: Uint8Array, limits: CallOptions) => this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
     return openSession(host, options);
@@ -132,7 +146,9 @@ class ClusterClient extends Operator implements Client {
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
     const misuse = notBytes("A query", request);
     if (misuse !== null) return Promise.reject(misuse);
-    return this.#callAny(options.consistency === "stale" ? staleQueryMethod : queryMethod, request, options, true);
+    const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
+    const attempts = this.#attempts(options);
+    return hedged((onSilence) => this.#callAny(method, request, attempts, true, onSilence));
   }
 
   status(address: string, options: CallOptions = {}): Promise<NodeStatus> {
@@ -153,7 +169,7 @@ class ClusterClient extends Operator implements Client {
   protected operate(request: OperationRequest, options: CallOptions): Promise<void> {
     const problem = operationProblem(request);
     if (problem !== null) return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem));
-    return this.#callAny(operateMethod, { request, isPassedOn: false }, options);
+    return this.#callAny(operateMethod, { request, isPassedOn: false }, this.#attempts(options));
   }
 
   close(): Promise<void> {
@@ -181,28 +197,51 @@ class ClusterClient extends Operator implements Client {
   #callAny<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    options: CallOptions,
+    attempts: Attempts,
     harmless = false,
+    onSilence?: () => void,
   ): Promise<Response> {
-    const attempts = this.#attempts(options);
     let halted = 0;
     return attempts.run(async () => {
-      const { addresses } = this.#options;
+      const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = this.#options;
       const first = this.#preferred;
       const reached = this.#liveAt(addresses[first] as string) ?? (await this.#reachFrom(first, attempts));
       const chosen = (first + reached.position) % addresses.length;
       this.#preferred = chosen;
+      // A machine that has lost power closes no connection, and the transport takes as long to notice as a call may last.
+      const patience = this.#scheduler.setTimer(connectTimeoutMs, () => {
+        this.#turnFrom(chosen);
+        if (addresses.length > 1) onSilence?.();
+      });
       try {
-        return await reached.value.call(method, request, attempts.options);
+        const response = await reached.value.call(method, request, attempts.options);
+        // Stale reads need no leader, and are better spread.
+        if (method.name !== staleQueryMethod.name && this.#search.isDue) void this.#turnToLeader(chosen);
+        return response;
       } catch (error) {
+        // A rejection is a result: the member has served.
+        if (isRejection(toCallerError(error))) throw error;
+        this.#search.avoid(addresses[chosen] as string);
         // Whatever went wrong there, the next attempt goes to another member.
-        if (this.#preferred === chosen) this.#preferred = (chosen + 1) % addresses.length;
+        this.#turnFrom(chosen);
         halted = isHalted(error) ? halted + 1 : 0;
         // Every member in turn: waiting does not help, an operator has to.
         if (halted >= addresses.length) throw toHaltedError(error as RpcError);
         throw error;
+      } finally {
+        patience.cancel();
       }
     }, harmless);
+  }
+
+  #turnFrom(position: number): void {
+    if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;
+  }
+
+  async #turnToLeader(served: number): Promise<void> {
+    const { addresses } = this.#options;
+    const leader = await this.#search.from(addresses[served] as string);
+    if (leader !== null && this.#preferred === served) this.#preferred = addresses.indexOf(leader);
   }
 
   #liveAt(address: string): RaceWon<RpcClient> | null {

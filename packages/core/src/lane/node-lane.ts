@@ -21,7 +21,7 @@ export interface NodeLane {
   sendFile(member: NodeId, path: string, options?: NodeSendOptions): Promise<TransferResult>;
   /** Sends bytes from memory, which are not copied: leave them alone until the promise settles. As {@link NodeLane.sendFile}. */
   sendBytes(member: NodeId, bytes: Uint8Array, options: NodeSendOptions & { readonly name: string }): Promise<TransferResult>;
-  /** Removes what a crash has left of unfinished files in a directory; as `ShippingLane.cleanUp`. */
+  /** Removes all that interrupted transfers have left in a directory; as `ShippingLane.cleanUp`. */
   cleanUp(directory: string): Promise<number>;
   stats(): ShippingLaneStats;
 }

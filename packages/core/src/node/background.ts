@@ -57,7 +57,13 @@ export class Background {
   snapshots(storage: SnapshotStorage): SnapshotStorage {
     const create: SnapshotStorage["create"] = async (group, metadata) => {
       const writer = await storage.create(group, metadata);
-      return new SnapshotTask(writer, this.tasks, { name: `snapshot ${metadata.index}`, ...this.#policy });
+      try {
+        return new SnapshotTask(writer, this.tasks, { name: `snapshot ${metadata.index}`, ...this.#policy });
+      } catch (error) {
+        // The runtime is full or closed, and nobody else has the writer.
+        await writer.abort();
+        throw error;
+      }
     };
     return {
       create,

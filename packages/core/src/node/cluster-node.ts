@@ -107,7 +107,7 @@ class ClusterNode extends Operator implements Node {
     if (misuse !== null) throw misuse;
     return this.#attempts(options).run(async (attempt) => {
       const { raft, replica } = this.#expectRunning();
-      const limits = { ...attempt, lease: consistency === "lease" };
+      const limits = { lease: consistency === "lease", ...attempt };
       if (consistency !== "stale") await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
       return replica.query(request);
     });
@@ -120,7 +120,7 @@ class ClusterNode extends Operator implements Node {
   }
 
   get isLeader(): boolean {
-    return this.status().role === "leader";
+    return !this.#isStopped && this.#running?.raft.status().role === "leader";
   }
 
   get leader(): NodeId | null {

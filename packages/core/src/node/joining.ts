@@ -1,6 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import { membersOf, type RaftStatus } from "@octopii/raft";
 import { createClient } from "../client/client.js";
+import type { Halt } from "../replica/halt.js";
 import type { TaskContext } from "../runtime/task.js";
 import type { NodeFrame, Running } from "./opening.js";
 import type { NodeStatus } from "./status.js";
@@ -34,12 +35,15 @@ export async function joinCluster(frame: NodeFrame, running: Running, contact: s
   const client = createClient({ addresses: [contact] }, { transport: shared, clock, scheduler, random: random.fork("joining"), logger });
   let listings = 0;
   let doubts = 0;
+  let wasHalted = false;
   /** What the contact knew to be committed when it was asked before. */
   let committed: number | null = null;
   try {
     for (let delayMs = pauseMs.first; raft.stoppedBy === null && !membersOf(raft.status().configuration).includes(config.id); ) {
       try {
         const status = await client.status(contact, { signal });
+        if (status.halted !== null && !wasHalted) logger.warn({ contact }, haltedMessage(contact, status.halted));
+        wasHalted = status.halted !== null;
         let answer = judgeContact(status, committed, config.id, raft.status());
         committed = status.commitIndex;
         if (answer === "absent") {
@@ -92,6 +96,10 @@ function removedMessage({ id, address }: { readonly id: number; readonly address
 
 function unreachedMessage({ id, address }: { readonly id: number; readonly address: string }): string {
   return `The cluster counts node ${id} among its members, but its leader has sent nothing yet; see that the others can reach it at ${address}, and that this is where they look for it: updateAddress, or "octopii members add ${id} ${address}", tells them.`;
+}
+
+function haltedMessage(contact: string, { index, reason }: Halt): string {
+  return `This node joins by way of a member that applies nothing: ${contact} has halted at entry ${index}: ${reason}`;
 }
 
 function doubtMessage(contact: string): string {

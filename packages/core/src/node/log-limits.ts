@@ -9,9 +9,15 @@ const highest = { maxRecordBytes: 1024 ** 3, maxQueuedBytes: 2 * 1024 ** 3 };
 /** The log must take whatever Raft may have on its way to it: a refusal there stops the node for good. */
 export function logLimits(
   entryBytesMax: number,
-  { uncommittedBytesMax = raftCoreDefaults.uncommittedBytesMax }: RaftNodeOptions,
+  {
+    uncommittedBytesMax = raftCoreDefaults.uncommittedBytesMax,
+    inflightBytesMax = raftCoreDefaults.inflightBytesMax,
+    appendBytesMax = raftCoreDefaults.appendBytesMax,
+  }: RaftNodeOptions,
 ): Required<Pick<WalrusOptions, "maxRecordBytes" | "maxQueuedBytes">> {
   const maxRecordBytes = Math.min(highest.maxRecordBytes, Math.max(walrusDefaults.maxRecordBytes, entryBytesMax + roomBytes));
-  const queuedBytes = Math.max(walrusDefaults.maxQueuedBytes, uncommittedBytesMax + maxRecordBytes);
+  // As a leader, and as a follower.
+  const underWayBytes = Math.max(uncommittedBytesMax, inflightBytesMax + appendBytesMax);
+  const queuedBytes = Math.max(walrusDefaults.maxQueuedBytes, underWayBytes + maxRecordBytes);
   return { maxRecordBytes, maxQueuedBytes: Math.min(highest.maxQueuedBytes, queuedBytes) };
 }

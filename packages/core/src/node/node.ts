@@ -32,7 +32,10 @@ export interface Node extends Operations {
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
   /** Takes a snapshot now and compacts the log behind it. @returns the index that it holds. @throws {CoreError} `SNAPSHOT_FAILED`. */
   snapshot(options?: CallOptions): Promise<number>;
-  /** Stands for election now, unless it does already. Does nothing on a leader or a member without a vote. */
+  /**
+   * Stands for election now, unless it does already. Does nothing on a leader or a member without a vote; nor while it replays its log, restores
+   * a snapshot, or with `leaseReads` within an election timeout of its start or of a leader's last word: call again then.
+   */
   campaign(): void;
   /**
    * Whether this node stands for election when it hears of no leader; it does from each start on, until told otherwise. One that does not still

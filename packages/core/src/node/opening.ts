@@ -10,6 +10,7 @@ import type { ConnectedPeers } from "../lane/node-lane.js";
 import { Acquaintances } from "../peers/acquaintances.js";
 import { FaultyNetwork } from "../peers/network-faults.js";
 import { Peers } from "../peers/peers.js";
+import { tappedNetwork } from "../peers/tapped-network.js";
 import type { AddressBook } from "../replica/address-book.js";
 import type { ApplyResult, Replica } from "../replica/replica.js";
 import { MemberCalls } from "../service/member-calls.js";
@@ -157,7 +158,8 @@ function openPeers({ config, ports, lane }: NodeFrame, transport: Transport, rpc
   const limits = { frameBytesMax: entryBytesMax + appendBytesMax + envelopeBytes, queuedBytesMax: 2 * inflightBytesMax };
   const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
   peers.network = network;
-  return { peers, network: faults === null ? network : new FaultyNetwork(network, faults, scheduler, random.fork("faults")) };
+  const faulty = faults === null ? network : new FaultyNetwork(network, faults, scheduler, random.fork("faults"));
+  return { peers, network: ports.onMessage === null ? faulty : tappedNetwork(faulty, ports.onMessage) };
 }
 
 /** Closes everything, whatever fails on the way. @throws the first failure, at the end. */

@@ -23,8 +23,11 @@ export interface Member {
 /** What only the tests against another project's scenarios turn off. */
 type ConformanceOnly = "settleChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
 
+/** What is for those who run @octopii/raft themselves: a node has not the operations and guards that go with it. */
+const raftAlone = ["zones", "applyAheadBytesMax", "quiesceTicks"] as const;
+
 /** Who a node is, where it lives, and how it behaves. */
-export interface NodeOptions extends Omit<RaftNodeOptions, ConformanceOnly> {
+export interface NodeOptions extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftAlone)[number]> {
   /** This node's number: a safe integer above 0, unique in the cluster for all time. */
   readonly id: NodeId;
   /** The cluster's name: 1 to 63 of `a-z`, `0-9` and `-`. It stands in every certificate and data directory. */
@@ -219,7 +222,9 @@ function laneProblems({ shippingLane }: NodeOptions): string[] {
   }
 }
 
-const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefaults)];
+const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefaults)].filter(
+  (name) => !raftAlone.some((one) => one === name),
+);
 
 function raftPart(options: NodeOptions): RaftNodeOptions {
   return Object.fromEntries(Object.entries(options).filter(([name, value]) => raftNames.includes(name) && value !== undefined));

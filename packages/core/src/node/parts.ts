@@ -3,6 +3,7 @@ import type { RpcRouter } from "@octopii/rpc";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { NetworkFaults } from "../peers/network-faults.js";
+import type { MessageTap } from "../peers/tapped-network.js";
 import type { Runtime } from "../runtime/runtime.js";
 import { silence } from "../silence.js";
 import type { StateMachine } from "../state-machine/state-machine.js";
@@ -22,6 +23,8 @@ export interface NodeParts {
   readonly logger?: Logger;
   /** Told what happens in the node, synchronously. Must not throw. */
   readonly onEvent?: (event: NodeEvent) => void;
+  /** For traces: shown each of Raft's messages that the node sends or receives, synchronously. Must not throw, nor keep or change it. */
+  readonly onMessage?: MessageTap;
   /**
    * Handlers of the application's own methods, served on the node's port. They decide by `context.peer` whom they answer. Names that begin with
    * `octopii.` are the node's.
@@ -58,6 +61,7 @@ export interface NodePorts {
   readonly random: Random;
   readonly logger: Logger;
   readonly onEvent: ((event: NodeEvent) => void) | null;
+  readonly onMessage: MessageTap | null;
   readonly services: RpcRouter | null;
   readonly onOffer: OfferHandler | null;
   readonly authorize: (peer: PeerIdentity) => boolean;
@@ -83,6 +87,7 @@ export function completeParts(
     random: parts.random ?? systemRandom,
     logger,
     onEvent: parts.onEvent ?? null,
+    onMessage: parts.onMessage ?? null,
     services: parts.services ?? null,
     onOffer: parts.onOffer ?? null,
     authorize: parts.authorize ?? ((peer) => peer.cluster === null || peer.cluster === cluster),

@@ -38,10 +38,9 @@ export function statusOf(
 /** The members as Raft's status shows them. */
 function membersOf({ configuration, progress }: RaftStatus, book: Addresses): MemberStatus[] {
   const { voters, learners } = configuration;
-  const matches = new Map(progress.map(({ id, matchIndex }) => [id, matchIndex]));
   return idsOf(configuration).map((id): MemberStatus => {
     const membership = voters.includes(id) ? "voter" : learners.includes(id) ? "learner" : "leaving";
-    return { id, address: book.addressOf(id), membership, matchIndex: matches.get(id) ?? null };
+    return { id, address: book.addressOf(id), membership, matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null };
   });
 }
 

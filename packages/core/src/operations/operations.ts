@@ -21,8 +21,9 @@ export interface Operations {
    */
   addVoter(id: NodeId, address: string, options?: CallOptions): Promise<void>;
   /**
-   * Gives a learner its vote once it has caught up: once it received, within an election timeout, all that the leader held. Refused after ten
-   * rounds in which it did not. Done already for a member that votes. Source: Raft thesis section 4.2.1.
+   * Gives a learner its vote once it has caught up: it has received and applied, within about an election timeout, all that the
+   * leader held. Refused after ten rounds in which it did not; give `timeoutMs` where the state is large. Done already for a member that votes.
+   * Source: Raft thesis section 4.2.1.
    */
   promote(id: NodeId, options?: CallOptions): Promise<void>;
   /** Takes a member's vote; it still receives the log. Refused for the only voter. */

@@ -58,7 +58,8 @@ export class Acquaintances {
 
   /** Our own. */
   get origin(): Origin {
-    return { ...this.#own, founders: this.#founders, isBlank: this.#view.isBlank() };
+    const { disk, isFounder } = this.#own;
+    return { disk, isFounder, founders: this.#founders, isBlank: this.#view.isBlank() };
   }
 
   /** Whether we take a peer for the member that it says to be; `yield` if that is to be seen later. */

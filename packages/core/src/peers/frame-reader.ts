@@ -1,3 +1,5 @@
+import { readU32, writeU32 } from "../little-endian.js";
+
 /** The length before each frame: a u32, little-endian, not counting itself. */
 const prefixBytes = 4;
 
@@ -31,7 +33,7 @@ export class FrameReader {
       position += this.#fillPrefix(chunk, position);
       if (this.#prefixFilled < prefixBytes) return true;
       this.#prefixFilled = 0;
-      const length = new DataView(this.#prefix.buffer).getUint32(0, true);
+      const length = readU32(this.#prefix, 0);
       if (length > this.#frameBytesMax) return false;
       if (position + length <= chunk.length) {
         onFrame(chunk.subarray(position, position + length));
@@ -46,8 +48,7 @@ export class FrameReader {
 
   #fillPrefix(chunk: Uint8Array, position: number): number {
     const taken = Math.min(prefixBytes - this.#prefixFilled, chunk.length - position);
-    this.#prefix.set(chunk.subarray(position, position + taken), this.#prefixFilled);
-    this.#prefixFilled += taken;
+    for (let i = 0; i < taken; i++) this.#prefix[this.#prefixFilled++] = chunk[position + i] as number;
     return taken;
   }
 
@@ -64,6 +65,6 @@ export function framed(chunks: readonly Uint8Array[]): Uint8Array[] {
   let length = 0;
   for (const chunk of chunks) length += chunk.length;
   const prefix = new Uint8Array(prefixBytes);
-  new DataView(prefix.buffer).setUint32(0, length, true);
+  writeU32(prefix, 0, length);
   return [prefix, ...chunks];
 }

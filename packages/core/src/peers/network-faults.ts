@@ -2,7 +2,7 @@ import type { NodeId, Random, Scheduler } from "@octopii/interfaces";
 import type { Message, PeerNetwork, PeerReceiver } from "@octopii/raft";
 
 /**
- * Faults between one node and the others, for tests of your own on real nodes: what the node sends and what it receives passes through here. Where
+ * Faults between one node and the others, for tests of your own on real nodes: what its Raft sends and receives passes through here. Where
  * both ends of a link have faults, they add up. Members that are not named are all of them; a later call replaces an earlier one for the same
  * members and kind of fault.
  */
@@ -11,7 +11,10 @@ export interface NetworkFaults {
   drop(probability: number, members?: readonly NodeId[]): void;
   /** Holds each of Raft's messages back for so long, in each direction. */
   delay(delayMs: number, members?: readonly NodeId[]): void;
-  /** Cuts the node off: neither messages nor snapshots pass, and no call or transfer of this node's begins. Connections stay open, as behind a router that has failed. */
+  /**
+   * Cuts the node off: neither Raft's messages nor snapshots pass, and no call or transfer of this node's begins. Connections stay open, so it does
+   * not stop clients, calls and transfers under way, or those that another member begins, unless that is partitioned too.
+   */
   partition(members?: readonly NodeId[]): void;
   /** Ends all faults. */
   clear(members?: readonly NodeId[]): void;

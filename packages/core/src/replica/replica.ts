@@ -29,6 +29,13 @@ const nothing = new Uint8Array(0);
 const skippedResult = { rejection: "The command was skipped: no replica could apply it, and an operator had the cluster leave it out." };
 
 /**
+ * A Buffer that is proposed stays one only on the leader, until its restart, and its `toString` and `slice` do other things than a Uint8Array's:
+ * replicas that use them would part. Some transports deliver Buffers, too.
+ */
+const plainView = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/**
  * A replica of the application's state, as Raft sees it: refusals become results, commands of sessions are applied once, and the sessions and
  * the members' addresses are replicated along with the state.
  *
@@ -81,7 +88,7 @@ export class Replica {
   query(request: Uint8Array): Uint8Array {
     if (this.#isInFlux) throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "This node's state is being replaced; ask again in a moment.");
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
-    return this.#machine.query(request);
+    return this.#machine.query(plainView(request));
   }
 
   /** What Raft applies to. */
@@ -98,6 +105,8 @@ export class Replica {
 
   #apply(commands: readonly Entry[], from: number, results: ApplyResult[]): ApplyResult[] | Promise<ApplyResult[]> {
     for (let i = from; i < commands.length; i++) {
+      const room = this.#backPressure();
+      if (room !== null) return room.then(() => this.#apply(commands, i, results));
       const entry = commands[i] as Entry;
       const envelope = decodeEnvelope(entry.data);
       // No later entry can be meant: nobody has seen it.
@@ -107,6 +116,10 @@ export class Replica {
       results.push(this.#halt === null || envelope.kind === "skip" ? this.#applyOne(entry, envelope) : { halted: this.#halt });
     }
     return results;
+  }
+
+  #backPressure(): Promise<void> | null {
+    return this.#machine.backPressure?.() ?? null;
   }
 
   #applyOne(entry: Entry, envelope: Envelope): ApplyResult {
@@ -144,7 +157,7 @@ export class Replica {
   #applyCommand({ index, term }: Entry, command: Uint8Array): KeptResult {
     if (this.#skipped.passes(index)) return skippedResult;
     try {
-      const result = this.#machine.apply(command, { index, term });
+      const result = this.#machine.apply(plainView(command), { index, term });
       // Here, and not where somebody first needs bytes: that may be long after the program was tried out.
       const misuse = notBytes("What apply returns", result);
       if (misuse !== null) throw misuse;
@@ -206,6 +219,7 @@ export class Replica {
       const entries = await this.#history.read(next, to);
       if (entries.length === 0) return false;
       for (const entry of entries) {
+        for (let room = this.#backPressure(); room !== null; room = this.#backPressure()) await room;
         if (entry.kind === "command" && this.#halt === null) this.#applyOne(entry, decodeEnvelope(entry.data));
       }
       next += entries.length;

@@ -172,7 +172,11 @@ class GroupedRuntime implements Runtime {
     const hooks = [...this.#groups].flatMap(([{ name }, { beforeClose }]) => (beforeClose === undefined ? [] : [{ name, beforeClose }]));
     if (hooks.length === 0) return;
     const closed = hooks.map(async ({ name, beforeClose }) => {
-      await beforeClose().catch((error: unknown) => logger.warn({ group: name, error }, "What belongs to a group did not close in full."));
+      try {
+        await beforeClose();
+      } catch (error) {
+        logger.warn({ group: name, error }, "What belongs to a group did not close in full.");
+      }
     });
     await new Promise<void>((resolve) => {
       const timer: Timer = scheduler.setTimer(limitMs, resolve);

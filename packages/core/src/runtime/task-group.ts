@@ -39,8 +39,8 @@ export interface TaskGroup {
   spawn<Value>(run: (context: TaskContext) => Value | PromiseLike<Value>, options?: TaskOptions): Task<Value>;
   /**
    * Has a worker thread call a function. Input and result are copied, or handed over where they are listed for transfer.
-   * @throws what the function threw, copied; {@link RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING`, `WORKER_LOST`; the reason of
-   * `signal`.
+   * @throws what the function threw, copied: an error keeps `name`, `code`, `cause` and the fields that can be copied, but no class of your own;
+   * {@link RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING`, `WORKER_LOST`; the reason of `signal`.
    */
   run<Input, Output>(task: WorkerTask<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
   /** What runs in this group now. */

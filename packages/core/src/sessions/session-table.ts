@@ -26,7 +26,7 @@ interface Session {
  * order of the log, goes first: the log is the one clock that all replicas read alike. Source: Raft thesis section 6.3.
  */
 export const sessionsMax = 4_096;
-/** How many results of one session are kept at once; a client has fewer commands on their way. */
+/** How many results of one session are kept at once: a window of sequences that begins at the oldest without an answer. */
 export const resultsMax = 1_024;
 /** How many bytes of results are kept for all sessions together. */
 export const resultBytesMax: number = 16 * 1024 * 1024;
@@ -69,7 +69,7 @@ export class SessionTable {
     const known = session.results.get(command.sequence);
     if (known !== undefined) return copyOf(known);
     if (command.sequence < session.answered) return "answered";
-    if (session.results.size >= resultsMax || session.bytes >= resultBytesMax) return "crowded";
+    if (!hasRoom(session, command.sequence)) return "crowded";
     const outcome = apply();
     // The caller's result is the caller's to change.
     const kept = copyOf(outcome);
@@ -153,6 +153,11 @@ export class SessionTable {
     session.bytes += bytes;
     this.#bytes += bytes;
   }
+}
+
+/** Only the answer to the oldest command frees room, so those that overtook it must not keep it out: all would wait for each other. */
+function hasRoom({ answered, bytes }: Session, sequence: number): boolean {
+  return sequence === answered || (sequence - answered < resultsMax && bytes < resultBytesMax);
 }
 
 /** A result of one's own, which keeps no larger buffer alive. Not by `slice`, which does not copy what is a Buffer. */

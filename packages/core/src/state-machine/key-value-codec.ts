@@ -1,4 +1,5 @@
 import { notBytes } from "../errors.js";
+import { readU32, writeU32 } from "../little-endian.js";
 
 /**
  * Commands and queries of the key-value store as bytes: `version u8, operation u8, key length u32, key in UTF-8, value`; numbers are
@@ -32,7 +33,7 @@ export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
   const bytes = new Uint8Array(headerBytes + key.length + value.length);
   bytes[0] = formatVersion;
   bytes[1] = operations.indexOf(request.operation);
-  new DataView(bytes.buffer).setUint32(2, key.length, true);
+  writeU32(bytes, 2, key.length);
   bytes.set(key, headerBytes);
   bytes.set(value, headerBytes + key.length);
   return bytes;
@@ -45,7 +46,7 @@ export function decodeKeyValueRequest(bytes: Uint8Array): KeyValueRequest | stri
     return `Key-value requests of format ${String(bytes[0])} are unknown; this store reads format ${formatVersion}.`;
   const operation = operations[bytes[1] as number];
   if (operation === undefined) return `Key-value operation ${String(bytes[1])} is unknown.`;
-  const keyEnd = headerBytes + new DataView(bytes.buffer, bytes.byteOffset).getUint32(2, true);
+  const keyEnd = headerBytes + readU32(bytes, 2);
   if (keyEnd > bytes.length) return "The key of a key-value request is longer than the request.";
   const key = decodeText(bytes.subarray(headerBytes, keyEnd));
   if (key === null) return "The key of a key-value request is not valid UTF-8.";

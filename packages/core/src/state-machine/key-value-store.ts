@@ -1,9 +1,10 @@
 import { decodeKeyValueRequest, encodeFound, encodeKeys, type KeyValueRequest } from "./key-value-codec.js";
 import { readSnapshot, snapshotChunks } from "./key-value-snapshot.js";
-import { Rejection, type StateMachine } from "./state-machine.js";
+import { Rejection } from "./state-machine.js";
+import type { Restorable } from "./wal-backed.js";
 
 /** A key-value store in memory: keys are any text, values any bytes. {@link keyValueClient} speaks to it. */
-export interface KeyValueStore extends StateMachine {
+export interface KeyValueStore extends Restorable {
   /** How many keys this replica holds. */
   readonly size: number;
   /** A copy of everything that this replica holds, sorted by key: for comparing replicas, and for tests. */

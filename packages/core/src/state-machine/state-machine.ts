@@ -13,13 +13,20 @@ export interface ApplyContext {
 export interface StateMachine {
   /**
    * Changes the state and says what came of it. The caller of `propose` gets the result.
-   * @param command - as it was proposed. Do not change it; copy what you keep of it if you want to be free of the batch it came in.
+   * @param command - the bytes that were proposed, never as a Buffer: read text with a `TextDecoder`, not `toString`. Do not change them;
+   * copy what you keep if you want to be free of the batch they came in.
+   * @returns bytes that are the caller's from now on, and read after later commands: a copy, where the state keeps or reuses them. So for `query`.
    * @throws {Rejection} to refuse a command. That is a result, the caller gets it, and the log goes on; the state must be unchanged.
    * Any other throw is taken for a bug: the node halts before that command, names it, and applies nothing more until the cluster skips it, or
    * the node is started with a state machine that takes it.
    */
   apply(command: Uint8Array, context: ApplyContext): Uint8Array;
-  /** Answers a question from the state, without changing it. */
+  /**
+   * For a state machine that hands its commands on to something slower. Asked before each command: null to go on, or a promise, after which it is
+   * asked again. Meanwhile nothing is applied here, the node votes and replicates, and its `close` waits. A throw or rejection stops the node.
+   */
+  backPressure?(): Promise<void> | null;
+  /** Answers a question from the state, without changing it. Like a command, the request is never a Buffer. */
   query(request: Uint8Array): Uint8Array;
   /**
    * The state as it is at this moment, in chunks of any size. It is read while later commands are applied, so it must not change with them:

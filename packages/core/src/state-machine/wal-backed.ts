@@ -1,9 +1,11 @@
 import type { Walrus } from "@octopii/walrus";
+import { configurationError } from "../errors.js";
 import { rememberBeginning } from "./beginning.js";
 import { ChunkReader } from "./chunk-reader.js";
 import { concatenated } from "./concatenated.js";
 import { decodeRecord, encodeRecord } from "./journal.js";
-import type { ApplyContext, StateMachine } from "./state-machine.js";
+import { JournalWriter } from "./journal-writer.js";
+import { type ApplyContext, isRejection, type StateMachine } from "./state-machine.js";
 
 /** Settings of {@link walBacked}. */
 export interface WalBackedOptions {
@@ -37,13 +39,24 @@ const twoTo32 = 2 ** 32;
  * replica; each command stands in the log with its index in Raft's, so that it is not logged twice. Queries are not logged, and neither are
  * commands that were refused.
  *
- * It is shortened when Raft's log is: to a snapshot of the state, and what came after. Nothing waits for this log: what a crash takes from it,
- * Raft's log has. If it fails, the state machine throws at the next command, and its replica halts.
+ * It is shortened when Raft's log is: to a snapshot of the state, and what came after. No command waits for its record: what a crash takes from this
+ * log, Raft's has. Only while the log's queue is full is the replica held up. If the log fails, the state machine throws at the next command, and its
+ * replica halts.
+ *
+ * What is logged under an index is not replaced. So begin an empty log where the node's directory was wiped, or the cluster has skipped an entry
+ * that this replica had applied: until the next compaction, the state that is read before the node starts would be wrong.
  * @param inner - as it is when it is new.
- * @param wal - stays open for as long as the node, and is closed by its owner after it.
+ * @param wal - stays open for as long as the node, and is closed by its owner after it and a {@link WalBacked.flush}. If it has `maxDiskBytes`,
+ * leave `whenFull` at `reject`: shortening needs room itself, so `wait` can hold the replica and its `close` up for ever, and `evict` drops
+ * records that the state is made of.
+ * @throws {CoreError} `CONFIGURATION_INVALID` if `inner` lacks `snapshot` or `restore`.
  * @throws Error if the log holds what this release cannot read.
  */
 export async function walBacked(inner: Restorable, wal: Walrus, { topic = "state-machine" }: WalBackedOptions = {}): Promise<WalBacked> {
+  // It could not be put back to its beginning, and Raft would apply each command on top of what our log has given.
+  if (typeof inner?.snapshot !== "function" || typeof inner.restore !== "function") {
+    throw configurationError(["walBacked needs a state machine with the methods snapshot and restore"]);
+  }
   const remembered = inner.reset === undefined ? await rememberBeginning(inner, Number.POSITIVE_INFINITY) : null;
   const machine = new WalBackedStateMachine(inner, wal, topic, async () => (remembered === null ? inner.reset?.() : remembered()));
   await machine.replay();
@@ -54,12 +67,13 @@ class WalBackedStateMachine implements WalBacked {
   readonly #inner: Restorable;
   readonly #wal: Walrus;
   readonly #topic: string;
+  readonly #journal: JournalWriter;
   readonly #resetInner: () => Promise<void>;
   #appliedIndex = 0;
   /** The last entry that the log of our own holds: what Raft gives again is applied, and not logged twice. */
   #loggedIndex = 0;
-  #failure: unknown = null;
-  #lastAppend: Promise<unknown> = Promise.resolve();
+  /** False while the state is being replaced, and after a throw that may have left it half changed. A compaction can come at any time. */
+  #isWhole = true;
   /** A snapshot goes into the log. */
   #writing: Promise<void> | null = null;
 
@@ -67,6 +81,7 @@ class WalBackedStateMachine implements WalBacked {
     this.#inner = inner;
     this.#wal = wal;
     this.#topic = topic;
+    this.#journal = new JournalWriter(wal, topic);
     this.#resetInner = resetInner;
   }
 
@@ -74,15 +89,29 @@ class WalBackedStateMachine implements WalBacked {
     return this.#appliedIndex;
   }
 
+  backPressure(): Promise<void> | null {
+    return this.#journal.backPressure() ?? this.#inner.backPressure?.() ?? null;
+  }
+
   apply(command: Uint8Array, context: ApplyContext): Uint8Array {
-    if (this.#failure !== null) throw new Error("The state machine's own log has failed; open it anew.", { cause: this.#failure });
-    const result = this.#inner.apply(command, context);
+    const { failure } = this.#journal;
+    if (failure !== null) throw new Error("The state machine's own log has failed; open it anew.", { cause: failure });
+    const result = this.#applyInner(command, context);
     this.#appliedIndex = context.index;
     if (context.index > this.#loggedIndex) {
       this.#loggedIndex = context.index;
-      this.#append(encodeRecord("command", context.index, command));
+      void this.#journal.append(encodeRecord("command", context.index, command, context.term));
     }
     return result;
+  }
+
+  #applyInner(command: Uint8Array, context: ApplyContext): Uint8Array {
+    try {
+      return this.#inner.apply(command, context);
+    } catch (error) {
+      if (!isRejection(error)) this.#isWhole = false;
+      throw error;
+    }
   }
 
   query(request: Uint8Array): Uint8Array {
@@ -99,11 +128,14 @@ class WalBackedStateMachine implements WalBacked {
   }
 
   async reset(): Promise<void> {
+    this.#isWhole = false;
     await this.#resetInner();
     this.#appliedIndex = 0;
+    this.#isWhole = true;
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#isWhole = false;
     const reader = new ChunkReader(chunks);
     const head = await reader.expect(headBytes);
     if (head[0] !== snapshotVersion)
@@ -117,19 +149,25 @@ class WalBackedStateMachine implements WalBacked {
       this.#loggedIndex = index;
     }
     this.#appliedIndex = index;
+    this.#isWhole = true;
+  }
+
+  async compact(index: number): Promise<void> {
+    // Side by side: ours takes the state as it is at this call, and the inner one hears of compactions in their order.
+    const passOn = async (): Promise<void> => this.#inner.compact?.(index);
+    await Promise.all([this.#shorten(), passOn()]);
   }
 
   /** The log of our own is shortened along with Raft's. */
-  async compact(): Promise<void> {
-    if (this.#failure !== null || this.#writing !== null) return;
+  async #shorten(): Promise<void> {
+    if (this.#journal.failure !== null || this.#writing !== null || !this.#isWhole) return;
     // What the log has beyond that goes with what is before the snapshot, and is logged again when it is applied.
     this.#loggedIndex = this.#appliedIndex;
     await this.#write(this.#appliedIndex, concatenated([], this.#inner.snapshot()));
   }
 
-  async flush(): Promise<void> {
-    await this.#lastAppend;
-    if (this.#failure !== null) throw this.#failure;
+  flush(): Promise<void> {
+    return this.#journal.settled();
   }
 
   /** Brings the state back: the last snapshot that is whole, and what was applied after it. */
@@ -142,7 +180,8 @@ class WalBackedStateMachine implements WalBacked {
     for await (const { payload } of this.#wal.entries(this.#topic, snapshot?.from ?? this.#wal.bounds(this.#topic).first)) {
       const record = decodeRecord(payload);
       if (record.kind !== "command" || record.index <= this.#appliedIndex) continue;
-      this.#inner.apply(record.bytes, { index: record.index, term: 0 });
+      await this.#inner.backPressure?.();
+      this.#inner.apply(record.bytes, { index: record.index, term: record.term });
       this.#appliedIndex = record.index;
     }
     this.#loggedIndex = this.#appliedIndex;
@@ -175,12 +214,13 @@ class WalBackedStateMachine implements WalBacked {
     consume: (chunks: AsyncIterable<Uint8Array>) => Promise<void> = drain,
   ): Promise<void> {
     // At once, before any command that comes later: what stands before it is dropped in the end.
-    const begun = this.#wal.append(this.#topic, encodeRecord("begin", index));
+    const begun = this.#journal.append(encodeRecord("begin", index));
     this.#writing = (async () => {
       const from = await begun;
       await consume(this.#copied(chunks));
-      await this.#wal.append(this.#topic, encodeRecord("end", index), { flush: true });
-      await this.#wal.truncateFront(this.#topic, from);
+      await this.#journal.append(encodeRecord("end", index));
+      await this.#wal.flush();
+      await this.#journal.truncateFront(from);
     })();
     try {
       await this.#writing;
@@ -192,16 +232,10 @@ class WalBackedStateMachine implements WalBacked {
   async *#copied(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of chunks) {
       for (let from = 0; from < chunk.length; from += pieceBytes) {
-        await this.#wal.append(this.#topic, encodeRecord("chunk", 0, chunk.subarray(from, from + pieceBytes)));
+        await this.#journal.append(encodeRecord("chunk", 0, chunk.subarray(from, from + pieceBytes)));
       }
       yield chunk;
     }
-  }
-
-  #append(record: Uint8Array): void {
-    this.#lastAppend = this.#wal.append(this.#topic, record).catch((error: unknown) => {
-      this.#failure ??= error;
-    });
   }
 }
 

@@ -1,4 +1,4 @@
-import { createShippingLane, type OfferHandler } from "@octopii/shipping-lane";
+import { createShippingLane, type OfferHandler, type OnProgress } from "@octopii/shipping-lane";
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -94,6 +94,24 @@ describe("a node's shipping lane", () => {
     expect(leader.status()).toMatchObject({ role: "leader", term });
   });
 
+  it("resumes a file that a partition has interrupted", async () => {
+    const { world, processes, node, wait } = await start(7);
+    const content = pattern(3 * MiB);
+    let taken = 0;
+    const onProgress: OnProgress = ({ transferredBytes }) => {
+      taken = transferredBytes;
+    };
+    const sending = errorOf(node(1).shippingLane.sendBytes(3, content, { name: "x", onProgress, noProgressTimeoutMs: 500 }));
+    await world.runUntil(() => taken > 0);
+    const cut = world.network.partition(["n1"], ["n3"]);
+    expect(await wait(sending)).toMatchObject({ name: "LaneError" });
+    cut.heal();
+    await world.runFor(2_000);
+    const { resumedBytes } = await wait(node(1).shippingLane.sendBytes(3, content, { name: "x" }));
+    expect(resumedBytes).toBeGreaterThanOrEqual(taken);
+    expect(Buffer.compare(processes[2]?.disk.readDurable("/inbox/x") ?? new Uint8Array(0), content)).toBe(0);
+  });
+
   it("hands a client's files to the application, which sees who it is; and refuses all without one", async () => {
     const offers: string[] = [];
     const onOffer: OfferHandler = async (offer) => {
@@ -142,14 +160,16 @@ describe("a node's shipping lane", () => {
     expect(await wait(cancelled)).toBe("never mind");
   });
 
-  it("ends with its node: what is under way is given up on both sides, and nothing unfinished stays", async () => {
+  it("ends with its node: what is under way is given up on both sides, and what has come is kept", async () => {
     const { wait, node, processes, world } = await start(6);
     const sending = errorOf(node(1).shippingLane.sendBytes(2, pattern(10 * MiB), { name: "x" }));
     await world.runFor(20);
     expect(node(2).shippingLane.stats().receiving).toBe(1);
     await wait(node(2).close());
     expect(await wait(sending)).toMatchObject({ code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|DISCONNECTED)/) });
-    expect(await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null))).toEqual([]);
+    expect(await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null))).toEqual([
+      expect.stringMatching(/^\.octopii-lane-/),
+    ]);
     expect(await wait(errorOf(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" })))).toMatchObject({
       code: "OCTOPII_CORE_NOT_RUNNING",
     });

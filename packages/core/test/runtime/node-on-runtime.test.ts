@@ -126,6 +126,16 @@ describe("a node that is given a runtime", () => {
     await world.runUntilSettled(one.close());
   });
 
+  it("leaves no file open where the runtime has no room for a snapshot", async () => {
+    const { world, process, node, start } = host(6, { maxTasks: 1 });
+    const one = node("one");
+    await start(one);
+    await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
+    await expect(world.runUntilSettled(one.snapshot())).rejects.toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_FAILED" });
+    await world.runUntilSettled(one.close());
+    expect(process.disk.openFiles).toBe(0);
+  });
+
   it("gives its part of it back when it cannot start", async () => {
     const { runtime, world, process, node } = host(7);
     process.disk.failNext("open", { code: "EACCES", times: Number.POSITIVE_INFINITY });

@@ -263,3 +263,16 @@ describe("the limits of a runtime", () => {
     expect(() => runtime.spawn(never, { onClose: "abandon" as never })).toThrow(/onClose must be join or cancel, not abandon/);
   });
 });
+
+describe("a group whose owner throws before it has made a promise", () => {
+  it("does not keep the runtime from closing", async () => {
+    const { runtime, pass } = bench();
+    const beforeClose = (): never => {
+      throw new Error("not started");
+    };
+    runtime.group("server", { beforeClose });
+    void runtime.close();
+    await pass(20);
+    expect(runtime.state).toBe("closed");
+  });
+});

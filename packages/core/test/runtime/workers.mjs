@@ -1,5 +1,6 @@
 /** Functions for the worker threads of the tests: plain JavaScript, for a thread has no test runner around it. */
 import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
 import { threadId } from "node:worker_threads";
 
 export const hash = (bytes) => createHash("sha256").update(bytes).digest("hex");
@@ -24,3 +25,12 @@ export const fill = (buffer) => {
   new Uint8Array(buffer).fill(7);
   return { [Symbol.for("Piscina.transferable")]: [buffer], [Symbol.for("Piscina.valueOf")]: buffer };
 };
+export const uncopyable = () => ({ method: () => 1 });
+export const raise = (value) => {
+  throw value;
+};
+/** An error as libraries make them: with a name and fields of its own, one of which cannot be copied, and the system's as its cause. */
+export const load = (path) =>
+  readFile(path).catch((cause) => {
+    throw Object.assign(new RangeError("not loaded", { cause }), { name: "LoadError", code: "NOT_LOADED", retry: () => load(path) });
+  });

@@ -16,6 +16,9 @@ const module = new URL("./workers.mjs", import.meta.url);
 const hash = defineWorkerTask<(bytes: Uint8Array) => string>(module, "hash");
 const whichThread = defineWorkerTask<(nothing: undefined) => number>(module, "whichThread");
 const fail = defineWorkerTask<(message: string) => never>(module, "fail");
+const raise = defineWorkerTask<(value: unknown) => never>(module, "raise");
+const load = defineWorkerTask<(path: string) => never>(module, "load");
+const double = defineWorkerTask<(n: number) => number>(new URL("./workers.cjs", import.meta.url), "double");
 const exit = defineWorkerTask<(nothing: undefined) => never>(module, "exit");
 const spin = defineWorkerTask<(nothing: undefined) => never>(module, "spin");
 const waitFor = defineWorkerTask<(cells: Int32Array) => string>(module, "waitFor");
@@ -51,6 +54,7 @@ describe("run", () => {
     expect(await runtime.run(hash, bytes)).toBe(createHash("sha256").update("octopus").digest("hex"));
     expect(bytes.length).toBe(7);
     expect(await runtime.run(whichThread, undefined)).not.toBe(threadId);
+    expect(await runtime.run(double, 21)).toBe(42);
   });
 
   it("may have many calls at once without Node taking them for a leak", async () => {
@@ -69,12 +73,21 @@ describe("run", () => {
     const buffer = new ArrayBuffer(64 * 1024);
     const filled = await runtime.run(fill, buffer, { transfer: [buffer] });
     expect(buffer.byteLength).toBe(0);
+    expect(filled.byteLength).toBe(64 * 1024);
     expect(new Uint8Array(filled).every((byte) => byte === 7)).toBe(true);
   });
 
   it("passes on what the function throws, and goes on", async () => {
     const runtime = open();
     expect(await caught(runtime.run(fail, "not like this"))).toMatchObject({ name: "TypeError", message: "not like this" });
+    const error = await caught(runtime.run(load, "no such file"));
+    expect(error).toBeInstanceOf(RangeError);
+    expect(error).toMatchObject({ name: "LoadError", message: "not loaded", code: "NOT_LOADED", cause: { code: "ENOENT" } });
+    expect((error as Error).stack).toContain("workers.mjs");
+    for (const value of [null, undefined, 0, { code: 7 }]) await expect(runtime.run(raise, value)).rejects.toEqual(value);
+    await expect(runtime.run({ ...raise, name: "absent" }, 0)).rejects.toThrow(/exports no function "absent"/);
+    const uncopied = await caught(runtime.run({ ...raise, name: "uncopyable" }, 0));
+    expect(String(uncopied)).toContain("could not be cloned");
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 

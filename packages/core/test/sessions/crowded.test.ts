@@ -1,27 +1,36 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, it } from "vitest";
+import { CoreError } from "../../src/errors.js";
 import type { ApplyResult } from "../../src/replica/replica.js";
 import { Pauses } from "../../src/service/pauses.js";
 import { decodeEnvelope } from "../../src/sessions/envelope.js";
 import { resultOf } from "../../src/sessions/outcome.js";
 import { openSession } from "../../src/sessions/session.js";
-import { resultsMax, SessionTable } from "../../src/sessions/session-table.js";
+import { resultBytesMax, resultsMax, SessionTable } from "../../src/sessions/session-table.js";
 
-it("A session with more on its way than the cluster keeps results for has all of it done, without another command to help", async () => {
+// Commands that were lost come again when later ones have taken all the room, which only the answers to the lost ones can free.
+it.each([
+  { what: "results", count: 2 * resultsMax + 1, lost: 0, resultBytes: 1 },
+  { what: "results", count: resultsMax + 8, lost: 4, resultBytes: 1 },
+  { what: "bytes", count: 5, lost: 2, resultBytes: resultBytesMax / 2 },
+])("A session with more on its way than the cluster keeps $what for has all of it done, with $lost lost at first", async (load) => {
+  const { count, lost, resultBytes } = load;
   const table = new SessionTable();
   let now = 0;
+  let sent = 0;
   let applied = 0;
   const apply = (bytes: Uint8Array): ApplyResult => {
     const envelope = decodeEnvelope(bytes);
     if (envelope.kind !== "command") return { result: new TextEncoder().encode("7") };
-    const outcome = table.apply(envelope, () => ({ result: new Uint8Array([++applied % 256]) }));
+    if (++sent <= lost) throw new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "unknown" });
+    const outcome = table.apply(envelope, () => ({ result: new Uint8Array(resultBytes).fill(++applied) }));
     return typeof outcome === "string" ? { refused: outcome } : outcome;
   };
   // Time passes when somebody waits for it.
   const scheduler: Pick<Scheduler, "setTimer"> = {
     setTimer(delayMs, callback) {
       const timer = setImmediate(() => {
-        now += delayMs / resultsMax;
+        now += delayMs / Math.min(count, resultsMax);
         callback();
       });
       return { cancel: () => clearImmediate(timer) };
@@ -39,7 +48,6 @@ it("A session with more on its way than the cluster keeps results for has all of
     },
     {},
   );
-  const count = 2 * resultsMax + 1;
   const outcomes = await Promise.allSettled(Array.from({ length: count }, () => session.propose(new Uint8Array(1))));
   expect(outcomes.filter(({ status }) => status === "rejected")).toEqual([]);
   expect(applied).toBe(count);

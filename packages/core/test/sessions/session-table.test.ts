@@ -73,7 +73,7 @@ describe("a session table", () => {
   it("bounds the results of a session, and the bytes of all", () => {
     const table = new SessionTable();
     table.open(1);
-    for (let i = 0; i < resultsMax; i++) table.apply(command(1, i + 1), () => result(0));
+    for (let i = 0; i < resultsMax; i++) expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
     expect(table.apply(command(1, resultsMax + 1), never)).toBe("crowded");
     expect(table.apply(command(1, resultsMax + 1, 2), () => result(0))).toEqual(result(0));
     const half = resultBytesMax / 2;

@@ -4,6 +4,8 @@ import { beforeAll, describe, expect, it } from "vitest";
 import {
   counter,
   counterClient,
+  keyValueClient,
+  keyValueStore,
   type Node,
   Rejection,
   type Restorable,
@@ -11,7 +13,7 @@ import {
   type WalBacked,
   walBacked,
 } from "../../src/index.js";
-import { bytes, members, nodeIn, start, text } from "../support/cluster.js";
+import { bytes, identityOf, members, nodeIn, start, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -27,9 +29,38 @@ async function reopened(world: World): Promise<{ machine: WalBacked; log: Walrus
   return { machine: await walBacked(counter(), log), log };
 }
 
+const shortQueue = { directory: "/own", maxRecordBytes: 25_000, maxQueuedBytes: 30_000 };
+
+/** Counts commands, whatever they say. */
+function tally(): Restorable {
+  const inner = counter();
+  return { ...inner, apply: (_command, context) => inner.apply(bytes("1"), context) };
+}
+
 const value = (machine: StateMachine): string | null => text(machine.query(new Uint8Array(0)));
 
 describe("a state machine with a log of its own", () => {
+  it("takes the included key-value store, and brings it back", async () => {
+    const world = createSimulation({ seed: 1 });
+    const log = await world.runUntilSettled(wal(world));
+    const machine = await world.runUntilSettled(walBacked(keyValueStore(), log));
+    const kv = keyValueClient({
+      propose: async (command) => machine.apply(command, at(1)),
+      query: async (request) => machine.query(request),
+    });
+    await kv.put("colour", bytes("green"));
+    await world.runUntilSettled(machine.flush());
+    const store = keyValueStore();
+    await world.runUntilSettled(walBacked(store, log));
+    expect(store.entries()).toEqual([["colour", bytes("green")]]);
+  });
+
+  it.each(["snapshot", "restore"])("refuses one without %s, which would have each command twice after a restart", async (method) => {
+    const world = createSimulation({ seed: 1 });
+    const made = wal(world).then((log) => walBacked({ ...counter(), [method]: undefined }, log));
+    await expect(world.runUntilSettled(made)).rejects.toMatchObject({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" });
+  });
+
   it("is shortened to a snapshot whose chunks are longer than a record of its log may be", async () => {
     const world = createSimulation({ seed: 2 });
     const { fileSystem, scheduler } = world.process("lab");
@@ -146,6 +177,7 @@ describe("a state machine with a log of its own", () => {
       for (let i = 1; i <= 9; i++) ahead.machine.apply(bytes("10"), at(i));
       const chunks: Uint8Array[] = [];
       for await (const chunk of ahead.machine.snapshot?.() ?? []) chunks.push(chunk);
+      await ahead.machine.flush();
       await ahead.log.truncateFront("state-machine", 10);
       await ahead.log.close();
       const again = async function* () {
@@ -178,6 +210,124 @@ describe("a state machine with a log of its own", () => {
       expect(() => machine.apply(bytes("1"), at(2))).toThrow("own log has failed");
     };
     await world.runUntilSettled(run());
+  });
+
+  it("keeps the order of commands and snapshots when somebody else has filled its log's queue", async () => {
+    const world = createSimulation({ seed: 5 });
+    const { fileSystem, scheduler } = world.process("lab");
+    const run = async (): Promise<void> => {
+      const log = await openWalrus(shortQueue, { fileSystem, scheduler });
+      const machine = await walBacked(tally(), log);
+      const others = [log.append("other", new Uint8Array(20_000))];
+      // There is room for the second, and not for the first.
+      machine.apply(new Uint8Array(20_000), at(1));
+      machine.apply(new Uint8Array(1), at(2));
+      await machine.flush();
+      expect(value(await walBacked(tally(), log))).toBe("2");
+      others.push(log.append("other", new Uint8Array(20_000)));
+      machine.apply(new Uint8Array(20_000), at(3));
+      const compacted = machine.compact?.(3);
+      machine.apply(new Uint8Array(20_000), at(4));
+      await Promise.all([...others, compacted, machine.flush()]);
+      expect(value(await walBacked(tally(), log))).toBe("4");
+      await log.close();
+    };
+    await world.runUntilSettled(run());
+  });
+
+  it("leaves no gap where a record has waited for room on the disk in vain", async () => {
+    const world = createSimulation({ seed: 5 });
+    const { fileSystem, scheduler } = world.process("lab");
+    const run = async (): Promise<void> => {
+      const log = await openWalrus({ directory: "/own", segmentBytes: 64 * 1024, maxDiskBytes: 256 * 1024 }, { fileSystem, scheduler });
+      const machine = await walBacked(tally(), log);
+      for (let i = 0; i < 4; i++) await log.append("other", new Uint8Array(60_000));
+      await log.truncateFront("other", 3);
+      // The room that is being given back is enough for the second, and not for the first.
+      machine.apply(new Uint8Array(200_000), at(1));
+      machine.apply(new Uint8Array(1), at(2));
+      await expect(machine.flush()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL" });
+      expect((await walBacked(tally(), log)).appliedIndex).toBe(0);
+    };
+    await world.runUntilSettled(run());
+  });
+
+  it("gives each command the term that it had", async () => {
+    const world = createSimulation({ seed: 5 });
+    const addingTerms = (inner = counter()): Restorable => ({
+      ...inner,
+      apply: (_, context) => inner.apply(bytes(`${context.term}`), context),
+    });
+    const run = async (): Promise<void> => {
+      const log = await wal(world);
+      const machine = await walBacked(addingTerms(), log);
+      machine.apply(bytes(""), { index: 1, term: 2 ** 32 + 7 });
+      await machine.flush();
+      expect(value(await walBacked(addingTerms(), log))).toBe(String(2 ** 32 + 7));
+    };
+    await world.runUntilSettled(run());
+  });
+
+  it("is not shortened to a state that a throw has left half changed, or that is being replaced", async () => {
+    const world = createSimulation({ seed: 5 });
+    const inner = counter();
+    const run = async (): Promise<void> => {
+      const log = await wal(world);
+      const apply: Restorable["apply"] = (command, context) => {
+        const result = inner.apply(command, context);
+        if (inner.value > 100) throw new TypeError("poison");
+        return result;
+      };
+      const restore: Restorable["restore"] = async (chunks) => {
+        inner.apply(bytes("1000"), at(0));
+        await machine.compact?.(1);
+        await inner.restore(chunks);
+      };
+      const machine: WalBacked = await walBacked({ ...inner, apply, restore }, log);
+      const kept = async () => value(await machine.flush().then(() => walBacked(counter(), log)));
+      machine.apply(bytes("1"), at(1));
+      const [first, second] = [machine.snapshot?.(), machine.snapshot?.()];
+      await machine.restore?.(first as AsyncIterable<Uint8Array>);
+      expect.soft(await kept()).toBe("1");
+      expect(() => machine.apply(bytes("100"), at(2))).toThrow("poison");
+      await machine.compact?.(1);
+      expect(await kept()).toBe("1");
+      // Whole again, and a refusal leaves it so.
+      await machine.restore?.(second as AsyncIterable<Uint8Array>);
+      expect(() => machine.apply(bytes("many"), at(3))).toThrow(Rejection);
+      await machine.compact?.(3);
+      expect([await kept(), log.bounds("state-machine").first]).toEqual(["1", 2]);
+    };
+    await world.runUntilSettled(run());
+  });
+
+  it("passes every compaction on to what it wraps", async () => {
+    const world = createSimulation({ seed: 5 });
+    const told: number[] = [];
+    const run = async (): Promise<void> => {
+      const machine = await walBacked({ ...counter(), compact: (index) => void told.push(index) }, await wal(world));
+      await Promise.all([machine.compact?.(3), machine.compact?.(5)]);
+    };
+    await world.runUntilSettled(run());
+    expect(told).toEqual([3, 5]);
+  });
+
+  it("holds its node up while its log's queue is full, and does not halt", async () => {
+    const world = createSimulation({ seed: 7 });
+    const { fileSystem, scheduler, disk } = world.process("lab");
+    const log = await world.runUntilSettled(openWalrus(shortQueue, { fileSystem, scheduler }));
+    const machine = await world.runUntilSettled(walBacked(tally(), log));
+    const node = nodeIn(world.process("n1", identityOf(1)), 1, machine, [], { members: members.slice(0, 1) });
+    await world.runUntilSettled(node.start());
+    await world.runUntil(() => node.isLeader);
+    disk.stall(1_000);
+    const proposals = Promise.all(Array.from({ length: 40 }, () => node.propose(new Uint8Array(20_000))));
+    await world.runFor(500);
+    expect(node.status().commitIndex).toBeGreaterThan(40);
+    expect(Number(value(machine))).toBeLessThan(20);
+    expect((await world.runUntilSettled(proposals)).map(text)).toEqual(Array.from({ length: 40 }, (_, i) => String(i + 1)));
+    await world.runUntilSettled(machine.flush());
+    expect([node.status().halted, log.count("state-machine")]).toEqual([null, 40]);
   });
 
   it("serves a node, is compacted with Raft's log, and comes back with it", async () => {

@@ -1,19 +1,21 @@
 import type { Entry, EntryKind, HardState } from "@octopii/raft";
+import { readU64, writeU64 } from "../../little-endian.js";
 
 /**
  * Raft's records in the log, numbers little-endian.
  * An entry: `version u8, kind u8, term u64, data`. Its index is the record's own in its topic.
- * A hard state: `version u8, currentTerm u64, votedFor u64, commitIndex u64`, and on a node that has joined `votelessUntil u64`.
+ * A hard state: `version u8, currentTerm u64, votedFor u64, commitIndex u64`, and on a node that has joined `votelessUntil u64`; on a witness
+ * that, be it 0, and `1 u8`.
  * A base, the entry after which the log begins: `version u8, index u64, term u64`.
  */
 const formatVersion = 1;
 const entryHeaderBytes = 10;
 const hardStateBytes = 25;
 const newcomerStateBytes = 33;
+const witnessStateBytes = 34;
 const baseBytes = 17;
 /** Position in the list is the number on disk: append only. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
-const twoTo32 = 2 ** 32;
 
 /** A stored record that this release cannot make sense of: written by a newer one, or not by Raft at all. */
 export class UnreadableRecordError extends Error {
@@ -43,20 +45,22 @@ export function decodeEntry(index: number, bytes: Uint8Array): Entry {
 }
 
 export function encodeHardState(state: HardState): Uint8Array {
-  const { votelessUntil = 0 } = state;
-  const bytes = new Uint8Array(votelessUntil === 0 ? hardStateBytes : newcomerStateBytes);
+  const { votelessUntil = 0, isWitness = false } = state;
+  const bytes = new Uint8Array(isWitness ? witnessStateBytes : votelessUntil === 0 ? hardStateBytes : newcomerStateBytes);
   bytes[0] = formatVersion;
   writeU64(bytes, 1, state.currentTerm);
   writeU64(bytes, 9, state.votedFor);
   writeU64(bytes, 17, state.commitIndex);
   if (votelessUntil !== 0) writeU64(bytes, hardStateBytes, votelessUntil);
+  if (isWitness) bytes[newcomerStateBytes] = 1;
   return bytes;
 }
 
 export function decodeHardState(bytes: Uint8Array): HardState {
   checkVersion(bytes, hardStateBytes, "The hard state");
   const state: HardState = { currentTerm: readU64(bytes, 1), votedFor: readU64(bytes, 9), commitIndex: readU64(bytes, 17) };
-  return bytes.length < newcomerStateBytes ? state : { ...state, votelessUntil: readU64(bytes, hardStateBytes) };
+  const votelessUntil = bytes.length < newcomerStateBytes ? 0 : readU64(bytes, hardStateBytes);
+  return { ...state, ...(votelessUntil !== 0 && { votelessUntil }), ...(bytes[newcomerStateBytes] === 1 && { isWitness: true }) };
 }
 
 /** The entry after which a log begins, once entries before it were compacted away. */
@@ -84,15 +88,4 @@ function checkVersion(bytes: Uint8Array, length: number, what: string): void {
     throw new UnreadableRecordError(`${what} in the log has format ${String(version)}; this release reads format ${formatVersion}.`);
   if (bytes.length < length)
     throw new UnreadableRecordError(`${what} in the log has ${bytes.length} bytes, at least ${length} were expected.`);
-}
-
-function writeU64(bytes: Uint8Array, at: number, value: number): void {
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  view.setUint32(at, value % twoTo32, true);
-  view.setUint32(at + 4, value / twoTo32, true);
-}
-
-function readU64(bytes: Uint8Array, at: number): number {
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  return view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
 }

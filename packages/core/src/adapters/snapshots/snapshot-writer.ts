@@ -46,8 +46,8 @@ class FileSnapshotWriter implements SnapshotWriter {
   readonly #file: File;
   readonly #path: string;
   readonly #subject: WriterSubject;
-  /** The chunk that is being filled, with its length before it and room for its checksum behind. */
-  readonly #block: Uint8Array = new Uint8Array(chunkBytesMax + chunkOverheadBytes);
+  /** The chunk that is being filled, with its length before it and room for its checksum behind. Grows, as many states are small. */
+  #block: Uint8Array = new Uint8Array(0);
   #filled = 0;
   #position = 0;
   #unsynced = 0;
@@ -75,6 +75,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     return this.#next(async () => {
       for (let taken = 0; taken < chunk.length; ) {
         const part = chunk.subarray(taken, taken + chunkBytesMax - this.#filled);
+        this.#reserve(this.#filled + part.length);
         this.#block.set(part, chunkLengthBytes + this.#filled);
         this.#filled += part.length;
         taken += part.length;
@@ -118,6 +119,13 @@ class FileSnapshotWriter implements SnapshotWriter {
       return operation();
     });
     return this.#last;
+  }
+
+  #reserve(dataBytes: number): void {
+    if (dataBytes + chunkOverheadBytes <= this.#block.length) return;
+    const grown = new Uint8Array(Math.min(chunkBytesMax, 4 * dataBytes) + chunkOverheadBytes);
+    grown.set(this.#block);
+    this.#block = grown;
   }
 
   async #appendChunk(): Promise<void> {
