@@ -286,6 +286,19 @@ importers:
         specifier: 'catalog:'
         version: 4.23.15
 
+  examples/simulator:
+    dependencies:
+      '@octopii/core':
+        specifier: workspace:^
+        version: link:../../packages/core
+      '@octopii/simulator':
+        specifier: workspace:^
+        version: link:../../packages/simulator
+    devDependencies:
+      vitest:
+        specifier: 'catalog:'
+        version: 4.1.12(@types/node@20.19.43)(@vitest/coverage-v8@4.1.12)(vite@8.3.8(@types/node@20.19.43)(esbuild@0.27.7)(jiti@2.7.0)(tsx@4.23.15)(yaml@2.9.1))
+
   examples/wal:
     dependencies:
       '@octopii/walrus':

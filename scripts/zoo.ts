@@ -1,5 +1,6 @@
 /** `pnpm sim:zoo`: plants one bug after the other in a build of the simulator, and says how many seeds it takes to find it. */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { commandLine } from "./lib/command-line.js";
 import { repositoryRoot } from "./lib/root.js";
@@ -13,7 +14,7 @@ const shareWanted = 95;
 const { values, positionals } = commandLine(
   `pnpm sim:zoo [word…] [--seeds N] [--start S] [--list] [--json FILE]: looks for planted bugs with simulated clusters.
 
-Each bug is a small patch to the sources of one package, in a build of its own outside the tree. Only those whose names hold one of the words,
+Each bug is a small patch to the sources of one package, in a build of its own that is thrown away. Only those whose names hold one of the words,
 or whose package is one, are looked for; all of them if there are none. A seed that fails counts only if it passes in a build without the bug.
 
   --seeds N    how many seeds each is looked for with (default 300)
@@ -22,7 +23,7 @@ or whose package is one, are looked for; all of them if there are none. A seed t
   --json FILE  also write what was found there
   --list       prints the bugs and stops
 
-The last line is "N caught, M escaped, median K seeds". Exit code: 0 if at least ${shareWanted} % were caught, 1 if not.`,
+The last line is "N caught, M escaped, median K seeds". Exit code: 0 if at least ${shareWanted} % were caught, 1 if not, 2 if no bug was chosen.`,
   {
     list: { type: "boolean" },
     seeds: { type: "string" },
@@ -36,7 +37,11 @@ The last line is "N caught, M escaped, median K seeds". Exit code: 0 if at least
 const chosen = bugs.filter(
   ({ name, home }) => positionals.length === 0 || positionals.some((word) => word === home || name.includes(word)),
 );
-const wide = Math.max(0, ...chosen.map(({ name }) => name.length));
+if (chosen.length === 0) {
+  process.stderr.write(`No bug has "${positionals.join('" or "')}" in its name; --list prints them all.\n`);
+  process.exit(2);
+}
+const wide = Math.max(...chosen.map(({ name }) => name.length));
 if (values.list === true) {
   for (const { name, home } of chosen) process.stdout.write(`${home.padEnd(6)}  ${name}\n`);
   process.exit(0);
@@ -46,7 +51,12 @@ if (values.list === true) {
 const workplace = mkdtempSync(join(repositoryRoot, "node_modules/.zoo-"));
 process.once("exit", () => rmSync(workplace, { recursive: true, force: true }));
 const seeds = Number(values.seeds ?? 300);
-const options = { seeds, start: Number(values.start ?? 1), workers: Number(values.workers ?? 2), timeLimitMs: 30 * 60_000 };
+const options = {
+  seeds,
+  start: Number(values.start ?? 1),
+  workers: Number(values.workers ?? availableParallelism()),
+  timeLimitMs: 30 * 60_000,
+};
 const control = await breed({ name: "none", home: "", patches: [] }, join(workplace, "control"));
 const catches: Catch[] = [];
 for (const bug of chosen) {

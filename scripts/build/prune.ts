@@ -26,13 +26,15 @@ export function prune({ directory, manifest }: WorkspacePackage): string[] {
   return stale;
 }
 
-/** The JavaScript files that `entries` import, directly or by way of each other. */
+/** The JavaScript files that `entries` import or name by URL, as for a thread, directly or by way of each other. */
 function reachable(directory: string, entries: readonly string[]): Set<string> {
   const reached = new Set<string>();
   const visit = (path: string) => {
     if (reached.has(path) || !existsSync(join(directory, path))) return;
     reached.add(path);
-    for (const specifier of importsOf(readFileSync(join(directory, path), "utf8"))) {
+    const text = readFileSync(join(directory, path), "utf8");
+    const named = text.match(/(?<=new URL\(")[^"]+\.js(?=", import\.meta\.url\))/g) ?? [];
+    for (const specifier of [...importsOf(text), ...named]) {
       if (specifier.startsWith(".")) visit(normalize(join(dirname(path), specifier)));
     }
   };

@@ -4,7 +4,8 @@ import { posix } from "node:path";
 import { importsOf } from "../build/prune.js";
 import { builtEntries, type Manifest } from "../lib/workspace.js";
 
-const shipped = /^(package\.json|README\.md|LICENSE|CHANGELOG\.md|src\/.+\.ts|dist\/.+\.(js|js\.map|d\.ts|d\.ts\.map))$/;
+/** Sources are TypeScript, but for those that a worker thread loads as they are. */
+const shipped = /^(package\.json|README\.md|LICENSE|CHANGELOG\.md|src\/.+(\.ts|-worker\.js)|dist\/.+\.(js|js\.map|d\.ts|d\.ts\.map))$/;
 
 /** What is wrong with the files of a tarball, a sentence each. */
 export function inspectContents(files: ReadonlyMap<string, Uint8Array>): string[] {

@@ -10,10 +10,12 @@ export interface SimulationRow {
   readonly faults: number;
   readonly failures: number;
   readonly hash: string;
+  /** How long, and on what. */
+  readonly took: string;
 }
 
 /** Stands above the table of simulated clusters; rows are added at its end. */
-const heading = "| date | commit | profile | seeds | operations | faults | failures | hash |";
+const heading = "| date | commit | profile | seeds | operations | faults | failures | hash | took |";
 
 /** The rows of the table of simulated clusters. @throws if the document has no such table. */
 export function simulationRows(document: string): SimulationRow[] {
@@ -24,7 +26,7 @@ export function simulationRows(document: string): SimulationRow[] {
       .map((cell) => cell.trim());
     const [first = 0, last = 0] = range.split("–").map(Number);
     const [operations = 0, faults = 0, failures = 0] = rest.slice(0, 3).map((cell) => Number(cell.replaceAll(",", "")));
-    return { date, commit, profile, first, last, operations, faults, failures, hash: rest[3] ?? "" };
+    return { date, commit, profile, first, last, operations, faults, failures, hash: rest[3] ?? "", took: rest[4] ?? "" };
   });
 }
 
@@ -42,13 +44,14 @@ export function withSimulationRow(document: string, row: SimulationRow): string 
     count(row.faults),
     count(row.failures),
     row.hash,
+    row.took,
   ];
   return [...lines.slice(0, end), `| ${cells.join(" | ")} |`, ...lines.slice(end)].join("\n");
 }
 
-/** The first seed that no row of the profile has covered. */
-export function nextSeed(rows: readonly SimulationRow[], profile: string): number {
-  return rows.reduce((next, row) => (row.profile === profile ? Math.max(next, row.last + 1) : next), 1);
+/** The first seed that no row has covered, of whatever profile: one seed draws much the same in all of them. */
+export function nextSeed(rows: readonly SimulationRow[]): number {
+  return rows.reduce((next, row) => Math.max(next, row.last + 1), 1);
 }
 
 function tableLines(document: string): string[] {

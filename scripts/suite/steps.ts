@@ -24,7 +24,12 @@ export function suiteParts(root: string, nowMs: number): Part[] {
     counting("check", "scripts/check.ts", [], 10 * minute),
     ...conformance(root),
     // Seeds that no run has seen: they begin at the time of day.
-    counting("sim", "scripts/sim.ts", ["--seeds", String(freshSeeds), "--start", String(nowMs)], 20 * minute),
+    counting(
+      "sim",
+      "scripts/sim.ts",
+      ["--report", ".cache/sim-failures", "--seeds", String(freshSeeds), "--start", String(nowMs)],
+      20 * minute,
+    ),
   ];
 }
 

@@ -42,11 +42,15 @@ async function runExample(code: string, modules: Readonly<Record<string, object>
 }
 
 describe("the README of @octopii/raft", () => {
-  const [group = "", suite = ""] = examplesOf("packages/raft/README.md");
+  const [group = "", witness = "", suite = ""] = examplesOf("packages/raft/README.md");
 
   it("has an example of three replicas that runs as it stands", async () => {
     const printed = await runExample(group, { "@octopii/raft": raft, "@octopii/raft/conformance": conformance });
     expect(printed).toEqual([7]);
+  });
+
+  it("has an example of a witness that runs as it stands", async () => {
+    expect(await runExample(witness, { "@octopii/raft": raft, "@octopii/raft/conformance": conformance })).toEqual([1]);
   });
 
   it("has an example of a suite whose cases pass", async () => {
@@ -163,7 +167,7 @@ describe("the README of @octopii/simulator", () => {
   it("has an example that finds the bug in it, and nothing once it is mended", { timeout: 120_000 }, async () => {
     const bug = "    this.#count = 0; // the bug\n";
     expect(counter).toContain(bug);
-    await expect(runExample(counter, modules)).rejects.toThrow(/^seed \d+: linearizability/);
+    await expect(runExample(counter, modules)).rejects.toThrow(/^seed \d+: (equal results|linearizability)/);
     const mended = counter
       .replace("async restore(): Promise<void> {", "async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {")
       .replace(bug, "    for await (const chunk of chunks) this.#count = count(chunk);\n")

@@ -22,6 +22,9 @@ export interface Catch {
   readonly elapsedMs: number;
 }
 
+/** No catch: a patch that has gone out of date and merely throws would fail so, too. */
+const inconclusive = ["error", "undecided"];
+
 /** A seed that failed. */
 interface Failure {
   readonly seed: number;
@@ -53,9 +56,10 @@ export async function search(program: string, control: string, profile: string, 
     const failures = await failuresOf(program, profile, { ...options, start, seeds: last - start + 1 });
     if (failures.length === 0) return null;
     for (const failure of failures) {
+      start = failure.seed + 1;
+      if (inconclusive.includes(failure.oracle)) continue;
       if ((await failuresOf(control, profile, { ...options, start: failure.seed, seeds: 1 })).length === 0) return failure;
       process.stderr.write(`seed ${failure.seed} of ${profile} fails without any bug, too: ${failure.oracle}\n`);
-      start = failure.seed + 1;
     }
   }
   return null;
@@ -66,7 +70,7 @@ async function failuresOf(program: string, profile: string, options: HuntOptions
   const json = `${program}.json`;
   const { seeds, start, workers, timeLimitMs } = options;
   const range = ["--seeds", String(seeds), "--start", String(start), "--workers", String(workers)];
-  const manner = ["--until-failure", "--shrink", "0", "--repeat", "0", "--profile", profile, "--json", json];
+  const manner = ["--until-failure", "--shrink", "0", "--repeat", "0", "--watchdog", "30", "--profile", profile, "--json", json];
   await run(process.execPath, [program, ...range, ...manner], { output: "capture", timeLimitMs });
   const { failures } = JSON.parse(readFileSync(json, "utf8")) as { readonly failures: readonly Failure[] };
   rmSync(json);

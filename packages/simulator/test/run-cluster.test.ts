@@ -12,20 +12,40 @@ describe("a simulated cluster", () => {
     expect((await runCluster({ seed: 8, plan })).hash).not.toBe(first.hash);
   });
 
+  it("meets a fault however short its workload is", { timeout: 60_000 }, async () => {
+    for (let seed = 1; seed <= 5; seed++) {
+      const { faults, failure } = await runCluster({ seed, plan: { nodes: 3, operations: 10, meanMsBetweenFaults: 100_000 } });
+      expect(failure).toBeNull();
+      expect(faults).not.toEqual({});
+    }
+  });
+
+  it("spends no operation before a node is up", { timeout: 60_000 }, async () => {
+    const calm = { nodes: 1, learners: 0, remoteClients: 0, operations: 20, flushMs: 10, faults: [], changes: [] };
+    const { operations, acknowledged } = await runCluster({ seed: 1, plan: calm });
+    expect(acknowledged).toBe(operations);
+  });
+
+  it("does all operations, though the faults leave no time for them", { timeout: 60_000 }, async () => {
+    const harsh = { nodes: 3, clients: 1, operations: 50, faults: ["isolate" as const], meanMsBetweenFaults: 30 };
+    expect(await runCluster({ seed: 1, plan: harsh })).toMatchObject({ last: { operations: 50 }, failure: null });
+  });
+
+  it("has a core get along alone though the voters have changed, and calls only the smallest minimal", { timeout: 120_000 }, async () => {
+    const changing = { nodes: 5, spares: 2, operations: 20, valueBytes: 0, meanMsBetweenChanges: 100 };
+    const minimal = new Set<number>();
+    let changes = 0;
+    for (let seed = 1; seed <= 12 && (minimal.size < 2 || changes === 0); seed++) {
+      const { reached, failure } = await runCluster({ seed, plan: { ...changing, faults: ["kill"], changes: ["replace"] } });
+      expect([failure, reached["a core converged"]]).toEqual([null, 1]);
+      minimal.add(reached["a minimal core converged"] ?? 0);
+      changes += reached["joint configurations left"] ?? 0;
+    }
+    expect([minimal.size, changes > 0]).toEqual([2, true]);
+  });
+
   it("keeps its promises with three nodes that are crashed and cut off by the seed", { timeout: 60_000 }, async () => {
     for (let seed = 100; seed < 110; seed++)
       expect(await runCluster({ seed, plan: { nodes: 3, operations: 80 } })).toMatchObject({ seed, failure: null });
   });
-});
-
-it("keeps whoever is not of the core out of it, though an earlier fault had meant to start it again", { timeout: 60_000 }, async () => {
-  const ranges = (...pairs: [number, number][]): number[] =>
-    pairs.flatMap(([from, to]) => Array.from({ length: to - from + 1 }, (_, i) => from + i));
-  const keep = {
-    faults: [6, 9, 10, 11, 13, 14, 16, 17, 19, 20, 21, 22, 23, 24, 26, 27, 28, 29, 36, 38, 40],
-    changes: [],
-    operations: ranges([20, 43], [50, 85]),
-  };
-  const plan = { remoteClients: 0, keys: 1, operations: 97, duplicatePerMillion: 0, repairs: false, keep };
-  expect((await runCluster({ seed: 1797740281040, plan })).failure).toBeNull();
 });

@@ -18,7 +18,7 @@ export const coreBugs: readonly Bug[] = [
     "adapters/log/walrus-log-storage.ts",
     "{ topic, truncateBack: first }, { topic, truncateFront: index + 1 }",
     "{ topic, truncateFront: index + 1 }",
-    "leaders",
+    "aimed",
   ),
   bug(
     "compact without a base",
@@ -119,14 +119,14 @@ export const coreBugs: readonly Bug[] = [
   bug(
     "a client stays with a member that cannot serve it",
     "client/client.ts",
-    "        if (this.#preferred === chosen) this.#preferred = (chosen + 1) % addresses.length;\n",
+    "    if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;\n",
     "",
     "membership",
   ),
   bug(
     "answer nobody who asks over the network",
     "client/client.ts",
-    "return await reached.value.call(method, request, attempts.options);",
+    "const response = await reached.value.call(method, request, attempts.options);",
     'throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Not today.", { outcome: "failed" });',
     "calm",
   ),

@@ -39,17 +39,31 @@ const shown: readonly string[] = [
   "a lease ignores how clocks differ",
 ];
 
-/** Where some show that need a moment which is rare elsewhere: the one after a leader was deposed. */
+/** Where some show that need a moment which is rare elsewhere, such as the one after a leader was deposed. */
 const profileOf: Readonly<Record<string, string>> = {
+  "elect by the incoming half alone": "aimed",
   "confirm a read by an earlier round": "leaders",
   "confirm a read without anybody": "leaders",
   "a lease as long as the shield and more": "leases",
   "a lease ignores how clocks differ": "leases",
 };
 
-/** One that shows where both safeguards against it are gone. */
-const doubled: readonly Bug[] = [
+/** Those that `pnpm mutation` does not have. */
+const own: readonly Bug[] = [
   {
+    name: "a lease that counts ticks, and so outlasts a pause",
+    home: "raft",
+    profile: "leases",
+    patches: [
+      {
+        file: "raft/src/core/raft-core.ts",
+        find: "raft.now = input.now ?? null;",
+        replace: "raft.now = (raft.now ?? 0) + (input.ticks ?? 0);",
+      },
+    ],
+  },
+  {
+    // It shows where both safeguards against it are gone.
     name: "lead by an own vote that is not written",
     home: "raft",
     patches: [
@@ -77,4 +91,4 @@ const single = shown.map((name): Bug => {
 });
 
 /** Mistakes in @octopii/raft. */
-export const raftBugs: readonly Bug[] = [...single, ...doubled];
+export const raftBugs: readonly Bug[] = [...single, ...own];

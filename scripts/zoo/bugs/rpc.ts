@@ -1,8 +1,8 @@
 import type { Bug, Patch } from "../bug.js";
 
-const bug = (name: string, file: string, find: string, replace: string): Bug => {
+const bug = (name: string, file: string, find: string, replace: string, profile = "swarm"): Bug => {
   const patch: Patch = { file: `rpc/src/${file}`, find, replace };
-  return { name, home: "rpc", patches: [patch] };
+  return { name, home: "rpc", patches: [patch], profile };
 };
 
 /**
@@ -21,6 +21,7 @@ export const rpcBugs: readonly Bug[] = [
     "caller-stream.ts",
     'call.reject(this.#unavailable(call, reason, call.unsent ? "failed" : "unknown"));',
     'call.reject(this.#unavailable(call, reason, "failed"));',
+    "aimed",
   ),
   bug(
     "call a request that timed out unsent",
@@ -30,9 +31,9 @@ export const rpcBugs: readonly Bug[] = [
   ),
   bug(
     "run the handler once more",
-    "served-stream.ts",
-    "    this.#begin(call);\n    call.run(handler, body.payload);\n  }\n\n  #onOneWay",
-    "    this.#begin(call);\n    void Promise.resolve(handler(body.payload, { remainingMs: () => 1_000, signal: call.signal } as never)).catch(() => undefined);\n    call.run(handler, body.payload);\n  }\n\n  #onOneWay",
+    "inbound-call.ts",
+    "result = handler(payload, new CallContext(this));",
+    "Promise.resolve(handler(payload, new CallContext(this))).catch(() => undefined);\n result = handler(payload, new CallContext(this));",
   ),
   bug(
     "tell every caller that nothing was done",

@@ -1,8 +1,10 @@
-import { closeSync, openSync } from "node:fs";
+import { accessSync, closeSync, constants, existsSync, openSync, rmSync, statSync } from "node:fs";
 import { availableParallelism } from "node:os";
+import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { ClusterPlan } from "../plan/plan.js";
 import { profileOf, profiles } from "../plan/profiles.js";
+import { planOf } from "../run/cluster-run.js";
 
 /** By what name this program was called: `pnpm sim` and `octopii sim` start it too. */
 export const commandName: string = process.env.OCTOPII_COMMAND ?? "octopii-sim";
@@ -17,7 +19,7 @@ usage: ${commandName} [--seeds N] [--start S] [--profile P] [OPTIONS]
   --seeds N        how many seeds to run; default 100
   --start S        the first seed; default: fresh ones, from the clock
   --profile P      what seeds draw from, as below; default swarm
-  --minutes M      begin no further seed after this long
+  --minutes M      begin no further seed after this long (default: a day)
   --workers W      threads; default: one per core
   --repeat K       run the first K seeds again in another process, and compare
                    the hashes; default 3
@@ -26,19 +28,23 @@ usage: ${commandName} [--seeds N] [--start S] [--profile P] [OPTIONS]
   --until-failure  begin no further seed once one has failed
   --shrink S       spend up to S seconds on making each of the first failures
                    smaller; default 60; 0: not at all
+  --json           print the verdict as JSON, in place of the last line
   --json FILE      also write the verdict there, as JSON
   --report DIR     write each failure there: its plan, its trace, a page to look
                    at it, and the history
+  --help           print this
 
   --seed X         run one seed alone and print what it did, as JSON; in this
-                   thread and without a watchdog, for debuggers
+                   thread and without a watchdog, for debuggers; a failure is
+                   made smaller if --shrink or --report is given
+
+only with --seed:
   --plan JSON      takes the place of what the seed draws: what a shrunk run is
                    repeated with
   --trace FILE     write every event of that run, one JSON object per line
   --view FILE      write one HTML page with what happened on each node
   --edn FILE       write the clients' history as Jepsen's EDN
   --history FILE   write it as JSON
-  --help           print this
 
 profiles:
 ${Object.values(profiles)
@@ -54,6 +60,9 @@ hash of the run. What a seed means holds for one version of this program.
 
 Exit code: 0 nothing failed, 1 something did, 2 bad input.`;
 
+/** What `--json` stands for without a file. */
+export const standardOutput = "-";
+
 /** A command line, read. */
 export interface Arguments {
   readonly help: boolean;
@@ -67,6 +76,7 @@ export interface Arguments {
   readonly seedLimitMs: number;
   readonly untilFailure: boolean;
   readonly shrinkSeconds: number;
+  /** A file, or {@link standardOutput}. */
   readonly json: string | null;
   readonly report: string | null;
   readonly seed: number | null;
@@ -102,11 +112,7 @@ const options = {
 
 /** @throws what is wrong with the command line, as a sentence. */
 export function readArguments(): Arguments {
-  const { values } = parseArgs({ options });
-  // What is found out at the end of a long run costs that run.
-  for (const path of [values.json, values.trace, values.view, values.edn, values.history]) {
-    if (path !== undefined) closeSync(openSync(path, "a"));
-  }
+  const { values } = parseArgs({ options, args: process.argv.slice(2).map(completeJson) });
   const number = (
     name: "seeds" | "start" | "minutes" | "workers" | "repeat" | "watchdog" | "shrink" | "seed",
     fallback: number,
@@ -117,7 +123,7 @@ export function readArguments(): Arguments {
     if (Number.isSafeInteger(value) && value >= least) return value;
     throw new RangeError(`--${name} takes a whole number from ${least}, not ${String(given)}`);
   };
-  return {
+  const read: Arguments = {
     help: values.help ?? false,
     seeds: number("seeds", 100, 1),
     start: number("start", Date.now(), 0),
@@ -127,7 +133,7 @@ export function readArguments(): Arguments {
     repeat: number("repeat", 3, 0),
     seedLimitMs: 1_000 * number("watchdog", 120, 1),
     untilFailure: values["until-failure"] ?? false,
-    shrinkSeconds: number("shrink", 60, 0),
+    shrinkSeconds: number("shrink", values.seed !== undefined && values.report === undefined ? 0 : 60, 0),
     json: values.json ?? null,
     report: values.report ?? null,
     seed: values.seed === undefined ? null : number("seed", 0, 0),
@@ -137,6 +143,42 @@ export function readArguments(): Arguments {
     edn: values.edn ?? null,
     history: values.history ?? null,
   };
+  if (!read.help) check(read, Object.keys(values));
+  return read;
+}
+
+const forOneSeed: readonly string[] = ["plan", "trace", "view", "edn", "history"];
+const forManySeeds: readonly string[] = ["seeds", "start", "minutes", "workers", "repeat", "until-failure"];
+
+/** What is found out at the end of a long run costs that run. @param given - the names of the options on the command line. */
+function check({ seed, profile, plan, json, trace, view, edn, history, report, shrinkSeconds }: Arguments, given: readonly string[]): void {
+  const idle = given.find((name) => (seed === null ? forOneSeed : forManySeeds).includes(name));
+  if (idle !== undefined) throw new RangeError(seed === null ? `--${idle} needs --seed` : `--${idle} does not go with --seed`);
+  if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
+    throw new RangeError("--watchdog goes with --seed only for --shrink or --report");
+  if (seed !== null) planOf({ seed, profile, plan });
+  for (const path of [json === standardOutput ? null : json, trace, view, edn, history]) if (path !== null) checkFile(path);
+  if (report !== null) checkDirectory(resolve(report));
+}
+
+/** Leaves the file as it was, or was not. */
+function checkFile(path: string): void {
+  const wasThere = existsSync(path);
+  closeSync(openSync(path, "a"));
+  if (!wasThere) rmSync(path);
+}
+
+/** It is made when there is something to report. */
+function checkDirectory(path: string): void {
+  if (!existsSync(path) && dirname(path) !== path) return checkDirectory(dirname(path));
+  if (!statSync(path).isDirectory()) throw new RangeError(`--report takes a directory, and ${path} is none`);
+  accessSync(path, constants.W_OK);
+}
+
+/** `parseArgs` knows no option whose value may be left out. */
+function completeJson(word: string, at: number, words: readonly string[]): string {
+  const next = words[at + 1];
+  return word === "--json" && (next === undefined || /^-./.test(next)) ? `--json=${standardOutput}` : word;
 }
 
 function readPlan(json: string | undefined): Partial<ClusterPlan> {

@@ -2,9 +2,12 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterPlan } from "../plan/plan.js";
 import { planOf } from "../run/cluster-run.js";
-import { differences, type Shrunk, shrink } from "../runner/shrink.js";
+import type { ClusterRunResult } from "../run/options.js";
+import { sizeOf } from "../run/size.js";
+import { type Attempt, differences, shrink } from "../runner/shrink.js";
 import type { SeedFailure } from "../runner/summary.js";
 import { type Arguments, commandName } from "./arguments.js";
+import { describeOrigin, originOf } from "./origin.js";
 import { SeedThread } from "./seed-thread.js";
 
 /** So many failures are made smaller; the others are only named. */
@@ -12,70 +15,86 @@ const shrunkMax = 3;
 /** So many runs are tried for each. */
 const attemptsMax = 1_000;
 
-/** Says of each failure how to repeat it, and makes the first ones smaller. */
+/** One run that fails: what it says, and what repeats it. */
+interface Case {
+  readonly message: string;
+  readonly replay: string;
+  /** What takes the place of what the seed draws. */
+  readonly plan: Partial<ClusterPlan>;
+  readonly configuration: ClusterPlan;
+}
+
+/** Says of each failure by which code and configuration it came about and how to repeat it, and makes the first ones smaller. */
 export async function explainFailures(failures: readonly SeedFailure[], options: Arguments, program: URL): Promise<void> {
+  if (failures.length === 0) return;
+  const { profile, report } = options;
+  const origin = originOf(program);
   let left = options.shrinkSeconds === 0 ? 0 : shrunkMax;
   for (const failure of failures) {
     const { seed, oracle, message } = failure;
-    const { profile } = options;
-    process.stderr.write(
-      `seed ${seed} failed: ${message}\n  replay: ${commandName} --seed ${seed} --profile ${profile} (oracle: ${oracle})\n`,
-    );
-    if (oracle === "watchdog" || oracle === "determinism") continue;
-    const drawn = planOf({ seed, profile });
-    const shrunk = left-- > 0 ? await shrinkSeed(failure, drawn, options, program) : null;
-    const plan = shrunk === null ? {} : differences(shrunk.plan, drawn);
-    if (shrunk !== null) process.stderr.write(`  shrunk: ${describe(shrunk)}\n  replay: ${replayCommand(seed, profile, plan)}\n`);
-    if (options.report !== null) await writeReport(options.report, failure, plan, options, program);
+    const original = caseOf(seed, profile, options.plan, message);
+    // What the runner says of a run from outside, no single run says again.
+    const isFromOutside = oracle === "watchdog" || oracle === "determinism";
+    say(`seed ${seed} failed: ${isFromOutside ? `${oracle}: ` : ""}${message}`);
+    say(`  code: ${describeOrigin(origin)}`);
+    say(`  configuration: ${JSON.stringify(original.configuration)}`);
+    say(`  replay: ${original.replay}`);
+    const shrunk = !isFromOutside && left-- > 0 ? await shrinkSeed(failure, original, options, program) : null;
+    if (report === null) continue;
+    mkdirSync(report, { recursive: true });
+    // A seed may fail in both ways.
+    const name = join(report, isFromOutside ? `seed-${seed}-${oracle}` : `seed-${seed}`);
+    writeFileSync(`${name}.json`, `${JSON.stringify({ seed, profile, oracle, ...origin, ...original, shrunk }, null, 2)}\n`);
+    say(`  report: ${name}.json`);
+    if (oracle !== "watchdog") await writeTrace(name, seed, shrunk ?? original, options, program);
   }
 }
 
-async function shrinkSeed(failure: SeedFailure, drawn: ClusterPlan, options: Arguments, program: URL): Promise<Shrunk | null> {
+function say(line: string): void {
+  process.stderr.write(`${line}\n`);
+}
+
+function caseOf(seed: number, profile: string, plan: Partial<ClusterPlan>, message: string): Case {
+  const given = Object.keys(plan).length === 0 ? "" : ` --plan '${JSON.stringify(plan)}'`;
+  const replay = `${commandName} --seed ${seed} --profile ${profile}${given}`;
+  return { message, replay, plan, configuration: planOf({ seed, profile, plan }) };
+}
+
+async function shrinkSeed(failure: SeedFailure, original: Case, options: Arguments, program: URL): Promise<Case | null> {
   const { seed } = failure;
   const { profile, shrinkSeconds, seedLimitMs } = options;
   const end = performance.now() + shrinkSeconds * 1000;
+  const results = new WeakMap<ClusterPlan, ClusterRunResult>();
   let thread = new SeedThread(program, seedLimitMs);
-  const attempt = async (plan: ClusterPlan): ReturnType<Parameters<typeof shrink>[2]> => {
+  const attempt: Attempt = async (plan) => {
     const result = await thread.run({ seed, profile, plan });
-    if (typeof result !== "string") return result;
+    if (typeof result !== "string") {
+      results.set(plan, result);
+      return result;
+    }
     await thread.stop();
     thread = new SeedThread(program, seedLimitMs);
     return null;
   };
-  try {
-    return await shrink(drawn, failure, attempt, { attempts: attemptsMax, isOver: () => performance.now() > end });
-  } finally {
-    await thread.stop();
-  }
+  const limits = { attempts: attemptsMax, isOver: () => performance.now() > end };
+  const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(() => void thread.stop());
+  const result = shrunk === null ? undefined : results.get(shrunk.plan);
+  if (shrunk === null || !result?.failure) return null;
+  const smallest = caseOf(seed, profile, differences(shrunk.plan, planOf({ seed, profile })), result.failure.message);
+  say(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
+  say(`  it says: ${smallest.message.split("\n", 1)[0]}`);
+  say(`  replay: ${smallest.replay}`);
+  return smallest;
 }
 
-function describe({ plan, trial, attempts }: Shrunk): string {
-  const operations = plan.keep.operations?.length ?? trial.last.operations;
-  const what = Object.entries({ ...trial.faults, ...trial.changes }).map(([kind, count]) => `${count} ${kind}`);
-  const faults = what.length === 0 ? "no faults" : what.join(", ");
-  return `${plan.nodes} nodes, ${plan.clients} clients, ${operations} operations, ${faults}, ${trial.events} events (${attempts} runs tried)`;
+function describe(result: ClusterRunResult): string {
+  const what = Object.entries({ ...result.faults, ...result.changes }).map(([kind, count]) => `${count} ${kind}`);
+  return `${sizeOf(result)}, ${what.length === 0 ? "no faults" : what.join(", ")}, ${result.events} events`;
 }
 
-function replayCommand(seed: number, profile: string, plan: Partial<ClusterPlan>): string {
-  return `${commandName} --seed ${seed} --profile ${profile} --plan '${JSON.stringify(plan)}'`;
-}
-
-async function writeReport(
-  directory: string,
-  failure: SeedFailure,
-  plan: Partial<ClusterPlan>,
-  { profile, seedLimitMs }: Arguments,
-  program: URL,
-): Promise<void> {
-  mkdirSync(directory, { recursive: true });
-  const { seed } = failure;
-  const name = join(directory, `seed-${seed}`);
-  const commit = process.env.OCTOPII_COMMIT ?? null;
-  const configuration = planOf({ seed, profile, plan });
-  const report = { ...failure, commit, profile, configuration, plan, replay: replayCommand(seed, profile, plan) };
-  writeFileSync(`${name}.json`, `${JSON.stringify(report, null, 2)}\n`);
+async function writeTrace(name: string, seed: number, { plan }: Case, { profile, seedLimitMs }: Arguments, program: URL): Promise<void> {
   const thread = new SeedThread(program, seedLimitMs);
   const outcome = await thread.run({ seed, profile, plan, trace: `${name}.ndjson`, view: `${name}.html`, edn: `${name}.edn` });
-  if (typeof outcome === "string") process.stderr.write(`  no trace of it: ${outcome}\n`);
+  say(typeof outcome === "string" ? `  no trace of it: ${outcome}` : `  page: ${name}.html`);
   await thread.stop();
 }

@@ -5,7 +5,7 @@ import { promisify } from "node:util";
 import { profileOf } from "../plan/profiles.js";
 import type { ClusterRunResult } from "../run/options.js";
 import { type SimulationSummary, SummaryBuilder, summaryLine } from "../runner/summary.js";
-import type { Arguments } from "./arguments.js";
+import { type Arguments, standardOutput } from "./arguments.js";
 import { explainFailures } from "./explain-failures.js";
 import { runPool } from "./seed-pool.js";
 
@@ -20,6 +20,8 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   const hashes = new Map<number, string>();
   const onEnd = (result: ClusterRunResult | null): void => {
     if (result !== null && result.seed < start + options.repeat) hashes.set(result.seed, result.hash);
+    // Its explanation comes at the end, which may be half an hour away.
+    if (result?.failure) process.stderr.write(`seed ${result.seed} fails: ${result.failure.oracle}\n`);
     if (performance.now() - shownAt < progressMs) return;
     shownAt = performance.now();
     process.stderr.write(`${builder.finished} of ${seeds} seeds, ${builder.failed} failures\n`);
@@ -30,8 +32,8 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   const summary = builder.summary();
   await explainFailures(summary.failures, options, program);
   const isComplete = judgeMarks(summary, profile);
-  if (options.json !== null) writeFileSync(options.json, `${JSON.stringify(summary, null, 2)}\n`);
-  process.stdout.write(`${summaryLine(summary)}\n`);
+  if (options.json !== null && options.json !== standardOutput) writeFileSync(options.json, `${JSON.stringify(summary, null, 2)}\n`);
+  process.stdout.write(`${options.json === standardOutput ? JSON.stringify(summary) : summaryLine(summary)}\n`);
   return summary.failed === 0 && isComplete;
 }
 

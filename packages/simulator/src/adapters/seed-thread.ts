@@ -3,6 +3,12 @@ import { Worker } from "node:worker_threads";
 import type { ClusterRunResult } from "../run/options.js";
 import type { SingleRun } from "./run-one.js";
 
+/**
+ * All that a run allocates dies with it; with more room, it does so before anybody has to look at it. And every core has a run of its own, so none is
+ * free to help with another's garbage.
+ */
+const heapFlags = ["--min-semi-space-size=64", "--initial-old-space-size=256", "--no-parallel-scavenge"];
+
 /** A thread that does one run at a time. */
 export class SeedThread {
   readonly #worker: Worker;
@@ -15,9 +21,8 @@ export class SeedThread {
    */
   constructor(program: URL, limitMs: number) {
     this.#limitMs = limitMs;
-    // Most of what a run allocates dies within an event or two; with more room, it does so before anybody has to look at it.
-    setFlagsFromString("--min-semi-space-size=16");
-    this.#worker = new Worker(program, { resourceLimits: { maxYoungGenerationSizeMb: 96 } });
+    for (const flag of heapFlags) setFlagsFromString(flag);
+    this.#worker = new Worker(program, { resourceLimits: { maxYoungGenerationSizeMb: 192 } });
     this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
     this.#worker.on("error", (error: Error) => this.#finish(`the thread died: ${error.stack ?? error.message}`));
     this.#worker.on("exit", (code) => this.#finish(`the thread ended with code ${code}`));

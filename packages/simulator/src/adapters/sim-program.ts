@@ -1,6 +1,8 @@
 #!/usr/bin/env node
+import { writeFileSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
-import { type Arguments, commandName, help, readArguments } from "./arguments.js";
+import { type Arguments, commandName, help, readArguments, standardOutput } from "./arguments.js";
+import { explainFailures } from "./explain-failures.js";
 import { runMany } from "./run-many.js";
 import { runOne } from "./run-one.js";
 import { serveSeeds } from "./seed-worker.js";
@@ -12,7 +14,7 @@ async function main(): Promise<number> {
   } catch (error) {
     // Node's own messages run to several sentences.
     const [complaint = ""] = String(error instanceof Error ? error.message : error).split(". ");
-    process.stderr.write(`${commandName}: ${complaint}; see "${commandName} --help".\n`);
+    process.stderr.write(`${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`);
     return 2;
   }
   if (options.help) {
@@ -22,6 +24,8 @@ async function main(): Promise<number> {
   const { seed } = options;
   if (seed === null) return (await runMany(options, new URL(import.meta.url))) ? 0 : 1;
   const result = await runOne({ ...options, seed });
+  if (result.failure !== null) await explainFailures([{ seed, ...result.failure }], options, new URL(import.meta.url));
+  if (options.json !== null && options.json !== standardOutput) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
   process.stdout.write(`${JSON.stringify(result)}\n`);
   return result.failure === null ? 0 : 1;
 }

@@ -1,5 +1,9 @@
 import { type CallOptions, isCoreError, isRejection, type QueryOptions, type Replicated } from "@octopii/core";
 import type { World } from "@octopii/testing";
+import { chainHash } from "../oracles/entry-hash.js";
+
+/** A call that is given more time than this may outlast its client's patience, on a slow clock, and not be late. */
+const judgedTimeoutMs = 1_000;
 
 /** What one operation asks of the cluster: mostly one call, but a workload may make several of them one operation. */
 export class Calls implements Replicated {
@@ -7,7 +11,11 @@ export class Calls implements Replicated {
   proposals = 0;
   /** Whether one of them took effect, or may have. */
   mayHaveHappened = false;
-  /** When the last call began; null while none is under way. */
+  /** Whether a call was answered that promises the latest state: any but a stale read. */
+  isFresh = false;
+  /** How many are under way. */
+  open = 0;
+  /** When the last call began; null while none is under way, or if it may take long. */
   openSince: number | null = null;
   readonly #cluster: Replicated;
   readonly #world: World;
@@ -20,7 +28,7 @@ export class Calls implements Replicated {
   async propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
     this.proposals++;
     try {
-      const answer = await this.#timed(this.#cluster.propose(command, options));
+      const answer = await this.#timed(this.#cluster.propose(command, options), options, true);
       this.mayHaveHappened = true;
       return answer;
     } catch (error) {
@@ -30,15 +38,21 @@ export class Calls implements Replicated {
   }
 
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array> {
-    return this.#timed(this.#cluster.query(request, options));
+    return this.#timed(this.#cluster.query(request, options), options, options?.consistency !== "stale");
   }
 
-  async #timed(answer: Promise<Uint8Array>): Promise<Uint8Array> {
-    const since = this.#world.now();
-    this.openSince = since;
+  async #timed(answer: Promise<Uint8Array>, options: CallOptions | undefined, isFresh: boolean): Promise<Uint8Array> {
+    this.open++;
+    this.openSince = (options?.timeoutMs ?? 0) > judgedTimeoutMs ? null : this.#world.now();
     try {
-      return await answer;
+      const data = await answer;
+      this.isFresh ||= isFresh;
+      // Runs in which clients were told different things are different runs.
+      if (data instanceof Uint8Array)
+        this.#world.note("clients", "client:answer", chainHash(0, { index: 0, term: 0, kind: "command", data }));
+      return data;
     } finally {
+      this.open--;
       this.openSince = null;
     }
   }

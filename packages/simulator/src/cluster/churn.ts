@@ -35,8 +35,6 @@ export class Churn {
   readonly counts: Record<string, number> = {};
   /** How many times the operator looked whether to act. */
   acts = 0;
-  /** Whether any request was made that may change who votes. */
-  touchesVoters = false;
   readonly #world: World;
   readonly #scheduler: Scheduler;
   readonly #fleet: Fleet;
@@ -168,7 +166,6 @@ export class Churn {
     if (node === null) return;
     const askedAt = this.#world.now();
     this.#count(kind);
-    if (!leavesVoters.includes(kind)) this.touchesVoters = true;
     this.#pending++;
     let over = false;
     const finish = (): boolean => {
@@ -240,8 +237,5 @@ export class Churn {
     this.counts[what] = (this.counts[what] ?? 0) + 1;
   }
 }
-
-/** Requests after which the voters are who they were. */
-const leavesVoters: readonly string[] = ["learner", ...harmlessChanges];
 
 const isOfAnyone = (kind: ChangeKind): boolean => kind === "campaign" || kind === "snapshot";

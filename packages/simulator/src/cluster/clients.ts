@@ -14,6 +14,8 @@ const patienceMs = 2_500;
 const sessionPatienceMs = sessionTimeoutMs + 1_000;
 /** By when a remote client answers. Shorter than the patience. */
 const remoteTimeoutMs = 1_000;
+/** Between two operations of a client, on average: under faults, and when there are none left to wait for. */
+const pauseMs = { underFaults: 16, afterwards: 1 };
 
 /** What clients work with. */
 export interface ClientParts<Input, Output> {
@@ -22,23 +24,35 @@ export interface ClientParts<Input, Output> {
   readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly operations: Operations<Input, Output>;
+  /** Told before the plan's operations up to `number` begin. */
+  readonly onOperation: (number: number) => void;
 }
 
 /** One client: its numbers, and its connection to the cluster if it stands outside. */
 interface ClientState {
   readonly random: SeededRandom;
+  readonly bursts: SeededRandom;
   readonly remote: Target | null;
+  /** Its processes that wait for nothing. In a history, a process has one operation at a time. */
+  readonly idle: number[];
 }
 
 /** Clients that use a cluster, through whichever member they find alive or over the network. */
 export class Clients<Input, Output> {
   started = 0;
+  /** Of those, the ones that the plan leaves out: they have a number, and nothing else. */
+  leftOut = 0;
   /** Operations that belong to no client of the plan, and so cannot be left out of a run. */
   asked = 0;
   readonly #parts: ClientParts<Input, Output>;
   readonly #scheduler: Scheduler;
   readonly #remotes: Client[] = [];
+  readonly #clients: ClientState[] = [];
+  /** Who is asked once the faults are over, each in its own process: remote clients know only the founders, who may all be gone. */
+  #healed: readonly SimulatedMember[] | null = null;
   #active = 0;
+  /** The plan's operations that are under way. */
+  #open = 0;
   /** Who was elected last, until it commits; 0 for nobody. */
   #newLeader = 0;
   #limit = 0;
@@ -50,12 +64,19 @@ export class Clients<Input, Output> {
 
   /** Starts the plan's clients, who together do the plan's operations. */
   start(): void {
-    const { clients, remoteClients, operations } = this.#parts.plan;
-    this.#limit = this.started + operations;
-    for (let number = 1; number <= clients; number++) {
-      this.#active++;
-      this.#later(this.#parts.operations.recorder.newProcess(), this.#client(number, number <= remoteClients));
-    }
+    const { clients, remoteClients } = this.#parts.plan;
+    for (let number = 1; number <= clients; number++) this.#clients.push(this.#client(number, number <= remoteClients));
+    this.#work();
+  }
+
+  /** Does the operations that the faults have left no time for. */
+  finish(members: readonly SimulatedMember[]): void {
+    this.#healed = members;
+    if (this.started < this.planned) this.#work();
+  }
+
+  get planned(): number {
+    return this.#parts.plan.operations;
   }
 
   /** No operation begins any more; those under way come to their end. */
@@ -105,39 +126,87 @@ export class Clients<Input, Output> {
 
   #client(number: number, isRemote: boolean): ClientState {
     const random = this.#parts.world.random.fork(`client ${number}`);
-    if (!isRemote) return { random, remote: null };
-    const remote = this.connect(`c${number}`, random);
-    if (random.chance(1, 2)) return { random, remote: targetOf(remote) };
-    const cluster = new SessionClient(remote, random.fork("sessions"));
-    return { random, remote: { cluster, member: null, patienceMs: sessionPatienceMs } };
+    const idle = [this.#parts.operations.recorder.newProcess()];
+    return { random, bursts: random.fork("bursts"), remote: isRemote ? this.#remote(number, random) : null, idle };
   }
 
-  #later(process: number, client: ClientState): void {
-    this.#scheduler.setTimer(client.random.exponential(20), () => {
+  #remote(number: number, random: SeededRandom): Target {
+    const remote = this.connect(clientHostOf(number), random);
+    if (random.chance(1, 2)) return targetOf(remote);
+    const cluster = new SessionClient(remote, random.fork("sessions"));
+    return { cluster, member: null, patienceMs: sessionPatienceMs };
+  }
+
+  #work(): void {
+    this.#limit = this.planned;
+    for (const client of this.#clients) {
+      this.#active++;
+      this.#later(client, 1);
+    }
+  }
+
+  /** After a pause, `client` asks for so many operations at once. It pauses for each of them, so that bursts meet as many faults as single calls. */
+  #later(client: ClientState, wanted: number): void {
+    const meanMs = wanted * (this.#healed === null ? pauseMs.underFaults : pauseMs.afterwards);
+    this.#scheduler.setTimer(client.random.exponential(meanMs), () => {
       if (this.started >= this.#limit) {
         this.#active--;
         return;
       }
+      // Where no node is up, operations would be used up in no time, and show nothing.
+      if (!this.#parts.fleet.members.some(({ isStarted }) => isStarted)) return this.#later(client, 1);
+      // Bursts that pile up behind an election would make a history too tangled to judge.
+      const room = Math.max(1, this.#parts.plan.burstMax - this.#open);
+      this.#burst(client, Math.min(wanted, room, this.#limit - this.started));
+    });
+  }
+
+  /** All in one turn, and of one member. After a failure the client goes on singly, and leaves operations for better times. */
+  #burst(client: ClientState, count: number): void {
+    const { workload, plan, operations, onOperation } = this.#parts;
+    let left = count;
+    let hasFailed = false;
+    let target = this.#healed === null ? client.remote : null;
+    const ended = (): void => {
+      this.#open--;
+      if (--left === 0) this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.burstMax));
+    };
+    this.#open += count;
+    onOperation(this.started + count);
+    for (let made = 0; made < count; made++) {
       const number = ++this.started;
       const random = client.random.fork(`operation ${number}`);
-      const { workload, plan, operations } = this.#parts;
       const input = workload.next({ random, number });
-      if (!isKept(plan.keep.operations, number)) return this.#later(process, client);
-      const target = client.remote ?? targetAmong(this.#serving(random), random);
-      operations.run(process, input, target, random, (ending) => this.#later(ending.process, client));
-    });
+      if (!isKept(plan.keep.operations, number)) {
+        this.leftOut++;
+        ended();
+        continue;
+      }
+      target ??= targetAmong(this.#healed ?? this.#serving(random), random);
+      operations.run(client.idle.pop() ?? operations.recorder.newProcess(), input, target, random, ({ process, outcome }) => {
+        client.idle.push(process);
+        hasFailed ||= outcome === "failed" || outcome === "unknown";
+        ended();
+      });
+    }
   }
 
   /** Mostly those who are members as far as they know themselves; now and then whoever lives; and those who all believe that they lead. */
   #serving(random: SeededRandom): readonly SimulatedMember[] {
     const alive = this.#parts.fleet.members.filter(({ node }) => node !== null);
-    const serving = alive.filter(({ id, node }) => node?.status().members.some((member) => member.id === id) === true);
+    const serving = alive.filter(({ id, node }) => {
+      const status = node?.status();
+      return status !== undefined && status.role !== "stopped" && status.members.some((member) => member.id === id);
+    });
     // One of them is mistaken, and must not be believed.
     const leading = serving.filter(({ node }) => node?.isLeader === true);
     if (leading.length > 1 && random.chance(2, 3)) return leading;
     return serving.length === 0 || random.chance(1, 20) ? alive : serving;
   }
 }
+
+/** The machine of one of the plan's remote clients, counted from 1. */
+export const clientHostOf = (number: number): string => `c${number}`;
 
 /** Asks over the network. */
 export const targetOf = (cluster: Client): Target => ({ cluster, member: null, patienceMs });

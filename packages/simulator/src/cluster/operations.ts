@@ -1,11 +1,13 @@
-import { type Consistency, isCoreError, isRejection, type Replicated } from "@octopii/core";
+import { type Consistency, isCoreError, isRejection, type Rejection, type Replicated } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import { createHistoryRecorder, type HistoryRecorder } from "../linearizability/index.js";
+import { createHistoryRecorder, type HistoryEvent, type HistoryRecorder } from "../linearizability/index.js";
+import { textOf } from "../linearizability/text-of.js";
 import { OracleViolation, stackOf } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
+import type { ServiceGuard } from "../service/service-guard.js";
 import { Calls, isCertainFailure } from "./calls.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
@@ -16,11 +18,14 @@ export interface OperationParts<Input, Output> {
   readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly ledger: WriteLedger;
+  readonly guard?: ServiceGuard | undefined;
   /** The highest index that anybody has committed. */
   readonly committedIndex: () => number;
   readonly violate: (oracle: string, message: string) => void;
   /** The same for what another oracle has thrown. */
   readonly record: (violation: OracleViolation) => void;
+  /** Told of each call and each ending, where the run is traced. */
+  readonly onCall?: ((event: HistoryEvent<Input, Output>, target: Target | null) => void) | undefined;
 }
 
 /** Whom one operation is asked of. `member` is null for a client on a machine of its own. */
@@ -50,6 +55,8 @@ export class Operations<Input, Output> {
   /** Of those, the ones that succeeded. */
   #written = 0;
   #lastRefusal = "nobody answered";
+  /** The first refusal that the model was not told of. */
+  #unjudged: string | null = null;
   readonly #parts: OperationParts<Input, Output>;
   readonly #scheduler: Scheduler;
 
@@ -63,15 +70,22 @@ export class Operations<Input, Output> {
   run(process: number, input: Input, target: Target | null, random: SeededRandom, then: (ending: Ending) => void): void {
     const { workload, world } = this.#parts;
     this.recorder.invoke(process, input);
-    if (target === null) return then(this.#failed(process, input, "no member is alive"));
+    this.#tell(target);
+    if (target === null) {
+      const ending = this.#failed(process, input, "no member is alive");
+      this.#tell(target);
+      return then(ending);
+    }
     const committedIndex = this.#parts.committedIndex();
-    const calls = new Calls(target.cluster, world);
+    const calls = new Calls(this.#parts.guard?.cluster(target.cluster) ?? target.cluster, world);
     let over = false;
     const finish = (record: () => Ending): void => {
       if (over) return;
       over = true;
       timer.cancel();
+      target.member?.mourners.delete(mourn);
       const ending = record();
+      this.#tell(target);
       this.#tally(ending, calls);
       then(ending);
     };
@@ -79,12 +93,15 @@ export class Operations<Input, Output> {
       this.#checkSettled(target, input, calls);
       finish(() => this.#unknown(process, "no answer"));
     });
+    // No answer comes from the dead, but one may be on its way in this very turn.
+    const mourn = (): void => void this.#scheduler.nextTurn(() => finish(() => this.#unknown(process, "its process died")));
+    target.member?.mourners.add(mourn);
     const consistency = this.#consistency(random);
     const call = async (): Promise<Output> => workload.call(calls, input, consistency);
     call().then(
       (output) =>
         finish(() => {
-          this.#checkFresh(target.member, input, committedIndex);
+          if (calls.isFresh) this.#checkFresh(target.member, input, committedIndex);
           return this.#succeeded(process, input, output, calls);
         }),
       (error: unknown) => finish(() => this.#endedBy(error, process, input, calls)),
@@ -96,6 +113,18 @@ export class Operations<Input, Output> {
     if (this.acknowledged > 0 && (this.#written > 0 || this.#proposing === 0)) return;
     const what = this.acknowledged === 0 ? "operation" : "write";
     throw new OracleViolation("nothing acknowledged", `no ${what} ever succeeded, so this run shows nothing: ${this.#lastRefusal}`);
+  }
+
+  /** Tells of what was recorded last. */
+  #tell(target: Target | null): void {
+    this.#parts.onCall?.(this.recorder.events.at(-1) as HistoryEvent<Input, Output>, target);
+  }
+
+  /** Who refuses whatever it likes is linearizable, unless the model hears of it. @throws {OracleViolation} if there is one, and it has not. */
+  checkRefusals(): void {
+    if (this.#unjudged === null || this.#parts.workload.model === undefined) return;
+    const advice = "if that may be, give the workload an outputOfRefusal, so that its model can judge when";
+    throw new OracleViolation("refusal", `${this.#unjudged}; ${advice}`);
   }
 
   #tally({ outcome, why, hasWritten }: Ending, { proposals }: Calls): void {
@@ -115,13 +144,18 @@ export class Operations<Input, Output> {
         `seed ${this.#parts.seed}: the workload's call for ${show(input)} threw what no cluster throws: ${stackOf(error)}`,
       );
     if (calls.mayHaveHappened) return this.#unknown(process, String(error));
-    if (isRejection(error)) return this.#refused(process, String(error));
+    if (isRejection(error)) return this.#rejected(process, input, error);
     return isCertainFailure(error) ? this.#failed(process, input, String(error)) : this.#unknown(process, String(error));
   }
 
   /** A call on a node that ran all the while has a deadline, and settles by it, whatever happens elsewhere. */
-  #checkSettled({ member, patienceMs }: Target, input: Input, { openSince }: Calls): void {
+  #checkSettled({ member, patienceMs }: Target, input: Input, { open, openSince }: Calls): void {
     const { world, violate } = this.#parts;
+    if (open === 0)
+      violate(
+        "real time",
+        `the workload's call for ${show(input)} waits for something that is not simulated; await only the cluster there`,
+      );
     // What an operation asked for later than at its beginning is not late yet; a millisecond is for rounding.
     if (openSince === null || world.now() - openSince < patienceMs - 1) return;
     if (member?.undisturbedSince(openSince) ?? true)
@@ -142,6 +176,11 @@ export class Operations<Input, Output> {
   }
 
   #succeeded(process: number, input: Input, output: Output, { proposals }: Calls): Ending {
+    if (output === undefined && this.#parts.workload.model !== undefined)
+      this.#parts.violate(
+        "error",
+        `the workload's call for ${show(input)} gave undefined, which a model takes for any answer; give null for nothing`,
+      );
     this.acknowledged++;
     this.#parts.ledger.acknowledged(this.#markOf(input));
     this.recorder.ok(process, output);
@@ -158,6 +197,19 @@ export class Operations<Input, Output> {
       this.#parts.record(error);
     }
     return { ...this.#refused(process, why), outcome: "failed" };
+  }
+
+  /** The state machine said no: an answer like any other, if the workload can put it as one. */
+  #rejected(process: number, input: Input, rejection: Rejection): Ending {
+    const why = String(rejection);
+    const output = this.#parts.workload.outputOfRefusal?.(input, rejection);
+    if (output === undefined) {
+      this.#unjudged ??= `${show(input)} was refused (${why})`;
+      return this.#refused(process, why);
+    }
+    this.recorder.ok(process, output);
+    this.#parts.world.note(`client${process}`, "client:fail", why);
+    return { process, outcome: "refused", why, hasWritten: false };
   }
 
   /** It had no effect, though the state machine may have seen it: to refuse a command is to apply it. */
@@ -183,6 +235,6 @@ const shownMax = 200;
 
 /** An input in a sentence. */
 export function show(input: unknown): string {
-  const text = JSON.stringify(input, (_, value: unknown) => (typeof value === "bigint" ? `${value}n` : value)) ?? String(input);
+  const text = textOf(input);
   return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text;
 }

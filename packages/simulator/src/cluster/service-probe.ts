@@ -53,6 +53,11 @@ export class ServiceProbe<Input, Output> {
     });
   }
 
+  /** Asks no more for what is not served yet. */
+  stop(): void {
+    this.#unserved.clear();
+  }
+
   get isServed(): boolean {
     return this.#unserved.size === 0;
   }
@@ -77,7 +82,7 @@ export class ServiceProbe<Input, Output> {
     const { workload, clients } = this.#parts;
     let reads = 0;
     const write = (): void => {
-      const number = clients.started + ++this.#draws;
+      const number = clients.planned + ++this.#draws;
       const input = workload.next({ random: random.fork(`write ${number}`), number });
       this.#ask(demand, input, random, (ending) => {
         reads = isAnswer(ending) ? reads + 1 : 0;
@@ -98,10 +103,11 @@ export class ServiceProbe<Input, Output> {
 
   #ask(demand: Demand, input: Input, random: SeededRandom, then: (ending: Ending) => void): void {
     const { operations, clients } = this.#parts;
+    if (!this.#unserved.has(demand)) return;
     clients.asked++;
     operations.run(operations.recorder.newProcess(), input, demand.target(), random, (ending) => {
       if (!isAnswer(ending)) demand.why = ending.why;
-      then(ending);
+      if (this.#unserved.has(demand)) then(ending);
     });
   }
 

@@ -12,6 +12,7 @@ export class SessionClient implements Replicated {
   readonly #client: Client;
   readonly #random: SeededRandom;
   #session: Promise<Session> | null = null;
+  #proposing = 0;
 
   constructor(client: Client, random: SeededRandom) {
     this.#client = client;
@@ -19,14 +20,19 @@ export class SessionClient implements Replicated {
   }
 
   async propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const session = await this.#open();
-    const answer = await this.#proposeIn(session, command, options);
-    if (this.#random.chance(1, 10)) {
-      this.#session = null;
-      // Nobody waits for it: a session that is not closed goes as others come.
-      session.close().catch(() => undefined);
+    this.#proposing++;
+    try {
+      const session = await this.#open();
+      const answer = await this.#proposeIn(session, command, options);
+      if (this.#proposing === 1 && this.#random.chance(1, 10)) {
+        this.#session = null;
+        // Nobody waits for it: a session that is not closed goes as others come.
+        session.close().catch(() => undefined);
+      }
+      return answer;
+    } finally {
+      this.#proposing--;
     }
-    return answer;
   }
 
   /** One call in half of the time, or two in a quarter each: the second goes on with the doubt in which the first has left us. */

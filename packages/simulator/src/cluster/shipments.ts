@@ -27,7 +27,8 @@ interface Shipment {
   readonly content: Uint8Array;
   readonly sender: SimulatedMember;
   readonly receiver: SimulatedMember;
-  readonly startedAt: number;
+  /** When it was last sent. */
+  startedAt: number;
   outcome: "open" | "done" | "failed" | "unknown";
 }
 
@@ -86,24 +87,46 @@ export class Shipments {
 
   /** Whatever is at a file's place is the whole file, and nothing is where the sender was told that it failed. */
   check(): void {
-    for (const shipment of this.#shipments.values()) {
-      const { receiver, outcome, name } = shipment;
-      const found = isForMemory(shipment) || this.#parts.isUntrusted(receiver) ? null : receiver.process.disk.readCached(pathOf(shipment));
-      if (found === null) continue;
-      if (outcome === "failed") this.#parts.violate("shipment", `${receiver.host} has ${name}, which its sender was told had failed`);
-      this.#expectWhole(shipment, found);
-    }
+    for (const shipment of this.#shipments.values()) this.#check(shipment);
+  }
+
+  #check(shipment: Shipment): void {
+    const { receiver, outcome, name } = shipment;
+    const found = isForMemory(shipment) || this.#parts.isUntrusted(receiver) ? null : receiver.process.disk.readCached(pathOf(shipment));
+    if (found === null) return;
+    if (outcome === "failed") this.#parts.violate("shipment", `${receiver.host} has ${name}, which its sender was told had failed`);
+    this.#expectWhole(shipment, found);
   }
 
   #send(): void {
+    // What has failed is sent again now and then, and resumes from whatever the faults have left of it.
+    const failed = [...this.#shipments.values()].filter(
+      ({ outcome, sender, receiver }) => outcome === "failed" && sender.isUp && receiver.isUp,
+    );
+    if (failed.length > 0 && this.#random.pick([true, false])) return this.#attempt(this.#random.pick(failed));
     const able = this.#parts.fleet.members.filter(({ isUp }) => isUp);
     if (able.length < 2) return;
     const [sender, receiver] = this.#random.shuffle(able);
     if (sender === undefined || receiver === undefined || sender.node === null) return;
+    // Now and then more than a connection takes at once, so that some wait for their turn.
+    for (let left = this.#random.chance(1, 8) ? 4 : 1; left > 0; left--) this.#sendNew(sender, receiver);
+  }
+
+  #sendNew(sender: SimulatedMember, receiver: SimulatedMember): void {
     const name = `shipment-${this.#shipments.size + 1}`;
     const content = this.#random.bytes(this.#random.pick(sizes));
     const shipment: Shipment = { name, content, sender, receiver, startedAt: this.#parts.world.now(), outcome: "open" };
     this.#shipments.set(name, shipment);
+    this.#attempt(shipment);
+  }
+
+  #attempt(shipment: Shipment): void {
+    const { name, content, sender, receiver } = shipment;
+    if (sender.node === null) return;
+    // Before this attempt covers what the last one has done.
+    this.#check(shipment);
+    shipment.startedAt = this.#parts.world.now();
+    shipment.outcome = "open";
     sender.node.shippingLane.sendBytes(receiver.id, content, { name }).then(
       () => this.#done(shipment),
       (error: unknown) => {

@@ -1,8 +1,18 @@
-import { createNode, type Member, type Node, type NodeEvent, type NodeOptions, type NodeStatus, type StateMachine } from "@octopii/core";
+import {
+  createNode,
+  type Member,
+  type MessageTap,
+  type Node,
+  type NodeEvent,
+  type NodeOptions,
+  type NodeStatus,
+  type StateMachine,
+} from "@octopii/core";
 import type { FileSystem } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
-import type { SeededRandom, SimulatedProcess, World } from "@octopii/testing";
+import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
+import { withApply } from "../service/guarded-machine.js";
 
 const clusterName = "simulated";
 
@@ -23,6 +33,10 @@ const shippingLane = { chunkBytes: 2_048, noProgressTimeoutMs: 1_000, maxSending
 
 /** Told what a member's node says, and when it cannot start. */
 export interface MemberObserver {
+  /** Only where the run is traced. */
+  readonly onMessage?: MessageTap;
+  /** What the member's node is to run in the place of a new state machine. */
+  guarded(id: number, machine: StateMachine): StateMachine;
   /** The member's state machine has been given a command. */
   applied(id: number, command: Uint8Array, index: number): void;
   event(id: number, event: NodeEvent): void;
@@ -39,7 +53,6 @@ export type MemberSetup = Omit<NodeOptions, "id" | "cluster" | "directory">;
 
 /** In what a node differs from the one that the member is meant to run, and whom it tells. */
 interface NodeDifferences {
-  readonly id?: number;
   readonly listenAddress?: string;
   readonly fileSystem?: FileSystem;
   readonly stateMachine?: StateMachine;
@@ -60,6 +73,10 @@ export class SimulatedMember {
   hasTakenPart = false;
   /** Disk faults that it has met, or may meet. */
   diskTrouble = 0;
+  /** What faults make of its disk at the moment, the oldest first. */
+  readonly diskConditions: Set<DiskOptions> = new Set();
+  /** Told when its process dies. */
+  readonly mourners: Set<() => void> = new Set();
   readonly #world: World;
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
@@ -116,6 +133,11 @@ export class SimulatedMember {
   /** Whether there is a node that runs, or is on its way. */
   get isUp(): boolean {
     return this.node !== null && !this.hasFailed;
+  }
+
+  /** Whether its node has come up, and not stopped since. */
+  get isStarted(): boolean {
+    return this.isUp && this.node?.status().role !== "stopped";
   }
 
   /** Whether the process has run without a crash, a pause or a restart since the virtual time `since`. */
@@ -175,9 +197,10 @@ export class SimulatedMember {
     this.disturb();
     if (this.#process.state === "dead") this.#process = this.#process.restart();
     this.hasFailed = false;
-    this.#stateMachine = this.#watched(this.#newStateMachine());
+    this.#stateMachine = this.#newStateMachine();
+    const stateMachine = this.#watched(this.#observer.guarded(this.id, this.#stateMachine));
     const onEvent = (event: NodeEvent): void => this.#observer.event(this.id, event);
-    const node = this.#make(this.#process, { stateMachine: this.#stateMachine, onEvent });
+    const node = this.#make(this.#process, { stateMachine, onEvent });
     this.#node = node;
     const process = this.#process;
     node.start().then(
@@ -197,10 +220,24 @@ export class SimulatedMember {
    * Tries to start a node that must be refused, on what the disk holds, while the member is out of service.
    * @param settled - told how it went, unless the process dies before. Null: it started.
    */
-  tryStart(id: number, settled: (error: unknown) => void): void {
+  tryStart(settled: (error: unknown) => void): void {
     if (this.#process.state === "dead") this.#process = this.#process.restart();
     this.#node = null;
-    this.#watch(this.#make(this.#process, { id }), settled);
+    this.#watch(this.#make(this.#process, {}), settled);
+  }
+
+  /**
+   * Makes a node of this member's id that is not the member any more, or never was: the observer hears nothing of it.
+   * @param host - its own machine, whose process must be dead; or a new one with an empty disk.
+   */
+  impostor(host: string, onEvent: (event: NodeEvent) => void): { node: Node; process: SimulatedProcess } {
+    if (host === this.host) {
+      this.#process = this.#process.restart();
+      this.#node = null;
+    }
+    const identity = { name: this.host, cluster: clusterName, nodeId: this.id };
+    const process = host === this.host ? this.#process : this.#world.process(host, { identity });
+    return { node: this.#make(process, { onEvent, listenAddress: `${host}:7000` }), process };
   }
 
   /** Starts a second node of this name, on another machine that has this one's disk mounted. As {@link tryStart}. */
@@ -219,17 +256,15 @@ export class SimulatedMember {
     this.#watch(node, finish);
   }
 
-  /** The state machine itself, whose `apply` tells the observer: sessions keep from it what they have applied before. */
+  /** The state machine, with an `apply` that tells the observer: sessions keep from it what they have applied before. */
   #watched(machine: StateMachine): StateMachine {
-    const { apply } = machine;
-    machine.apply = (command, context) => {
+    return withApply(machine, (command, context) => {
       try {
-        return apply.call(machine, command, context);
+        return machine.apply(command, context);
       } finally {
         this.#observer.applied(this.id, command, context.index);
       }
-    };
-    return machine;
+    });
   }
 
   #watch(node: Node, settled: (error: unknown) => void): void {
@@ -240,6 +275,7 @@ export class SimulatedMember {
   }
 
   #end(): void {
+    for (const mourn of this.mourners) mourn();
     this.disturb();
     this.#process.disk.silentFaults.clear();
     // Two nodes on one disk exclude each other while both live, and that is all that is promised.
@@ -252,22 +288,22 @@ export class SimulatedMember {
   }
 
   #make(process: SimulatedProcess, differing: NodeDifferences): Node {
-    const { id = this.id, stateMachine = this.#newStateMachine(), onEvent = () => undefined } = differing;
+    const { stateMachine = this.#newStateMachine(), onEvent = () => undefined } = differing;
     const { clock, scheduler, random, transport } = process;
     const fileSystem = differing.fileSystem ?? process.fileSystem;
     const timing = { requestTimeoutMs, snapshotStallMs, snapshotFlushMs: snapshotStallMs, shippingLane };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
-    const members = this.#setup.members.map((member) => (member.id === this.id ? { ...member, id } : member));
     const listenAddress = differing.listenAddress ?? this.address;
+    const { onMessage } = this.#observer;
     return createNode(
-      { ...timing, ...this.#setup, members, listenAddress, id, cluster: clusterName, directory: dataDirectory },
-      { stateMachine, clock, scheduler, random, fileSystem, transport, onEvent, onOffer },
+      { ...timing, ...this.#setup, listenAddress, id: this.id, cluster: clusterName, directory: dataDirectory },
+      { stateMachine, clock, scheduler, random, fileSystem, transport, onEvent, onOffer, ...(onMessage && { onMessage }) },
     );
   }
 }
 
 /** The name of a member's machine. */
-function hostOf(id: number): string {
+export function hostOf(id: number): string {
   return `n${id}`;
 }
 

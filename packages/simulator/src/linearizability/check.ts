@@ -47,6 +47,11 @@ export function checkLinearizability<State, Input, Output>(
 ): LinearizabilityResult<State, Input, Output> {
   const config = resolveLinearizabilityOptions(options);
   history.forEach(assertSpan);
+  // No state would ever be known again, and the search for a violation would take hours.
+  if (model.equal === undefined && typeof model.init() === "object")
+    throw new RangeError(
+      `The states of the model "${model.name}" are objects, so it needs an equal, such as isDeepStrictEqual of node:util.`,
+    );
   const partitions = partitionsOf(model, history);
   const limits = { maxSteps: config.maxStepsPerPartition, maxCacheBytes: config.maxCacheBytes };
   const unknownPartitions: string[] = [];

@@ -1,5 +1,6 @@
 import type { Model, Operation } from "./model.js";
 import type { Evidence } from "./stuck-point.js";
+import { textOf } from "./text-of.js";
 
 const SHOWN_PREFIX = 8;
 const SHOWN_OPEN = 16;
@@ -32,13 +33,13 @@ function counted(total: number, shown: number, which: string): string {
 
 function describe<State, Input, Output>(model: Model<State, Input, Output>, operation: Operation<Input, Output>): string {
   const { client, input, output } = operation;
-  const what = model.describe?.(input, output) ?? `${JSON.stringify(input)} -> ${output === undefined ? "?" : JSON.stringify(output)}`;
+  const what = model.describe?.(input, output) ?? `${textOf(input)} -> ${output === undefined ? "?" : textOf(output)}`;
   const until = operation.return === Infinity ? "never returned" : `returned ${operation.return}`;
   return `client ${client}: ${shorten(what)} (called ${operation.call}, ${until})`;
 }
 
 function describeState<State, Input, Output>(model: Model<State, Input, Output>, state: State): string {
-  return shorten(model.describeState?.(state) ?? JSON.stringify(state) ?? String(state));
+  return shorten(model.describeState?.(state) ?? textOf(state));
 }
 
 /** Keeps both ends: an append's news is at the back. */

@@ -43,7 +43,8 @@ export function operationsOf<Input, Output>(events: readonly HistoryEvent<Input,
     // After an info the process stays taken: if it called again, its two operations would seem to be in order.
     if (type === "info") return;
     open.delete(client);
-    operations[slot] = type === "ok" ? { ...invoked, output: event.output, return: index } : undefined;
+    operations[slot] =
+      type === "ok" ? { client, input: invoked.input, output: event.output, call: invoked.call, return: index } : undefined;
   });
   return operations.filter((operation) => operation !== undefined);
 }

@@ -30,7 +30,7 @@ export interface Model<State, Input, Output> {
    * @param output - `undefined` if the answer is unknown: then decide by the input alone and refuse nothing.
    */
   step(state: State, input: Input, output: Output | undefined): State | null;
-  /** Whether two states are the same. Default: `Object.is`. */
+  /** Whether two states are the same. Default: `Object.is`; a model whose states are objects is refused without it. */
   equal?(a: State, b: State): boolean;
   /** An unsigned 32-bit hash, the same for equal states. Default: none, which is right when few states share one set of operations. */
   hash?(state: State): number;

@@ -72,31 +72,30 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
       throw new RangeError(`The history holds ${this.#maxEvents} events, its maxEvents; check it and start another.`);
     }
     this.#pending.set(process, { input });
-    this.events.push({ ...this.#stamp(), process, type: "invoke", input });
+    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type: "invoke", input });
   }
 
   ok(process: number, output: Output): void {
     const input = this.#complete(process);
-    this.events.push({ ...this.#stamp(), process, type: "ok", input, output });
+    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type: "ok", input, output });
   }
 
   fail(process: number, error?: string): void {
-    const input = this.#complete(process);
-    this.events.push({ ...this.#stamp(), process, type: "fail", input, ...(error === undefined ? {} : { error }) });
+    this.#endWithoutOutput(process, "fail", error);
   }
 
   info(process: number, error?: string): void {
-    const input = this.#complete(process);
+    this.#endWithoutOutput(process, "info", error);
     this.#retired.add(process);
-    this.events.push({ ...this.#stamp(), process, type: "info", input, ...(error === undefined ? {} : { error }) });
+  }
+
+  #endWithoutOutput(process: number, type: "fail" | "info", error: string | undefined): void {
+    const input = this.#complete(process);
+    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type, input, ...(error !== undefined && { error }) });
   }
 
   operations(): Operation<Input, Output>[] {
     return operationsOf(this.events);
-  }
-
-  #stamp(): { index: number; time: number } {
-    return { index: this.events.length, time: this.#clock.now() };
   }
 
   #complete(process: number): Input {

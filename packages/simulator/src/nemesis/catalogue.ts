@@ -1,4 +1,5 @@
 import type { FaultKind } from "../plan/kinds.js";
+import { aimedFaults } from "./aimed-faults.js";
 import { clockFaults } from "./clock-faults.js";
 import { damagingFaults, diskFaults } from "./disk-faults.js";
 import type { FaultAction } from "./fault.js";
@@ -14,4 +15,5 @@ export const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
   ...diskFaults,
   ...damagingFaults,
   ...operatorFaults,
+  ...aimedFaults,
 };

@@ -27,7 +27,7 @@ export class DamageAtlas {
     return member.id <= this.#founders && member.outOfService === null && !this.has(member) && this.#damaged.size < most;
   }
 
-  /** Counts a member out for good: it may run on for as long as it does, and is never started again. */
+  /** Counts a member out for good: it may run on for as long as it does, and what is started on its disk after that is on trial. */
   damage(member: SimulatedMember): void {
     this.#damaged.add(member.id);
     member.outOfService ??= "damaged";

@@ -2,7 +2,8 @@ import type { DiskOperation, DiskOptions } from "@octopii/testing";
 import { dataDirectory } from "../cluster/simulated-member.js";
 import type { damagingFaults as damagingKinds, diskFaults as kinds } from "../plan/kinds.js";
 import { restingDisk } from "../plan/resting-disk.js";
-import type { FaultAction, FaultContext, Strike } from "./fault.js";
+import { type FaultAction, type FaultContext, type Strike, standstillMs } from "./fault.js";
+import { onEmptyDisk, restartOnDamage } from "./lost-disks.js";
 
 const failing: readonly DiskOperation[] = [
   "open",
@@ -17,10 +18,17 @@ const failing: readonly DiskOperation[] = [
   "syncDirectory",
 ];
 
+/** A stall cannot be taken back, so it is renewed after this long, until it or all faults are over. */
+const stallSliceMs = 250;
+
 /** What disks do that nodes are told of, or that passes. */
 export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  slowDisk: (_context, { member, durationMs }) => {
-    member.process.disk.stall(durationMs);
+  slowDisk: (context, strike) => {
+    const stall = (leftMs: number): void => {
+      strike.member.process.disk.stall(Math.min(leftMs, stallSliceMs + 1));
+      if (leftMs > stallSliceMs) context.later(stallSliceMs, () => stall(leftMs - stallSliceMs));
+    };
+    stall(standstillMs(strike));
     return true;
   },
   latency: (context, strike) => {
@@ -40,7 +48,7 @@ export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> =
   tooManyFiles: (context, strike) => limit(context, strike, { maxOpenFiles: strike.random.pick([1, 3]) }),
   rotOnRead: (_context, { member, random, hits }) => {
     // While a node starts, a bad last commit cannot be told from one that was torn: that much is not promised.
-    if (member.process.state !== "running" || member.node?.status().role === "stopped") return false;
+    if (member.process.state !== "running" || !member.isStarted) return false;
     member.diskTrouble++;
     member.process.disk.failSilently("rotOnRead", { path: dataDirectory, skip: random.below(3), onStrike: hits });
     return "armed";
@@ -49,27 +57,37 @@ export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> =
 
 /** What costs a member its log. */
 export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], FaultAction>> = {
-  rotAtRest: (context, { member, random }) => {
+  rotAtRest: (context, strike) => {
+    const { member, random } = strike;
     const { disk } = member.process;
     const isThere = (path: string): boolean => path.startsWith(dataDirectory) && disk.readCached(path) !== null;
     const files = [...disk.durableImage()].filter(([path, bytes]) => bytes.length > 0 && isThere(path));
     if (files.length === 0 || !context.atlas.mayDamage(member)) return false;
     context.atlas.damage(member);
     const [path, bytes] = random.pick(files);
-    disk.flipByte(path, random.below(bytes.length), 1 << random.below(8));
+    // A segment is filled with zeros far ahead of what it holds.
+    const used = bytes.findLastIndex((byte) => byte !== 0) + 1;
+    disk.flipByte(path, random.below(used > 0 && random.chance(7, 8) ? used : bytes.length), 1 << random.below(8));
+    restartOnDamage(context, strike);
     return true;
   },
-  misdirectedWrite: (context, { member, random, hits }) => {
+  misdirectedWrite: (context, strike) => {
+    const { member, random } = strike;
     if (member.process.state !== "running" || !context.atlas.mayDamage(member)) return false;
     context.atlas.damage(member);
-    member.process.disk.failSilently("misdirect", { path: dataDirectory, skip: random.below(5), onStrike: hits });
+    const onStrike = (): void => {
+      strike.hits();
+      restartOnDamage(context, strike);
+    };
+    member.process.disk.failSilently("misdirect", { path: dataDirectory, skip: random.below(5), onStrike });
     return "armed";
   },
-  wipedDisk: (context, { member }) => {
+  wipedDisk: (context, { member, durationMs }) => {
     if (!context.atlas.mayDamage(member)) return false;
     member.crash();
     member.process.disk.restore(new Map());
     context.atlas.damage(member);
+    context.trials.schedule(onEmptyDisk(context, member, false), durationMs);
     return true;
   },
 };
@@ -93,9 +111,11 @@ function limit(context: FaultContext, strike: Strike, options: DiskOptions): "ar
 function reconfigure(context: FaultContext, { member, durationMs }: Strike, options: DiskOptions, then?: () => void): void {
   member.diskTrouble++;
   const { disk } = member.process;
+  member.diskConditions.add(options);
   disk.configure(options);
   context.undo(durationMs, () => {
-    disk.configure(restingDisk(context.plan));
+    member.diskConditions.delete(options);
+    for (const left of [restingDisk(context.plan), ...member.diskConditions]) disk.configure(left);
     then?.();
   });
 }

@@ -8,7 +8,8 @@ import { type ClusterPlan, isKept } from "../plan/plan.js";
 import { restingDisk } from "../plan/resting-disk.js";
 import { catalogue } from "./catalogue.js";
 import { DamageAtlas } from "./damage-atlas.js";
-import type { FaultContext, Moment } from "./fault.js";
+import type { Ambush, FaultContext, Moment } from "./fault.js";
+import { Trials } from "./trials.js";
 
 /** Faults that wait for one moment, at most; more are not armed. */
 const armedMax = 2;
@@ -21,7 +22,10 @@ export class Nemesis {
   readonly armed: Record<string, number> = {};
   /** How many strokes there were, those included that were left out or had nothing to do. */
   struck = 0;
+  /** Told of each stroke, with the time that was drawn for it; 0 if it did nothing. */
+  onStrike: ((kind: FaultKind, host: string, durationMs: number) => void) | null = null;
   readonly atlas: DamageAtlas;
+  readonly trials: Trials;
   readonly #world: World;
   readonly #scheduler: Scheduler;
   readonly #fleet: Fleet;
@@ -32,18 +36,29 @@ export class Nemesis {
   readonly #context: FaultContext;
   readonly #networkFaults = new Set<NetworkFault>();
   readonly #undoing = new Set<() => void>();
-  readonly #waiting: Record<Moment, ((member: SimulatedMember) => void)[]> = { commit: [], election: [], restore: [] };
+  readonly #waiting: Record<Moment, Ambush[]> = { commit: [], election: [], restore: [], installed: [], joint: [] };
+  /** The operation that the first stroke does not wait beyond. */
+  readonly #firstBy: number;
   #timer: Timer | null = null;
+  #isStopped = false;
 
-  constructor(world: World, fleet: Fleet, plan: ClusterPlan, violate: (oracle: string, message: string) => void) {
+  constructor(
+    world: World,
+    fleet: Fleet,
+    plan: ClusterPlan,
+    violate: (oracle: string, message: string) => void,
+    mark: (name: string) => void,
+  ) {
     this.#world = world;
     this.#scheduler = world.scheduler();
     this.#fleet = fleet;
     this.#plan = plan;
     this.#random = world.random.fork("nemesis");
     this.#delays = this.#random.fork("delays");
+    this.#firstBy = (plan.operations * this.#random.fork("first").between(20, 50)) / 100;
     this.#violate = violate;
     this.atlas = new DamageAtlas(plan.nodes);
+    this.trials = new Trials(() => this.#context, mark);
     this.#context = this.#makeContext();
   }
 
@@ -51,8 +66,14 @@ export class Nemesis {
     if (this.#plan.faults.length > 0) this.#schedule();
   }
 
+  /** Clients begin their operation `number`. However few there are, the first stroke comes before half of them are over. */
+  keepUpWith(number: number): void {
+    if (this.struck === 0 && number >= this.#firstBy && !this.#isStopped && this.#plan.faults.length > 0) this.#strike();
+  }
+
   /** Strikes no more, undoes what waits to be undone, and heals disks and links. Who is dead stays dead. */
   stop(): void {
+    this.#isStopped = true;
     this.#timer?.cancel();
     for (const waiting of Object.values(this.#waiting)) waiting.length = 0;
     for (const fault of this.#networkFaults) fault.heal();
@@ -78,15 +99,17 @@ export class Nemesis {
 
   /** What a node says may be what a fault waits for. */
   observe(id: number, event: NodeEvent): void {
-    if (event.type === "commit") this.#fire("commit", id);
-    else if (event.type === "role" && event.role === "leader") this.#fire("election", id);
-    else if (event.type === "snapshot" && event.phase === "restored") this.#fire("restore", id);
+    if (event.type === "commit") this.#fire("commit", id, event);
+    else if (event.type === "role" && event.role === "leader") this.#fire("election", id, event);
+    else if (event.type === "snapshot" && event.phase === "restored") this.#fire("restore", id, event);
+    else if (event.type === "restored") this.#fire("installed", id, event);
+    else if (event.type === "configuration" && event.configuration.votersOutgoing.length > 0) this.#fire("joint", id, event);
   }
 
-  #fire(moment: Moment, id: number): void {
+  #fire(moment: Moment, id: number, event: NodeEvent): void {
     const member = this.#fleet.find(id);
     const strike = member === undefined ? undefined : this.#waiting[moment].shift();
-    if (member !== undefined) strike?.(member);
+    if (member !== undefined) strike?.(member, event);
   }
 
   #schedule(): void {
@@ -101,17 +124,26 @@ export class Nemesis {
     const number = ++this.struck;
     if (!isKept(this.#plan.keep.faults, number)) return;
     const random = this.#random.fork(`strike ${number}`);
-    const kind = random.pick(this.#plan.faults);
+    const { faults } = this.#plan;
+    // The first may be the only one, so it tries kind after kind until one does harm.
+    const kinds = number === 1 ? random.shuffle([...faults]) : [random.pick(faults)];
+    for (const kind of kinds) if (this.#inflict(kind, number, random)) return;
+  }
+
+  /** @returns whether it has done harm already. */
+  #inflict(kind: FaultKind, number: number, random: SeededRandom): boolean {
     const member = this.#victim(random);
     const durationMs = random.pick([5, 50, 300, 1_500]) + random.exponential(50);
     let hasHit = false;
-    const hits = (): void => {
-      if (!hasHit) this.#count(this.counts, "fault", kind, member, number);
+    const hits = (victim = member): void => {
+      if (!hasHit) this.#count(this.counts, "fault", kind, victim, number);
       hasHit = true;
     };
     const outcome = catalogue[kind](this.#context, { random, member, durationMs, hits });
+    this.onStrike?.(kind, member.host, outcome === false ? 0 : durationMs);
     if (outcome === "armed") this.#count(this.armed, "armed", kind, member, number);
     else if (outcome) hits();
+    return hasHit;
   }
 
   #count(counts: Record<string, number>, what: string, kind: FaultKind, member: SimulatedMember, number: number): void {
@@ -131,6 +163,7 @@ export class Nemesis {
       fleet: this.#fleet,
       plan: this.#plan,
       atlas: this.atlas,
+      trials: this.trials,
       impose: (fault, durationMs) => {
         this.#networkFaults.add(fault);
         this.#scheduler.setTimer(durationMs, () => {
@@ -146,6 +179,10 @@ export class Nemesis {
         const timer = this.#scheduler.setTimer(durationMs, once);
         this.#undoing.add(once);
       },
+      later: (afterMs, work) =>
+        this.#scheduler.setTimer(afterMs, () => {
+          if (!this.#isStopped) work();
+        }),
       atNext: (moment, strike) => {
         const isFree = this.#waiting[moment].length < armedMax;
         if (isFree) this.#waiting[moment].push(strike);

@@ -1,4 +1,5 @@
 import type { NetworkFault } from "@octopii/testing";
+import { clientHostOf } from "../cluster/clients.js";
 import type { networkFaults as kinds } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Strike } from "./fault.js";
 
@@ -9,13 +10,15 @@ const lateLeaderMsMax = 1_000;
 
 /** Partitions of all shapes, and links that misbehave. */
 export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  halves: (context, { random, durationMs }) => among(context, (hosts) => context.world.network.splitInHalves(hosts, random), durationMs),
+  halves: (context, strike) => shape(context, strike, (hosts) => context.world.network.splitInHalves(hosts, strike.random)),
   isolate: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host), durationMs),
   deaf: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host, "in"), durationMs),
   mute: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host, "out"), durationMs),
-  bridge: (context, strike) => shape(context, strike, (hosts) => context.world.network.bridge(hosts)),
-  chain: (context, strike) => shape(context, strike, (hosts) => context.world.network.chain(hosts)),
-  majorityRing: (context, strike) => shape(context, strike, (hosts) => context.world.network.majorityRing(hosts)),
+  // Among fewer machines, these shapes part nobody.
+  bridge: (context, strike) => context.fleet.members.length >= 3 && shape(context, strike, (hosts) => context.world.network.bridge(hosts)),
+  chain: (context, strike) => context.fleet.members.length >= 3 && shape(context, strike, (hosts) => context.world.network.chain(hosts)),
+  majorityRing: (context, strike) =>
+    context.fleet.members.length >= 4 && shape(context, strike, (hosts) => context.world.network.majorityRing(hosts)),
   clog: (context, { member, random, durationMs }) =>
     among(
       context,
@@ -61,16 +64,24 @@ function among(context: FaultContext, impose: Impose, durationMs: number): boole
   return true;
 }
 
-/** A partition that depends on who stands where: by chance. */
+/** A partition that depends on who stands where: by chance. A client's machine stands outside of it, or beside a member, and reaches whom that does. */
 function shape(context: FaultContext, { random, durationMs }: Strike, impose: Impose): boolean {
-  return among(context, (hosts) => impose(random.shuffle([...hosts])), durationMs);
+  if (!among(context, (hosts) => impose(random.shuffle([...hosts])), durationMs)) return false;
+  const { world, fleet, plan } = context;
+  for (let number = 1; number <= Math.min(plan.clients, plan.remoteClients); number++) {
+    if (random.chance(1, 2)) continue;
+    const beside = random.pick(fleet.members).host;
+    const beyond = fleet.members.map(({ host }) => host).filter((host) => !world.network.reachable(beside, host));
+    if (beyond.length > 0) context.impose(world.network.partition([clientHostOf(number)], beyond), durationMs);
+  }
+  return true;
 }
 
 /**
  * Nobody hears the leader, nor it anybody, until the next one has committed; then everything arrives that was held back. For a moment the old one
  * leads on, by answers to what it asked long before.
  */
-function lateLeader(context: FaultContext, { random }: Strike): boolean {
+function lateLeader(context: FaultContext, { random, hits }: Strike): boolean {
   const { network } = context.world;
   const leader = context.fleet.leader()?.member;
   const others = context.fleet.members.filter((member) => member !== leader);
@@ -90,6 +101,7 @@ function lateLeader(context: FaultContext, { random }: Strike): boolean {
     for (const { host } of others) clog(leader.host, host);
   });
   context.atNext("election", () => context.atNext("commit", () => context.undo(random.exponential(1), free)));
+  hits(leader);
   return true;
 }
 

@@ -1,17 +1,16 @@
-import { isCoreError } from "@octopii/core";
 import type { DiskImage } from "@octopii/testing";
 import { dataDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { operatorFaults as kinds } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Strike } from "./fault.js";
-import { causeCodes, isDiskTrouble, isExcused } from "./trouble.js";
+import { identityPath, onBackup, onEmptyDisk } from "./lost-disks.js";
+import { causeCodes, isDiskTrouble, isExcused, isSameImage } from "./trouble.js";
 
-const identity = `${dataDirectory}/node.json`;
 const logDirectory = `${dataDirectory}/log/`;
 
 /** A node may take so long to refuse, in milliseconds; disks may be slow. */
 const refusalMs = 2_000;
 
-/** What an operator does wrong. Every node must refuse, and change nothing. */
+/** What an operator does wrong. Where a node can tell, it must refuse, and change nothing. */
 export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   staleBackup,
   swappedDisks,
@@ -36,36 +35,32 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
     const rest = [...image].filter(([path]) => path !== lost);
     return refuse(context, { member, disk: new Map(rest), back: image, what: `a log without ${lost}`, codes: ["OCTOPII_WALRUS_CORRUPT"] });
   },
-  duplicateNode: (context, { member }) => {
-    if (member.process.state !== "running" || member.outOfService !== null || !isStarted(member)) return false;
+  duplicateNode: (context, { member, random }) => {
+    if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted) return false;
+    // Whoever joins with an empty disk may be taken for a newcomer, and rightly; a founder never is.
+    if (member.id <= context.plan.nodes && context.plan.nodes > 1 && random.chance(1, 2)) {
+      context.trials.schedule(onEmptyDisk(context, member, true), 0);
+      return true;
+    }
     member.duplicate((error) => {
       if (causeCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExcused(member, error)) return;
       // The first one may have given the directory up by itself meanwhile.
-      if (member.hasFailed || !isStarted(member)) return;
+      if (member.hasFailed || !member.isStarted) return;
       context.violate("operator", `a second node ${member.id} on one disk ${error === null ? "started" : `failed with ${String(error)}`}`);
     });
     return true;
   },
 };
 
-/** A backup of long ago is put on a new machine, under a new name. */
+/** A backup of long ago takes the place of what a member has. */
 function staleBackup(context: FaultContext, { member, durationMs, hits }: Strike): "armed" | false {
   const backup = member.process.disk.durableImage();
-  if (!backup.has(identity) || !context.atlas.mayDamage(member)) return false;
-  context.undo(durationMs, () => {
-    if (!context.atlas.mayDamage(member) || takeOut(context, member) === null) return;
-    member.outOfService = null;
+  if (!backup.has(identityPath) || !context.atlas.mayDamage(member)) return false;
+  context.later(durationMs, () => {
+    if (!context.atlas.mayDamage(member)) return;
     context.atlas.damage(member);
     hits();
-    expectRefusal(
-      context,
-      member,
-      backup,
-      "a backup of another node",
-      ["OCTOPII_CORE_DIRECTORY_FOREIGN"],
-      () => undefined,
-      1_000_000 + member.id,
-    );
+    context.trials.schedule(onBackup(member, backup), 0);
   });
   return "armed";
 }
@@ -77,7 +72,8 @@ function swappedDisks(context: FaultContext, { member, random }: Strike): boolea
   const pair = [member, random.pick(others)] as const;
   const images = pair.map((one) => takeOut(context, one));
   const [first, second] = images;
-  if (!first?.has(identity) || !second?.has(identity)) return pair.map((one, at) => giveBack(one, images[at] ?? null)).includes(true);
+  if (!first?.has(identityPath) || !second?.has(identityPath))
+    return pair.map((one, at) => giveBack(one, images[at] ?? null)).includes(true);
   const codes = ["OCTOPII_CORE_DIRECTORY_FOREIGN"];
   refuse(context, { member: pair[0], disk: second, back: first, what: "another node's disk", codes });
   return refuse(context, { member: pair[1], disk: first, back: second, what: "another node's disk", codes });
@@ -106,8 +102,8 @@ function expectRefusal(
   what: string,
   codes: readonly string[],
   then: () => void,
-  id: number = member.id,
 ): void {
+  const { id } = member;
   member.process.disk.restore(disk);
   let isOver = false;
   const finish = (): void => {
@@ -117,7 +113,7 @@ function expectRefusal(
     then();
   };
   context.undo(refusalMs, finish);
-  member.tryStart(id, (error) => {
+  member.tryStart((error) => {
     if (isOver) return;
     const found = causeCodes(error);
     if (error === null) context.violate("operator", `node ${id} started on ${what}`);
@@ -145,18 +141,4 @@ function giveBack(member: SimulatedMember, image: DiskImage | null): boolean {
   member.outOfService = null;
   member.start();
   return false;
-}
-
-const isStarted = (member: SimulatedMember): boolean => {
-  const status = member.isUp ? member.node?.status() : undefined;
-  return status !== undefined && !isCoreError(status) && status.role !== "stopped";
-};
-
-function isSameImage(a: DiskImage, b: DiskImage): boolean {
-  if (a.size !== b.size) return false;
-  for (const [path, bytes] of a) {
-    const other = b.get(path);
-    if (other === undefined || Buffer.compare(bytes, other) !== 0) return false;
-  }
-  return true;
 }

@@ -1,6 +1,6 @@
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { processFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Moment, Strike } from "./fault.js";
+import { type FaultAction, type FaultContext, type Moment, type Strike, standstillMs } from "./fault.js";
 
 /** After a process died, its next life begins so much later at least, on average, in milliseconds. */
 const restartMs = 20;
@@ -30,7 +30,7 @@ function powerAt(
   victimsOf: (member: SimulatedMember) => readonly SimulatedMember[],
 ): "armed" | false {
   const isArmed = context.atNext(moment, (member) => {
-    if (takeDown(context, strike, victimsOf(member), (victim) => victim.crash("lose"))) strike.hits();
+    if (takeDown(context, strike, victimsOf(member), (victim) => victim.crash("lose"))) strike.hits(member);
   });
   return isArmed && "armed";
 }
@@ -41,6 +41,8 @@ function takeDown(
   members: readonly SimulatedMember[],
   how: (victim: SimulatedMember) => void,
 ): boolean {
+  // A machine whose process is dead has a page cache to lose all the same.
+  for (const member of members) if (member.process.state === "dead" && member.outOfService === null) how(member);
   const victims = members.filter(({ process, outOfService }) => process.state !== "dead" && outOfService !== "held");
   for (const victim of victims) {
     how(victim);
@@ -61,11 +63,12 @@ function close(context: FaultContext, { member, random, durationMs }: Strike): b
   return true;
 }
 
-function pause(context: FaultContext, { member, durationMs }: Strike): boolean {
+function pause(context: FaultContext, strike: Strike): boolean {
+  const { member } = strike;
   const { process } = member;
   if (process.state !== "running") return false;
   process.pause();
-  context.undo(durationMs, () => {
+  context.undo(standstillMs(strike), () => {
     process.resume();
     member.disturb();
   });

@@ -1,3 +1,4 @@
+import type { DiskImage } from "@octopii/testing";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 
 /** How deep an error's causes are looked into. */
@@ -44,4 +45,14 @@ export function isExcused(member: SimulatedMember, error: unknown): boolean {
   if (!maySeeDamage) return false;
   // A write that went elsewhere leaves its file too short.
   return codes.some((code) => damageCodes.includes(code)) || (misdirect > 0 && codes.includes("OCTOPII_WALRUS_IO_FAILED"));
+}
+
+/** Whether two disks hold the same files, to the byte. */
+export function isSameImage(a: DiskImage, b: DiskImage): boolean {
+  if (a.size !== b.size) return false;
+  for (const [path, bytes] of a) {
+    const other = b.get(path);
+    if (other === undefined || Buffer.compare(bytes, other) !== 0) return false;
+  }
+  return true;
 }

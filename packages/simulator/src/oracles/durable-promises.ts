@@ -6,10 +6,15 @@ import { OracleViolation } from "./violation.js";
 
 /** Looks at what is on the disks at this moment. */
 export interface DiskWitness {
-  /** Whether these bytes stand in the log of `node` on stable storage, or nobody can expect that of its disk any more. */
-  holds(node: NodeId, bytes: Uint8Array): boolean;
+  /**
+   * Whether these bytes stand in the log of `node` on stable storage, or nobody can expect that of its disk any more.
+   * @param index - of the entry that they are: the same command may stand in a log many times.
+   */
+  holds(node: NodeId, bytes: Uint8Array, index?: Index): boolean;
 }
 
+/** Of so many entries, one is looked for on the disk of whoever applies it: to search costs, and who is early is so again and again. */
+const appliedSampling = 8;
 const recordVersion = 1;
 /** What stands for a kind in a record. Written down here once more, so that the code under test is not asked about itself. */
 const kindBytes: Readonly<Record<EntryKind, number>> = { command: 0, noop: 1, configuration: 2, founding: 3 };
@@ -23,6 +28,8 @@ export class DurablePromises {
   readonly #replicas: ReadonlyMap<NodeId, ObservedReplica>;
   /** What leaders have appended and none has committed, by index and term. */
   readonly #open = new Map<Index, Map<Term, Entry>>();
+  /** The last of the sampled entries that each replica has appended in this life of its process. */
+  readonly #newest = new WeakMap<ObservedReplica, Entry>();
   #committed: Index = 0;
 
   constructor(witness: DiskWitness, replicas: ReadonlyMap<NodeId, ObservedReplica>) {
@@ -30,8 +37,9 @@ export class DurablePromises {
     this.#replicas = replicas;
   }
 
-  appended(entry: Entry): void {
+  appended(replica: ObservedReplica, entry: Entry): void {
     const { index, term } = entry;
+    if (index % appliedSampling === 0) this.#newest.set(replica, entry);
     if (index <= this.#committed) return;
     const byTerm = this.#open.get(index);
     if (byTerm === undefined) this.#open.set(index, new Map([[term, entry]]));
@@ -49,10 +57,19 @@ export class DurablePromises {
       const held = this.#replicas.get(voter)?.log;
       if (held === undefined) return false;
       // The disk of whoever never had the entry need not be searched for it.
-      return held.base >= index || (held.termAt(index) === term && this.#witness.holds(voter, record));
+      return held.base >= index || (held.termAt(index) === term && this.#witness.holds(voter, record, index));
     };
     if (isQuorum(taken.configuration, holds)) return;
     throw new OracleViolation("durable before promised", `node ${id} committed entry ${index}, which is not on the disks of a quorum yet`);
+  }
+
+  /** A state is never ahead of the log on its own disk: a snapshot of it would belong to no log after a power failure. */
+  applied(replica: ObservedReplica, { index, term }: Entry): void {
+    const entry = index % appliedSampling === 0 ? this.#newest.get(replica) : undefined;
+    // A snapshot may have taken the place of the log while this was being applied.
+    if (entry?.index !== index || entry.term !== term || replica.log.base >= index) return;
+    if (this.#witness.holds(replica.id, entryRecord(entry), index)) return;
+    throw new OracleViolation("durable before applied", `node ${replica.id} applied entry ${index}, which is not on its own disk yet`);
   }
 
   /** `leader` has won its election. */

@@ -1,17 +1,29 @@
+import { crc32 } from "node:zlib";
 import type { Entry } from "@octopii/raft";
 
 const kindWords = { command: 1, noop: 2, configuration: 3, founding: 4 } as const;
+/** From this length on, the call into zlib costs less than it saves. */
+const nativeFromBytes = 256;
 
 /** A 53-bit hash of an entry and all that stands before it in its log: equal hashes mean equal logs up to here. */
 export function chainHash(previous: number, entry: Entry): number {
-  let low = mix(previous >>> 0, entry.index);
-  let high = mix((previous / 2 ** 32) >>> 0, entry.term);
-  low = mix(low, kindWords[entry.kind]);
-  for (const byte of entry.data) {
-    low = mix(low, byte);
-    high = mix(high, low);
-  }
+  const content = hashBytes(entry.data);
+  const low = mix(mix(mix(previous >>> 0, entry.index), kindWords[entry.kind]), content);
+  const high = mix(mix(mix((previous / 2 ** 32) >>> 0, entry.term), entry.data.length), low);
   return (high & 0x1fffff) * 2 ** 32 + (low >>> 0);
+}
+
+/** 32 bits of `data`. Quick, for every replica hashes every entry when it is appended, applied and found on disk. */
+export function hashBytes(data: Uint8Array): number {
+  if (data.length >= nativeFromBytes) return crc32(data) | 0;
+  let hash = mix(1, data.length);
+  for (let at = 0; at < data.length; at += 4) hash = mix(hash, wordAt(data, at));
+  return hash;
+}
+
+/** Zeros stand for what lies behind the end. */
+function wordAt(data: Uint8Array, at: number): number {
+  return (data[at] ?? 0) | ((data[at + 1] ?? 0) << 8) | ((data[at + 2] ?? 0) << 16) | ((data[at + 3] ?? 0) << 24);
 }
 
 function mix(hash: number, word: number): number {

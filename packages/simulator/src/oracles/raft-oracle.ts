@@ -33,6 +33,7 @@ export class RaftOracle {
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
   readonly #promises: DurablePromises | null;
+  #settledIndex: Index = 0;
 
   /**
    * @param founding - the configuration that the founders were given.
@@ -54,6 +55,12 @@ export class RaftOracle {
   /** What is in effect on whoever has applied most. */
   get configuration(): TakenConfiguration {
     return this.#history.configurations.latest;
+  }
+
+  /** Whether any quorum of the last configuration is promised to get along alone: it is the founders', or a leader has said so. */
+  get isSettled(): boolean {
+    const { index, configuration } = this.configuration;
+    return this.#settledIndex >= index && configuration.votersOutgoing.length === 0;
   }
 
   /** Whether anything was heard of `node` yet. */
@@ -123,10 +130,13 @@ export class RaftOracle {
         if (replica.role === "leader") this.#promises?.committed(replica, event.index);
         return;
       case "applied":
-        for (const entry of event.entries) this.#log.apply(replica, entry);
+        for (const entry of event.entries) this.#apply(replica, entry);
         return;
       case "configuration":
         return this.#log.configure(replica, event.index, event.configuration);
+      case "changeSettled":
+        this.#settledIndex = Math.max(this.#settledIndex, event.index);
+        return;
       case "snapshot":
         return this.#snapshots.pass(replica, event.phase, event.snapshot);
       case "restored":
@@ -147,6 +157,11 @@ export class RaftOracle {
 
   #append(replica: ObservedReplica, entry: Entry): void {
     this.#log.append(replica, entry);
-    this.#promises?.appended(entry);
+    this.#promises?.appended(replica, entry);
+  }
+
+  #apply(replica: ObservedReplica, entry: Entry): void {
+    this.#log.apply(replica, entry);
+    this.#promises?.applied(replica, entry);
   }
 }

@@ -16,7 +16,7 @@ interface MemberWrites {
  * again only in a session, which applies it once, however often it stands in the log. Blind to the protocol: it knows marks, not terms.
  */
 export class WriteLedger {
-  readonly #markOf: (command: Uint8Array) => string | null;
+  readonly #markOf: (command: Uint8Array, index: Index) => string | null;
   readonly #members = new Map<NodeId, MemberWrites>();
   readonly #indexOf = new Map<string, Index>();
   /** Where each write stood in the log first. */
@@ -25,7 +25,7 @@ export class WriteLedger {
   readonly #failed = new Set<string>();
 
   /** @param markOf - the mark of a command, or null for what is no write. */
-  constructor(markOf: (command: Uint8Array) => string | null) {
+  constructor(markOf: (command: Uint8Array, index: Index) => string | null) {
     this.#markOf = markOf;
   }
 
@@ -56,7 +56,7 @@ export class WriteLedger {
 
   /** The state machine of a member was given a command. @param at - the index of its entry. */
   applied(member: NodeId, command: Uint8Array, at: Index): void {
-    const mark = this.#markOf(command);
+    const mark = this.#markOf(command, at);
     if (mark === null) return;
     const index = this.#indexOf.get(mark);
     if (index !== undefined && index !== at)
@@ -68,7 +68,7 @@ export class WriteLedger {
 
   /** Whether `entry` holds a write that stands in the log before it already: a client was in doubt, and sent it again. */
   isRepetition({ kind, data, index }: Entry): boolean {
-    const mark = kind === "command" ? this.#markOf(data) : null;
+    const mark = kind === "command" ? this.#markOf(data, index) : null;
     if (mark === null) return false;
     const first = this.#loggedAt.get(mark) ?? index;
     this.#loggedAt.set(mark, Math.min(first, index));

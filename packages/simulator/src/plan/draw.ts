@@ -27,16 +27,21 @@ export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterP
   const membership = of("membership");
   const learners = profile.changes.includes("learner") ? membership.pick([0, 0, 1, 2]) : membership.pick([0, 0, 0, 1]);
   const clients = of("clients").between(2, 6);
+  const keys = of("keys").between(1, 5);
   // Members that lose their logs rule changes of membership out, so most seeds go without.
   const mayDamage = profile.damageAlways || of("damage").chance(1, 4);
-  const faults = drawSome(of("faults"), mayDamage ? profile.faults : profile.faults.filter((kind) => !isDamaging(kind)));
+  const possible = mayDamage ? profile.faults : profile.faults.filter((kind) => !isDamaging(kind));
+  const faults = drawSome(of("faults"), possible);
+  if (faults.length === 0 && possible.length > 0) faults.push(of("one fault").pick(possible));
   const plan: ClusterPlan = {
     nodes: of("nodes").pick(profile.sizes),
     spares: learners + membership.pick([0, 1, 2, 3]),
     learners,
     clients,
     remoteClients: of("remote clients").pick([0, 0, 1, clients]),
-    keys: of("keys").between(1, 5),
+    // What happens to one key at once must be few enough for all its orders to be tried.
+    burstMax: Math.min(of("bursts").pick([1, 4, 8, 16]), 4 * keys),
+    keys,
     valueBytes: membership.pick([0, 0, 0, 4_000]),
     operations: drawOperations(of("operations"), profile.operations),
     faults,
@@ -50,7 +55,7 @@ export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterP
     streamWindowBytes: membership.pick([4_096, 256 * 1024]),
     flushMs: of("flushes").pick([0.15, 0.15, 2, 10]),
     electionDelays: membership.pick([[0], [0], [0, 5], [0, 3, 20]]),
-    coreFirst: of("core first").chance(1, 2),
+    coreFirst: true,
     repairs: of("repairs").chance(1, 2),
     mixed: of("mixed").chance(1, 5),
     keep: everything,

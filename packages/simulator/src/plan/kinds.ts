@@ -31,7 +31,7 @@ export const networkFaults = [
 ] as const;
 
 /** What may befall clocks. */
-export const clockFaults = ["skew", "wallStep"] as const;
+export const clockFaults = ["skew", "wallStep", "suspend"] as const;
 
 /** What disks may do that they own up to; whoever is hit stops, and runs on once it is started again. */
 export const diskFaults = ["slowDisk", "latency", "ioError", "failedSync", "shortWrite", "diskFull", "tooManyFiles", "rotOnRead"] as const;
@@ -42,13 +42,17 @@ export const damagingFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as 
 /** What an operator may do wrong; the nodes must refuse. */
 export const operatorFaults = ["staleBackup", "swappedDisks", "lostLog", "lostSegment", "duplicateNode"] as const;
 
+/** Several mishaps, timed to meet. */
+export const aimedFaults = ["lostAnswer", "splitAtJoint", "hastyRivals", "staleTail"] as const;
+
 export type FaultKind =
   | (typeof processFaults)[number]
   | (typeof networkFaults)[number]
   | (typeof clockFaults)[number]
   | (typeof diskFaults)[number]
   | (typeof damagingFaults)[number]
-  | (typeof operatorFaults)[number];
+  | (typeof operatorFaults)[number]
+  | (typeof aimedFaults)[number];
 
 /** Every kind of fault. */
 export const faultKinds: readonly FaultKind[] = [
@@ -58,6 +62,7 @@ export const faultKinds: readonly FaultKind[] = [
   ...diskFaults,
   ...damagingFaults,
   ...operatorFaults,
+  ...aimedFaults,
 ];
 
 /** What an operator may ask for that leaves the voters as they are. */
@@ -71,8 +76,10 @@ export const changeKinds: readonly ChangeKind[] = ["learner", "voter", "demote",
 /** Whether a fault costs a member its log: then the others must suffice, and so nobody changes the voters besides. */
 export const isDamaging = (kind: FaultKind): boolean => (damagingFaults as readonly string[]).includes(kind) || kind === "staleBackup";
 
+/** Whether a change is one of the membership. */
+export const touchesVoters = (kind: ChangeKind): boolean => !(harmlessChanges as readonly string[]).includes(kind);
+
 /** Those of `changes` that may come beside `faults`: where disks are lost for good, the voters are left alone, for the atlas counts on them. */
 export function changesBeside(faults: readonly FaultKind[], changes: readonly ChangeKind[]): ChangeKind[] {
-  const isHarmless = (kind: ChangeKind): boolean => (harmlessChanges as readonly string[]).includes(kind);
-  return changes.filter((kind) => isHarmless(kind) || !faults.some(isDamaging));
+  return changes.filter((kind) => !touchesVoters(kind) || !faults.some(isDamaging));
 }

@@ -46,6 +46,8 @@ export interface ClusterPlan {
   readonly clients: number;
   /** So many of them are programs on machines of their own, that speak to the cluster over the network. */
   readonly remoteClients: number;
+  /** A client asks for up to so many operations at once, which nodes then forward, write and answer together. */
+  readonly burstMax: number;
   readonly keys: number;
   /** What values are filled up with, so that snapshots and logs have some size. */
   readonly valueBytes: number;
@@ -66,7 +68,7 @@ export interface ClusterPlan {
   readonly clockSkewMax: number;
   /** Ticks that nodes wait on top of their election timeout; each draws one of these. */
   readonly electionDelays: readonly number[];
-  /** Whether, where the voters allow it, the cluster must first get along without those that are not needed for a quorum. */
+  /** Whether the cluster must first get along without those that are not needed for a quorum. True unless it is given. */
   readonly coreFirst: boolean;
   /** Whether members that have lost their logs are replaced by new ones. */
   readonly repairs: boolean;
@@ -75,3 +77,6 @@ export interface ClusterPlan {
   readonly mixed: boolean;
   readonly keep: Kept;
 }
+
+/** Without what goes wrong all the time, between the faults. */
+export const faultless: Partial<ClusterPlan> = { lossPerMillion: 0, duplicatePerMillion: 0, clockSkewMax: 0 };

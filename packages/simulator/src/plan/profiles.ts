@@ -1,5 +1,14 @@
-import { type ChangeKind, changeKinds, damagingFaults, type FaultKind, faultKinds, harmlessChanges, operatorFaults } from "./kinds.js";
-import type { ClusterPlan, NodeTuning } from "./plan.js";
+import {
+  aimedFaults,
+  type ChangeKind,
+  changeKinds,
+  damagingFaults,
+  type FaultKind,
+  faultKinds,
+  harmlessChanges,
+  operatorFaults,
+} from "./kinds.js";
+import { type ClusterPlan, faultless, type NodeTuning } from "./plan.js";
 
 /** What the seeds of a run may draw from. */
 export interface Profile {
@@ -94,12 +103,37 @@ export const profiles: Readonly<Record<string, Profile>> = {
   leases: {
     ...everything,
     name: "leases",
-    summary: "lease reads at leaders that are cut off, by clocks that differ",
+    summary: "lease reads at leaders that are cut off or paused, by clocks that differ",
     sizes: [3],
-    faults: ["lateLeader", "isolate"],
+    faults: ["lateLeader", "isolate", "pause", "hastyRivals"],
     changes: [],
     tuning: { leaseReads: true, clockDriftMax: 0.3 },
-    fixed: { clockSkewMax: 150_000 },
+    fixed: { clockSkewMax: 150_000, meanMsBetweenFaults: 300 },
+  },
+  aimed: {
+    ...everything,
+    name: "aimed",
+    summary: "lost answers, elections in joint configurations, snapshots over stale logs",
+    sizes: [3, 3, 5],
+    operations: [200, 300],
+    tuning: { tailEntries: 0 },
+    fixed: { faults: aimedFaults, meanMsBetweenFaults: 300, changes: ["replace"], spares: 3 },
+  },
+  strangers: {
+    ...everything,
+    name: "strangers",
+    summary: "elections without pre-votes, among members who have missed changes",
+    sizes: [3],
+    faults: ["isolate", "deaf", "halves", "power", "pause", "latency", "splitAtJoint"],
+    operations: [100, 150],
+    tuning: { preVote: false },
+    fixed: {
+      changes: ["voter", "demote", "remove", "replace"],
+      meanMsBetweenChanges: 100,
+      spares: 4,
+      electionDelays: [0, 3, 20, 20],
+      valueBytes: 0,
+    },
   },
   bulky: {
     ...everything,
@@ -116,6 +150,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
     name: "calm",
     summary: "no faults at all: what fails here is no matter of bad luck",
     faults: [],
+    fixed: faultless,
     changes: harmlessChanges,
   },
 };

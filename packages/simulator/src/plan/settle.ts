@@ -1,5 +1,5 @@
-import { type ChangeKind, changeKinds, changesBeside, type FaultKind, faultKinds } from "./kinds.js";
-import type { ClusterPlan, Kept, NodeTuning } from "./plan.js";
+import { type ChangeKind, changeKinds, changesBeside, type FaultKind, faultKinds, isDamaging, touchesVoters } from "./kinds.js";
+import { type ClusterPlan, faultless, type Kept, type NodeTuning } from "./plan.js";
 
 /** A founder for each of at most so many lanes; more tell nothing new. */
 const nodesMax = 9;
@@ -17,7 +17,7 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
   const problems = valueProblems(given);
   if (problems.length === 0) problems.push(...contradictions(given));
   if (problems.length > 0) throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
-  const plan = { ...drawn, ...defined(given) };
+  const plan = { ...drawn, ...givingWay(drawn, given), ...defined(given) };
   const { spares, learners, faults, changes } = plan;
   return {
     ...plan,
@@ -28,10 +28,18 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
   };
 }
 
+/** Who asks for no faults gets none in the background either; who asks for changes of the voters gets no faults that rule them out. */
+function givingWay(drawn: ClusterPlan, { faults, changes = [] }: Partial<ClusterPlan>): Partial<ClusterPlan> {
+  if (faults?.length === 0) return faultless;
+  return changes.some(touchesVoters) ? { faults: drawn.faults.filter((kind) => !isDamaging(kind)) } : {};
+}
+
 /** Ticks and clocks that go with each other. */
 function settleClocks(clockSkewMax: number, drawn: NodeTuning, given: Partial<ClusterPlan>): Pick<ClusterPlan, "clockSkewMax" | "tuning"> {
   const own = defined(given.tuning ?? {});
-  const tuning = { ...drawn, ...settlePace(drawn, own), ...own };
+  // No machine sleeps beside leases, so they give way where nothing else could strike.
+  const onlySleeps = given.faults?.length === 1 && given.faults[0] === "suspend";
+  const tuning = { ...drawn, ...settlePace(drawn, own), ...(onlySleeps && { leaseReads: false }), ...own };
   const allowed = leaseSkew(tuning.clockDriftMax ?? 0);
   if (tuning.leaseReads !== true || clockSkewMax <= allowed) return { clockSkewMax, tuning };
   if (given.clockSkewMax === undefined) return { clockSkewMax: allowed, tuning };
@@ -88,6 +96,7 @@ const rules: Readonly<Record<keyof ClusterPlan, Rule>> = {
   learners: whole(0),
   clients: whole(1),
   remoteClients: whole(0),
+  burstMax: whole(1),
   keys: whole(1),
   valueBytes: whole(0),
   operations: whole(0),
@@ -143,7 +152,8 @@ function valueProblems(given: Partial<ClusterPlan>): string[] {
   return [...problems, ...unknownNames(given.tuning, tuningNames, "the tuning"), ...unknownNames(given.keep, keptNames, "keep")];
 }
 
-function unknownNames(given: object | undefined, known: object, where: string): string[] {
+/** A sentence for each name in `given` that `known` has not. */
+export function unknownNames(given: object | undefined, known: object, where: string): string[] {
   return Object.keys(given ?? {}).flatMap((name) => (Object.hasOwn(known, name) ? [] : [`there is no ${name} in ${where}`]));
 }
 

@@ -1,7 +1,6 @@
 import type { StateMachine } from "@octopii/core";
 import { membersOf } from "@octopii/raft";
 import type { World } from "@octopii/testing";
-import type { Churn } from "../cluster/churn.js";
 import type { Clients } from "../cluster/clients.js";
 import type { Fleet } from "../cluster/fleet.js";
 import type { ServiceProbe } from "../cluster/service-probe.js";
@@ -14,13 +13,15 @@ import { OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import { bringBack, finalMembers, hasConverged } from "./convergence.js";
-import { drawCore } from "./core.js";
+import { type Core, drawCore } from "./core.js";
 import type { Marks } from "./marks.js";
 import { probeRot } from "./rot-probe.js";
 import { readStoredLog, type StoredLog } from "./stored-logs.js";
 
 /** Virtual time within which a healed cluster must have a leader and equal replicas, and again to serve clients: many elections long. */
 const convergenceLimitMs = 60_000;
+/** Longer than any client waits for one operation. */
+const operationLimitMs = 6_000;
 /** Virtual time within which every node must be closed. */
 const closeLimitMs = 20_000;
 /** A goal that is costly to judge is judged after so many events. */
@@ -37,9 +38,8 @@ export interface AftermathParts {
   readonly fleet: Fleet;
   readonly oracle: RaftOracle;
   readonly nemesis: Nemesis;
-  readonly churn: Churn;
-  readonly clients: Pick<Clients<unknown, unknown>, "close">;
-  readonly probe: Pick<ServiceProbe<unknown, unknown>, "start" | "isServed" | "complaint">;
+  readonly clients: Pick<Clients<unknown, unknown>, "close" | "finish" | "isDone">;
+  readonly probe: Pick<ServiceProbe<unknown, unknown>, "start" | "stop" | "isServed" | "complaint">;
   readonly shipments: Shipments;
   readonly ledger: WriteLedger;
   readonly marks: Marks;
@@ -62,11 +62,15 @@ export class Aftermath {
   }
 
   async run(): Promise<void> {
-    const { nemesis, fleet } = this.#parts;
+    const { nemesis, fleet, oracle, plan } = this.#parts;
+    const core = oracle.isSettled ? this.#drawCore("core") : null;
+    const isOpen = !oracle.isSettled;
+    // No event comes between this and the seclusion of the core: whoever is not of it is never well.
     nemesis.stop();
+    const isProven = core === null ? !isOpen : await this.#coreAlone(core);
     for (const member of fleet.members) this.#heal(member);
-    await this.#coreAlone();
-    for (const member of fleet.members) if (member.outOfService === null) bringBack(member);
+    if (plan.coreFirst && !isProven) await this.#coreAfterChange();
+    await this.#trials();
     await this.#everybody();
     await this.#shipments();
     await this.#close();
@@ -79,27 +83,58 @@ export class Aftermath {
     if (member.process.state === "dead") member.start();
   }
 
-  async #coreAlone(): Promise<void> {
-    const { world, fleet, plan, oracle, churn, marks } = this.#parts;
-    // With a change of voters under way, nobody outside knows which quorum counts.
-    if (!plan.coreFirst || churn.touchesVoters) return;
-    const core = drawCore(world, fleet, plan, oracle, world.random.fork("core"));
-    if (core === null) return;
+  #drawCore(occasion: string): Core | null {
+    const { world, fleet, plan, oracle } = this.#parts;
+    return plan.coreFirst ? drawCore(world, fleet, plan, oracle, world.random.fork(occasion)) : null;
+  }
+
+  /** @returns false if a change of the membership came to light meanwhile: the core may be no quorum any more, and owes nothing. */
+  async #coreAlone(core: Core): Promise<boolean> {
+    const { oracle, marks, probe } = this.#parts;
+    const { configuration } = oracle;
+    const isVoid = (): boolean => oracle.configuration !== configuration;
+    const release = core.seclude();
+    for (const member of core.members) this.#heal(member);
     const members = (): readonly SimulatedMember[] => {
       for (const member of core.members) bringBack(member);
       return core.members;
     };
-    await this.#converge("convergence of a core", members, core.members);
-    await this.#serve("service by a core", core.members);
-    marks.sometimes("a minimal core converged");
-    core.release();
+    await this.#converge("convergence of a core", members, core.members, isVoid);
+    if (!isVoid()) await this.#serve("service by a core", core.members, isVoid);
+    probe.stop();
+    release();
+    if (isVoid()) return false;
+    marks.sometimes("a core converged");
+    if (core.isMinimal) marks.sometimes("a minimal core converged");
+    return true;
+  }
+
+  /** A change that is under way may need the old voters and the new: all see it through, and then a core must do. */
+  async #coreAfterChange(): Promise<void> {
+    const { fleet, oracle } = this.#parts;
+    await this.#converge("convergence", () => finalMembers(fleet, oracle), fleet.members);
+    const core = this.#drawCore("core after a change");
+    if (core !== null) await this.#coreAlone(core);
+    for (const member of fleet.members) this.#heal(member);
+  }
+
+  /** Now nothing keeps a node on a lost disk from finding that out. */
+  async #trials(): Promise<void> {
+    const { nemesis, until } = this.#parts;
+    for (const trial of [...nemesis.trials.open]) {
+      const { isOver, end } = nemesis.trials.hear(trial);
+      await until(`the start or the refusal of node ${trial.member.id} on ${trial.what}`, isOver, convergenceLimitMs);
+      end();
+    }
   }
 
   async #everybody(): Promise<void> {
-    const { fleet, oracle, ledger } = this.#parts;
+    const { fleet, oracle, ledger, clients, plan, until } = this.#parts;
     const members = (): readonly SimulatedMember[] => finalMembers(fleet, oracle);
     // Who has lost a part of its log unawares may lead as well as anybody.
     await this.#converge("convergence", members, fleet.members);
+    clients.finish(members());
+    await until("the rest of the workload", () => clients.isDone, convergenceLimitMs + plan.operations * operationLimitMs);
     await this.#serve("service", members());
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
@@ -115,10 +150,16 @@ export class Aftermath {
     if (shipments.delivered > 0) marks.sometimes("files shipped");
   }
 
-  #converge(what: string, members: () => readonly SimulatedMember[], leaders: readonly SimulatedMember[]): Promise<void> {
+  #converge(
+    what: string,
+    members: () => readonly SimulatedMember[],
+    leaders: readonly SimulatedMember[],
+    isVoid?: () => boolean,
+  ): Promise<void> {
     const { world, oracle, until } = this.#parts;
     let nextLook = 0;
     const isReached = (): boolean => {
+      if (isVoid?.() === true) return true;
       if (world.events < nextLook) return false;
       nextLook = world.events + eventsBetweenLooks;
       const those = members();
@@ -129,12 +170,12 @@ export class Aftermath {
   }
 
   /** A write, and then reads of everything, must succeed: whoever converges and serves nobody is of no use. */
-  #serve(what: string, members: readonly SimulatedMember[]): Promise<void> {
+  #serve(what: string, members: readonly SimulatedMember[], isVoid?: () => boolean): Promise<void> {
     const { probe, until } = this.#parts;
     probe.start(members, what);
     return until(
       () => `${what}: ${probe.complaint}`,
-      () => probe.isServed,
+      () => probe.isServed || isVoid?.() === true,
       convergenceLimitMs,
     );
   }

@@ -4,16 +4,21 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import type { ClusterPlan } from "../plan/plan.js";
 
-/** Members that must get along alone, and what was done to the others. */
+/** Members that must get along alone. */
 export interface Core {
   readonly members: readonly SimulatedMember[];
-  /** Ends what keeps the others out. */
-  release(): void;
+  /** Whether it needs every one of its voters. */
+  readonly isMinimal: boolean;
+  /** Keeps all others out. @returns what ends that. */
+  seclude(): () => void;
 }
 
+/** How a member is kept out. */
+type Absence = "dead" | "paused" | "isolate" | "deaf" | "mute";
+
 /**
- * Draws a core: a quorum of the voters, and perhaps some more. All others are kept out: dead, cut off, or heard by nobody. Source: VOPR's
- * liveness phase. Null where there is nobody to keep out.
+ * Draws a core: a quorum of the voters, and sometimes more. All others stay as the faults have left them at this moment, dead, paused or cut
+ * off; who is well is broken too. Source: VOPR's liveness phase. Null where there is nobody to keep out.
  */
 export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: RaftOracle, random: SeededRandom): Core | null {
   const { voters, learners, votersOutgoing } = oracle.configuration.configuration;
@@ -22,21 +27,31 @@ export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: 
   const quorum = Math.floor(voters.length / 2) + 1;
   const candidates = random.shuffle(sound(voters));
   if (votersOutgoing.length > 0 || candidates.length < quorum) return null;
-  const chosen = candidates.slice(0, random.between(quorum, candidates.length));
-  const members = [...chosen, ...sound(learners).filter(() => random.chance(1, 2))];
+  const chosen = candidates.slice(0, random.chance(2, 3) ? quorum : Math.max(quorum, voters.length - 1));
+  const members = [...chosen, ...sound(learners).filter(() => chosen.length < voters.length && random.chance(1, 2))];
   const others = fleet.members.filter((member) => !members.includes(member));
   if (others.length === 0) return null;
-  const releases = others.map((member) => keepOut(world, plan, member, random));
-  const release = (): void => {
-    for (const one of releases) one();
+  // Who is heard and hears nobody campaigns for ever; only pre-votes keep such a one from disturbing the others.
+  const hows: Absence[] = plan.tuning.preVote ? ["dead", "isolate", "deaf", "mute", "paused"] : ["dead", "isolate", "paused"];
+  const absences = others.map((member) => ({ member, how: absenceOf(world, member, members) ?? random.pick(hows) }));
+  const seclude = (): (() => void) => {
+    const releases = absences.map(({ member, how }) => keepOut(world, member, how));
+    return () => {
+      for (const release of releases) release();
+    };
   };
-  return { members, release };
+  return { members, isMinimal: chosen.length === quorum, seclude };
 }
 
-function keepOut(world: World, plan: ClusterPlan, member: SimulatedMember, random: SeededRandom): () => void {
-  // Who is heard and hears nobody campaigns for ever; only pre-votes keep such a one from disturbing the others.
-  const hows = plan.tuning.preVote ? (["dead", "isolate", "deaf", "mute", "paused"] as const) : (["dead", "isolate", "paused"] as const);
-  const how = random.pick(hows);
+/** What keeps a member from the core already; null for nothing. */
+function absenceOf({ network }: World, { isUp, process, host }: SimulatedMember, core: readonly SimulatedMember[]): Absence | null {
+  if (!isUp) return "dead";
+  if (process.state === "paused") return "paused";
+  return core.every((one) => network.reachable(host, one.host) && network.reachable(one.host, host)) ? null : "isolate";
+}
+
+/** @returns what lets it in again. */
+export function keepOut(world: World, member: SimulatedMember, how: Absence): () => void {
   if (how === "dead") {
     member.kill();
     // A fault that killed it before may yet have somebody start it again.

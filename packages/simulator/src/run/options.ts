@@ -1,6 +1,6 @@
-import type { TraceRecord } from "@octopii/testing";
 import type { HistoryEvent } from "../linearizability/index.js";
 import type { ClusterPlan } from "../plan/plan.js";
+import type { RunRecord } from "./narrator.js";
 
 /** How one simulated cluster is made and treated. Everything that is left out is drawn from the seed. */
 export interface ClusterRunOptions {
@@ -9,8 +9,8 @@ export interface ClusterRunOptions {
   readonly profile?: string;
   /** Takes the place of what the seed drew. */
   readonly plan?: Partial<ClusterPlan>;
-  /** Sees every record of the trace, and what is not part of its hash: what each node said, for people. */
-  readonly onTrace?: (record: TraceRecord) => void;
+  /** Sees every record of the trace, and what is not part of its hash: what each node said, messages and calls, for people. */
+  readonly onTrace?: (record: RunRecord) => void;
   /** Given the history of the clients at the end, whatever the verdict. */
   // biome-ignore lint/suspicious/noExplicitAny: the same option serves workloads of all sorts
   readonly onHistory?: (events: readonly HistoryEvent<any, any>[]) => void;
@@ -30,7 +30,7 @@ export interface ClusterRunResult {
   /** What the seed drew, and what was given in its place: all that it takes to repeat the run. */
   readonly plan: ClusterPlan;
   readonly nodes: number;
-  /** Client operations, final reads included. */
+  /** Client operations that were called, final reads included. */
   readonly operations: number;
   /** Of those, with a certain success. */
   readonly acknowledged: number;

@@ -6,6 +6,8 @@ import { readerOf, readStoredLog, type StoredLog } from "./stored-logs.js";
 
 /** So many bits are flipped, one at a time. */
 const flips = 3;
+/** The first of them is within so many bytes of the end of the log, where damage looks most like a torn write. */
+const endBytes = 64;
 
 /**
  * Flips bits in the log of a node that is not running any more, one at a time, and reads it: it must say that it is damaged, or hold what it
@@ -20,19 +22,22 @@ export async function probeRot(world: World, member: SimulatedMember, log: Store
   const whole = disk.durableImage();
   const places = placesIn(before, whole);
   for (let flip = 0; flip < flips && places.length > 0; flip++) {
-    const { path, bytes } = random.pick(places);
-    const offset = random.below(bytes);
+    const { path, bytes } = flip === 0 ? places.reduce((a, b) => (a.path > b.path ? a : b)) : random.pick(places);
+    const offset = bytes - 1 - random.below(flip === 0 ? Math.min(bytes, endBytes) : bytes);
     disk.flipByte(path, offset, 1 << random.below(8));
     const found = await readStoredLog(world, member);
-    const isSame = found === null || (found.lastIndex === log.lastIndex && found.compactedIndex === log.compactedIndex);
     disk.restore(whole);
-    if (isSame) continue;
-    const held = `${log.compactedIndex + 1} to ${log.lastIndex}`;
-    const holds = `${found.compactedIndex + 1} to ${found.lastIndex}`;
+    if (found === null) continue;
+    const [held, holds] = [outline(log), outline(found)];
+    if (held === holds) continue;
     throw new OracleViolation("rot", `a bit was flipped at ${offset} of ${path} of ${member.host}, and its log of ${held} holds ${holds}`);
   }
   disk.restore(before);
 }
+
+/** The last thing that a node writes is mostly no entry, but its hard state. */
+const outline = ({ compactedIndex, lastIndex, hardState }: StoredLog): string =>
+  `${compactedIndex + 1} to ${lastIndex} with ${JSON.stringify(hardState)}`;
 
 /** Segments, as far as they were there before: what came after may pass for a torn write. */
 function placesIn(before: DiskImage, whole: DiskImage): { readonly path: string; readonly bytes: number }[] {

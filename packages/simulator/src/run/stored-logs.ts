@@ -1,6 +1,6 @@
 import { UnreadableRecordError, WalrusLogStorage } from "@octopii/core";
-import type { Entry, Index } from "@octopii/raft";
-import type { SimulatedProcess, World } from "@octopii/testing";
+import type { Entry, HardState, Index } from "@octopii/raft";
+import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 
@@ -10,6 +10,7 @@ const readBytesMax = 1024 * 1024;
 
 /** A log as its files tell it. */
 export interface StoredLog {
+  readonly hardState: HardState | null;
   readonly compactedIndex: Index;
   readonly lastIndex: Index;
   readonly entries: readonly Entry[];
@@ -32,6 +33,15 @@ export async function readStoredLog(world: World, member: SimulatedMember): Prom
   }
 }
 
+/** Whether a record of this payload, and of this index if one is given, would survive a power failure. Source: docs/WALRUS-FORMAT.md. */
+export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: Index): boolean {
+  if (index === undefined) return disk.durablyHolds(logDirectory, payload);
+  // Seven bytes of index and a zero; then comes the checksum.
+  const bytes = new Uint8Array(8);
+  for (let at = 0, rest = index; rest > 0; at++, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
+  return disk.durablyHolds(logDirectory, payload, { bytes, gap: 8 });
+}
+
 /** A fresh process on a machine beside the member's. */
 export function readerOf(world: World, member: SimulatedMember): SimulatedProcess {
   const process = world.process(`${member.host}-reader`);
@@ -43,7 +53,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   const { scheduler, random } = process;
   const walrus = await openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random });
   const storage = new WalrusLogStorage(walrus);
-  const { compactedIndex, lastIndex } = await storage.load(group);
+  const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];
   for (let from = compactedIndex + 1; from <= lastIndex; ) {
     const read = await storage.read(group, from, lastIndex, readBytesMax);
@@ -52,5 +62,5 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
     from += read.length;
   }
   await walrus.close();
-  return { compactedIndex, lastIndex, entries };
+  return { hardState, compactedIndex, lastIndex, entries };
 }

@@ -9,8 +9,9 @@ import { isExcused } from "../nemesis/trouble.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { SnapshotContents } from "../oracles/snapshot-contents.js";
 import { StateDigests } from "../oracles/state-digests.js";
-import { OracleViolation } from "../oracles/violation.js";
+import { OracleViolation, stackOf } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
+import type { ServiceGuard } from "../service/service-guard.js";
 import { detailOf } from "./detail.js";
 import type { Marks } from "./marks.js";
 
@@ -20,6 +21,7 @@ export interface WatchParts {
   readonly oracle: RaftOracle;
   readonly ledger: WriteLedger;
   readonly marks: Marks;
+  readonly guard: ServiceGuard | undefined;
   /** Null where states are not compared. */
   readonly digest: ((machine: StateMachine) => string) | null;
   /** Whether equal states give equal snapshots. */
@@ -46,7 +48,7 @@ export function watchMembers(parts: WatchParts): MemberObserver {
     try {
       look();
     } catch (error) {
-      record(error instanceof OracleViolation ? error : new OracleViolation("oracle", String(error)));
+      record(error instanceof OracleViolation ? error : new OracleViolation("oracle", stackOf(error)));
     }
   };
   /** A node is gone, of itself: is its disk to blame? */
@@ -57,6 +59,7 @@ export function watchMembers(parts: WatchParts): MemberObserver {
     nemesis().attend(member);
   };
   return {
+    guarded: (id, machine) => parts.guard?.machine(id, machine) ?? machine,
     applied: (id, command, index) =>
       judge(() => {
         ledger.applied(id, command, index);

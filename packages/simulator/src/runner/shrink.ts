@@ -47,6 +47,7 @@ const milder: readonly Partial<ClusterPlan>[] = [
   { clients: 1, remoteClients: 0 },
   { clients: 2, remoteClients: 0 },
   { remoteClients: 0 },
+  { burstMax: 1 },
   { keys: 1 },
   { learners: 0, spares: 0 },
   { meanMsBetweenShipments: 0 },

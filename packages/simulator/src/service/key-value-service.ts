@@ -1,5 +1,6 @@
 import { type Consistency, type KeyValueClient, type KeyValueStore, keyValueClient, keyValueStore, type Replicated } from "@octopii/core";
 import { type StoreInput, type StoreOutput, storeModel } from "../linearizability/index.js";
+import { hashBytes } from "../oracles/entry-hash.js";
 import type { SimulatedService, Workload } from "./service.js";
 
 const encoder = new TextEncoder();
@@ -23,7 +24,7 @@ export function keyValueService({ keys, valueBytes }: KeyValueSizes): SimulatedS
     digest: (machine) =>
       (machine as KeyValueStore)
         .entries()
-        .map(([key, value]) => `${key}=${decoder.decode(value)}`)
+        .map(([key, value]) => `${key}=${hashBytes(value)}`)
         .join("\n"),
   };
 }
@@ -40,12 +41,23 @@ function workload(names: readonly string[], padding: string): Workload<StoreInpu
     model: storeModel(),
     finalReads: () => names.map((key) => ({ kind: "get", key })),
     markOfInput: (input) => (input.kind === "put" ? markIn(input.value) : null),
-    markOfCommand: (command) => markIn(decoder.decode(command)),
+    markOfCommand: (command) => markIn(tailOf(command)),
   };
 }
 
 /** Each value ends with a `v` and a number of its own. */
-const markIn = (text: string): string | null => /v\d+$/.exec(text)?.[0] ?? null;
+const markIn = (text: string): string | null => /v\d+$/.exec(text.slice(-20))?.[0] ?? null;
+
+/** The digits at the end of `bytes` and the byte before them, as text: all that a mark can be in, however long the value. */
+function tailOf(bytes: Uint8Array): string {
+  let tail = "";
+  for (let at = bytes.length - 1; at >= 0; at--) {
+    const character = String.fromCharCode(bytes[at] as number);
+    tail = character + tail;
+    if (character < "0" || character > "9") break;
+  }
+  return tail;
+}
 
 async function call(cluster: Replicated, input: StoreInput, consistency: Consistency): Promise<StoreOutput> {
   const kv: KeyValueClient = keyValueClient(cluster);

@@ -1,4 +1,4 @@
-import type { Consistency, Replicated, StateMachine } from "@octopii/core";
+import type { Consistency, Rejection, Replicated, StateMachine } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 import type { Model } from "../linearizability/index.js";
 
@@ -24,9 +24,11 @@ export interface Workload<Input, Output> {
   /** What one correct copy of the data would do. The history of each run is checked against it; with unique values, wrong answers are found. */
   // biome-ignore lint/suspicious/noExplicitAny: a model's state is its own affair, and cannot be named where models of all sorts fit
   readonly model?: Model<any, Input, Output>;
+  /** The answer that the model is to judge where `call` has thrown a `Rejection`. Default: with a model, any refusal makes the run fail. */
+  outputOfRefusal?(input: Input, rejection: Rejection): Output;
   /** Asked once more when all is healed: reads of all that there is. Default: nothing. */
   finalReads?(): readonly Input[];
-  /** What tells a write from every other, or null for what is none. With `markOf`, each acknowledged write must be on every member, once. */
+  /** What tells a write from every other, or null for what is none. Only with `markOfCommand`. Default: writes are counted by their bytes. */
   markOfInput?(input: Input): string | null;
   /** The mark of a command, or null. It is also asked of what stands in the log: there, a command that was sent in a session comes last. */
   markOfCommand?(command: Uint8Array): string | null;
@@ -41,4 +43,6 @@ export interface SimulatedService<Input, Output> {
   digest?(machine: StateMachine): string;
   /** Whether equal states give equal snapshots, to the byte, so that they can be compared. Default: false. */
   readonly comparesSnapshots?: boolean;
+  /** Whether every call of the state machine and every proposal is watched, as a user's are. Default: false. */
+  readonly isGuarded?: boolean;
 }

@@ -1,5 +1,7 @@
-import type { TraceRecord } from "@octopii/testing";
+import type { RunRecord } from "../run/narrator.js";
 import type { ClusterRunResult } from "../run/options.js";
+import { sizeOf } from "../run/size.js";
+import { drawing } from "./drawing.js";
 import { lanesOf } from "./lanes.js";
 import { script } from "./script.js";
 import { style } from "./style.js";
@@ -7,7 +9,7 @@ import { style } from "./style.js";
 /** What a page shows. */
 export interface PageContent {
   readonly result: ClusterRunResult;
-  readonly records: readonly TraceRecord[];
+  readonly records: readonly RunRecord[];
 }
 
 /**
@@ -15,9 +17,11 @@ export interface PageContent {
  * promise that was broken. It can be zoomed, filtered and stepped through.
  */
 export function renderPage({ result, records }: PageContent): string {
-  const { seed, profile, failure, nodes, operations, acknowledged } = result;
-  const title = `seed ${seed} of ${profile}: ${nodes} nodes, ${operations} operations, ${acknowledged} acknowledged`;
-  const verdict = failure === null ? "every promise was kept" : failure.message;
+  const { seed, profile, failure } = result;
+  const title = `seed ${seed} of ${profile}: ${sizeOf(result)}`;
+  const [verdict = "", ...reasons] = (failure?.message ?? "every promise was kept").split("\n");
+  const why =
+    reasons.length === 0 ? "" : `<details id="why" open><summary>why</summary><pre>${escapeHtml(reasons.join("\n"))}</pre></details>`;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -33,17 +37,17 @@ export function renderPage({ result, records }: PageContent): string {
 </header>
 <div id="controls">
 <button id="back" title="one event back">←</button><button id="forth" title="one event on">→</button>
-<button id="all">everything</button><button id="culprit">violation</button>
+<button id="all">whole run</button><button id="culprit">violation</button>
 <input id="filter" type="search" placeholder="filter: n2, commit, fault:power…" aria-label="filter">
+<span id="keys">wheel, + −: zoom · drag: move · click: select · ← →: step · a: whole run · v: violation</span>
 <span id="groups"></span>
-<span id="keys">wheel: zoom · drag: move · ← →: step · a: everything · v: violation</span>
 </div>
 <main>
 <div id="lanes"><canvas></canvas></div>
-<aside id="side"><ol id="list"></ol><details><summary>plan and counts</summary><pre>${escapeHtml(JSON.stringify(result, null, 1))}</pre></details></aside>
+<aside id="side">${why}<ol id="list"></ol><details><summary>plan and counts</summary><pre>${escapeHtml(JSON.stringify(result, null, 1))}</pre></details></aside>
 </main>
 <script type="application/json" id="data">${escapeJson({ lanes: lanesOf(records) })}</script>
-<script>${script}</script>
+<script>"use strict";${drawing}${script}</script>
 </body>
 </html>
 `;

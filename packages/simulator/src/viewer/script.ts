@@ -1,199 +1,151 @@
-/** What runs in the page. Plain JavaScript for browsers: it knows nothing but the data that the page carries. */
+/** The half of the page's script that listens. Plain JavaScript for browsers: it knows nothing but the data that the page carries. */
 export const script: string = `
-"use strict";
-const data = JSON.parse(document.getElementById("data").textContent);
-const { nodes, events, spans, messages, end } = data.lanes;
-const canvas = document.querySelector("canvas");
-const list = document.getElementById("list");
-const label = 64, axis = 22, violationAt = events.findIndex((event) => event[4] === "violation");
-let from = 0, to = Math.max(end, 1), now = -1, drag = null, shown = [];
-const color = (name) => getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim();
-const groups = [...new Set(events.map((event) => event[4]))].sort();
-const chosen = new Set(groups.filter((group) => group !== "other"));
-let withPackets = false, text = "";
+const byId = (id) => document.getElementById(id);
+const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
+const { nodes, events, spans, messages, calls, periods, culprit, end } = JSON.parse(byId("data").textContent).lanes;
+const list = byId("list"), filter = byId("filter");
+const violationAt = events.findIndex((event) => event[4] === "violation");
+const groups = Object.keys(tints).filter((group) => group !== "violation" && events.some((event) => event[4] === group));
+const isAboutAudit = events[violationAt - 1]?.[4] === "audit" && !/^(linearizability|undecided|nothing acknowledged):/.test(events[violationAt][3]);
+const chosen = new Set(["violation", ...groups.filter((group) => group !== "other" && (group !== "audit" || isAboutAudit))]);
+let from = 0, to = 1, now = -1, drag = null, shown = [], isShown = [];
 
-const marks = { fault: "fault", disk: "fault", commit: "leader", vote: "candidate", role: "ink", log: "follower", client: "message",
-  operator: "message", process: "ink", violation: "bad", other: "faint" };
-
-const controls = document.getElementById("groups");
-for (const group of groups) addCheckbox(group, chosen.has(group), (on) => { if (on) chosen.add(group); else chosen.delete(group); });
-addCheckbox("packets", false, (on) => { withPackets = on; });
-function addCheckbox(name, checked, set) {
-  const box = Object.assign(document.createElement("input"), { type: "checkbox", checked });
-  box.onchange = () => { set(box.checked); refresh(); };
+for (const group of groups) {
+  const box = make("input", { type: "checkbox", name: group, checked: chosen.has(group) });
+  box.onchange = () => { if (box.checked) chosen.add(group); else chosen.delete(group); choose(); refresh(); };
   // The boxes are the legend as well.
-  box.style.accentColor = color(marks[name] ?? "message");
-  const element = document.createElement("label");
-  element.append(box, name);
-  controls.append(element);
+  box.style.accentColor = "var(--" + tints[group] + ")";
+  byId("groups").appendChild(make("label")).append(box, group);
 }
-document.getElementById("filter").oninput = (event) => { text = event.target.value.toLowerCase(); refresh(); };
 
-const x = (time) => label + ((time - from) / (to - from)) * (canvas.clientWidth - label);
-const timeAt = (px) => from + ((px - label) / (canvas.clientWidth - label)) * (to - from);
-const rows = nodes.length + 1;
-const height = () => Math.min(110, (canvas.clientHeight - axis) / rows);
-const y = (lane) => axis + ((lane < 0 ? nodes.length : lane) + 0.5) * height();
-const matches = ([, lane, kind, detail]) => text === "" || (kind + " " + detail + " " + (nodes[lane] ?? "world")).toLowerCase().includes(text);
+// Each operation that the verdict names leads to its call.
+const why = document.querySelector("#why pre");
+why?.replaceChildren(...why.textContent.split(/(called [0-9]+)/).map((part) => {
+  const call = calls.find(([called]) => events[called][3].split(/:| on /)[0] === part);
+  return call === undefined ? part : make("a", { textContent: part, onclick: () => reveal(call[0]) });
+}));
+
+// Where the state came from that gave the wrong answer: that may be long ago.
+const rebuilt = events.findLastIndex(([, node, kind], at) => at < culprit && node === events[violationAt][1] && /^node:restored?$/.test(kind));
+if (rebuilt >= 0) {
+  const [time, node, kind] = events[rebuilt];
+  const textContent = (kind === "node:restored" ? "restored a snapshot" : "started") + " at " + Math.round(time) + " ms";
+  why?.prepend("Answered by " + node + ", which last ", make("a", { id: "rebuilt", textContent, onclick: () => reveal(rebuilt) }), ".", make("br"));
+}
+
+function choose() {
+  const words = filter.value.toLowerCase().split(" ").filter(Boolean);
+  isShown = events.map(([, node, kind, detail, group]) =>
+    chosen.has(group) && words.every((word) => (node + " " + kind + " " + detail).toLowerCase().includes(word)));
+  shown = events.flatMap((_, at) => (isShown[at] ? [at] : []));
+}
+
+const wordsOf = ([, , kind, detail]) => (kind.startsWith("sent:") ? detail : kind + " " + detail);
 
 function refresh() {
-  shown = events.flatMap((event, at) => (chosen.has(event[4]) && matches(event) ? [at] : []));
-  fillList();
+  // Whoever searches, searches the whole run.
+  const visible = filter.value === "" ? shown.filter((at) => isInView(events[at][0])) : shown;
+  const center = Math.max(0, visible.findLastIndex((at) => at <= now));
+  list.replaceChildren(...visible.slice(Math.max(0, center - 250), center + 500).map((at) => {
+    const [time, node, , , group] = events[at];
+    const item = make("li", { className: (at === now ? "now " : "") + (at === violationAt || at === culprit ? "bad" : ""), onclick: () => go(at) });
+    item.append(...[["time", time.toFixed(3)], ["b", node], ["span", wordsOf(events[at])]].map(([tag, textContent]) => make(tag, { textContent })));
+    item.style.borderColor = "var(--" + tints[group] + ")";
+    return item;
+  }));
+  const more = visible.length - center - 500;
+  if (more > 0) list.appendChild(make("li", { onclick: () => go(visible[center + 500]) })).append(make("time"), make("b"), more + " more…");
+  list.querySelector(".now")?.scrollIntoView({ block: "center" });
   draw();
 }
 
-const tints = { leader: "leader", candidate: "candidate", preCandidate: "candidate", follower: "follower", paused: "faint" };
-
-function draw() {
-  const scale = devicePixelRatio || 1;
-  canvas.width = canvas.clientWidth * scale;
-  canvas.height = canvas.clientHeight * scale;
-  const pen = canvas.getContext("2d");
-  pen.scale(scale, scale);
-  pen.font = "11px system-ui, sans-serif";
-  drawAxis(pen);
-  drawSpans(pen);
-  drawMessages(pen);
-  drawEvents(pen);
-  drawLabels(pen);
-}
-
-function drawAxis(pen) {
-  const rough = (to - from) / 9, power = 10 ** Math.floor(Math.log10(rough));
-  const step = power * [1, 2, 5, 10].find((factor) => factor * power >= rough);
-  pen.strokeStyle = color("line");
-  pen.fillStyle = color("faint");
-  for (let time = Math.ceil(from / step) * step; time <= to; time += step) {
-    pen.beginPath(); pen.moveTo(x(time), axis); pen.lineTo(x(time), canvas.clientHeight); pen.stroke();
-    pen.fillText(step < 1 ? time.toFixed(3) + " ms" : Math.round(time) + " ms", x(time) + 3, 14);
-  }
-}
-
-function drawSpans(pen) {
-  for (const [lane, begin, finish, role, term] of spans) {
-    if (finish < from || begin > to || role === "down") continue;
-    const left = Math.max(label, x(begin)), width = Math.max(1, x(finish) - left), thick = role === "leader" ? 18 : 9;
-    pen.fillStyle = color(tints[role] ?? "faint");
-    pen.globalAlpha = role === "leader" ? 0.9 : 0.45;
-    pen.fillRect(left, y(lane) - thick / 2, width, thick);
-    pen.globalAlpha = 1;
-    const words = role === "follower" ? String(term) : role + " " + term;
-    if (width > pen.measureText(words).width + 8) {
-      pen.fillStyle = color(role === "leader" ? "ground" : "ink");
-      pen.fillText(words, left + 4, y(lane) + 4);
-    }
-  }
-}
-
-function drawMessages(pen) {
-  pen.strokeStyle = color("message");
-  pen.lineWidth = 1;
-  const lean = (to - from) / 60;
-  for (const [source, target, time, what] of messages) {
-    if (time < from || time > to || (what === "packet" ? !withPackets : !chosen.has("vote"))) continue;
-    pen.globalAlpha = what === "packet" ? 0.18 : 0.7;
-    const side = Math.sign(target - source);
-    pen.beginPath(); pen.moveTo(x(time - Math.min(lean, 0.6)), y(source) + 10 * side); pen.lineTo(x(time), y(target) - 10 * side); pen.stroke();
-  }
-  pen.globalAlpha = 1;
-}
-
-const offsets = { fault: -24, disk: -24, commit: 20, log: 26, vote: -16, client: 0, process: -32, role: 0, operator: 32, violation: 0, other: 32 };
-function drawEvents(pen) {
-  let drawn = 0;
-  for (const at of shown) {
-    const [time, lane, , , group] = events[at];
-    if (time < from || time > to || ++drawn > 20000) continue;
-    pen.fillStyle = color(marks[group]);
-    const size = group === "violation" ? 9 : group === "fault" ? 4 : 2.5;
-    pen.beginPath(); pen.arc(x(time), y(lane) + (offsets[group] / 80) * height(), size, 0, 7); pen.fill();
-  }
-  const point = events[now] ?? events[violationAt];
-  if (point === undefined) return;
-  pen.strokeStyle = color(point[4] === "violation" ? "bad" : "message");
-  pen.beginPath(); pen.moveTo(x(point[0]), axis); pen.lineTo(x(point[0]), canvas.clientHeight); pen.stroke();
-}
-
-function drawLabels(pen) {
-  pen.fillStyle = color("ground");
-  pen.fillRect(0, 0, label, canvas.clientHeight);
-  pen.fillStyle = color("ink");
-  [...nodes, "world"].forEach((name, lane) => pen.fillText(name, 14, y(lane) + 4));
-}
-
-function fillList() {
-  const visible = shown.filter((at) => events[at][0] >= from && events[at][0] <= to);
-  const center = Math.max(0, visible.findIndex((at) => at >= now));
-  list.replaceChildren(...visible.slice(Math.max(0, center - 250), center + 750).map((at) => {
-    const [time, lane, kind, detail, group] = events[at];
-    const item = document.createElement("li");
-    const cells = [["time", time.toFixed(3)], ["b", nodes[lane] ?? "world"], ["span", kind + " " + detail]];
-    item.append(...cells.map(([tag, words]) => Object.assign(document.createElement(tag), { textContent: words })));
-    item.className = (at === now ? "now " : "") + (group === "violation" ? "bad" : "");
-    item.onclick = () => go(at);
-    return item;
-  }));
-  list.querySelector(".now")?.scrollIntoView({ block: "center" });
-}
+function centerOn(time) { [from, to] = [time - (to - from) / 2, time + (to - from) / 2]; }
 
 function go(at) {
   now = at;
-  const time = events[at][0], width = to - from;
-  if (time < from || time > to) [from, to] = [time - width / 2, time + width / 2];
-  fillList();
-  draw();
+  if (!isInView(events[at][0])) centerOn(events[at][0]);
+  refresh();
+}
+
+// Goes to an event, whatever has hidden it.
+function reveal(at) {
+  const group = events[at][4];
+  if (!isShown[at]) filter.value = "";
+  if (!chosen.has(group)) document.getElementsByName(group)[0].click();
+  choose();
+  go(at);
 }
 
 function step(by) {
-  const place = shown.findIndex((at) => at >= now);
-  const next = shown[now < 0 ? 0 : Math.min(shown.length - 1, Math.max(0, place + by))];
+  const next = by > 0 ? shown.find((at) => at > now) : shown.findLast((at) => now < 0 || at < now);
   if (next !== undefined) go(next);
 }
 
-function zoom(factor, around) {
+function zoom(factor, around = now >= 0 && isInView(events[now][0]) ? events[now][0] : (from + to) / 2) {
   const width = Math.min(end * 1.1 + 1, Math.max(0.01, (to - from) * factor));
-  const share = (around - from) / (to - from);
-  from = around - width * share;
+  from = around - (width * (around - from)) / (to - from);
   to = from + width;
   refresh();
 }
 
-canvas.onwheel = (event) => { event.preventDefault(); zoom(event.deltaY > 0 ? 1.25 : 0.8, timeAt(event.offsetX)); };
+function all() { [from, to] = [0, Math.max(end * 1.01, 1)]; refresh(); }
+
+// Shows all of the call that is to blame, and about as many messages before the violation as can be read.
+function toViolation() {
+  if (violationAt < 0) return;
+  const time = events[violationAt][0];
+  const earlier = messages.filter(([at]) => at < violationAt).at(-40)?.[0] ?? 0;
+  const called = calls.find(([, returned]) => culprit >= 0 && returned === culprit)?.[0] ?? violationAt;
+  const width = Math.max(5, time - events[earlier][0], 1.2 * (time - events[called][0]));
+  [from, to] = [time - 1.05 * width, time + width / 4];
+  reveal(violationAt);
+}
+
+// The event whose dot, bar or arrow is under the pointer, if any.
+function pointedAt({ offsetX, offsetY }) {
+  let best, least = 8;
+  for (const [at, x1, y1, x2, y2] of targets) {
+    const [dx, dy, px, py] = [x2 - x1, y2 - y1, offsetX - x1, offsetY - y1];
+    const share = Math.min(1, Math.max(0, (px * dx + py * dy) / (dx * dx + dy * dy || 1)));
+    const distance = Math.hypot(px - share * dx, py - share * dy);
+    if (distance <= least) [best, least] = [at, distance];
+  }
+  return best;
+}
+
+const shareOf = ({ offsetX }) => (offsetX - margin) / (wide - margin);
+canvas.onwheel = (event) => { event.preventDefault(); zoom(event.deltaY > 0 ? 1.25 : 0.8, from + shareOf(event) * (to - from)); };
 canvas.onpointerdown = (event) => { drag = { px: event.offsetX, from, to, moved: false }; canvas.setPointerCapture(event.pointerId); };
 canvas.onpointermove = (event) => {
-  if (drag === null) return;
-  const shift = ((event.offsetX - drag.px) / (canvas.clientWidth - label)) * (drag.to - drag.from);
+  if (drag === null) {
+    const pointed = events[pointedAt(event)];
+    canvas.title = pointed === undefined ? "" : pointed[1] + " " + wordsOf(pointed);
+    return;
+  }
+  const shift = ((event.offsetX - drag.px) / (wide - margin)) * (drag.to - drag.from);
   drag.moved ||= Math.abs(event.offsetX - drag.px) > 3;
   [from, to] = [drag.from - shift, drag.to - shift];
   draw();
 };
 canvas.onpointerup = (event) => {
-  const clicked = drag !== null && !drag.moved;
+  const clicked = drag !== null && !drag.moved, at = clicked ? pointedAt(event) : undefined;
   drag = null;
-  fillList();
-  if (!clicked || shown.length === 0) return;
-  const time = timeAt(event.offsetX);
-  const distance = (at) => Math.abs(events[at][0] - time) + (Math.abs(y(events[at][1]) - event.offsetY) / height()) * (to - from) / 40;
-  go(shown.reduce((best, at) => (distance(at) < distance(best) ? at : best), shown[0]));
+  if (clicked && event.offsetY < overview) centerOn(shareOf(event) * end);
+  if (at === undefined) refresh(); else go(at);
 };
-const all = () => { [from, to] = [0, Math.max(end, 1)]; refresh(); };
-document.getElementById("all").onclick = all;
-document.getElementById("back").onclick = () => step(-1);
-document.getElementById("forth").onclick = () => step(1);
-const toViolation = () => {
-  if (violationAt < 0) return;
-  const time = events[violationAt][0];
-  [from, to] = [time - 150, time + 20];
-  now = violationAt;
-  refresh();
-};
-document.getElementById("culprit").onclick = toViolation;
-document.getElementById("culprit").disabled = violationAt < 0;
+filter.oninput = () => { choose(); refresh(); };
+byId("all").onclick = all;
+byId("back").onclick = () => step(-1);
+byId("forth").onclick = () => step(1);
+byId("culprit").onclick = toViolation;
+byId("culprit").disabled = violationAt < 0;
 addEventListener("keydown", (event) => {
-  if (event.target.type === "search") return;
-  const keys = { ArrowLeft: () => step(-1), ArrowRight: () => step(1), "+": () => zoom(0.6, (from + to) / 2), "-": () => zoom(1.6, (from + to) / 2), a: all, v: toViolation };
+  if (event.target === filter || event.ctrlKey || event.metaKey || event.altKey) return;
+  const keys = { ArrowLeft: () => step(-1), ArrowRight: () => step(1), "+": () => zoom(0.6), "-": () => zoom(1.6), a: all, v: toViolation };
   keys[event.key]?.();
 });
-addEventListener("resize", draw);
-if (violationAt < 0) refresh(); else toViolation();
+new ResizeObserver(draw).observe(canvas);
+matchMedia("(prefers-color-scheme: dark)").onchange = draw;
+choose();
+if (violationAt < 0) all(); else toViolation();
 `;

@@ -19,6 +19,9 @@ const { tuning } = planOf({ seed: 1 });
 
 /** What a kind needs besides, to have anything to strike. */
 const conditions: Partial<Record<FaultKind, Partial<ClusterPlan>>> = {
+  suspend: { tuning: {} },
+  majorityRing: { nodes: 5 },
+  splitAtJoint: { changes: ["replace"], spares: 3, learners: 0, meanMsBetweenChanges: 100 },
   // Whoever was cut off for a while finds the log gone that it lacks, and gets a snapshot.
   powerAtRestore: {
     faults: ["powerAtRestore", "isolate"],
@@ -54,6 +57,11 @@ it("counts no fault whose moment never came", { timeout: 60_000 }, async () => {
   expect(await runCluster({ seed: 1, plan })).toMatchObject({ faults: {}, armed: { powerAtRestore: 2 }, failure: null });
 });
 
+it("counts no ring in which everybody is everybody's neighbour", { timeout: 60_000 }, async () => {
+  const { faults } = await runCluster({ seed: 1, plan: { ...quiet, operations, learners: 0, faults: ["majorityRing"] } });
+  expect(faults).toEqual({});
+});
+
 it("loses no more disks for good than a minority of the founders can", { timeout: 60_000 }, async () => {
   const faults: FaultKind[] = ["wipedDisk", "rotAtRest", "misdirectedWrite"];
   const { faults: counts, failure } = await runCluster({ seed: 5, plan: { ...quiet, nodes: 5, faults, repairs: false } });
@@ -71,4 +79,20 @@ it("does not blame a node for a snapshot that its disk has put elsewhere", { tim
     const { failure } = await runCluster({ seed, plan: { ...plan, faults: ["misdirectedWrite"] } });
     expect(failure).toBeNull();
   }
+});
+
+it.each([
+  ["wipedDisk", "a wiped node was disowned"],
+  ["duplicateNode", "a double was disowned"],
+  ["rotAtRest", "a node refused a damaged disk"],
+  ["misdirectedWrite", "a node refused a damaged disk"],
+  ["staleBackup", "a node ran on a stale backup"],
+] as const)("starts a node after %s, and %s", { timeout: 120_000 }, async (kind, mark) => {
+  let count = 0;
+  for (let seed = 1; seed <= 10 && count === 0; seed++) {
+    const { reached, failure } = await runCluster({ seed, plan: { ...quiet, operations, faults: [kind], repairs: false } });
+    expect(failure).toBeNull();
+    count = reached[mark] ?? 0;
+  }
+  expect(count).toBeGreaterThan(0);
 });

@@ -1,5 +1,9 @@
+import { createSimulation } from "@octopii/testing";
+import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
+import { logDirectory } from "../../src/cluster/simulated-member.js";
 import { RaftOracle } from "../../src/index.js";
+import { holdsRecord } from "../../src/run/stored-logs.js";
 import { configurationOf, entry, Group } from "./group.js";
 
 /** A group of three whose disks hold what they are told to hold: nothing, at first, of whoever is in `late`. */
@@ -39,6 +43,22 @@ describe("durable before promised", () => {
     expect(() => group.commit(1, 2)).toThrow(/durable before promised: node 1 committed entry 2/);
   });
 
+  it("takes no earlier command for a later one that is the same", async () => {
+    await prepareWalrus();
+    const world = createSimulation({ seed: 1 });
+    const { fileSystem, scheduler, random, disk } = world.process("n1");
+    const wal = await world.runUntilSettled(openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random }));
+    const same = Buffer.from("the same");
+    await world.runUntilSettled(wal.appendBatch([{ topic: "t", append: Array.from({ length: 300 }, () => same) }]));
+    for (let index = 1; index <= 301; index++) expect(holdsRecord(disk, same, index)).toBe(index <= 300);
+
+    const oracle = new RaftOracle(configurationOf([1, 2, 3]), { holds: (_id, _bytes, index) => index !== 2 });
+    const group = new Group([1, 2, 3], [1, 2, 3], oracle);
+    group.elect(1, 1, [2]);
+    for (const id of [1, 2]) group.append(id, entry(1, 1, "a"), entry(2, 1, "a"));
+    expect(() => group.commit(1, 2)).toThrow(/durable before promised/);
+  });
+
   it("asks no old vote of those who have moved on, and no entry of those who have a snapshot instead", () => {
     const { group } = groupWith(new Set([3]));
     group.wake(2, { currentTerm: 5, votedFor: 0, commitIndex: 0 });
@@ -47,5 +67,24 @@ describe("durable before promised", () => {
     group.vote(2, 6, 1);
     group.tell(1, { type: "role", role: "leader", term: 6, leaderId: 1 });
     expect(group.oracle.latestTermLedBy(1)).toBe(6);
+  });
+});
+
+describe("durable before applied", () => {
+  it("is broken by who applies what only the disks of others hold", () => {
+    const { group } = groupWith(new Set([3]));
+    const entries = group.run(8);
+    group.append(3, ...entries);
+    group.commit(3, 8);
+    expect(() => group.apply(3, ...entries)).toThrow(/durable before applied: node 3 applied entry 8/);
+  });
+
+  it("asks no entry of a log that a snapshot has replaced meanwhile", () => {
+    const { group } = groupWith(new Set([3]));
+    const entries = group.run(9).slice(0, 8);
+    group.append(3, ...entries);
+    group.commit(3, 8);
+    group.snapshot(3, "restoring", { index: 9, term: 1, configuration: configurationOf([1, 2, 3]) });
+    expect(() => group.apply(3, ...entries)).not.toThrow();
   });
 });

@@ -65,3 +65,13 @@ function encode(amount: number): Uint8Array {
 }
 
 const decode = (bytes: Uint8Array): number => new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
+
+/** Clients of a bank that must refuse these deposits, and no others. */
+export function refusable(isRefused: (amount: number) => boolean): Workload<BankInput, number> {
+  const refused = -1;
+  const step: typeof model.step = (balance, input, output) => {
+    if (input === "balance" || !isRefused(input.deposit)) return model.step(balance, input, output);
+    return output === undefined || output === refused ? balance : null;
+  };
+  return { ...bankWorkload, model: { ...model, step }, outputOfRefusal: () => refused };
+}

@@ -1,6 +1,6 @@
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { type ClusterPlan, planOf, simulate } from "../../src/index.js";
+import { type ClusterPlan, faultKinds, planOf, simulate } from "../../src/index.js";
 import { Account, bankWorkload } from "./bank.js";
 
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
@@ -64,5 +64,33 @@ describe("a plan that is given in part", () => {
       const { failure } = await simulate({ seed, stateMachine, workload: bankWorkload, operations: 20 });
       expect(failure).toBeNull();
     }
+  });
+});
+
+describe("what is asked for", () => {
+  const options = { seed: 1, nodes: 1, operations: 1, stateMachine: () => new Account(), workload: bankWorkload };
+
+  it("is done in every seed, if it is changes of the membership", () => {
+    for (const { changes } of plans({ changes: ["voter", "remove"] })) expect(changes).toEqual(["voter", "remove"]);
+  });
+
+  it("leaves packets and clocks alone, if it is no faults", () => {
+    for (const plan of [...plans({ faults: [] }), ...seeds.map((seed) => planOf({ seed, profile: "calm" }))])
+      expect(plan).toMatchObject({ lossPerMillion: 0, duplicatePerMillion: 0, clockSkewMax: 0 });
+    expect(planOf({ seed: 1, plan: { faults: [], lossPerMillion: 5 } }).lossPerMillion).toBe(5);
+  });
+
+  it("has lost disks in some seeds and new voters in others, if it is all faults", async () => {
+    const results = await Promise.all(seeds.slice(0, 12).map((seed) => simulate({ ...options, seed, faults: faultKinds })));
+    expect(results.flatMap(({ plan }) => [...plan.faults, ...plan.changes])).toEqual(expect.arrayContaining(["wipedDisk", "voter"]));
+  });
+
+  it.each<[object, RegExp]>([
+    [{ fault: [], profile: "calm" }, /no fault in the options; there is no profile in/],
+    [{ workload: undefined, stateMachine: new Account() }, /stateMachine must be of type function, not object; workload must be/],
+    [{ workload: { model: {} } }, /workload.next must .* workload.model.step must/],
+    [{ workload: { ...bankWorkload, markOfInput: () => "x" } }, /both markOfInput and markOfCommand/],
+  ])("is refused where it makes no sense: %j", async (wrong, words) => {
+    await expect(simulate({ ...options, ...wrong })).rejects.toMatchObject({ name: "RangeError", message: expect.stringMatching(words) });
   });
 });

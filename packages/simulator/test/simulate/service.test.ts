@@ -1,7 +1,7 @@
-import { CoreError, Rejection } from "@octopii/core";
+import { type ApplyContext, CoreError, Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type SimulateOptions, simulate } from "../../src/index.js";
-import { Account, type BankInput, bankWorkload } from "./bank.js";
+import { Account, type BankInput, bankWorkload, refusable } from "./bank.js";
 
 const options: SimulateOptions<BankInput, number> = {
   seed: 1,
@@ -78,5 +78,25 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
     const { failure, acknowledged } = await simulate({ ...options, workload: { ...bankWorkload, next: (): BankInput => "balance" } });
     expect(failure).toBeNull();
     expect(acknowledged).toBeGreaterThan(options.operations ?? 0);
+  });
+});
+
+describe("an answer", () => {
+  it("that is a refusal without a reason is found out", async () => {
+    class Moody extends Account {
+      override apply(command: Uint8Array, context?: ApplyContext): Uint8Array {
+        if ((context?.index ?? 0) % 2 === 1) throw new Rejection("No funds.");
+        return super.apply(command);
+      }
+    }
+    const moody = { ...options, stateMachine: () => new Moody() };
+    expect((await simulate(moody)).failure?.message).toMatch(/^refusal: .*No funds.*outputOfRefusal/);
+    expect((await simulate({ ...moody, workload: refusable(() => false) })).failure?.oracle).toBe("linearizability");
+  });
+
+  it("may be stale if it was asked for so", async () => {
+    const call: typeof bankWorkload.call = (cluster, input) => bankWorkload.call(cluster, input, "stale");
+    const plan = { remoteClients: 0, clients: 6, meanDelayMs: 5, operations: 100 };
+    expect((await simulate({ ...options, plan, workload: { next: bankWorkload.next, call } })).failure).toBeNull();
   });
 });

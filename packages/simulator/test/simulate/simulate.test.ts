@@ -1,7 +1,7 @@
 import { Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type ClusterRunResult, explain, type SimulateOptions, simulate } from "../../src/index.js";
-import { Account, type BankInput, bankWorkload } from "./bank.js";
+import { Account, type BankInput, bankWorkload, refusable } from "./bank.js";
 
 /** Snapshots after every third entry, so that they are restored often. */
 const plan = { tuning: { snapshotEntries: 3, tailEntries: 0 }, clients: 2 };
@@ -62,7 +62,12 @@ describe("a user's state machine", () => {
   });
 
   it("has its failure made smaller, and drawn", { timeout: 120_000 }, async () => {
-    const options = { ...bank(1, () => new Account((balance) => balance - 0.01)), digest: () => "not compared" };
+    class Forgetful extends Account {
+      override query(): Uint8Array {
+        return new Account().query();
+      }
+    }
+    const options = bank(1, () => new Forgetful());
     const failed = await firstFailure(options);
     const { result, page } = await explain({ ...options, seed: failed.seed }, failed, 30);
     expect(result).toMatchObject({ seed: failed.seed, failure: { oracle: failed.failure?.oracle } });
@@ -72,7 +77,10 @@ describe("a user's state machine", () => {
 
   it("may refuse commands: to its clients that is an answer, and no write that failed", { timeout: 60_000 }, async () => {
     for (let seed = 1; seed <= 3; seed++) {
-      const result = await simulate({ ...bank(seed, () => new PickyAccount()), workload: { ...bankWorkload, ...marks } });
+      const result = await simulate({
+        ...bank(seed, () => new PickyAccount()),
+        workload: { ...refusable((amount) => amount % 2 === 1), ...marks },
+      });
       expect(result).toMatchObject({ seed, failure: null });
     }
   });

@@ -1,14 +1,15 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { renderPage, runCluster } from "../../src/index.js";
+import { type RunRecord, renderPage, runCluster } from "../../src/index.js";
 import { lanesOf } from "../../src/viewer/lanes.js";
 
 it("shows each node's roles from its start to its death", () => {
-  const records: TraceRecord[] = [
+  const records: RunRecord[] = [
     { time: 0, node: "n2", kind: "process:start", detail: 1 },
     { time: 0, node: "n10", kind: "process:start", detail: 1 },
     { time: 5, node: "n2", kind: "raft:candidate", detail: 1 },
-    { time: 6, node: "n10", kind: "node:vote", detail: "yes to n2, vote of term 1" },
+    { time: 5, node: "n2", kind: "sent:RequestVote", detail: "vote?, term 1", peer: "n10" },
+    { time: 6, node: "n10", kind: "received:RequestVote", detail: "vote?, term 1", peer: "n2" },
     { time: 7, node: "n2", kind: "raft:leader", detail: 1 },
     { time: 9, node: "n2", kind: "process:crash", detail: 1 },
     { time: 10, node: "world", kind: "violation", detail: "commit: lost" },
@@ -21,8 +22,8 @@ it("shows each node's roles from its start to its death", () => {
     [0, 7, 9, "leader", 1],
     [0, 9, 10, "down", 1],
   ]);
-  expect(messages).toEqual([[0, 1, 6, "asks for a vote: yes to n2, vote of term 1"]]);
-  expect(events[events.length - 1]).toEqual([10, -1, "violation", "commit: lost", "violation"]);
+  expect(messages).toEqual([[3, "n10", 6, "vote?"]]);
+  expect(events[events.length - 1]).toEqual([10, "world", "violation", "commit: lost", "violation"]);
   expect(end).toBe(10);
 });
 
@@ -40,6 +41,34 @@ it("shows a leader that was paused as the leader that it still takes itself for"
   ];
   const { spans } = lanesOf(kinds.map((kind, time) => at(time, kind)));
   expect(spans.map(([, , , role]) => role)).toEqual(["follower", "leader", "paused", "leader", "paused", "down", "follower"]);
+});
+
+it("tells which of several equal messages never arrived", () => {
+  const sent = (time: number): RunRecord => ({ time, node: "n1", kind: "sent:Heartbeat", detail: "heartbeat", peer: "n2" });
+  const received = (time: number): RunRecord => ({ time, node: "n2", kind: "received:Heartbeat", detail: "heartbeat", peer: "n1" });
+  const { messages } = lanesOf([sent(1), sent(2), sent(3), received(4), received(5), sent(6)]);
+  expect(messages.map(([, , arrival]) => arrival)).toEqual([null, 4, 5, null]);
+});
+
+it("shows how long faults last, and what is lost to them", () => {
+  const story: [string, string | number][] = [
+    ["net:fault", "clog n1>n2"],
+    ["net:fault", "clog n1>n2"],
+    ["net:heal", "clog n1>n2"],
+    ["strike:loss", 50],
+    ["strike:diskFull", 50],
+    ["strike:loss", 0],
+    ["aftermath", ""],
+    ["net:lost", "n2"],
+  ];
+  const { periods, events } = lanesOf(story.map(([kind, detail], time) => ({ time, node: "n1", kind, detail })));
+  expect(periods).toEqual([
+    [0, 2, "clog n1>n2"],
+    [1, 7, "clog n1>n2"],
+    [3, 5, "loss"],
+    [4, 6, "diskFull n1"],
+  ]);
+  expect(events.at(-1)).toEqual([7, "n1", "net:lost", "a packet from n2", "loss"]);
 });
 
 it("makes one page that nothing in it can break out of", async () => {

@@ -1,0 +1,33 @@
+import { Rejection, type StateMachine } from "@octopii/core";
+
+/** Sells each seat once. A command or a question is one byte, the seat. */
+export class Seats implements StateMachine {
+  protected sold: number[] = [];
+
+  apply([seat = 0]: Uint8Array): Uint8Array {
+    if (this.sold.includes(seat)) throw new Rejection(`Seat ${seat} is taken.`);
+    this.sold.push(seat);
+    return new Uint8Array();
+  }
+
+  query([seat = 0]: Uint8Array): Uint8Array {
+    return Uint8Array.of(this.sold.includes(seat) ? 1 : 0);
+  }
+
+  snapshot(): Uint8Array[] {
+    return [Uint8Array.from(this.sold)];
+  }
+
+  async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.sold = [];
+    for await (const chunk of chunks) this.sold.push(...chunk);
+  }
+}
+
+/** The same with a planted bug. */
+export class FaultySeats extends Seats {
+  override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await super.restore(chunks);
+    this.sold.pop();
+  }
+}
