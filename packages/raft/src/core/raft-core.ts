@@ -319,6 +319,7 @@ export class RaftCore {
     // The election timer runs on unless the vote is granted: whoever asks in vain, again and again, must not keep those from standing who could
     // win. Source: Raft figure 2, "followers".
     if (message.type === "RequestVote" && role !== "leader") raft.electionElapsedTicks = electionElapsedTicks;
+    if (isResponse(message) && raft.leaderId === 0) raft.skipElectionDelay();
     return true;
   }
 

@@ -222,6 +222,14 @@ export class Replica {
   }
 
   /**
+   * It has stood for election, and so has let the others go first, and was turned down. If it waited for them again, a member that knows nothing
+   * of it, and campaigns in vain, could be first in every term.
+   */
+  skipElectionDelay(): void {
+    this.electionElapsedTicks = Math.max(this.electionElapsedTicks, this.config.electionDelayTicks);
+  }
+
+  /**
    * After so many ticks without a leader's word it is time to campaign. Where nobody leads, a candidate may be at work: its question leaves when
    * its disk has it, and the answers when theirs do. On slow disks everybody would begin anew before that, or all at once; so the timeout, and
    * what it varies by, grow with what a write takes here. One that took long by way of exception does not count.

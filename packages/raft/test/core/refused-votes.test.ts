@@ -41,3 +41,24 @@ describe("a candidate that is refused", () => {
     expect(candidate.status).toMatchObject({ role: "leader", currentTerm: 8 });
   });
 });
+
+describe("a leader of low priority", () => {
+  // Found by the simulator, seed 1798172037144: each time that its delay was over, the other's term had run ahead again.
+  it("catches up with a member that knows nothing of it, and campaigns in vain without pre-votes", () => {
+    const configuration = { ...group([7]), learners: [3] };
+    const leader = new TestReplica(7, {
+      options: { ...asInPaper, electionDelayTicks: 50 },
+      configuration,
+      log: [1, 1],
+      hardState: { currentTerm: 1 },
+    });
+    const behind = new TestReplica(3, { options: asInPaper, log: [1], hardState: { currentTerm: 1 } });
+    for (let tick = 0; tick < 200; tick++) {
+      behind.step({ ticks: 1 });
+      behind.flush();
+      for (const message of [...leader.step({ ticks: 1 }), ...leader.flush()]) leader.answer(...behind.answer(message));
+    }
+    expect(leader.status.role).toBe("leader");
+    expect(behind.status).toMatchObject({ leaderId: 7, currentTerm: leader.status.currentTerm });
+  });
+});
