@@ -202,6 +202,7 @@ export function handleVoteResponse(raft: Replica, message: RequestVoteResponse |
   traceCount(raft, message);
   const result = raft.quorumVote((id) => raft.votes.get(id));
   if (result === "lost") raft.becomeFollower(raft.currentTerm, 0);
+  if (message.type === "RequestVoteResponse" && !message.granted) raft.skipElectionDelay();
   if (result !== "won") return;
   if (raft.role === "preCandidate") return askForVotes(raft, false);
   raft.becomeLeader();

@@ -62,3 +62,23 @@ describe("a leader of low priority", () => {
     expect(behind.status).toMatchObject({ leaderId: 7, currentTerm: leader.status.currentTerm });
   });
 });
+
+describe("a candidate of low priority", () => {
+  // Found by the simulator, seed 37953 of nightly: beside a long delay, chance was too little to change who was first in each term.
+  it.each([[[2, 3, 6]], [[2, 6]]])(
+    "gets out of step with a voter that knows nothing of it, and has always just voted for itself (%j)",
+    (voters) => {
+      const start = { options: { ...asInPaper, electionDelayTicks: 200 }, hardState: { currentTerm: 1 } };
+      const candidate = new TestReplica(6, { ...start, configuration: group(voters), log: [1, 1] });
+      const behind = new TestReplica(2, { ...start, log: [1] });
+      behind.step({ ticks: 100 });
+      for (let tick = 0; tick < 1_000 && candidate.status.role !== "leader"; tick++) {
+        behind.step({ ticks: 1 });
+        behind.flush();
+        const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
+        for (const message of sent) if (message.to === 2) candidate.answer(...behind.answer(message));
+      }
+      expect(candidate.status.role).toBe("leader");
+    },
+  );
+});
