@@ -9,6 +9,12 @@ import type { SingleRun } from "./run-one.js";
  */
 const heapFlags = ["--min-semi-space-size=64", "--initial-old-space-size=256", "--no-parallel-scavenge"];
 
+/** Between two runs no object of most classes is alive. V8 would forget their shapes then, and with them all the code that it has optimised for them. */
+const codeFlags = ["--retain-maps-for-n-gc=1000000", "--no-flush-bytecode"];
+
+/** Or the buffers of every ten runs cost a full collection. V8 complains of flags that it does not know, so only where this one was tried. */
+const bufferFlags = process.versions.node.startsWith("26.") ? ["--external-memory-accounted-in-global-limit"] : [];
+
 /** A thread that does one run at a time. */
 export class SeedThread {
   readonly #worker: Worker;
@@ -21,7 +27,7 @@ export class SeedThread {
    */
   constructor(program: URL, limitMs: number) {
     this.#limitMs = limitMs;
-    for (const flag of heapFlags) setFlagsFromString(flag);
+    for (const flag of [...heapFlags, ...codeFlags, ...bufferFlags]) setFlagsFromString(flag);
     this.#worker = new Worker(program, { resourceLimits: { maxYoungGenerationSizeMb: 192 } });
     this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
     this.#worker.on("error", (error: Error) => this.#finish(`the thread died: ${error.stack ?? error.message}`));
