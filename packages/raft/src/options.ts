@@ -9,13 +9,16 @@ export interface RaftCoreOptions {
   readonly electionTicks?: number;
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks?: number;
-  /** Asks for a vote first without raising the term, so that a node that was cut off does not depose a working leader. */
+  /**
+   * Asks for a vote first without raising the term, so that a node that was cut off does not depose a working leader. Where this is off, a node
+   * does so all the same while it has no leader and knows of a candidate with a newer log, or of one that is not among its voters.
+   */
   readonly preVote?: boolean;
   /** A leader that has not heard from a quorum for an election timeout steps down, and voters shield a live leader. */
   readonly checkQuorum?: boolean;
   /**
    * Ticks that this node waits on top of its election timeout before it campaigns: the lower its priority, the more. It orders elections
-   * among nodes that could all win, and can neither prevent one nor stop one: who was refused a vote stands again without it. At most 1,000.
+   * among nodes that could all win, and can neither prevent one nor stop one. At most 1,000.
    */
   readonly electionDelayTicks?: number;
   /**

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from "../messages.js";
+import type { Message, PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from "../messages.js";
 import type { Ballot, CampaignObstacle } from "../trace.js";
 import type { Index, Term } from "../types.js";
 import { hasUnappliedChange } from "./membership.js";
@@ -7,6 +7,7 @@ import { mustAbstain } from "./newcomer.js";
 import type { Replica } from "./replica.js";
 import { announceLeadership } from "./replication.js";
 import { stalledPart } from "./stall.js";
+import { isResponse } from "./well-formed.js";
 
 /** How a campaign began: `timeout` asks for pre-votes if so configured, `transfer` is the old leader's wish. */
 export type CampaignKind = "timeout" | "transfer";
@@ -21,7 +22,8 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null) return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
   raft.isCampaignOrdered = isOrdered;
-  const ballot: Ballot = kind === "timeout" && raft.config.preVote ? "preVote" : "vote";
+  const asksFirst = raft.config.preVote || (raft.hasBetterRival && !isOrdered);
+  const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
   raft.trace({ type: "campaign", kind, ballot, term: raft.currentTerm });
   if (ballot === "preVote") {
     raft.resetElectionTimer();
@@ -29,6 +31,21 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   } else {
     askForVotes(raft, kind === "transfer");
   }
+}
+
+/**
+ * A candidate with a newer log may be the only one who can win, and a candidate or leader whom this node does not ask hears nothing
+ * of its terms. Without pre-votes, this node could be first in every term, vote for itself, and keep the other out for ever. So it asks for
+ * pre-votes until it has a leader.
+ */
+export function noticeRival(raft: Replica, message: Message): void {
+  if (raft.leaderId !== 0 || isResponse(message)) return;
+  const { log, configuration } = raft;
+  const { from } = message;
+  const isCandidate = message.type === "RequestVote" || message.type === "PreVote";
+  const isAhead = isCandidate && (message.lastLogTerm - log.lastTerm || message.lastLogIndex - log.lastIndex) > 0;
+  const isAsked = configuration.voters.includes(from) || configuration.votersOutgoing.includes(from);
+  if (isAhead || !isAsked) raft.hasBetterRival = true;
 }
 
 /** Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each time, it would never come to its end. */
@@ -202,7 +219,6 @@ export function handleVoteResponse(raft: Replica, message: RequestVoteResponse |
   traceCount(raft, message);
   const result = raft.quorumVote((id) => raft.votes.get(id));
   if (result === "lost") raft.becomeFollower(raft.currentTerm, 0);
-  if (message.type === "RequestVoteResponse" && !message.granted) raft.skipElectionDelay();
   if (result !== "won") return;
   if (raft.role === "preCandidate") return askForVotes(raft, false);
   raft.becomeLeader();

@@ -20,6 +20,7 @@ import {
   isShieldingLeader,
   keepShield,
   mayCampaign,
+  noticeRival,
   orderCampaign,
   shieldTicks,
 } from "./election.js";
@@ -279,6 +280,7 @@ export class RaftCore {
     if (message.type === "Wake") return handleWake(raft, message);
     wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;
+    noticeRival(raft, message);
     if (message.term < raft.currentTerm) return this.#answerFromThePast(message);
     this.#dispatch(message);
   }
@@ -319,7 +321,6 @@ export class RaftCore {
     // The election timer runs on unless the vote is granted: whoever asks in vain, again and again, must not keep those from standing who could
     // win. Source: Raft figure 2, "followers".
     if (message.type === "RequestVote" && role !== "leader") raft.electionElapsedTicks = electionElapsedTicks;
-    if (isResponse(message) && raft.leaderId === 0) raft.skipElectionDelay();
     return true;
   }
 

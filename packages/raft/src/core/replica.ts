@@ -106,6 +106,8 @@ export class Replica {
   isElectionEnabled = true;
   /** On a candidate: it was told to campaign. Its election timer did not begin it, and does not end it when it is switched off. */
   isCampaignOrdered = false;
+  /** Since it last had a leader it has heard of somebody who is more likely to be the next. */
+  hasBetterRival = false;
   /** Someone was told to campaign at once in this term: from then on voters need not shield us. */
   shieldGivenUp = false;
   /**
@@ -222,14 +224,6 @@ export class Replica {
   }
 
   /**
-   * It has stood for election, and so has let the others go first, and was turned down. If it waited for them again, a member that knows nothing
-   * of it, and campaigns in vain, could be first in every term.
-   */
-  skipElectionDelay(): void {
-    this.electionElapsedTicks = Math.max(this.electionElapsedTicks, this.config.electionDelayTicks);
-  }
-
-  /**
    * After so many ticks without a leader's word it is time to campaign. Where nobody leads, a candidate may be at work: its question leaves when
    * its disk has it, and the answers when theirs do. On slow disks everybody would begin anew before that, or all at once; so the timeout, and
    * what it varies by, grow with what a write takes here. One that took long by way of exception does not count.
@@ -251,12 +245,14 @@ export class Replica {
     this.#reset(term);
     this.role = "follower";
     this.leaderId = leaderId;
+    if (leaderId !== 0) this.hasBetterRival = false;
     this.#traceRole();
   }
 
   /** As a follower: someone leads our term, or, by 0, nobody that we would wait for. */
   follow(leaderId: NodeId): void {
     this.leaderId = leaderId;
+    if (leaderId !== 0) this.hasBetterRival = false;
     this.trace({ type: "leader", term: this.currentTerm, leaderId });
   }
 
@@ -280,6 +276,7 @@ export class Replica {
     this.#reset(this.currentTerm);
     this.role = "leader";
     this.leaderId = this.id;
+    this.hasBetterRival = false;
     // A change may stand unapplied in what earlier leaders have left.
     this.pendingChangeIndex = this.log.lastIndex;
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);

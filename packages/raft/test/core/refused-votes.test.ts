@@ -82,3 +82,37 @@ describe("a candidate of low priority", () => {
     },
   );
 });
+
+describe("a voter that campaigns in vain without pre-votes", () => {
+  const start = { options: asInPaper, hardState: { currentTerm: 1 } };
+
+  it.each([
+    ["that it knows nothing of", group([1, 2, 3])],
+    ["that it takes for a learner", { ...group([1, 2, 3]), learners: [6] }],
+    ["that its own requests do not reach in time", group([2, 3, 6])],
+  ])("lets a slower candidate catch up %s", (_, configuration) => {
+    const slow = { ...asInPaper, electionTicks: 30 };
+    const candidate = new TestReplica(6, { ...start, options: slow, configuration: group([2, 3, 6]), log: [1, 1] });
+    const behind = new TestReplica(2, { ...start, configuration, log: [1] });
+    for (let tick = 0; tick < 4 * slow.electionTicks && candidate.status.role !== "leader"; tick++) {
+      behind.step({ ticks: 1 });
+      behind.flush();
+      const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
+      for (const message of sent) if (message.to === 2) candidate.answer(...behind.answer(message));
+    }
+    expect(candidate.status.role).toBe("leader");
+  });
+
+  it("asks for pre-votes only until it has had a leader", () => {
+    const behind = new TestReplica(2, { ...start, log: [1] });
+    const envelope = { group: 0, from: 3, to: 2, term: 2 };
+    const roleAtTimeout = (): string => {
+      while (behind.status.role === "follower") behind.step({ ticks: 1 });
+      return behind.status.role;
+    };
+    behind.answer({ ...envelope, type: "RequestVote", term: 1, lastLogIndex: 2, lastLogTerm: 1, leadershipTransfer: false });
+    expect(roleAtTimeout()).toBe("preCandidate");
+    behind.answer({ ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 });
+    expect(roleAtTimeout()).toBe("candidate");
+  });
+});
