@@ -9,7 +9,7 @@ import {
   type StateMachine,
 } from "@octopii/core";
 import type { FileSystem } from "@octopii/interfaces";
-import type { Index } from "@octopii/raft";
+import type { Index, Message } from "@octopii/raft";
 import type { IncomingOffer } from "@octopii/shipping-lane";
 import type { DiskOptions, SeededRandom, SimulatedProcess, World } from "@octopii/testing";
 import { withApply } from "../service/guarded-machine.js";
@@ -40,6 +40,7 @@ export interface MemberObserver {
   /** The member's state machine has been given a command. */
   applied(id: number, command: Uint8Array, index: number): void;
   event(id: number, event: NodeEvent): void;
+  sent(message: Message): void;
   /** The node is up; nothing has happened in it yet. */
   started(id: number, status: NodeStatus): void;
   startFailed(id: number, error: unknown): void;
@@ -57,6 +58,7 @@ interface NodeDifferences {
   readonly fileSystem?: FileSystem;
   readonly stateMachine?: StateMachine;
   readonly onEvent?: (event: NodeEvent) => void;
+  readonly onMessage?: MessageTap;
 }
 
 /** Why nobody may start a member's node: it left the cluster, its log is lost, or somebody is busy with its disk. */
@@ -196,13 +198,17 @@ export class SimulatedMember {
     if (this.outOfService !== null || (this.#node !== null && this.#process.state !== "dead")) return;
     this.disturb();
     if (this.#process.state === "dead") this.#process = this.#process.restart();
+    const process = this.#process;
     this.hasFailed = false;
     this.#stateMachine = this.#newStateMachine();
     const stateMachine = this.#watched(this.#observer.guarded(this.id, this.#stateMachine));
     const onEvent = (event: NodeEvent): void => this.#observer.event(this.id, event);
-    const node = this.#make(this.#process, { stateMachine, onEvent });
+    const onMessage: MessageTap = (direction, message) => {
+      this.#observer.onMessage?.(direction, message);
+      if (direction === "sent" && process.state !== "dead") this.#observer.sent(message);
+    };
+    const node = this.#make(process, { stateMachine, onEvent, onMessage });
     this.#node = node;
-    const process = this.#process;
     node.start().then(
       () => {
         this.hasTakenPart = true;
@@ -294,7 +300,7 @@ export class SimulatedMember {
     const timing = { requestTimeoutMs, snapshotStallMs, snapshotFlushMs: snapshotStallMs, shippingLane };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
     const listenAddress = differing.listenAddress ?? this.address;
-    const { onMessage } = this.#observer;
+    const { onMessage = this.#observer.onMessage } = differing;
     return createNode(
       { ...timing, ...this.#setup, listenAddress, id: this.id, cluster: clusterName, directory: dataDirectory },
       { stateMachine, clock, scheduler, random, fileSystem, transport, onEvent, onOffer, ...(onMessage && { onMessage }) },

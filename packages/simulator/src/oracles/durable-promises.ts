@@ -1,23 +1,12 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Entry, EntryKind, Index, Term } from "@octopii/raft";
+import type { Entry, Index, Term } from "@octopii/raft";
+import { type DiskWitness, entryRecord, voteRecord } from "./disk-witness.js";
 import type { ObservedReplica } from "./observed-replica.js";
 import { isQuorum } from "./quorum.js";
 import { OracleViolation } from "./violation.js";
 
-/** Looks at what is on the disks at this moment. */
-export interface DiskWitness {
-  /**
-   * Whether these bytes stand in the log of `node` on stable storage, or nobody can expect that of its disk any more.
-   * @param index - of the entry that they are: the same command may stand in a log many times.
-   */
-  holds(node: NodeId, bytes: Uint8Array, index?: Index): boolean;
-}
-
 /** Of so many entries, one is looked for on the disk of whoever applies it: to search costs, and who is early is so again and again. */
 const appliedSampling = 8;
-const recordVersion = 1;
-/** What stands for a kind in a record. Written down here once more, so that the code under test is not asked about itself. */
-const kindBytes: Readonly<Record<EntryKind, number>> = { command: 0, noop: 1, configuration: 2, founding: 3 };
 
 /**
  * RULE 1, durable before promised: at the moment when a leader counts acknowledgements as a commit, or votes as its election, the records that
@@ -72,34 +61,15 @@ export class DurablePromises {
     throw new OracleViolation("durable before applied", `node ${replica.id} applied entry ${index}, which is not on its own disk yet`);
   }
 
-  /** `leader` has won its election. */
-  elected({ id, currentTerm: term, taken }: ObservedReplica): void {
+  /** `leader` has won its election. @param votes - for whom each has voted in it. */
+  elected({ id, currentTerm: term, taken }: ObservedReplica, votes: ReadonlyMap<NodeId, NodeId>): void {
     const record = voteRecord(term, id);
     // Who is in a later term by now need not have kept an old vote.
     const holds = (voter: NodeId): boolean => (this.#replicas.get(voter)?.currentTerm ?? 0) > term || this.#witness.holds(voter, record);
-    if (isQuorum(taken.configuration, holds)) return;
+    if (isQuorum(taken.configuration, (voter) => votes.get(voter) === id && holds(voter))) return;
     throw new OracleViolation(
       "durable before promised",
       `node ${id} leads term ${term} by votes that are not on the disks of a quorum yet`,
     );
   }
-}
-
-function entryRecord({ kind, term, data }: Entry): Uint8Array {
-  const bytes = new Uint8Array(10 + data.length);
-  bytes[0] = recordVersion;
-  bytes[1] = kindBytes[kind];
-  new DataView(bytes.buffer).setBigUint64(2, BigInt(term), true);
-  bytes.set(data, 10);
-  return bytes;
-}
-
-/** How a hard state with this vote begins. */
-function voteRecord(term: Term, candidate: NodeId): Uint8Array {
-  const bytes = new Uint8Array(17);
-  bytes[0] = recordVersion;
-  const view = new DataView(bytes.buffer);
-  view.setBigUint64(1, BigInt(term), true);
-  view.setBigUint64(9, BigInt(candidate), true);
-  return bytes;
 }

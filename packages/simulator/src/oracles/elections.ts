@@ -30,6 +30,11 @@ export class Elections {
     return this.#elections.get(term)?.leader ?? 0;
   }
 
+  /** Who has voted for whom. */
+  votesIn(term: Term): ReadonlyMap<NodeId, NodeId> {
+    return this.#electionOf(term).votes;
+  }
+
   /** The latest term that `node` has led; 0 for none. */
   latestTermLedBy(node: NodeId): Term {
     let latest = 0;

@@ -1,12 +1,14 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration, Entry, Index, Term, TraceEvent } from "@octopii/raft";
+import type { Configuration, Entry, Index, Message, Term, TraceEvent } from "@octopii/raft";
 import type { TakenConfiguration } from "./configuration-history.js";
-import { type DiskWitness, DurablePromises } from "./durable-promises.js";
+import type { DiskWitness } from "./disk-witness.js";
+import { DurablePromises } from "./durable-promises.js";
 import { Elections } from "./elections.js";
 import { GroupHistory } from "./group-history.js";
 import { LogRules } from "./log-rules.js";
 import type { ObservedReplica } from "./observed-replica.js";
+import { SentPromises } from "./sent-promises.js";
 import { SnapshotRules } from "./snapshot-rules.js";
 import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
 import { OracleViolation } from "./violation.js";
@@ -22,7 +24,7 @@ const impossibleDrops: readonly string[] = ["notForUs", "malformed", "contradict
  * the paper, its sections on membership and compaction, and RULE 6). Each event costs O(1), however long the run: logs are compared by chain
  * hashes, not entry by entry.
  *
- * It hears what a replica appended. What reached its disk shows when a witness looks there as commits and elections are counted, and when the
+ * It hears what a replica appended. What reached its disk shows when a witness looks there as promises are sent and counted, and when the
  * process is killed: whatever was needed of it must be there when it wakes up.
  */
 export class RaftOracle {
@@ -33,6 +35,7 @@ export class RaftOracle {
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
   readonly #promises: DurablePromises | null;
+  readonly #sent: SentPromises | null;
   #settledIndex: Index = 0;
 
   /**
@@ -45,6 +48,7 @@ export class RaftOracle {
     this.#log = new LogRules(this.#history, this.#elections, this.#replicas);
     this.#snapshots = new SnapshotRules(this.#history);
     this.#promises = witness === null ? null : new DurablePromises(witness, this.#replicas);
+    this.#sent = witness === null ? null : new SentPromises(witness);
   }
 
   /** The highest index that any node has committed. */
@@ -95,11 +99,18 @@ export class RaftOracle {
   observe(node: NodeId, event: NodeEvent): void {
     if (event.type === "restore") {
       this.#replicas.set(node, wakeUp(node, event, this.#replicas, this.#history, this.#elections));
+      this.#sent?.wokeUp(node, event.hardState);
       return;
     }
     const replica = this.#replicas.get(node);
     if (replica === undefined) throw new OracleViolation("log", `node ${node} spoke before it was restored`);
     this.#dispatch(replica, event);
+  }
+
+  /** A node hands a message to the network. */
+  sent(message: Message): void {
+    const replica = this.#replicas.get(message.from);
+    if (replica !== undefined) this.#sent?.sent(replica, message);
   }
 
   /** The node has read its disk: with a snapshot, its state is that of `appliedIndex` already. Must come before it says anything else. */
@@ -117,7 +128,7 @@ export class RaftOracle {
         return this.#log.truncate(replica, event.index);
       case "role":
         this.#elections.role(replica, event.role, event.term, event.leaderId);
-        if (event.role === "leader") this.#promises?.elected(replica);
+        if (event.role === "leader") this.#promises?.elected(replica, this.#elections.votesIn(event.term));
         return;
       case "leader":
         return this.#elections.followed(replica, event.term, event.leaderId);
@@ -158,6 +169,7 @@ export class RaftOracle {
   #append(replica: ObservedReplica, entry: Entry): void {
     this.#log.append(replica, entry);
     this.#promises?.appended(replica, entry);
+    this.#sent?.appended(replica, entry);
   }
 
   #apply(replica: ObservedReplica, entry: Entry): void {

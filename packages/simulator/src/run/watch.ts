@@ -48,7 +48,7 @@ export function watchMembers(parts: WatchParts): MemberObserver {
     try {
       look();
     } catch (error) {
-      record(error instanceof OracleViolation ? error : new OracleViolation("oracle", stackOf(error)));
+      record(error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)));
     }
   };
   /** A node is gone, of itself: is its disk to blame? */
@@ -85,6 +85,7 @@ export function watchMembers(parts: WatchParts): MemberObserver {
       nemesis().observe(id, event);
       parts.clients().observe(id, event);
     },
+    sent: (message) => judge(() => oracle.sent(message)),
     started: (id, { appliedIndex }) =>
       judge(() => {
         oracle.started(id, appliedIndex);

@@ -34,6 +34,10 @@ describe("durable before promised", () => {
     }
   });
 
+  it("takes no disk for a vote whose node has given none", () => {
+    expect(() => groupWith(new Set([2])).group.elect(1, 1, [2])).toThrow(/durable before promised/);
+  });
+
   it("is broken by entries that are counted before they are written", () => {
     const late = new Set<number>();
     const { group } = groupWith(late);
@@ -67,6 +71,33 @@ describe("durable before promised", () => {
     group.vote(2, 6, 1);
     group.tell(1, { type: "role", role: "leader", term: 6, leaderId: 1 });
     expect(group.oracle.latestTermLedBy(1)).toBe(6);
+  });
+});
+
+describe("a promise that no quorum needs", () => {
+  const envelope = { group: 0, from: 3, to: 1, term: 1 };
+  const vote = { ...envelope, type: "RequestVoteResponse", granted: true } as const;
+
+  it("must not be a vote that is not on the disk", () => {
+    const { oracle } = groupWith(new Set([3])).group;
+    oracle.sent({ ...vote, granted: false });
+    expect(() => oracle.sent(vote)).toThrow(/node 3 sent its vote in term 1/);
+  });
+
+  it("must not be of an entry that is not on the disk", () => {
+    const { group } = groupWith(new Set([3]));
+    group.append(3, ...group.run(2));
+    const answer = { ...envelope, type: "AppendEntriesResponse", index: 2, hintIndex: 0, hintTerm: 0 } as const;
+    group.oracle.sent({ ...answer, rejected: true });
+    expect(() => group.oracle.sent({ ...answer, rejected: false })).toThrow(/node 3 acknowledged entry 2/);
+  });
+
+  it("must outlive a restart", () => {
+    const { group } = groupWith(new Set());
+    group.oracle.sent(vote);
+    group.wake(3, { currentTerm: 1, votedFor: 1, commitIndex: 0 });
+    expect(() => group.wake(3, { currentTerm: 1, votedFor: 0, commitIndex: 0 })).toThrow(/without the vote that it sent/);
+    expect(() => group.wake(3, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(/told of term 1 and woke up in term 0/);
   });
 });
 
