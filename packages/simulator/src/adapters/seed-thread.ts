@@ -15,6 +15,9 @@ const codeFlags = ["--retain-maps-for-n-gc=1000000", "--no-flush-bytecode"];
 /** Or the buffers of every ten runs cost a full collection. V8 complains of flags that it does not know, so only where this one was tried. */
 const bufferFlags = process.versions.node.startsWith("26.") ? ["--external-memory-accounted-in-global-limit"] : [];
 
+/** Thirty times what a run keeps alive: what grows without bound, in a run or from run to run, ends the thread, and its seed fails. */
+const resourceLimits = { maxYoungGenerationSizeMb: 192, maxOldGenerationSizeMb: 1_024 };
+
 /** A thread that does one run at a time. */
 export class SeedThread {
   readonly #worker: Worker;
@@ -28,7 +31,7 @@ export class SeedThread {
   constructor(program: URL, limitMs: number) {
     this.#limitMs = limitMs;
     for (const flag of [...heapFlags, ...codeFlags, ...bufferFlags]) setFlagsFromString(flag);
-    this.#worker = new Worker(program, { resourceLimits: { maxYoungGenerationSizeMb: 192 } });
+    this.#worker = new Worker(program, { resourceLimits });
     this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
     this.#worker.on("error", (error: Error) => this.#finish(`the thread died: ${error.stack ?? error.message}`));
     this.#worker.on("exit", (code) => this.#finish(`the thread ended with code ${code}`));

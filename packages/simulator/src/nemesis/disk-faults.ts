@@ -102,6 +102,7 @@ function fail({ member, random, hits }: Strike, operation: DiskOperation, code: 
 function limit(context: FaultContext, strike: Strike, options: DiskOptions): "armed" {
   const { disk } = strike.member.process;
   const before = disk.shortages;
+  strike.member.diskTrouble++;
   reconfigure(context, strike, options, () => {
     if (disk.shortages > before) strike.hits();
   });
@@ -109,7 +110,6 @@ function limit(context: FaultContext, strike: Strike, options: DiskOptions): "ar
 }
 
 function reconfigure(context: FaultContext, { member, durationMs }: Strike, options: DiskOptions, then?: () => void): void {
-  member.diskTrouble++;
   const { disk } = member.process;
   member.diskConditions.add(options);
   disk.configure(options);

@@ -141,7 +141,7 @@ class ClusterRun<Input, Output> {
     });
     const onOperation = (number: number): void => this.#nemesis.keepUpWith(number);
     this.#clients = new Clients({ world, fleet: this.#fleet, plan, workload, operations: this.#operations, onOperation });
-    const isUntrusted = (member: SimulatedMember): boolean => member.diskTrouble > 0 || this.#isNoWitness(member);
+    const isUntrusted = (member: SimulatedMember): boolean => this.#isNoWitness(member);
     this.#shipments = new Shipments({ world, fleet: this.#fleet, plan, isUntrusted, violate });
   }
 

@@ -1,6 +1,7 @@
 import type { DiskImage, SeededRandom, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
+import { chainHash } from "../oracles/entry-hash.js";
 import { OracleViolation } from "../oracles/violation.js";
 import { readerOf, readStoredLog, type StoredLog } from "./stored-logs.js";
 
@@ -36,8 +37,8 @@ export async function probeRot(world: World, member: SimulatedMember, log: Store
 }
 
 /** The last thing that a node writes is mostly no entry, but its hard state. */
-const outline = ({ compactedIndex, lastIndex, hardState }: StoredLog): string =>
-  `${compactedIndex + 1} to ${lastIndex} with ${JSON.stringify(hardState)}`;
+const outline = ({ compactedIndex, lastIndex, hardState, entries }: StoredLog): string =>
+  `${compactedIndex + 1} to ${lastIndex} (hash ${entries.reduce((hash, entry) => chainHash(hash, entry), 0)}) with ${JSON.stringify(hardState)}`;
 
 /** Segments, as far as they were there before: what came after may pass for a torn write. */
 function placesIn(before: DiskImage, whole: DiskImage): { readonly path: string; readonly bytes: number }[] {
