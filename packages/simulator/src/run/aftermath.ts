@@ -90,22 +90,24 @@ export class Aftermath {
 
   /** @returns false if a change of the membership came to light meanwhile: the core may be no quorum any more, and owes nothing. */
   async #coreAlone(core: Core): Promise<boolean> {
-    const { oracle, marks, probe } = this.#parts;
+    const { fleet, oracle, marks, probe } = this.#parts;
     const { configuration } = oracle;
     const isVoid = (): boolean => oracle.configuration !== configuration;
     const release = core.seclude();
     for (const member of core.members) this.#heal(member);
+    const [served, leaders] = core.bridge === null ? [core.members, core.members] : [[core.bridge], fleet.members];
     const members = (): readonly SimulatedMember[] => {
       for (const member of core.members) bringBack(member);
-      return core.members;
+      return served;
     };
-    await this.#converge("convergence of a core", members, core.members, isVoid);
-    if (!isVoid()) await this.#serve("service by a core", core.members, isVoid);
+    await this.#converge("convergence of a core", members, leaders, isVoid);
+    if (!isVoid()) await this.#serve("service by a core", served, isVoid);
     probe.stop();
     release();
     if (isVoid()) return false;
     marks.sometimes("a core converged");
-    if (core.isMinimal) marks.sometimes("a minimal core converged");
+    if (core.bridge !== null) marks.sometimes("a core served over a bridge");
+    else if (core.isMinimal) marks.sometimes("a minimal core converged");
     return true;
   }
 

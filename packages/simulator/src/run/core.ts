@@ -9,6 +9,11 @@ export interface Core {
   readonly members: readonly SimulatedMember[];
   /** Whether it needs every one of its voters. */
   readonly isMinimal: boolean;
+  /**
+   * The one of them that the others still reach, if there is one. Any of those may lead then, unheard by the rest of the core: so it is the
+   * bridge alone that must keep up and serve.
+   */
+  readonly bridge: SimulatedMember | null;
   /** Keeps all others out. @returns what ends that. */
   seclude(): () => void;
 }
@@ -31,6 +36,13 @@ export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: 
   const members = [...chosen, ...sound(learners).filter(() => chosen.length < voters.length && random.chance(1, 2))];
   const others = fleet.members.filter((member) => !members.includes(member));
   if (others.length === 0) return null;
+  const isMinimal = chosen.length === quorum;
+  // Without pre-votes, the two sides of a bridge depose each other's leaders for ever. Source: thesis §9.6.
+  if (plan.tuning.preVote && chosen.length > 1 && random.chance(1, 5)) {
+    const bridge = random.pick(chosen);
+    const near = members.filter((member) => member !== bridge);
+    return { members, isMinimal, bridge, seclude: () => part(world, near, others) };
+  }
   // Who is heard and hears nobody campaigns for ever; only pre-votes keep such a one from disturbing the others.
   const hows: Absence[] = plan.tuning.preVote ? ["dead", "isolate", "deaf", "mute", "paused"] : ["dead", "isolate", "paused"];
   const absences = others.map((member) => ({ member, how: absenceOf(world, member, members) ?? random.pick(hows) }));
@@ -40,7 +52,13 @@ export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: 
       for (const release of releases) release();
     };
   };
-  return { members, isMinimal: chosen.length === quorum, seclude };
+  return { members, isMinimal, bridge: null, seclude };
+}
+
+/** @returns what joins them again. */
+function part({ network }: World, ...sides: readonly (readonly SimulatedMember[])[]): () => void {
+  const fault = network.partition(...sides.map((side) => side.map(({ host }) => host)));
+  return () => fault.heal();
 }
 
 /** What keeps a member from the core already; null for nothing. */

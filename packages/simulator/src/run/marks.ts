@@ -25,6 +25,7 @@ const situations: readonly string[] = [
   "campaigns refused: notVoter",
   "a core converged",
   "a minimal core converged",
+  "a core served over a bridge",
   "a node stopped for its disk",
   "a node could not start for its disk",
   "a damaged log was read",
