@@ -57,7 +57,11 @@ export class Fleet {
     const random = this.#random.fork(String(id));
     const electionDelayTicks = random.pick(plan.electionDelays);
     const own = plan.mixed ? drawLimits(random.fork("limits")) : {};
-    const member = new SimulatedMember(id, world, { ...plan.tuning, ...own, ...setup, electionDelayTicks }, stateMachine, observer);
+    const { electionTicks, leaseReads } = plan.tuning;
+    // Leases rest on timeouts that are the same everywhere.
+    const isSlow = plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
+    const timeouts = { electionDelayTicks, ...(isSlow && { electionTicks: 2 * electionTicks }) };
+    const member = new SimulatedMember(id, world, { ...plan.tuning, ...own, ...setup, ...timeouts }, stateMachine, observer);
     member.skew(random, plan.clockSkewMax);
     return member;
   }

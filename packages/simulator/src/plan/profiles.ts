@@ -110,6 +110,15 @@ export const profiles: Readonly<Record<string, Profile>> = {
     tuning: { leaseReads: true, clockDriftMax: 0.3 },
     fixed: { clockSkewMax: 150_000, meanMsBetweenFaults: 300 },
   },
+  handovers: {
+    ...everything,
+    name: "handovers",
+    summary: "lease reads while leadership is handed over and voters start anew",
+    sizes: [3],
+    faults: ["lateLeader", "deaf", "clog", "bridge", "kill", "hastyRivals"],
+    tuning: { leaseReads: true, clockDriftMax: 0.02 },
+    fixed: { clockSkewMax: 0, meanMsBetweenFaults: 200, changes: ["transfer", "campaign"], meanMsBetweenChanges: 100 },
+  },
   aimed: {
     ...everything,
     name: "aimed",
@@ -132,6 +141,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
       meanMsBetweenChanges: 100,
       spares: 4,
       electionDelays: [0, 3, 20, 20],
+      mixed: true,
       valueBytes: 0,
     },
   },
