@@ -2,8 +2,8 @@ import { mutations } from "../../mutation/mutations.js";
 import type { Bug } from "../bug.js";
 
 /**
- * Those of `pnpm mutation` that a whole cluster can show. The others weaken what only a liar would use, or what a second safeguard holds, or are
- * slow rather than wrong; or they need what no cluster of ours does: writes that overtake each other, a snapshot that arrives after newer entries.
+ * A choice among those of `pnpm mutation`. Many of the others no whole cluster can show: they weaken what only a liar would use, or what a second
+ * safeguard holds, or are slow rather than wrong. Not all of them were tried.
  */
 const shown: readonly string[] = [
   "vote twice in a term",
@@ -37,6 +37,10 @@ const shown: readonly string[] = [
   "confirm a read without anybody",
   "a lease as long as the shield and more",
   "a lease ignores how clocks differ",
+  "shield nobody",
+  "trust the lease though somebody was told to campaign",
+  "serve a read before its index is applied",
+  "ask for votes before the own one is written",
 ];
 
 /** Where some show that need a moment which is rare elsewhere, such as the one after a leader was deposed. */
@@ -46,6 +50,8 @@ const profileOf: Readonly<Record<string, string>> = {
   "confirm a read without anybody": "leaders",
   "a lease as long as the shield and more": "leases",
   "a lease ignores how clocks differ": "leases",
+  "shield nobody": "leases",
+  "trust the lease though somebody was told to campaign": "handovers",
 };
 
 /** Those that `pnpm mutation` does not have. */
@@ -70,7 +76,8 @@ const own: readonly Bug[] = [
       {
         file: "raft/src/core/election.ts",
         find: 'raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });',
-        replace: "raft.votes.set(raft.id, true);",
+        replace: `raft.votes.set(raft.id, true);
+          raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });`,
       },
       {
         file: "raft/src/core/election.ts",

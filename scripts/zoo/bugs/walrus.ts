@@ -73,7 +73,7 @@ export const walrusBugs: readonly Bug[] = [
     "      this.#durable.write(buffers, this.#end).catch(() => undefined);",
   ),
   bug(
-    "seal before all is flushed",
+    "neither flush nor trim a sealed segment",
     "write/segment-writer.ts",
     "seal.checksum, true);\n    await segment.trim();",
     "seal.checksum, false);",
