@@ -1,3 +1,6 @@
+/** A smaller slab is no cheaper. */
+const BYTES_MIN = 512;
+
 /**
  * Cuts small arrays from larger ones: an `ArrayBuffer` of its own costs an array many times what it costs to fill it. No byte is given out twice,
  * so all are zero. A slab lives as long as any array that was cut from it.
@@ -16,7 +19,7 @@ export class Slab {
   allocate(length: number): Uint8Array {
     if (length * 4 > this.#bytesMax) return new Uint8Array(length);
     if (this.#buffer === null || this.#used + length > this.#size) {
-      this.#size = Math.min(this.#bytesMax, 2 * this.#size + length);
+      this.#size = Math.min(this.#bytesMax, Math.max(BYTES_MIN, 2 * this.#size + length));
       this.#buffer = new ArrayBuffer(this.#size);
       this.#used = 0;
     }

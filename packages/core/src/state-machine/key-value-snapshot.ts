@@ -1,3 +1,4 @@
+import { writeU32 } from "../little-endian.js";
 import { ChunkReader } from "./chunk-reader.js";
 
 const snapshotVersion = 1;
@@ -14,9 +15,8 @@ export function* snapshotChunks(pairs: readonly (readonly [string, Uint8Array])[
   for (const [key, value] of pairs) {
     const keyBytes = new TextEncoder().encode(key);
     const lengths = new Uint8Array(lengthsBytes);
-    const view = new DataView(lengths.buffer);
-    view.setUint32(0, keyBytes.length, true);
-    view.setUint32(4, value.length, true);
+    writeU32(lengths, 0, keyBytes.length);
+    writeU32(lengths, 4, value.length);
     parts.push(lengths, keyBytes, value);
     bytes += lengthsBytes + keyBytes.length + value.length;
     if (bytes < snapshotChunkBytes) continue;

@@ -19,7 +19,7 @@ export function entryRecord({ kind, term, data }: Entry): Uint8Array {
   const bytes = new Uint8Array(10 + data.length);
   bytes[0] = recordVersion;
   bytes[1] = kindBytes[kind];
-  new DataView(bytes.buffer).setBigUint64(2, BigInt(term), true);
+  writeNumber(bytes, 2, term);
   bytes.set(data, 10);
   return bytes;
 }
@@ -28,8 +28,12 @@ export function entryRecord({ kind, term, data }: Entry): Uint8Array {
 export function voteRecord(term: Term, candidate: NodeId): Uint8Array {
   const bytes = new Uint8Array(17);
   bytes[0] = recordVersion;
-  const view = new DataView(bytes.buffer);
-  view.setBigUint64(1, BigInt(term), true);
-  view.setBigUint64(9, BigInt(candidate), true);
+  writeNumber(bytes, 1, term);
+  writeNumber(bytes, 9, candidate);
   return bytes;
+}
+
+/** Little-endian, over zeros. Without a `DataView`, which would give each of these small arrays a buffer of its own. */
+export function writeNumber(bytes: Uint8Array, from: number, value: number): void {
+  for (let at = from, rest = value; rest > 0; at++, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
 }

@@ -3,6 +3,7 @@ import type { Entry, HardState, Index } from "@octopii/raft";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
+import { writeNumber } from "../oracles/disk-witness.js";
 
 /** The only group there is. */
 const group = 0;
@@ -38,7 +39,7 @@ export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: In
   if (index === undefined) return disk.durablyHolds(logDirectory, payload);
   // Seven bytes of index and a zero; then comes the checksum.
   const bytes = new Uint8Array(8);
-  for (let at = 0, rest = index; rest > 0; at++, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
+  writeNumber(bytes, 0, index);
   return disk.durablyHolds(logDirectory, payload, { bytes, gap: 8 });
 }
 
