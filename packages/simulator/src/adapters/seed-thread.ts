@@ -7,7 +7,12 @@ import type { SingleRun } from "./run-one.js";
  * All that a run allocates dies with it; with more room, it does so before anybody has to look at it. And every core has a run of its own, so none is
  * free to help with another's garbage.
  */
-const heapFlags = ["--min-semi-space-size=64", "--initial-old-space-size=256", "--no-parallel-scavenge"];
+const heapFlags = [
+  "--min-semi-space-size=64",
+  "--initial-old-space-size=256",
+  "--no-parallel-scavenge",
+  "--no-concurrent-array-buffer-sweeping",
+];
 
 /** Between two runs no object of most classes is alive. V8 would forget their shapes then, and with them all the code that it has optimised for them. */
 const codeFlags = ["--retain-maps-for-n-gc=1000000", "--no-flush-bytecode"];
