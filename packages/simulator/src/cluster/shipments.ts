@@ -16,7 +16,7 @@ export interface ShipmentParts {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
-  /** Whether what a member's disk holds is no witness: it is lost, or was made to fail. */
+  /** Whether what a member's disk holds is no witness: it is lost, or somebody is busy with it. */
   readonly isUntrusted: (member: SimulatedMember) => boolean;
   readonly violate: (oracle: string, message: string) => void;
 }
@@ -39,6 +39,8 @@ export class Shipments {
   readonly #scheduler: Scheduler;
   readonly #random: SeededRandom;
   readonly #shipments = new Map<string, Shipment>();
+  /** Members who failed to flush the name of their inbox: a later flush succeeds without it, and nothing in there is safe. */
+  readonly #unsafe = new Set<number>();
   #timer: Timer | null = null;
 
   constructor(parts: ShipmentParts) {
@@ -81,7 +83,10 @@ export class Shipments {
     const fileSystem = fleet.find(id)?.process.fileSystem;
     await fileSystem?.makeDirectory(inboxDirectory);
     // Who makes a directory has to see to its name; the lane sees to what is in it.
-    await fileSystem?.syncDirectory("/");
+    await fileSystem?.syncDirectory("/").catch((error: unknown) => {
+      this.#unsafe.add(id);
+      throw error;
+    });
     await offer.saveTo(pathOf(shipment), { replace: true });
   }
 
@@ -142,7 +147,7 @@ export class Shipments {
     shipment.outcome = "done";
     this.delivered++;
     this.#parts.world.note(receiver.host, "shipment:done", name);
-    if (isForMemory(shipment) || this.#parts.isUntrusted(receiver)) return;
+    if (isForMemory(shipment) || this.#parts.isUntrusted(receiver) || this.#unsafe.has(receiver.id)) return;
     const found = receiver.process.disk.readDurable(pathOf(shipment));
     if (found !== null) return this.#expectWhole(shipment, found);
     this.#parts.violate("shipment", `${receiver.host} would lose ${name} with its power, though its sender was told that it is safe`);
