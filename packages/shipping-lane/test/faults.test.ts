@@ -175,6 +175,22 @@ describe("a disk that fails at the receiver", () => {
     expect(print(lab.cached("/in/x"))).toBe(print(bytes));
   });
 
+  it("in flushing the directory for another file: no name that was lost with it is called safe", async () => {
+    for (let seed = 1; seed <= 20; seed++) {
+      const lab = await LaneLab.open(seed, { chunkBytes });
+      lab.disk.configure({ syncLatency: { minMs: 0, meanMs: 20 } });
+      lab.disk.failNext("syncDirectory", { code: "EIO", path: "/in", skip: 1 });
+      const connection = await lab.connect();
+      const send = async (name: string): Promise<void> => {
+        const error = await errorOf(lab.sender.sendBytes(connection, content(10), { name }));
+        if (error === null) expect(print(lab.disk.readDurable(`/in/${name}`))).toBe(print(content(10)));
+        else expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "unknown" });
+      };
+      await lab.wait(Promise.all(["a", "b", "c", "d"].map(send)));
+      await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "later" }));
+    }
+  });
+
   it("so that an unfinished file cannot be removed: the next attempt does it", async () => {
     const lab = await LaneLab.open(1, { chunkBytes });
     const connection = await lab.connect();

@@ -17,7 +17,7 @@ export const laneBugs: readonly Bug[] = [
   bug(
     "call a file safe before its name is",
     "receiving/file-target.ts",
-    "      await fileSystem.syncDirectory(directoryOf(path));",
+    "      await directories.flush(directoryOf(path));",
     "      directoryOf(path);",
   ),
   bug(

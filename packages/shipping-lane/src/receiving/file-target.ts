@@ -3,6 +3,7 @@ import { LaneError, type LaneErrorCode } from "../errors.js";
 import { systemCode } from "../facts.js";
 import { directoryOf } from "../name.js";
 import type { Basis } from "./basis.js";
+import type { DirectoryFlushes } from "./directory-flushes.js";
 import type { Partials } from "./partials.js";
 import { storageFailed } from "./storage-failed.js";
 import type { Target } from "./target.js";
@@ -23,6 +24,7 @@ export interface FileTargetParts {
   readonly basis: Basis | null;
   readonly partials: Partials;
   readonly fileSystem: FileSystem;
+  readonly directories: DirectoryFlushes;
   readonly logger: Logger;
   /** Throws if something is at `path`; null if it may be replaced. */
   readonly expectFree: (() => Promise<void>) | null;
@@ -49,7 +51,7 @@ export class FileTarget implements Target {
 
   write(data: Uint8Array, isCopy: boolean): Promise<void> {
     return this.#do("could not be written", async () => {
-      const { file, basis, fileSystem, temporary } = this.#parts;
+      const { file, basis, directories, temporary } = this.#parts;
       await file.write([data], this.#position);
       this.#position += data.length;
       this.#unsynced += data.length;
@@ -60,13 +62,13 @@ export class FileTarget implements Target {
       if (this.#unsynced < unsyncedBytesMax) return;
       await file.sync();
       // Once: without its name, what was flushed is of no use after a power failure.
-      if (this.#unsynced === this.#position) await fileSystem.syncDirectory(directoryOf(temporary));
+      if (this.#unsynced === this.#position) await directories.flush(directoryOf(temporary));
       this.#unsynced = 0;
     });
   }
 
   async publish(): Promise<void> {
-    const { file, fileSystem, temporary, path, basis, partials, expectFree, over } = this.#parts;
+    const { file, fileSystem, directories, temporary, path, basis, partials, expectFree, over } = this.#parts;
     await this.#do("could not be flushed", async () => {
       await file.sync();
       await file.close();
@@ -75,12 +77,14 @@ export class FileTarget implements Target {
     await basis?.remove();
     // Nothing but a program that does not know of us can have come there meanwhile.
     await expectFree?.();
+    const expectNoFailedFlush = directories.watch();
     await this.#do("could not be given its name", () => fileSystem.rename(temporary, path));
     this.#isOver = true;
     partials.release(temporary);
     over();
     try {
-      await fileSystem.syncDirectory(directoryOf(path));
+      await directories.flush(directoryOf(path));
+      expectNoFailedFlush();
     } catch (error) {
       // It is whole and has its name; whether the name survives a crash is not known.
       throw storageFailed(path, "has its name, which could not be flushed", error, "unknown");

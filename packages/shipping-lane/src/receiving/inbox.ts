@@ -4,6 +4,7 @@ import { directoryOf } from "../name.js";
 import type { LanePorts } from "../ports.js";
 import { Basis } from "./basis.js";
 import { type Claimant, Claims } from "./claims.js";
+import { DirectoryFlushes } from "./directory-flushes.js";
 import { FileTarget } from "./file-target.js";
 import type { Partials } from "./partials.js";
 import { storageFailed } from "./storage-failed.js";
@@ -12,17 +13,20 @@ import { storageFailed } from "./storage-failed.js";
 export class Inbox {
   readonly #ports: LanePorts;
   readonly #partials: Partials;
+  readonly #directories: DirectoryFlushes;
   readonly #claims = new Claims();
 
   constructor(ports: LanePorts, partials: Partials) {
     this.#ports = ports;
     this.#partials = partials;
+    this.#directories = new DirectoryFlushes(ports.fileSystem);
   }
 
   /** Begins a file that is to be at `path`, with what its sender's last attempt has left. @throws {LaneError} `EXISTS`, `STORAGE_FAILED` */
   async open(path: string, replace: boolean, claimant: Claimant): Promise<FileTarget> {
     const { fileSystem, logger } = this.#ports;
     const partials = this.#partials;
+    const directories = this.#directories;
     const key = await partials.keyOf(claimant.connection.peer, path);
     const over = await this.#claims.claim(path, claimant);
     const temporary = partials.reserve(directoryOf(path), key);
@@ -32,7 +36,7 @@ export class Inbox {
       await expectFree?.();
       const file = await fileSystem.open(temporary, { mode: "create" });
       const basis = partial === null ? null : await Basis.open(this.#ports, partial, partials);
-      return new FileTarget({ file, temporary, path, key, basis, partials, fileSystem, logger, expectFree, over });
+      return new FileTarget({ file, temporary, path, key, basis, partials, fileSystem, directories, logger, expectFree, over });
     } catch (error) {
       partials.release(temporary);
       over();
