@@ -11,7 +11,7 @@ export interface RaftCoreOptions {
   readonly heartbeatTicks?: number;
   /**
    * Asks for a vote first without raising the term, so that a node that was cut off does not depose a working leader. Where this is off, a node
-   * does so all the same while it has no leader and knows of a candidate with a newer log, or of one that is not among its voters.
+   * does so all the same once it has campaigned three times in vain, until it knows of a leader.
    */
   readonly preVote?: boolean;
   /** A leader that has not heard from a quorum for an election timeout steps down, and voters shield a live leader. */

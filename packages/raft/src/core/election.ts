@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Message, PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from "../messages.js";
+import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from "../messages.js";
 import type { Ballot, CampaignObstacle } from "../trace.js";
 import type { Index, Term } from "../types.js";
 import { hasUnappliedChange } from "./membership.js";
@@ -7,10 +7,15 @@ import { mustAbstain } from "./newcomer.js";
 import type { Replica } from "./replica.js";
 import { announceLeadership } from "./replication.js";
 import { stalledPart } from "./stall.js";
-import { isResponse } from "./well-formed.js";
 
 /** How a campaign began: `timeout` asks for pre-votes if so configured, `transfer` is the old leader's wish. */
 export type CampaignKind = "timeout" | "transfer";
+
+/**
+ * After so many campaigns without a leader, a node asks for pre-votes though they are switched off. One that has missed a change of the membership
+ * may never win; if its timer is the quicker one it is first in every term, and keeps out the only one who could. Split votes rarely take more.
+ */
+const vainCampaignsMax = 3;
 
 /**
  * Starts a campaign, unless this node may not lead. Source: Raft §5.2, thesis §9.6 for the pre-vote.
@@ -22,7 +27,7 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null) return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
   raft.isCampaignOrdered = isOrdered;
-  const asksFirst = raft.config.preVote || (raft.hasBetterRival && !isOrdered);
+  const asksFirst = raft.config.preVote || (raft.vainCampaigns >= vainCampaignsMax && !isOrdered);
   const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
   raft.trace({ type: "campaign", kind, ballot, term: raft.currentTerm });
   if (ballot === "preVote") {
@@ -31,21 +36,6 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   } else {
     askForVotes(raft, kind === "transfer");
   }
-}
-
-/**
- * A candidate with a newer log may be the only one who can win, and a candidate or leader whom this node does not ask hears nothing
- * of its terms. Without pre-votes, this node could be first in every term, vote for itself, and keep the other out for ever. So it asks for
- * pre-votes until it has a leader.
- */
-export function noticeRival(raft: Replica, message: Message): void {
-  if (raft.leaderId !== 0 || isResponse(message)) return;
-  const { log, configuration } = raft;
-  const { from } = message;
-  const isCandidate = message.type === "RequestVote" || message.type === "PreVote";
-  const isAhead = isCandidate && (message.lastLogTerm - log.lastTerm || message.lastLogIndex - log.lastIndex) > 0;
-  const isAsked = configuration.voters.includes(from) || configuration.votersOutgoing.includes(from);
-  if (isAhead || !isAsked) raft.hasBetterRival = true;
 }
 
 /** Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each time, it would never come to its end. */

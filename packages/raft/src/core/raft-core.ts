@@ -20,7 +20,6 @@ import {
   isShieldingLeader,
   keepShield,
   mayCampaign,
-  noticeRival,
   orderCampaign,
   shieldTicks,
 } from "./election.js";
@@ -280,7 +279,6 @@ export class RaftCore {
     if (message.type === "Wake") return handleWake(raft, message);
     wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;
-    noticeRival(raft, message);
     if (message.term < raft.currentTerm) return this.#answerFromThePast(message);
     this.#dispatch(message);
   }

@@ -106,8 +106,8 @@ export class Replica {
   isElectionEnabled = true;
   /** On a candidate: it was told to campaign. Its election timer did not begin it, and does not end it when it is switched off. */
   isCampaignOrdered = false;
-  /** Since it last had a leader it has heard of somebody who is more likely to be the next. */
-  hasBetterRival = false;
+  /** How often it has been a candidate since it last knew of a leader. */
+  vainCampaigns = 0;
   /** Someone was told to campaign at once in this term: from then on voters need not shield us. */
   shieldGivenUp = false;
   /**
@@ -245,14 +245,14 @@ export class Replica {
     this.#reset(term);
     this.role = "follower";
     this.leaderId = leaderId;
-    if (leaderId !== 0) this.hasBetterRival = false;
+    if (leaderId !== 0) this.vainCampaigns = 0;
     this.#traceRole();
   }
 
   /** As a follower: someone leads our term, or, by 0, nobody that we would wait for. */
   follow(leaderId: NodeId): void {
     this.leaderId = leaderId;
-    if (leaderId !== 0) this.hasBetterRival = false;
+    if (leaderId !== 0) this.vainCampaigns = 0;
     this.trace({ type: "leader", term: this.currentTerm, leaderId });
   }
 
@@ -268,6 +268,7 @@ export class Replica {
     this.#reset(this.currentTerm + 1);
     this.role = "candidate";
     this.votedFor = this.id;
+    this.vainCampaigns++;
     this.#traceRole();
   }
 
@@ -276,7 +277,7 @@ export class Replica {
     this.#reset(this.currentTerm);
     this.role = "leader";
     this.leaderId = this.id;
-    this.hasBetterRival = false;
+    this.vainCampaigns = 0;
     // A change may stand unapplied in what earlier leaders have left.
     this.pendingChangeIndex = this.log.lastIndex;
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);

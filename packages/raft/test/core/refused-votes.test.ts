@@ -76,7 +76,7 @@ describe("a candidate of low priority", () => {
         behind.step({ ticks: 1 });
         behind.flush();
         const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
-        for (const message of sent) if (message.to === 2) candidate.answer(...behind.answer(message));
+        for (const message of sent) if (message.to === 2) sent.push(...candidate.answer(...behind.answer(message)));
       }
       expect(candidate.status.role).toBe("leader");
     },
@@ -98,21 +98,34 @@ describe("a voter that campaigns in vain without pre-votes", () => {
       behind.step({ ticks: 1 });
       behind.flush();
       const sent = [...candidate.step({ ticks: 1 }), ...candidate.flush()];
-      for (const message of sent) if (message.to === 2) candidate.answer(...behind.answer(message));
+      for (const message of sent) if (message.to === 2) sent.push(...candidate.answer(...behind.answer(message)));
     }
     expect(candidate.status.role).toBe("leader");
   });
 
-  it("asks for pre-votes only until it has had a leader", () => {
-    const behind = new TestReplica(2, { ...start, log: [1] });
-    const envelope = { group: 0, from: 3, to: 2, term: 2 };
-    const roleAtTimeout = (): string => {
-      while (behind.status.role === "follower") behind.step({ ticks: 1 });
-      return behind.status.role;
+  it("lets one catch up that it never hears of, whose voter it has kept busy", () => {
+    const slow = { ...asInPaper, electionTicks: 30, electionDelayTicks: 20 };
+    const candidate = new TestReplica(6, { ...start, options: slow, configuration: group([1, 6, 7]), log: [1, 1] });
+    const stale = (id: number): TestReplica => new TestReplica(id, { ...start, configuration: group([1, 2, 3, 4, 5]), log: [1] });
+    const replicas = [stale(1), stale(2), candidate];
+    for (let tick = 0; tick < 300 && candidate.status.role !== "leader"; tick++) {
+      const queue = replicas.flatMap((replica) => [...replica.step({ ticks: 1 }), ...replica.flush()]);
+      for (const message of queue) queue.push(...(replicas.find(({ id }) => id === message.to)?.answer(message) ?? []));
+    }
+    expect(candidate.status.role).toBe("leader");
+  });
+
+  it("raises its term three times, and again only when it has had a leader", () => {
+    const alone = new TestReplica(2, { ...start, log: [1] });
+    const termInTheEnd = (): number => {
+      for (let tick = 0; tick < 200; tick++) {
+        alone.step({ ticks: 1 });
+        alone.flush();
+      }
+      return alone.status.currentTerm;
     };
-    behind.answer({ ...envelope, type: "RequestVote", term: 1, lastLogIndex: 2, lastLogTerm: 1, leadershipTransfer: false });
-    expect(roleAtTimeout()).toBe("preCandidate");
-    behind.answer({ ...envelope, type: "Heartbeat", commitIndex: 0, readRound: 0 });
-    expect(roleAtTimeout()).toBe("candidate");
+    expect(termInTheEnd()).toBe(4);
+    alone.answer({ type: "Heartbeat", group: 0, from: 3, to: 2, term: 4, commitIndex: 0, readRound: 0 });
+    expect(termInTheEnd()).toBe(7);
   });
 });

@@ -33,7 +33,7 @@ describe("election timeouts", () => {
     const replica = new TestReplica(1, { options: asInPaper, random: createRandom(8) });
     const seen = new Set(Array.from({ length: 40 }, () => ticksToCampaign(replica)));
     expect(seen.size).toBeGreaterThan(5);
-    expect(replica.status.currentTerm).toBe(40);
+    expect(replica.traced("campaign")).toHaveLength(40);
   });
 
   it("§5.2: seldom end at the same tick for two of five nodes, so that votes seldom split", () => {
