@@ -26,6 +26,21 @@ export class OptionProblems {
     if (!holds) this.#problems.push(problem);
   }
 
+  /** Notes each name in `given` that is not among `known`. */
+  names(given: object, known: readonly string[]): void {
+    for (const name of Object.keys(given)) this.check(known.includes(name), `there is no option ${name}`);
+  }
+
+  /** Notes what `resolve` throws of options that are nested in these. */
+  include(resolve: () => unknown): void {
+    try {
+      resolve();
+    } catch (error) {
+      if (!(error instanceof TestingError)) throw error;
+      this.#problems.push(error.message.replace(/\.$/, ""));
+    }
+  }
+
   /** @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS` with every problem that was noted, if there is one. */
   throwIfAny(): void {
     if (this.#problems.length === 0) return;

@@ -48,6 +48,7 @@ export function resolveDiskOptions(options: DiskOptions, base: DiskConfig = disk
     maxOpenFiles: options.maxOpenFiles ?? base.maxOpenFiles,
   };
   const problems = new OptionProblems("disk options");
+  problems.names(options, Object.keys(config));
   for (const name of ["readLatency", "writeLatency", "syncLatency", "metadataLatency"] as const) {
     problems.number(`${name}.minMs`, config[name].minMs, 0, LONGEST_MS);
     problems.number(`${name}.meanMs`, config[name].meanMs, 0, LONGEST_MS);

@@ -36,6 +36,7 @@ export function resolveLinkOptions(options: LinkOptions, base: LinkConfig = link
     maxPacketBytes: options.maxPacketBytes ?? base.maxPacketBytes,
   };
   const problems = new OptionProblems("link options");
+  problems.names(options, Object.keys(config));
   problems.number("minDelayMs", config.minDelayMs, 0, 3_600_000);
   problems.number("meanDelayMs", config.meanDelayMs, 0, 3_600_000);
   problems.integer("lossPerMillion", config.lossPerMillion, 0, 1_000_000);

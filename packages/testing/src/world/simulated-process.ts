@@ -6,6 +6,7 @@ import type { MemoryConnection } from "../memory-transport/memory-connection.js"
 import { createMemoryTransport } from "../memory-transport/memory-transport.js";
 import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import { DatagramSocket } from "../network/datagram-socket.js";
+import { OptionProblems } from "../options.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import { Lifetime, type LifetimeState } from "./lifetime.js";
 import type { Machine } from "./machine.js";
@@ -128,6 +129,7 @@ export class SimulatedProcess {
    * loses unsynced state, also where the process was dead already. Does nothing once another life has begun.
    */
   crash(options: PowerLossOptions = {}): void {
+    checkPowerLoss(options);
     this.#end("crash");
     if (this.#machine.current === this) this.disk.losePower(options);
   }
@@ -188,4 +190,11 @@ export class SimulatedProcess {
     const { loop } = this.#machine.parts;
     loop.trace.note(loop.now, this.name, `process:${kind}`, detail);
   }
+}
+
+function checkPowerLoss({ unsynced = "seed" }: PowerLossOptions): void {
+  const modes = ["seed", "prefix", "subset", "lose", "keep"];
+  const problems = new OptionProblems("crash options");
+  problems.check(modes.includes(unsynced), `unsynced must be one of ${modes.join(", ")}, not ${unsynced}`);
+  problems.throwIfAny();
 }

@@ -1,0 +1,13 @@
+import { expect, it } from "vitest";
+import { createSimulation } from "../../src/index.js";
+
+it("refuses all wrong options of a world at once, misspelt ones too", () => {
+  const options = { seed: 1, disks: {}, network: { loss: 5 }, disk: { capacityBytes: -1 }, transport: { idleTimeoutMs: -1 } };
+  expect(() => createSimulation(options as never)).toThrow(/no option disks.*no option loss.*capacityBytes.*idleTimeoutMs/);
+});
+
+it("refuses a kind of power failure that there is none of", () => {
+  const process = createSimulation({ seed: 1 }).process("a");
+  expect(() => process.crash({ unsynced: "loose" as never })).toThrow(/unsynced must be one of/);
+  expect(process.state).toBe("running");
+});
