@@ -34,7 +34,7 @@ export class DatagramSocket {
       throw new RangeError(`a datagram carries at most ${MAX_DATAGRAM_BYTES} bytes, not ${bytes.length}`);
     }
     if (!this.#lifetime.alive) return;
-    const copy = bytes.slice();
+    const copy = new Uint8Array(bytes);
     const arrive = (): void => this.#lookup(to)?.deliver(copy.slice(), this.host);
     this.#network.transmit(this.#network.link(this.host, to), arrive, null, bytes.length);
   }

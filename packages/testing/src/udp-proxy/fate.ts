@@ -25,7 +25,7 @@ function arrival(length: number, { minDelayMs, maxDelayMs, corruptPerMillion }: 
 
 /** The datagram as it arrives. */
 export function delivered(datagram: Uint8Array, { damage }: Arrival): Uint8Array {
-  const copy = datagram.slice();
+  const copy = new Uint8Array(datagram);
   if (damage !== null) copy[damage.at] = (copy[damage.at] ?? 0) ^ damage.bits;
   return copy;
 }

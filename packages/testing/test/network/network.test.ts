@@ -88,11 +88,11 @@ describe("links", () => {
       arrived.push(bytes.slice());
       bytes.fill(0);
     };
-    const bytes = new Uint8Array([1, 2, 3]);
+    const bytes = Buffer.from([1, 2, 3]);
     world.process("a").datagrams.send("b", bytes);
     bytes.fill(9);
     await world.runFor(100);
-    expect(arrived).toEqual([new Uint8Array([1, 2, 3]), new Uint8Array([1, 2, 3])]);
+    expect(arrived).toEqual([Buffer.from([1, 2, 3]), new Uint8Array([1, 2, 3])]);
     expect(() => world.process("a").datagrams.send("b", new Uint8Array(MAX_DATAGRAM_BYTES + 1))).toThrow(RangeError);
     world.process("a").datagrams.send("nobody", bytes);
     await world.runFor(100);
