@@ -21,11 +21,11 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
   open(path: string, options: OpenOptions): Promise<File> {
     const { mode, durableWrites = false } = options;
     return this.run("open", path, () => {
-      const node = mode === "create" ? this.#create(path) : this.#existing(path);
       if (this.disk.openFiles >= this.disk.config.maxOpenFiles) {
         this.disk.shortages += 1;
         throw systemError("EMFILE", "open", path);
       }
+      const node = mode === "create" ? this.#create(path) : this.#existing(path);
       this.disk.countHandle(this.#lifetime, 1);
       return new DiskFile(this, node, path, mode !== "read", durableWrites);
     });
@@ -86,6 +86,7 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
         const code = this.disk.faults.strike(operation, path);
         try {
           if (code !== null) {
+            this.disk.note("failure", `${code} at ${operation} of ${path}`);
             strike?.();
             throw systemError(code, operation, path, "a simulated fault");
           }

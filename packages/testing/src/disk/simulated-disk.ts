@@ -102,13 +102,13 @@ export class SimulatedDisk {
   /** Lets a coming read show a flipped bit, or a coming write go to another place of its file. The operation succeeds. */
   failSilently(kind: SilentFaultKind, fault: SilentFault = {}): void {
     this.silentFaults.plan(kind, fault);
-    this.#note(kind, fault.path ?? "");
+    this.note(kind, fault.path ?? "");
   }
 
   /** No operation completes in the next `durationMs`. */
   stall(durationMs: number): void {
     this.#stalledUntilUs = Math.max(this.#stalledUntilUs, this.#loop.now + Math.ceil(durationMs * 1000));
-    this.#note("stall", durationMs);
+    this.note("stall", durationMs);
   }
 
   /** Flips the bits of `mask` in one byte of a file, at rest. @throws a system error if there is no such byte. */
@@ -117,7 +117,7 @@ export class SimulatedDisk {
     if (!(entry instanceof FileNode)) throw systemError("EISDIR", "flip", path);
     if (offset < 0 || offset >= Math.max(entry.durable.size, entry.cached.size)) throw systemError("EINVAL", "flip", path);
     entry.corrupt(offset, mask);
-    this.#note("flip", `${path}@${offset}`);
+    this.note("flip", `${path}@${offset}`);
   }
 
   /** What a reader would find at `path` if the power failed now and everything unsynced were lost; null if there would be no file. */
@@ -174,7 +174,7 @@ export class SimulatedDisk {
       file.flush(file.version);
     }
     this.#namespace.journal.losePower("keep", this.#random);
-    this.#note("restore", image.size);
+    this.note("restore", image.size);
   }
 
   /** The number of changes and directory operations that a power failure could undo. */
@@ -266,7 +266,7 @@ export class SimulatedDisk {
     const random = this.#random.fork(`power/${this.#powerLosses}`);
     const mode = options.unsynced ?? "seed";
     const drawn = mode === "seed" ? random.pick(["prefix", "subset"] as const) : mode;
-    this.#note("power", drawn);
+    this.note("power", drawn);
     this.#namespace.losePower(drawn, drawn, random);
     this.#stalledUntilUs = 0;
   }
@@ -293,7 +293,8 @@ export class SimulatedDisk {
     return operation === "write" ? this.#config.writeLatency : this.#config.metadataLatency;
   }
 
-  #note(kind: string, detail: number | string): void {
+  /** @internal Adds to the trace. */
+  note(kind: string, detail: number | string): void {
     this.#loop.trace.note(this.#loop.now, this.name, `disk:${kind}`, detail);
   }
 }
