@@ -169,6 +169,8 @@ export class SimulatedMember {
     if (this.#mustReboot) return this.crash();
     this.#end();
     this.#process.kill();
+    // A flush that was under way may have failed only now.
+    if (this.#mustReboot) this.crash();
   }
 
   /**
