@@ -20,6 +20,8 @@ import { readStoredLog, type StoredLog } from "./stored-logs.js";
 
 /** Virtual time within which a healed cluster must have a leader and equal replicas, and again to serve clients: many elections long. */
 const convergenceLimitMs = 60_000;
+/** Or so many election timeouts, where they are long. */
+const convergenceLimitTimeouts = 30;
 /** Longer than any client waits for one operation. */
 const operationLimitMs = 6_000;
 /** Virtual time within which every node must be closed. */
@@ -54,11 +56,15 @@ export interface AftermathParts {
  */
 export class Aftermath {
   readonly #parts: AftermathParts;
+  readonly #limitMs: number;
   /** Whose node has written all that it said it would: it was closed in good order. */
   readonly #closed = new Set<SimulatedMember>();
 
   constructor(parts: AftermathParts) {
     this.#parts = parts;
+    const { tickMs = 0, electionTicks = 0 } = parts.plan.tuning;
+    const timeoutMs = tickMs * (2 * electionTicks + Math.max(...parts.plan.electionDelays));
+    this.#limitMs = Math.max(convergenceLimitMs, convergenceLimitTimeouts * timeoutMs);
   }
 
   async run(): Promise<void> {
@@ -85,7 +91,7 @@ export class Aftermath {
 
   #drawCore(occasion: string): Core | null {
     const { world, fleet, plan, oracle } = this.#parts;
-    return plan.coreFirst ? drawCore(world, fleet, plan, oracle, world.random.fork(occasion)) : null;
+    return plan.coreFirst ? drawCore(world, fleet, oracle, world.random.fork(occasion)) : null;
   }
 
   /** @returns false if a change of the membership came to light meanwhile: the core may be no quorum any more, and owes nothing. */
@@ -125,7 +131,7 @@ export class Aftermath {
     const { nemesis, until } = this.#parts;
     for (const trial of [...nemesis.trials.open]) {
       const { isOver, end } = nemesis.trials.hear(trial);
-      await until(`the start or the refusal of node ${trial.member.id} on ${trial.what}`, isOver, convergenceLimitMs);
+      await until(`the start or the refusal of node ${trial.member.id} on ${trial.what}`, isOver, this.#limitMs);
       end();
     }
   }
@@ -136,7 +142,7 @@ export class Aftermath {
     // Who has lost a part of its log unawares may lead as well as anybody.
     await this.#converge("convergence", members, fleet.members);
     clients.finish(members());
-    await until("the rest of the workload", () => clients.isDone, convergenceLimitMs + plan.operations * operationLimitMs);
+    await until("the rest of the workload", () => clients.isDone, this.#limitMs + plan.operations * operationLimitMs);
     await this.#serve("service", members());
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
@@ -147,7 +153,7 @@ export class Aftermath {
 
   async #shipments(): Promise<void> {
     const { shipments, marks, until } = this.#parts;
-    await until("the end of every shipment", () => shipments.isDone, convergenceLimitMs);
+    await until("the end of every shipment", () => shipments.isDone, this.#limitMs);
     shipments.check();
     if (shipments.delivered > 0) marks.sometimes("files shipped");
   }
@@ -168,7 +174,7 @@ export class Aftermath {
       for (const member of those) checkHandles(member, openFilesMax + member.process.disk.fileCount);
       return hasConverged(those, leaders, oracle);
     };
-    return until(what, isReached, convergenceLimitMs);
+    return until(what, isReached, this.#limitMs);
   }
 
   /** A write, and then reads of everything, must succeed: whoever converges and serves nobody is of no use. */
@@ -178,7 +184,7 @@ export class Aftermath {
     return until(
       () => `${what}: ${probe.complaint}`,
       () => probe.isServed || isVoid?.() === true,
-      convergenceLimitMs,
+      this.#limitMs,
     );
   }
 

@@ -2,7 +2,6 @@ import type { SeededRandom, World } from "@octopii/testing";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
-import type { ClusterPlan } from "../plan/plan.js";
 
 /** Members that must get along alone. */
 export interface Core {
@@ -25,7 +24,7 @@ type Absence = "dead" | "paused" | "isolate" | "deaf" | "mute";
  * Draws a core: a quorum of the voters, and sometimes more. All others stay as the faults have left them at this moment, dead, paused or cut
  * off; who is well is broken too. Source: VOPR's liveness phase. Null where there is nobody to keep out.
  */
-export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: RaftOracle, random: SeededRandom): Core | null {
+export function drawCore(world: World, fleet: Fleet, oracle: RaftOracle, random: SeededRandom): Core | null {
   const { voters, learners, votersOutgoing } = oracle.configuration.configuration;
   const sound = (ids: readonly number[]): SimulatedMember[] =>
     ids.flatMap((id) => fleet.find(id) ?? []).filter(({ outOfService }) => outOfService !== "damaged");
@@ -37,14 +36,13 @@ export function drawCore(world: World, fleet: Fleet, plan: ClusterPlan, oracle: 
   const others = fleet.members.filter((member) => !members.includes(member));
   if (others.length === 0) return null;
   const isMinimal = chosen.length === quorum;
-  // Without pre-votes, the two sides of a bridge depose each other's leaders for ever. Source: thesis §9.6.
-  if (plan.tuning.preVote && chosen.length > 1 && random.chance(1, 5)) {
+  const isAnybodyThere = others.some(({ isUp, process }) => isUp && process.state === "running");
+  if (isAnybodyThere && chosen.length > 1 && random.chance(1, 5)) {
     const bridge = random.pick(chosen);
     const near = members.filter((member) => member !== bridge);
     return { members, isMinimal, bridge, seclude: () => part(world, near, others) };
   }
-  // Who is heard and hears nobody campaigns for ever; only pre-votes keep such a one from disturbing the others.
-  const hows: Absence[] = plan.tuning.preVote ? ["dead", "isolate", "deaf", "mute", "paused"] : ["dead", "isolate", "paused"];
+  const hows: Absence[] = ["dead", "isolate", "deaf", "mute", "paused"];
   const absences = others.map((member) => ({ member, how: absenceOf(world, member, members) ?? random.pick(hows) }));
   const seclude = (): (() => void) => {
     const releases = absences.map(({ member, how }) => keepOut(world, member, how));
