@@ -92,7 +92,7 @@ describe("links", () => {
     world.process("a").datagrams.send("b", bytes);
     bytes.fill(9);
     await world.runFor(100);
-    expect(arrived).toEqual([Buffer.from([1, 2, 3]), new Uint8Array([1, 2, 3])]);
+    expect(arrived).toEqual([new Uint8Array([1, 2, 3]), new Uint8Array([1, 2, 3])]);
     expect(() => world.process("a").datagrams.send("b", new Uint8Array(MAX_DATAGRAM_BYTES + 1))).toThrow(RangeError);
     world.process("a").datagrams.send("nobody", bytes);
     await world.runFor(100);
