@@ -103,7 +103,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   leases: {
     ...everything,
     name: "leases",
-    summary: "lease reads at leaders that are cut off or paused, by clocks that differ",
+    summary: "lease reads at cut-off or paused leaders, by clocks that differ",
     sizes: [3],
     faults: ["lateLeader", "isolate", "pause", "hastyRivals"],
     changes: [],
@@ -122,7 +122,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
   aimed: {
     ...everything,
     name: "aimed",
-    summary: "lost answers, elections in joint configurations, snapshots over stale logs",
+    summary: "lost answers, joint elections, snapshots over stale logs",
     sizes: [3, 3, 5],
     operations: [200, 300],
     tuning: { tailEntries: 0 },
