@@ -58,11 +58,11 @@ export class SentPromises {
   }
 
   #acknowledge(replica: ObservedReplica, term: Term, index: Index): void {
-    const { id, currentTerm, log } = replica;
+    const { id, currentTerm, log, snapshotIndex } = replica;
     const untold = this.#untold.get(replica);
     const entry = untold?.get(index);
-    // A later leader's entries, or a snapshot, may have taken its place while the answer waited.
-    if (entry === undefined || currentTerm > term || log.base >= index) return;
+    // A later leader's entries may have taken its place while the answer waited, or a snapshot, be it its own, at any time.
+    if (entry === undefined || currentTerm > term || Math.max(log.base, snapshotIndex) >= index) return;
     untold?.delete(index);
     if (this.#witness.holds(id, entryRecord(entry), index)) return;
     throw new OracleViolation("durable before promised", `node ${id} acknowledged entry ${index}, which is not on its disk yet`);

@@ -92,6 +92,17 @@ describe("a promise that no quorum needs", () => {
     expect(() => group.oracle.sent({ ...answer, rejected: false })).toThrow(/node 3 acknowledged entry 2/);
   });
 
+  it("may be of an entry that its own snapshot holds by now (leaders, seed 52482)", () => {
+    const { group } = groupWith(new Set([3]));
+    const entries = group.run(2);
+    group.append(3, ...entries);
+    group.commit(3, 2);
+    group.apply(3, ...entries);
+    group.snapshot(3, "available", { index: 2, term: 1, configuration: configurationOf([1, 2, 3]) });
+    const answer = { ...envelope, type: "AppendEntriesResponse", rejected: false, index: 2, hintIndex: 0, hintTerm: 0 } as const;
+    expect(() => group.oracle.sent(answer)).not.toThrow();
+  });
+
   it("must outlive a restart", () => {
     const { group } = groupWith(new Set());
     group.oracle.sent(vote);
