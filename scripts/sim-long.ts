@@ -14,7 +14,7 @@ const { values } = commandLine(
   --seeds N     not more than so many (default 100,000)
   --profile P   default nightly
 
-Adds a line to docs/EVIDENCE.md, whatever the verdict; failures are written to .cache/sim-failures. Exit code: as pnpm sim.`,
+Adds a line to docs/EVIDENCE.md, whatever the verdict, with the seeds that failed; their reports are written to .cache/sim-failures. Exit code: as pnpm sim.`,
   { minutes: { type: "string" }, seeds: { type: "string" }, profile: { type: "string" } },
 );
 
@@ -39,6 +39,7 @@ const verdict = JSON.parse(readFileSync(json, "utf8")) as {
   readonly failed: number;
   readonly operations: number;
   readonly faults: Readonly<Record<string, number>>;
+  readonly failures: readonly { readonly seed: number }[];
   readonly hash: string;
 };
 const row = {
@@ -51,6 +52,7 @@ const row = {
   faults: Object.values(verdict.faults).reduce((sum, count) => sum + count, 0),
   // A chunk that has missed a mark has failed, though no seed has.
   failures: Math.max(verdict.failed, code === 0 ? 0 : 1),
+  failedSeeds: verdict.failures.map(({ seed }) => seed),
   hash: verdict.hash,
   took: `${(process.uptime() / 60).toFixed(1)} min, Node.js ${Number.parseInt(process.versions.node, 10)}`,
 };

@@ -9,6 +9,8 @@ export interface SimulationRow {
   readonly operations: number;
   readonly faults: number;
   readonly failures: number;
+  /** Which they were: the reports of a run stay on the machine that made them. */
+  readonly failedSeeds: readonly number[];
   readonly hash: string;
   /** How long, and on what. */
   readonly took: string;
@@ -25,8 +27,9 @@ export function simulationRows(document: string): SimulationRow[] {
       .slice(1, -1)
       .map((cell) => cell.trim());
     const [first = 0, last = 0] = range.split("–").map(Number);
-    const [operations = 0, faults = 0, failures = 0] = rest.slice(0, 3).map((cell) => Number(cell.replaceAll(",", "")));
-    return { date, commit, profile, first, last, operations, faults, failures, hash: rest[3] ?? "", took: rest[4] ?? "" };
+    const [operations = 0, faults = 0] = rest.slice(0, 2).map((cell) => Number(cell.replaceAll(",", "")));
+    const [failures = 0, ...failedSeeds] = rest[2]?.match(/\d+/g)?.map(Number) ?? [];
+    return { date, commit, profile, first, last, operations, faults, failures, failedSeeds, hash: rest[3] ?? "", took: rest[4] ?? "" };
   });
 }
 
@@ -42,7 +45,7 @@ export function withSimulationRow(document: string, row: SimulationRow): string 
     `${row.first}–${row.last}`,
     count(row.operations),
     count(row.faults),
-    count(row.failures),
+    row.failedSeeds.length === 0 ? String(row.failures) : `${row.failures}: ${row.failedSeeds.join(", ")}`,
     row.hash,
     row.took,
   ];

@@ -21,6 +21,7 @@ const row = {
   operations: 9_000,
   faults: 1,
   failures: 2,
+  failedSeeds: [107, 140],
   hash: "ee",
   took: "1.5 min, Node.js 20",
 };
