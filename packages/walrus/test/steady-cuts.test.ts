@@ -54,6 +54,17 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     await log.close();
   });
 
+  it("a cursor that has had all that lasts hears so, and can be stored", async () => {
+    const log = await begin();
+    const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
+    await cursor.consume({ maxEntries: lasting.length });
+    const calls = [follow(cursor.consume()), follow(cursor.checkpoint().then(() => "stored"))];
+    await keepReplacingTheLast(log);
+    expect(calls.map(({ outcome }) => outcome)).toEqual([[], "stored"]);
+    expect(await cursor.consume()).toEqual([{ index: 5, payload: payload(99) }]);
+    await log.close();
+  });
+
   it("a tail gives the others, and nothing that was replaced", async () => {
     const log = await begin();
     const tail = log.tail("a", 1);

@@ -156,7 +156,7 @@ export class CursorBook {
   async #read(cursor: LogCursor, options: ReadOptions, take?: Take): Promise<Entry[]> {
     const { budget, intake, reader } = this.#parts;
     const { topic } = cursor;
-    for (;;) {
+    for (let isRepeated = false; ; isRepeated = true) {
       this.#checkKnown(cursor);
       // What could not be dropped when the log got full may still be there.
       if (budget.lacksRoom) this.#dropConsumed(topic);
@@ -167,7 +167,8 @@ export class CursorBook {
         const read = await reader.read(topic, this.#host.clamp(topic, cursor.position), options);
         const isCut = Number.isFinite(cut.lowest);
         const entries = isCut ? read.filter(({ index }) => index < cut.lowest) : read;
-        if (isCut && entries.length === 0) continue;
+        // Once: a writer may replace these entries without a pause, and every other call on the cursor waits for this one.
+        if (isCut && entries.length === 0 && !isRepeated) continue;
         await take?.(entries);
         return entries;
       } finally {
