@@ -8,7 +8,7 @@ export { openWalrus } from "./open-walrus.js";
 export { resolveWalrusOptions, type WalrusConfig, type WalrusOptions, walrusDefaults } from "./options.js";
 export { prepareWalrus } from "./prepare-walrus.js";
 export { readDefaults } from "./read/log-reader.js";
-export { type DumpOptions, dumpWalrus } from "./tools/dump.js";
+export { type DumpOptions, type DumpReport, dumpWalrus } from "./tools/dump.js";
 export type { DumpedRecord } from "./tools/dumped-record.js";
 export { inspectWalrus, type LogSummary, type SegmentSummary } from "./tools/inspect.js";
 export { containsWalrus, type Progress, type ToolPorts } from "./tools/log-directory.js";

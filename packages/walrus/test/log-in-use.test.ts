@@ -1,5 +1,14 @@
 import { describe, expect, test } from "vitest";
-import { type DumpedRecord, dumpWalrus, inspectWalrus, openWalrus, type ToolPorts, verifyWalrus, type Walrus } from "../src/index.js";
+import {
+  type DumpedRecord,
+  type DumpReport,
+  dumpWalrus,
+  inspectWalrus,
+  openWalrus,
+  type ToolPorts,
+  verifyWalrus,
+  type Walrus,
+} from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const MIB = 1024 * 1024;
@@ -89,7 +98,7 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
     for (const topics of found) expect(topics).toMatchObject([{ name: "a", next: 21 }]);
   });
 
-  test("is opened", async () => {
+  test.each(["is opened", "is opened and closed again"])("%s", async (what) => {
     const found = await lookBeside(look, async (disk) => {
       const log = await open(disk, 4096);
       for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(1000));
@@ -97,6 +106,7 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
       const event = async (): Promise<Walrus> => {
         const again = await open(disk, 4096);
         await again.append("a", new Uint8Array(1000));
+        if (what.endsWith("again")) await again.close();
         return again;
       };
       return { log, event };
@@ -107,7 +117,7 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
 
 describe("dumpWalrus beside a writer that is faster than its receiver", () => {
   /** Dumps a log of 28 segments, which loses two and gains two with each frame that is given. */
-  async function dumpSlowly(onRecord: (record: DumpedRecord) => void): Promise<void> {
+  async function dumpSlowly(onRecord: (record: DumpedRecord) => void): Promise<DumpReport> {
     const disk = new CrashDisk();
     const log = await open(disk, 4096);
     const payload = new Uint8Array(3000);
@@ -119,16 +129,24 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
       while (log.status().firstSegment < firstSegment + 2) await new Promise((resolve) => setImmediate(resolve));
     };
     try {
-      await dumpWalrus("/log", onRecord, { ready }, { fileSystem: disk });
+      return await dumpWalrus("/log", onRecord, { ready }, { fileSystem: disk });
     } finally {
       await log.close();
     }
   }
 
-  test("leaves out what is removed, however often that happens, and ends", async () => {
+  test("leaves out what is removed, however often that happens, and says so in the end", async () => {
     const segments = new Set<number>();
-    await dumpSlowly(({ segment }) => void segments.add(segment));
+    expect(await dumpSlowly(({ segment }) => void segments.add(segment))).toEqual({ isComplete: false });
     expect([...segments]).toEqual([1, 5, 9, 13, 17, 21, 25]);
+  });
+
+  test("says that nothing is missing if nothing was removed", async () => {
+    const fileSystem = new CrashDisk();
+    const log = await open(fileSystem, 4096);
+    for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(3000));
+    expect(await dumpWalrus("/log", () => undefined, {}, { fileSystem })).toEqual({ isComplete: true });
+    await log.close();
   });
 
   test("ends with what the receiver throws", async () => {

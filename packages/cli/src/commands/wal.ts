@@ -113,8 +113,10 @@ async function dump({ directory, json, io }: Call): Promise<number> {
   };
   stdout.once("error", stop);
   try {
-    await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
+    const { isComplete } = await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
     output.signal.throwIfAborted();
+    if (!isComplete)
+      io.stderr.write("octopii: Segments were removed meanwhile, so records are missing; dump to a file, or close the log first.\n");
   } catch (error) {
     if (!isReaderGone(error)) throw error;
   } finally {

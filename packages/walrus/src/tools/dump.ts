@@ -10,9 +10,15 @@ export interface DumpOptions {
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
+/** How {@link dumpWalrus} ended. */
+export interface DumpReport {
+  /** False if a writer removed segments before they were given. Live entries may be missing then, too: they move to newer segments. */
+  readonly isComplete: boolean;
+}
+
 /**
  * Gives every record of the log in a directory, in order, to `onRecord`. Where a sealed segment is damaged, it goes on with the next one. Changes
- * nothing and takes no lock: of a log that is in use, segments that are removed meanwhile are left out.
+ * nothing and takes no lock: of a log that is in use, segments that are removed meanwhile are left out, and the report says so.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if anything was damaged, even if it does not count any more, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function dumpWalrus(
@@ -20,7 +26,7 @@ export async function dumpWalrus(
   onRecord: (record: DumpedRecord) => void,
   { onProgress, ready }: DumpOptions = {},
   ports: ToolPorts = {},
-): Promise<void> {
+): Promise<DumpReport> {
   const names = new TopicNames();
   const receiver = new RecordReceiver(onRecord);
   // The last record that was given: a log that is read anew goes on behind it.
@@ -33,11 +39,13 @@ export async function dumpWalrus(
   };
   let lastBefore = last;
   let newest = 0;
+  let isComplete = true;
   const dump = async (log: LogDirectory): Promise<Pick<Replay, "problem" | "deadDamage">> => {
     lastBefore = last;
     receiver.rethrow();
     const { segments } = log.contents;
     if (last.segment === 0) newest = segments.at(-1) ?? 0;
+    else if ((segments[0] ?? 0) > last.segment) isComplete = false;
     // All that was there at the beginning is gone. A slow receiver would never catch up with what has come since.
     if ((segments[0] ?? 0) > newest) return { problem: null, deadDamage: [] };
     return new Replayer(log, {
@@ -58,4 +66,5 @@ export async function dumpWalrus(
   if (problem !== null) throw problem;
   const [damage] = deadDamage;
   if (damage !== undefined) throw corrupt(damage.file, damage.offset, damage.problem, "What was left out does not count any more.");
+  return { isComplete };
 }

@@ -4,6 +4,7 @@ import { asWalrusError, WalrusError } from "../errors.js";
 import { segmentName } from "../format/format.js";
 import { type Hasher, openHasher } from "../format/hasher.js";
 import { type DirectoryContents, sortNames } from "../recovery/directory-contents.js";
+import { readMark } from "../recovery/recovery.js";
 
 /** What the tools need from outside. Each defaults to the system's; the logger to silence. */
 export interface ToolPorts {
@@ -66,21 +67,30 @@ export async function readInUse<T>(
   gotOn: () => boolean = () => false,
 ): Promise<T> {
   let left = ATTEMPTS;
-  const triesAgain = async (log: LogDirectory): Promise<boolean> => (gotOn() || --left > 0) && hasLostFiles(log, ports);
   for (;;) {
     const log = await listLog(directory, ports);
+    const closedAt = await closingOf(log);
+    const triesAgain = async (): Promise<boolean> => (gotOn() || --left > 0) && hasLostFiles(log, closedAt, ports);
     try {
       const result = await read(log);
-      if (isSound(result) || !(await triesAgain(log))) return result;
+      if (isSound(result) || !(await triesAgain())) return result;
     } catch (error) {
-      if (!(await triesAgain(log))) throw error;
+      if (!(await triesAgain())) throw error;
     }
   }
 }
 
-async function hasLostFiles({ directory, contents: before }: LogDirectory, ports: ToolPorts): Promise<boolean> {
-  const { contents: now } = await listLog(directory, ports);
-  return (before.marked && !now.marked) || before.segments.some((number) => !now.segments.includes(number));
+async function hasLostFiles({ directory, contents: before }: LogDirectory, closedAt: bigint | null, ports: ToolPorts): Promise<boolean> {
+  const log = await listLog(directory, ports);
+  const { marked, segments } = log.contents;
+  if (before.segments.some((number) => !segments.includes(number))) return true;
+  return before.marked && (!marked || (await closingOf(log)) !== closedAt);
+}
+
+/** What tells one mark of a close from the next. Null if there is none to be read: what is wrong with it is for the tool to say. */
+async function closingOf({ fileSystem, directory, hasher, contents }: LogDirectory): Promise<bigint | null> {
+  const mark = contents.marked ? await readMark(fileSystem, directory, hasher).catch(() => null) : null;
+  return mark?.last ?? null;
 }
 
 function noDirectory(message: string, cause: unknown): WalrusError {
