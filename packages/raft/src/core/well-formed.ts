@@ -130,11 +130,18 @@ function isWork(work: StateMachineWork | undefined): boolean {
 }
 
 function areCommands(commands: readonly Uint8Array[]): boolean {
-  return Array.isArray(commands) && commands.length > 0 && commands.every((command) => command instanceof Uint8Array);
+  return isListOf(commands, (command) => command instanceof Uint8Array) && commands.length > 0;
 }
 
 function isNodeList(list: readonly unknown[]): boolean {
-  return Array.isArray(list) && list.every((id) => typeof id === "number");
+  return isListOf(list, (id) => typeof id === "number");
+}
+
+/** Not by `every`, which passes over holes: a network that clones its messages keeps them. */
+function isListOf(list: readonly unknown[], isItem: (item: unknown) => boolean): boolean {
+  if (!Array.isArray(list)) return false;
+  for (const item of list) if (!isItem(item)) return false;
+  return true;
 }
 
 const isObject = (value: unknown): boolean => typeof value === "object" && value !== null;

@@ -82,6 +82,7 @@ const malformed: [string, Message][] = [
   ["a read that is refused for no reason", { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, refusal: null }],
   ["a read that is refused for a reason that nobody knows", { ...refusedRead, refusal: JSON.parse('"toString"') }],
   ["forwarded commands that are refused for a reason that nobody knows", { ...forwarded, refusal: JSON.parse('"toString"') }],
+  ["a hole among forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
   ["nothing to forward", { ...forward, commands: [] }],
   ["a count of forwarded commands below 0", { ...forwarded, count: -1 }],
   ["a kind of message that nobody knows", JSON.parse('{ "type": "Gossip", "group": 0, "from": 2, "to": 1, "term": 3 }')],
