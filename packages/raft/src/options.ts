@@ -73,8 +73,9 @@ export interface RaftCoreOptions {
   readonly applyBytesMax?: number;
   /**
    * Commands that the disks of others have committed are applied, and their callers answered, while this node's own disk lacks no more than so many
-   * bytes of them, some 256 for each besides its data: a hiccup of one disk then delays nobody. After a crash the node has applied less than
-   * before, until it hears from a leader. 0: only what the own disk has is applied. Source: `max_apply_unpersisted_log_limit` of raft-rs.
+   * bytes of them, some 256 for each besides its data: a hiccup of the leader's disk then delays nobody, and one of a follower's delays its callers only
+   * after `eagerAppendsMax` messages, when the leader waits for its answers. After a crash the node has applied less than before, until it hears from a
+   * leader. 0: only what the own disk has is applied. Source: `max_apply_unpersisted_log_limit` of raft-rs.
    */
   readonly applyAheadBytesMax?: number;
   /**
