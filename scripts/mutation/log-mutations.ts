@@ -246,7 +246,7 @@ export const logMutations: readonly Mutation[] = [
   {
     name: "never report a write that is awaited",
     file: "core/output.ts",
-    find: "const awaited = releases.length > 0 || snapshot !== null || raft.isOnlyVoter;",
+    find: "const awaited = releases.length > 0 || snapshot !== null || goesOnByOwnDisk(raft);",
     replace: "const awaited = false;",
     tests: ["node/turns", "core/writes"],
   },

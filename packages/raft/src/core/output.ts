@@ -41,9 +41,13 @@ function takeWrite(raft: Replica, last: HardState): LogWrite | null {
   const lazy = entries.length === 0 && snapshot === null && !promised;
   const sequence = raft.writes.add(raft.log.lastIndex, releases, lazy);
   raft.unwrittenSnapshot = null;
-  // A lone voter commits by its own disk; a leader among others hears from them first.
-  const awaited = releases.length > 0 || snapshot !== null || raft.isOnlyVoter;
+  const awaited = releases.length > 0 || snapshot !== null || goesOnByOwnDisk(raft);
   return { sequence, hardState, snapshot, entries, lazy, awaited, releases };
+}
+
+/** A lone voter commits by its own disk, and a witness is sent only what is on its leader's. Any other leader hears from its followers first. */
+function goesOnByOwnDisk(raft: Replica): boolean {
+  return raft.isOnlyVoter || (raft.role === "leader" && raft.configuration.witnesses !== undefined);
 }
 
 function hardStateOf({ currentTerm, votedFor, votelessUntil, isWitness, log: { committedIndex: commitIndex } }: Replica): HardState {

@@ -3,13 +3,13 @@ import { describe, expect, it } from "vitest";
 import { createMemoryKeyValue, createMemoryLogStorage, createMemorySnapshotStorage } from "../../src/conformance/index.js";
 import { decodeMessages, emptyConfiguration, encodeMessages, openRaftNode, openRaftWitness, surveyGroup } from "../../src/index.js";
 import { join } from "../wire/generators.js";
-import { Group, outcomeOf, set, votersOf } from "./group.js";
+import { Group, type Member, outcomeOf, set, votersOf } from "./group.js";
 
 const identity = { id: 3, configuration: emptyConfiguration };
 
 /** Node 1 leads node 2, and has compacted its log; node 3, whose disk is the quickest, waits to be added. */
-async function open(tailEntries = 0) {
-  const group = await Group.open({ voters: [1, 2], writeMs: 3, options: { tailEntries } });
+async function open(tailEntries = 0, writeMs = 3) {
+  const group = await Group.open({ voters: [1, 2], writeMs, options: { tailEntries } });
   const leader = await group.elect();
   await group.write(leader, 5, "secret");
   await group.settled(leader.node.snapshot());
@@ -20,11 +20,19 @@ async function open(tailEntries = 0) {
   return { group, leader, other: group.member(2), witness, ports };
 }
 
-async function witnessed() {
-  const all = await open();
+async function witnessed(writeMs?: number) {
+  const all = await open(0, writeMs);
   expect(await all.group.settled(all.leader.node.addWitness(3))).toEqual({ ...votersOf(1, 2, 3), witnesses: [3] });
   return all;
 }
+
+/** Node 4, a witness that waits to be added. */
+function openAnother(group: Group, ports: Parameters<typeof openRaftWitness>[1]) {
+  const own = { storage: createMemoryLogStorage(), snapshots: createMemorySnapshotStorage(), network: group.hub.connect(4) };
+  return openRaftWitness({ ...identity, id: 4 }, { ...ports, ...own }, { tickMs: 10 });
+}
+
+const degradationsOf = ({ events }: Member) => events.flatMap((event) => (event.type === "degraded" ? [event.cause] : []));
 
 describe("a witness", () => {
   it("is sent neither commands nor state, and what it is sent survives the wire", async () => {
@@ -63,6 +71,38 @@ describe("a witness", () => {
     expect([other.node.leaderId, witness.leaderId]).toEqual([0, 0]);
     await group.start(1);
     await group.until(() => other.machine.get("b") === "b");
+  });
+
+  it("stands in without waiting for a tick where the leader's storage is done at once", async () => {
+    const { group, leader, other } = await witnessed(0);
+    await other.crash();
+    await group.settled(leader.node.propose(set("a")), 220);
+    const begun = group.time.clock.now();
+    for (let at = 0; at < 20; at++) await group.settled(leader.node.propose(set(`key ${at}`)));
+    expect(group.time.clock.now() - begun).toBeLessThan(100);
+  });
+
+  it("is said to stand in until the replica holds all that it helped to commit", async () => {
+    const { group, leader, other } = await witnessed();
+    other.mayPass = () => false;
+    await group.settled(leader.node.propose(set("a")));
+    // The replica has "a" and is heard of again, but is sent nothing newer.
+    leader.mayPass = (message) => message.to !== 2 || message.type !== "AppendEntries" || message.entries.length === 0;
+    await group.settled(leader.node.propose(set("b")));
+    other.mayPass = () => true;
+    await group.pass(300);
+    expect(degradationsOf(leader)).toEqual(["witnessStandsIn"]);
+    leader.mayPass = () => true;
+    await group.pass(300);
+    expect(degradationsOf(leader)).toEqual(["witnessStandsIn", null]);
+  });
+
+  it("is not said to stand in where every replica is sound, though every quorum has one", async () => {
+    const { group, leader, ports } = await witnessed();
+    await openAnother(group, ports);
+    await group.settled(leader.node.addWitness(4));
+    await group.pass(500);
+    expect(degradationsOf(leader)).toEqual([]);
   });
 
   it("is not handed the leadership, is no majority, and is not made of a replica", async () => {
@@ -132,8 +172,7 @@ describe("a witness", () => {
   it("is replaced by another in one call", async () => {
     const { group, leader, ports } = await witnessed();
     group.hub.isolate(3);
-    const own = { storage: createMemoryLogStorage(), snapshots: createMemorySnapshotStorage(), network: group.hub.connect(4) };
-    await openRaftWitness({ ...identity, id: 4 }, { ...ports, ...own }, { tickMs: 10 });
+    await openAnother(group, ports);
     expect(await group.settled(leader.node.replaceMember(3, 4))).toEqual({ ...votersOf(1, 2, 4), witnesses: [4] });
   });
 });
