@@ -35,6 +35,8 @@ export class MemberGroup implements TaskGroup, TaskOwner {
   readonly #endOfRuns = new AbortController();
   #runs = 0;
   #closing: Promise<CloseSummary> | null = null;
+  #isClosed = false;
+  #isOwnerClosing = false;
   /** Told when nothing runs any more. */
   #onIdle: (() => void) | null = null;
 
@@ -45,6 +47,10 @@ export class MemberGroup implements TaskGroup, TaskOwner {
     this.scheduler = new GroupScheduler(host.scheduler);
     // Each call listens, and as many as the host admits: that is no leak, of which Node would warn from the eleventh on.
     setMaxListeners(0, this.#endOfRuns.signal);
+  }
+
+  get isOwnerClosing(): boolean {
+    return this.#isOwnerClosing;
   }
 
   get taskCount(): number {
@@ -85,6 +91,21 @@ export class MemberGroup implements TaskGroup, TaskOwner {
     return this.#closing;
   }
 
+  /**
+   * Has whoever this group belongs to close itself. Its timers go on until that is over, even if the group is closed meanwhile: without them a
+   * node would wait for a silent peer for ever, and keep its log locked. Never rejects.
+   */
+  async closeOwner(close: () => Promise<unknown>): Promise<void> {
+    this.#isOwnerClosing = true;
+    try {
+      await close();
+    } catch (error) {
+      this.#host.logger.warn({ group: this.name, error }, "What belongs to a group did not close in full.");
+    }
+    this.#isOwnerClosing = false;
+    if (this.#isClosed) this.scheduler.close();
+  }
+
   settled(task: RunningTask): void {
     this.#tasks.delete(task as FunctionTask<unknown>);
     this.#checkIdle();
@@ -114,7 +135,8 @@ export class MemberGroup implements TaskGroup, TaskOwner {
     await this.#idleWithin(deadlineMs / 2);
     const abandoned = [...this.#tasks];
     for (const task of abandoned) this.#abandon(task);
-    this.scheduler.close();
+    this.#isClosed = true;
+    if (!this.#isOwnerClosing) this.scheduler.close();
     this.#host.forget(this);
     return { abandoned: abandoned.map(({ name }) => name) };
   }

@@ -40,7 +40,10 @@ export interface RuntimeStats {
 
 /** Options of {@link Runtime.group}. */
 export interface GroupOptions {
-  /** What the group belongs to closes itself here, in its own order, before a close of the runtime ends the group's tasks. */
+  /**
+   * What the group belongs to closes itself here, in its own order, before a close of the runtime ends the group's tasks. The group's timers go on
+   * until this has settled, even beyond the deadline.
+   */
   readonly beforeClose?: () => Promise<unknown>;
 }
 
@@ -157,30 +160,25 @@ class GroupedRuntime implements Runtime {
   async #close(deadlineMs: number): Promise<CloseSummary> {
     const { clock } = this.#host;
     const deadline = clock.now() + deadlineMs;
-    await this.#closeOwners(deadlineMs / 2);
-    const left = { deadlineMs: Math.max(0, deadline - clock.now()) };
-    const summaries = await Promise.all([...this.#groups.keys()].map((group) => group.close(left)));
+    const leftMs = (): number => Math.max(0, deadline - clock.now());
+    const groups = [...this.#groups];
+    const owners = groups.flatMap(([group, { beforeClose }]) => (beforeClose === undefined ? [] : [group.closeOwner(beforeClose)]));
+    await this.#within(deadlineMs / 2, owners);
+    const summaries = await Promise.all([...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })));
+    await this.#within(leftMs(), owners);
     await this.#runs.close().catch((error: unknown) => this.#host.logger.warn({ error }, "Worker threads could not be ended in full."));
     this.#state = "closed";
     this.#tell({ type: "closed" });
-    return { abandoned: summaries.flatMap(({ abandoned }) => abandoned) };
+    const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
+    return { abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late] };
   }
 
-  /** Gives those whose groups these are the time to close in their own order. */
-  async #closeOwners(limitMs: number): Promise<void> {
-    const { logger, scheduler } = this.#host;
-    const hooks = [...this.#groups].flatMap(([{ name }, { beforeClose }]) => (beforeClose === undefined ? [] : [{ name, beforeClose }]));
-    if (hooks.length === 0) return;
-    const closed = hooks.map(async ({ name, beforeClose }) => {
-      try {
-        await beforeClose();
-      } catch (error) {
-        logger.warn({ group: name, error }, "What belongs to a group did not close in full.");
-      }
-    });
+  /** Resolves when all of these have, or time is up. */
+  async #within(limitMs: number, all: readonly Promise<void>[]): Promise<void> {
+    if (all.length === 0) return;
     await new Promise<void>((resolve) => {
-      const timer: Timer = scheduler.setTimer(limitMs, resolve);
-      void Promise.all(closed).then(() => {
+      const timer: Timer = this.#host.scheduler.setTimer(limitMs, resolve);
+      void Promise.all(all).then(() => {
         timer.cancel();
         resolve();
       });

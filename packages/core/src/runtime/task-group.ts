@@ -14,7 +14,10 @@ export interface RuntimeCloseOptions {
 
 /** What a close found running. */
 export interface CloseSummary {
-  /** The names of the tasks that were still running at the end of the deadline. They were told so; their functions may still run. */
+  /**
+   * The names of the tasks that were still running at the end of the deadline. They were told so; their functions may still run. Of a runtime also
+   * the groups whose owners, such as `node 1`, are still closing: they go on with that, and their own `close` says when it is done.
+   */
   readonly abandoned: readonly string[];
 }
 

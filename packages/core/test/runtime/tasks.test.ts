@@ -209,8 +209,26 @@ describe("the close of a runtime", () => {
     runtime.group("stuck", { beforeClose: never });
     const closed = runtime.close({ deadlineMs: 1_000 });
     await pass(1_000);
-    expect(await closed).toEqual({ abandoned: [] });
+    expect(await closed).toEqual({ abandoned: ["stuck"] });
     expect(order).toEqual(["owner", "task"]);
+  });
+
+  it.each([
+    [0, ["node 1"]],
+    [1_500, []],
+  ])("leaves an owner the timers that it needs to close, by a deadline of %i ms", async (deadlineMs, abandoned) => {
+    const { runtime, pass } = bench();
+    const fired: string[] = [];
+    const beforeClose = async (): Promise<void> => {
+      group.scheduler.setTimer(2_000, () => fired.push("too late"));
+      await new Promise<void>((resolve) => group.scheduler.setTimer(1_000, resolve));
+      fired.push("closed");
+    };
+    const group = runtime.group("node 1", { beforeClose });
+    const closed = runtime.close({ deadlineMs });
+    await pass(3_000);
+    expect(await closed).toEqual({ abandoned });
+    expect(fired).toEqual(["closed"]);
   });
 });
 
