@@ -112,11 +112,13 @@ describe("octopii send and octopii receive", () => {
     const exists = await send(path("small.txt"), "--to", receiver.address);
     expect(exists).toMatchObject({ code: 1, stdout: "" });
     expect(exists.stderr).toBe(`octopii: ${path("small.txt")}: node-9 did not take the transfer: a file of that name is there already.\n`);
+    const { stdout } = await send(path("small.txt"), "--to", receiver.address, "--json");
+    expect(JSON.parse(stdout)).toEqual({ event: "failed", name: "small.txt", code: "OCTOPII_LANE_EXISTS" });
     const tooLarge = await send(path("large.bin"), "--to", receiver.address);
     expect(tooLarge).toMatchObject({ code: 1, stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received.") });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
     expect(await receiver.ended).toBe(0);
-    expect(receiver.events().slice(1, 3)).toEqual([
+    expect(receiver.events().slice(2, 4)).toEqual([
       { event: "failed", name: "small.txt", peer: "laptop", code: "OCTOPII_LANE_EXISTS" },
       { event: "failed", name: "large.bin", peer: "laptop", code: "OCTOPII_LANE_TOO_LARGE" },
     ]);

@@ -1,4 +1,5 @@
 import { accessSync, constants, type Stats, statSync } from "node:fs";
+import { basename } from "node:path";
 import { createShippingLane, isLaneError, type TransferResult } from "@octopii/shipping-lane";
 import { type Command, type Io, parseCommandLine, usageError } from "../command.js";
 import { clientConfigDefault } from "../config/client-config.js";
@@ -94,6 +95,7 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
         // The same command, run again after an interruption, has to get past what it delivered the first time.
         if (!isLaneError(error, "OCTOPII_LANE_EXISTS")) throw error;
         line.say(`octopii: ${file}: ${describeError(error)}`);
+        if (json) io.stdout.write(`${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`);
         code = 1;
       }
     }
