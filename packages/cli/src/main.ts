@@ -1,5 +1,6 @@
 #!/usr/bin/env node
+import { standardOutput } from "./output.js";
 import { run } from "./program.js";
 
-const { stdin, stdout, stderr, env } = process;
-process.exitCode = await run(process.argv.slice(2), { stdin, stdout, stderr, env });
+const { stdin, stderr, env } = process;
+process.exitCode = await run(process.argv.slice(2), { stdin, stdout: standardOutput(), stderr, env });

@@ -15,7 +15,8 @@ import { snapshotCommand } from "./commands/snapshot.js";
 import { statusCommand } from "./commands/status.js";
 import { transferCommand } from "./commands/transfer.js";
 import { walCommand } from "./commands/wal.js";
-import { describeError, exitCodeOf } from "./errors.js";
+import { describeError, exitCodeOf, oneLine } from "./errors.js";
+import { watchOutput } from "./output.js";
 import { suggestion } from "./suggest.js";
 
 const commands: readonly Command[] = [
@@ -59,10 +60,14 @@ Exit code: 0 done, 1 it failed, 2 bad input.
  * @returns the exit code: 0 done, 1 failed, 2 bad input.
  */
 export async function run(args: readonly string[], io: Io): Promise<number> {
-  // A reader that goes away, such as `head`, or a terminal that is closed, is no reason for a stack trace.
-  for (const stream of [io.stdout, io.stderr]) stream.on("error", () => undefined);
+  const lossOfOutput = watchOutput(io.stdout);
+  watchOutput(io.stderr);
   try {
-    return await dispatch(args, io);
+    const code = await dispatch(args, io);
+    const loss = lossOfOutput();
+    if (loss === null) return code;
+    io.stderr.write(`octopii: The output could not be written in full: ${oneLine(loss.message)}.\n`);
+    return Math.max(code, 1);
   } catch (error) {
     io.stderr.write(`octopii: ${describeError(error)}\n`);
     return exitCodeOf(error);

@@ -12,6 +12,7 @@ import {
 } from "@octopii/walrus";
 import { type Command, type CommandLine, type Io, parseCommandLine, usageError } from "../command.js";
 import { describeError } from "../errors.js";
+import { isReaderGone } from "../output.js";
 import { suggestion } from "../suggest.js";
 
 const help = `Looks into the write-ahead log in a directory.
@@ -128,11 +129,6 @@ async function dump({ directory, json, io }: Call): Promise<number> {
 /** Resolves when stdout takes more, or the output is over. */
 async function drained({ stdout }: Io, output: AbortController): Promise<void> {
   if (stdout.writableNeedDrain) await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) => output.abort(error));
-}
-
-/** A reader such as `head` has had enough. */
-function isReaderGone(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === "EPIPE";
 }
 
 function lineOf(record: DumpedRecord, json: boolean): string {

@@ -1,0 +1,35 @@
+import { spawnSync } from "node:child_process";
+import { join } from "node:path";
+import { PassThrough, Writable } from "node:stream";
+import { describe, expect, it } from "vitest";
+import type { Io } from "../src/command.js";
+import { run } from "../src/program.js";
+import { temporaryDirectory } from "./support/directories.js";
+import { checkBuild, program } from "./support/program.js";
+
+const directory = temporaryDirectory();
+
+async function helpInto(code: string): Promise<{ code: number; stderr: string }> {
+  const stdout = new Writable({ write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })) });
+  const stderr = new PassThrough();
+  const io = { stdout, stderr, stdin: new PassThrough(), env: {} } as unknown as Io;
+  return { code: await run(["--help"], io), stderr: String(stderr.read() ?? "") };
+}
+
+describe("output that does not arrive", () => {
+  it("is a failure where the disk is full", async () => {
+    expect(await helpInto("ENOSPC")).toEqual({ code: 1, stderr: "octopii: The output could not be written in full: ENOSPC.\n" });
+  });
+
+  it("is none where its reader has had enough", async () => {
+    expect(await helpInto("EPIPE")).toEqual({ code: 0, stderr: "" });
+  });
+
+  it("is a failure where a file takes only its beginning", ({ skip }) => {
+    skip(process.platform === "win32", "Windows has no limit on the size of a process's files");
+    checkBuild();
+    const script = 'ulimit -f 1; exec "$0" "$1" kv --help > "$2"';
+    const { status, stderr } = spawnSync("sh", ["-c", script, process.execPath, program, join(directory, "cut")], { encoding: "utf8" });
+    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining("could not be written in full: EFBIG") });
+  });
+});
