@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import * as fsPromises from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -181,12 +182,12 @@ describe("the README of @octopii/shipping-lane", () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
       const [example = ""] = examplesOf("packages/shipping-lane/README.md");
-      mkdirSync(join(directory, "inbox"));
       writeFileSync(join(directory, "report.json"), "{}");
-      const code = example.replace("inbox/", `${directory}/inbox/`).replace('"report.json"', JSON.stringify(`${directory}/report.json`));
+      const code = example.replaceAll("inbox", `${directory}/inbox`).replace('"report.json"', JSON.stringify(`${directory}/report.json`));
       const modules = {
         "@octopii/certificates": certificates,
         "@octopii/shipping-lane": shippingLane,
+        "node:fs/promises": fsPromises,
         "@octopii/transport-tcp": transportTcp,
       };
       const checksum = createHash("sha256").update("{}").digest("hex");

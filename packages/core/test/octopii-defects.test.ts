@@ -125,7 +125,7 @@ describe("a snapshot", () => {
   const contentsOf = (store: KeyValueStore): (string | null)[][] => store.entries().map(([key, bytesOf]) => [key, text(bytesOf)]);
   const expected = Array.from({ length: 150 }, (_, i) => [`key ${i}`, value(i + 150)]).sort(([a], [b]) => ((a ?? "") < (b ?? "") ? -1 : 1));
 
-  it("carries every value to a node that was wiped, and to one that restarts after it", async () => {
+  it("carries every value to the node that replaces a wiped one, and to one that restarts after it", async () => {
     const cluster = await start(104, keyValueStore, tuning);
     const { world, nodes, leader } = cluster;
     await write(cluster, 0, 150);
