@@ -110,7 +110,8 @@ export class Operations<Input, Output> {
 
   /** Where nothing succeeds, nothing is shown. @throws {OracleViolation} if no operation was acknowledged, or no write of a workload that writes. */
   checkWorth(): void {
-    if (this.acknowledged > 0 && (this.#written > 0 || this.#proposing === 0)) return;
+    const hasWritten = this.#written > 0 || this.#parts.guard?.hasAccepted === true;
+    if (this.acknowledged > 0 && (hasWritten || this.#proposing === 0)) return;
     const what = this.acknowledged === 0 ? "operation" : "write";
     throw new OracleViolation("nothing acknowledged", `no ${what} ever succeeded, so this run shows nothing: ${this.#lastRefusal}`);
   }

@@ -3,7 +3,7 @@ import { textOf } from "../oracles/command-ledger.js";
 
 /** Told what one state machine does. */
 export interface MachineWitness {
-  applied(index: number, command: string, result: string): void;
+  applied(index: number, command: string, result: string, isRefusal: boolean): void;
   threw(method: string, error: unknown): void;
   /** Whether a call is busy by itself from now on, rather than over or waiting for its node. */
   busy(call: { readonly method: string }, isBusy: boolean): void;
@@ -54,10 +54,10 @@ class Guard {
   apply(index: number, command: string, work: () => Uint8Array): Uint8Array {
     try {
       const result = this.call("apply", () => asBytes(work()));
-      this.#witness.applied(index, command, textOf(result));
+      this.#witness.applied(index, command, textOf(result), false);
       return result;
     } catch (error) {
-      if (isRejection(error)) this.#witness.applied(index, command, `a refusal (${error.message})`);
+      if (isRejection(error)) this.#witness.applied(index, command, `a refusal (${error.message})`, true);
       throw error;
     }
   }

@@ -6,6 +6,8 @@ import { guardedMachine } from "./guarded-machine.js";
 
 /** Watches a service of which nothing is known, from both sides: what clients propose and are told, and what state machines do. */
 export class ServiceGuard {
+  /** Whether a state machine has applied a command without refusing it, whatever its client heard. */
+  hasAccepted = false;
   readonly #commands = new CommandLedger();
   /** Calls that are under way and do not wait for their node, each with its name. */
   readonly #busy = new Map<object, string>();
@@ -20,7 +22,10 @@ export class ServiceGuard {
 
   machine(id: number, machine: StateMachine): StateMachine {
     return guardedMachine(machine, {
-      applied: (index, command, result) => this.#judge(() => this.#commands.applied(id, index, command, result)),
+      applied: (index, command, result, isRefusal) => {
+        this.hasAccepted ||= !isRefusal;
+        this.#judge(() => this.#commands.applied(id, index, command, result));
+      },
       threw: (method, error) => this.#record(new OracleViolation("state machine", `${method} failed on node ${id}: ${stackOf(error)}`)),
       busy: (call, isBusy) => void (isBusy ? this.#busy.set(call, `${call.method} on node ${id}`) : this.#busy.delete(call)),
     });

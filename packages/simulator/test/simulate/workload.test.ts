@@ -1,5 +1,6 @@
+import { Rejection } from "@octopii/core";
 import { afterEach, describe, expect, it, vi } from "vitest";
-import { simulate } from "../../src/index.js";
+import { simulate, type Workload } from "../../src/index.js";
 import { Account, bankWorkload } from "./bank.js";
 
 const options = { seed: 1, nodes: 3, operations: 20, faults: [], changes: [], stateMachine: () => new Account(), workload: bankWorkload };
@@ -15,6 +16,25 @@ describe("a workload", { timeout: 60_000 }, () => {
     });
     const plan = { remoteClients: 0, meanMsBetweenFaults: 20 };
     expect((await simulate({ ...patient, operations: 60, faults: ["isolate"], plan })).failure).toBeNull();
+  });
+
+  it("has shown something if its only write that was not refused ended in doubt", async () => {
+    const stateMachine = () => {
+      let isTaken = false;
+      const apply = (): Uint8Array => {
+        if (isTaken) throw new Rejection("Taken.");
+        isTaken = true;
+        return new Uint8Array();
+      };
+      return { apply, query: () => new Uint8Array() };
+    };
+    const workload: Workload<boolean, unknown> = {
+      next: ({ number }) => number % 2 === 0,
+      // The winner's second claim is refused, and nobody knows what came of the two.
+      call: (cluster, claims) =>
+        claims ? cluster.propose(Uint8Array.of(1)).then(() => cluster.propose(Uint8Array.of(2))) : cluster.query(new Uint8Array()),
+    };
+    expect((await simulate({ ...options, stateMachine, workload })).failure).toBeNull();
   });
 
   it("is told that it waits for what is not simulated", async () => {
