@@ -9,7 +9,7 @@ import type { Evidence } from "./stuck-point.js";
 export interface CheckCounts {
   readonly operations: number;
   readonly partitions: number;
-  /** Steps of the model over all partitions searched: the cost of the check. */
+  /** Steps over all partitions searched, as `maxStepsPerPartition` counts them: the cost of the check. */
   readonly steps: number;
 }
 
@@ -38,7 +38,7 @@ export type LinearizabilityResult<State, Input, Output> =
  * Keep clients per key few and operations per key in the low thousands, and give each write a value of its own: an unread choice
  * between equal values is what makes a history expensive.
  * @throws {RangeError} if an operation's span is not one, or an option is out of range.
- * @throws {TypeError} if the model's partition loses or repeats operations.
+ * @throws {TypeError} if the model's partition loses or repeats operations, or its `step` refuses by something else than `null`.
  */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,

@@ -14,6 +14,8 @@ const OVERHEAD_BYTES = 28;
  * cost of unknown outcomes is that of the useful sets of them, not of all sets.
  */
 export class ConfigurationCache<State> {
+  /** How many entries it has looked at. Those that differ in optional operations alone share a chain, which may get long. */
+  comparisons = 0;
   readonly #equal: (a: State, b: State) => boolean;
   readonly #hash: ((state: State) => number) | undefined;
   readonly #stride: number;
@@ -46,6 +48,7 @@ export class ConfigurationCache<State> {
     const high = set.hashHigh;
     const mask = this.#buckets.length - 1;
     for (let entry = this.#buckets[low & mask] as number; entry !== EMPTY; entry = this.#chain[entry] as number) {
+      this.comparisons += 1;
       if (this.#low[entry] === low && this.#high[entry] === high && this.#covers(entry, set, state)) return false;
     }
     if (this.size < this.#maxEntries) this.#insert(low, high, set, state);

@@ -18,7 +18,8 @@ export interface Operation<Input, Output> {
  * The sequential specification that a history is checked against. Methods must be pure: the checker keeps states and
  * compares them later, so `step` returns a new state and never changes the one it was given.
  *
- * `State` must not include `null`, which `step` uses for "not possible"; wrap a nullable value in an object.
+ * `State` must not include `null`, which `step` uses for "not possible"; wrap a nullable value in an object. `undefined` and `false` are
+ * taken for mistakes, unless the first state is of their type.
  */
 export interface Model<State, Input, Output> {
   /** Stands in reports. */

@@ -1,8 +1,9 @@
 /** Bounds on a check. NP-complete in general (Gibbons and Korach 1997), so every check needs a point at which it gives up. */
 export interface LinearizabilityOptions {
   /**
-   * Steps of the model after which the check of one partition ends as `unknown`. Counting steps, not time, gives one history the
-   * same verdict on every machine. Default: 5,000,000, a few seconds; a history without violation needs about one per operation.
+   * Steps of the model after which the check of one partition ends as `unknown`; 64 comparisons with what the search remembers count as
+   * one. Counting steps, not time, gives one history the same verdict on every machine. Default: 5,000,000, a few seconds; a history
+   * without violation needs about one per operation.
    */
   readonly maxStepsPerPartition?: number;
   /**

@@ -17,6 +17,9 @@ export interface SearchLimits {
   readonly maxCacheBytes: number;
 }
 
+/** So many comparisons with remembered configurations take about as long as a step of a model, and count as one. */
+const COMPARISONS_PER_STEP = 64;
+
 const REFUSED = 0;
 const TAKEN = 1;
 const DEAD_END = 2;
@@ -76,16 +79,21 @@ class Search<State, Input, Output> {
     let from = this.#timeline.firstRequired();
     while (this.#missing > 0) {
       const attempt = this.#takeNext(from);
-      if (attempt === EXHAUSTED) return { verdict: "unknown", steps: this.#steps };
+      if (attempt === EXHAUSTED) return { verdict: "unknown", steps: this.#work };
       if (attempt === TAKEN) {
         from = this.#timeline.firstRequired();
         continue;
       }
-      if (!this.#undo()) return { verdict: "violation", steps: this.#steps, evidence: this.#stuck.evidence(this.#model) };
+      if (!this.#undo()) return { verdict: "violation", steps: this.#work, evidence: this.#stuck.evidence(this.#model) };
       from = this.#resumePoint();
     }
     const order = Array.from(this.#order.subarray(0, this.#depth), (index) => this.#plan.operations[index] as Operation<Input, Output>);
-    return { verdict: "linearizable", steps: this.#steps, order };
+    return { verdict: "linearizable", steps: this.#work, order };
+  }
+
+  /** In steps. */
+  get #work(): number {
+    return this.#steps + Math.floor(this.#cache.comparisons / COMPARISONS_PER_STEP);
   }
 
   /** Takes the first allowed operation at or behind entry `from`; optional ones stand behind all required ones. */
@@ -117,7 +125,7 @@ class Search<State, Input, Output> {
   }
 
   #tryRequired(operation: number): Attempt {
-    if (this.#steps >= this.#limits.maxSteps) return EXHAUSTED;
+    if (this.#work >= this.#limits.maxSteps) return EXHAUSTED;
     const next = this.#step(operation, this.#state);
     if (next === null || this.#needsNoOptional(operation, next)) return REFUSED;
     if (this.#enter(operation, next)) return TAKEN;
@@ -125,7 +133,7 @@ class Search<State, Input, Output> {
   }
 
   #tryOptional(operation: number): Attempt {
-    if (this.#steps >= this.#limits.maxSteps) return EXHAUSTED;
+    if (this.#work >= this.#limits.maxSteps) return EXHAUSTED;
     // What an overwrite follows at once might as well not have happened.
     if (this.#plan.overwrite[operation] === 1 && this.#latestOptional() !== NONE) return REFUSED;
     const twin = this.#plan.twin[operation] as number;
@@ -157,7 +165,11 @@ class Search<State, Input, Output> {
 
   #step(index: number, state: State): State | null {
     this.#steps += 1;
-    return this.#model.step(state, this.#plan.inputs[index] as Input, this.#plan.operations[index]?.output);
+    const next = this.#model.step(state, this.#plan.inputs[index] as Input, this.#plan.operations[index]?.output);
+    // A forgotten return, or `fits && next`, would let every answer pass.
+    if ((next === undefined || next === false) && typeof next !== typeof this.#model.init())
+      throw new TypeError(`A step of the model "${this.#model.name}" gave ${String(next)}; for an impossible answer it must give null.`);
+    return next;
   }
 
   #enter(operation: number, next: State): boolean {

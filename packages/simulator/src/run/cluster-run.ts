@@ -249,8 +249,9 @@ class ClusterRun<Input, Output> {
       throw new OracleViolation("linearizability", result.explanation);
     }
     // A history too tangled to judge is no success: it would hide what it cannot see.
-    if (result.verdict === "unknown")
-      throw new OracleViolation("undecided", `too tangled to judge: ${result.unknownPartitions.join(", ")}`);
+    if (result.verdict !== "unknown") return;
+    const advice = "ask for fewer operations, or have the model's simplify give unknown outcomes that are as good as each other one input";
+    throw new OracleViolation("undecided", `${result.unknownPartitions.join(", ") || "the history"} is too tangled to judge; ${advice}`);
   }
 
   #markPlan(): void {

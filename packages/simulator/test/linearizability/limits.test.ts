@@ -68,6 +68,21 @@ describe("the work that a check takes", () => {
 });
 
 describe("the limits of a check", () => {
+  it("hold for its comparisons too, where unknown outcomes lead to one state in many ways", () => {
+    const step = (sum: number, input: number, output: number | undefined) => (input > 0 ? sum + 1 : output === sum ? sum : null);
+    const adds = Array.from({ length: 18 }, (_, at) => ({ client: at, input: at + 1, output: undefined, call: at, return: Infinity }));
+    const read = { client: 99, input: 0, output: 19, call: 100, return: 101 };
+    let modelSteps = 0;
+    const counted: typeof step = (...all) => {
+      modelSteps++;
+      return step(...all);
+    };
+    const model = { name: "counter", init: () => 0, step: counted };
+    const result = checkLinearizability(model, [...adds, read], { maxStepsPerPartition: 200_000 });
+    expect(result.verdict).toBe("unknown");
+    expect(modelSteps).toBeLessThan(100_000);
+  });
+
   const history = registerHistory(seeded(3), { operations: 500, clients: 8, unknownPercent: 0 });
 
   it("ends as unknown when its steps are used up, and says where", () => {
