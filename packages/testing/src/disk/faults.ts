@@ -20,7 +20,7 @@ export type DiskOperation =
 export interface PlannedFault {
   /** The error's code, such as `EIO` or `ENOSPC`. */
   readonly code: string;
-  /** Only operations on this path, or on paths below it. Default: any. */
+  /** Only operations on this path, or on paths below it; an open file goes by the name that it was opened with. Default: any. */
   readonly path?: string;
   /** So many operations succeed before it strikes. Default 0. */
   readonly skip?: number;
@@ -53,7 +53,7 @@ export class DiskFaults {
   /** Lets a coming `operation` fail. */
   plan(operation: DiskOperation, fault: PlannedFault): void {
     const { code, path = null, skip = 0, times = 1, onStrike } = fault;
-    this.#plans.push({ operation, code, path, onStrike, skip, left: times });
+    if (times > 0) this.#plans.push({ operation, code, path, onStrike, skip, left: times });
   }
 
   /** Forgets all planned faults and the hook. */

@@ -1,8 +1,9 @@
 import type { SeededRandom } from "../random/seeded-random.js";
+import { splitPath } from "./namespace.js";
 
 /** A fault that nobody is told of, and that waits for its operation. */
 export interface SilentFault {
-  /** Only operations on this path, or on paths below it. Default: any. */
+  /** Only operations on this path, or on paths below it; an open file goes by the name that it was opened with. Default: any. */
   readonly path?: string;
   /** So many operations are spared before it strikes. Default 0. */
   readonly skip?: number;
@@ -38,7 +39,7 @@ export class SilentFaults {
   }
 
   plan(kind: SilentFaultKind, { path, skip = 0, times = 1, onStrike }: SilentFault): void {
-    this.#plans.push({ kind, path: path ?? null, onStrike, skip, left: times });
+    if (times > 0) this.#plans.push({ kind, path: path ?? null, onStrike, skip, left: times });
   }
 
   clear(): void {
@@ -75,7 +76,9 @@ export class SilentFaults {
   }
 }
 
-/** Whether `path` is `wanted`, or below it. */
+/** Whether `path` is `wanted`, or below it, however either is spelt. */
 export function isBelow(wanted: string | null, path: string): boolean {
-  return wanted === null || path === wanted || path.startsWith(wanted.endsWith("/") ? wanted : `${wanted}/`);
+  if (wanted === null) return true;
+  const names = splitPath(path);
+  return splitPath(wanted).every((name, at) => names[at] === name);
 }

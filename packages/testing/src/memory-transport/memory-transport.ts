@@ -21,6 +21,8 @@ class MemoryTransport implements Transport {
   async listen(options: ListenOptions): Promise<Listener> {
     this.#checkOpen();
     const { network, station } = this.#core;
+    // No promise of a dead process settles.
+    if (!station.alive()) return new Promise(() => undefined);
     const wanted = parseAddress(options.address, station.host);
     if (wanted.host !== station.host) {
       throw new TestingError(

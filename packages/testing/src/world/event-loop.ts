@@ -42,9 +42,9 @@ export class EventLoop {
     this.#maxEventsPerInstant = maxEventsPerInstant;
   }
 
-  /** Nothing is left in the queue. */
+  /** Nothing is left in the queue but what was cancelled, or is of the dead. */
   get idle(): boolean {
-    return this.#heap.size === 0;
+    return this.#heap.countByOwner().size === 0;
   }
 
   /** What is due later, counted by process. */
@@ -91,6 +91,8 @@ export class EventLoop {
       const event = heap.pop();
       if (event === null || event.callback === null || event.lifetime.state === "dead") continue;
       if (event.lifetime.state === "paused") {
+        // It will be due at once when the pause ends, which must not be before its time.
+        this.advanceTo(time);
         event.lifetime.held.push(event);
         continue;
       }

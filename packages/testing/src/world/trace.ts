@@ -51,6 +51,7 @@ export class Trace {
     if (typeof detail === "number") {
       this.#word(detail);
       if (detail >= WORD) this.#word(Math.floor(detail / WORD));
+      if (!Number.isInteger(detail)) this.#word((detail % 1) * WORD);
     } else this.#word(hashText(detail));
   }
 

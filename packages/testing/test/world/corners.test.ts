@@ -1,0 +1,62 @@
+import { describe, expect, test } from "vitest";
+import { createSimulation, type SimulatedProcess, type World } from "../../src/index.js";
+
+function begin(): { world: World; process: SimulatedProcess } {
+  const world = createSimulation({ seed: 1 });
+  return { world, process: world.process("p") };
+}
+
+describe("a world in which nothing else happens", () => {
+  test("does not fire the timer of a paused process before it is due", async () => {
+    const { world, process } = begin();
+    const fired: number[] = [];
+    process.scheduler.setTimer(4_000, () => fired.push(world.now()));
+    process.pause();
+    await world.runUntilQuiet();
+    process.resume();
+    await world.runUntilQuiet();
+    expect(fired).toEqual([4_000]);
+  });
+
+  test("is quiet though a timer was cancelled, and another died with its process", async () => {
+    const { world, process } = begin();
+    process.scheduler.setTimer(30_000, () => undefined).cancel();
+    world.process("q").scheduler.setTimer(30_000, () => undefined);
+    world.process("q").crash();
+    await expect(world.runUntilQuiet({ withinMs: 1_000 })).resolves.toBeUndefined();
+  });
+});
+
+test("a dead process does not get to listen", async () => {
+  const { world, process } = begin();
+  const { transport } = process;
+  process.crash();
+  const listening = transport.listen({ address: "p:1", onConnection: () => undefined });
+  await expect(world.runUntilSettled(listening)).rejects.toMatchObject({ code: "OCTOPII_TESTING_QUIET" });
+});
+
+test("the hash tells fractions apart", () => {
+  const [one, other] = [0.25, 0.75].map((detail) => {
+    const { world } = begin();
+    world.note("p", "share", detail);
+    return world.traceHash();
+  });
+  expect(one).not.toBe(other);
+});
+
+describe("a fault of a disk", () => {
+  test("strikes its path however that is spelt, and no longer name", async () => {
+    const { world, process } = begin();
+    const create = (path: string) => world.runUntilSettled(process.fileSystem.open(path, { mode: "create" }));
+    await world.runUntilSettled(process.fileSystem.makeDirectory("data"));
+    process.disk.failNext("open", { code: "EIO", path: "./data" });
+    await create("database");
+    await expect(create("data/f")).rejects.toMatchObject({ code: "EIO" });
+  });
+
+  test("strikes nothing if it is to strike no times", async () => {
+    const { world, process } = begin();
+    process.disk.failNext("open", { code: "EIO", times: 0 });
+    await expect(world.runUntilSettled(process.fileSystem.open("f", { mode: "create" }))).resolves.toBeDefined();
+  });
+});
