@@ -121,13 +121,15 @@ describe("an exported history", () => {
     ]);
   });
 
-  it("shows a store as registers under independent keys", () => {
+  it("shows a store as registers under independent keys, and a missing key not as nil, which Knossos does not judge", () => {
     const history = recorder<StoreInput, StoreOutput>();
     const process = history.newProcess();
     history.invoke(process, { kind: "put", key: "k", value: "v\u0001" });
     history.ok(process, { kind: "put" });
     history.invoke(process, { kind: "delete", key: "k" });
     history.ok(process, { kind: "delete", existed: true });
+    history.invoke(process, { kind: "get", key: "k" });
+    history.ok(process, { kind: "get", value: null });
     history.invoke(process, { kind: "compare-and-set", key: "k", expected: null, value: "w" });
     history.ok(process, { kind: "compare-and-set", swapped: true });
     history.invoke(process, { kind: "get", key: "k" });
@@ -136,10 +138,12 @@ describe("an exported history", () => {
     expect(lines.map((line) => line.replace(/^.*:type /, ""))).toEqual([
       ':invoke, :f :write, :value ["k" "v\\u0001"]}',
       ':ok, :f :write, :value ["k" "v\\u0001"]}',
-      ':invoke, :f :write, :value ["k" nil]}',
-      ':ok, :f :write, :value ["k" nil]}',
-      ':invoke, :f :cas, :value ["k" [nil "w"]]}',
-      ':ok, :f :cas, :value ["k" [nil "w"]]}',
+      ':invoke, :f :write, :value ["k" false]}',
+      ':ok, :f :write, :value ["k" false]}',
+      ':invoke, :f :read, :value ["k" nil]}',
+      ':ok, :f :read, :value ["k" false]}',
+      ':invoke, :f :cas, :value ["k" [false "w"]]}',
+      ':ok, :f :cas, :value ["k" [false "w"]]}',
       ':invoke, :f :read, :value ["k" nil]}',
       ':ok, :f :read, :value ["k" "w"]}',
       "",

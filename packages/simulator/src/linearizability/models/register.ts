@@ -33,7 +33,7 @@ export function registerModel(initial: Scalar = null): Model<Cell<Scalar>, Regis
   };
 }
 
-/** `read`, `write` and `cas [expected value]`, as Knossos' cas-register has them. */
+/** `read`, `write` and `cas [expected value]`, as Knossos' cas-register has them. That takes a read of nil for one that saw anything: begin with another value. */
 export const registerJepsen: JepsenCodec<RegisterInput, RegisterOutput> = {
   invoke: (input) => ({ f: input.kind, value: argument(input) }),
   complete: (input, output) => ({

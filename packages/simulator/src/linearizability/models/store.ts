@@ -19,6 +19,8 @@ export type StoreOutput =
   | { readonly kind: "compare-and-set"; readonly swapped: boolean };
 
 const NAME = "store";
+/** No value of a key, in an export. */
+const MISSING = false;
 
 /** Keys with get, put, delete and compare-and-set: the store that Octopii's own clusters run. Partitioned by key. */
 export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput> {
@@ -37,20 +39,24 @@ export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput
   };
 }
 
-/** As registers under independent keys, so that Knossos' cas-register judges each: a delete is a write of nil. */
+/**
+ * As registers under independent keys, so that Knossos' `(cas-register false)` judges each. A missing key is `false`, not nil, a read of which
+ * Knossos takes for one that saw anything. A delete is a write of that; whether it found something is left out.
+ */
 export const storeJepsen: JepsenCodec<StoreInput, StoreOutput> = {
   invoke: (input) => ({ f: jepsenNames[input.kind], value: [input.key, argument(input)] }),
   complete: (input, output) => ({
     type: output.kind === "compare-and-set" && !output.swapped ? "fail" : "ok",
-    value: [input.key, output.kind === "get" ? output.value : argument(input)],
+    value: [input.key, output.kind === "get" ? (output.value ?? MISSING) : argument(input)],
   }),
 };
 
 const jepsenNames = { get: "read", put: "write", delete: "write", "compare-and-set": "cas" } as const;
 
 function argument(input: StoreInput): JepsenValue {
-  if (input.kind === "put") return input.value;
-  return input.kind === "compare-and-set" ? [input.expected, input.value] : null;
+  if (input.kind === "get") return null;
+  if (input.kind === "delete") return MISSING;
+  return input.kind === "put" ? input.value : [input.expected ?? MISSING, input.value ?? MISSING];
 }
 
 function step(state: Cell<string | null>, input: StoreInput, output: StoreOutput | undefined): Cell<string | null> | null {
