@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { type RunRecord, runCluster, simulate } from "../src/index.js";
+import { lanesOf } from "../src/viewer/lanes.js";
 
 const calm = { nodes: 3, operations: 20, faults: [], changes: [] };
 
@@ -28,6 +29,16 @@ it.each([1, 2, 3])("tells of messages and calls, and who answered, and changes n
   expect(calls.map(({ index }) => index)).toEqual(Array.from({ length: 2 * result.operations }, (_, index) => index));
   expect(calls.filter(({ kind, peer }) => kind === "call:ok" && /^n\d+$/.test(peer ?? ""))).toHaveLength(result.acknowledged);
   expect([...new Set(records.map(({ kind }) => kind))]).toEqual(expect.arrayContaining(["sent:AppendEntries", "received:Heartbeat"]));
+});
+
+it("tells of a node that stops by itself, and why, so that its lane shows it as down", async () => {
+  const records: RunRecord[] = [];
+  const plan = { ...calm, operations: 60, faults: ["ioError" as const], meanMsBetweenFaults: 20 };
+  await runCluster({ seed: 1, plan, onTrace: (record) => records.push(record) });
+  const stop = records.find(({ kind }) => kind === "member:stopped");
+  expect(stop?.detail).toContain("EIO");
+  const { nodes, spans } = lanesOf(records);
+  expect(spans.find(([lane, from]) => nodes[lane] === stop?.node && from === stop?.time)?.[3]).toBe("down");
 });
 
 it("does not count operations that were left out", async () => {

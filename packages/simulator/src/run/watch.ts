@@ -53,6 +53,7 @@ export function watchMembers(parts: WatchParts): MemberObserver {
   };
   /** A node is gone, of itself: is its disk to blame? */
   const gone = (id: number, error: unknown, mark: string, what: string): void => {
+    parts.onTrace?.({ time: parts.world.now(), node: `n${id}`, kind: "member:stopped", detail: describe(error) });
     const member = fleet().find(id);
     if (member === undefined || !isExcused(member, error)) return record(new OracleViolation(what, `node ${id}: ${describe(error)}`));
     marks.sometimes(mark);

@@ -1,7 +1,7 @@
 /** What a reader can choose to see, and the kinds of records that belong to it: the first that fits. */
 const groups: readonly (readonly [RegExp, EventGroup])[] = [
   [/^violation$/, "violation"],
-  [/^(fault|armed):|^net:(fault|heal)$|^aftermath$|^disk:(stall|flip|power|restore|rotOnRead|misdirect)$/, "fault"],
+  [/^(fault|armed):|^net:(fault|heal)$|^aftermath$|^disk:(failure|stall|flip|power|restore|rotOnRead|misdirect)$/, "fault"],
   [/^net:(lost|cut)$/, "loss"],
   [/^sent:Heartbeat/, "heartbeat"],
   [/^sent:AppendEntries/, "append"],

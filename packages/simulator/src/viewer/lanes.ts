@@ -8,7 +8,7 @@ export interface Lanes {
   readonly nodes: readonly string[];
   /** `[time, who, kind, detail, group]`, in order of time. */
   readonly events: readonly (readonly [number, string, string, string | number, EventGroup])[];
-  /** `[lane, from, to, role, term]`: `down` while there is no process. */
+  /** `[lane, from, to, role, term]`: `down` while there is no process, or its node has stopped. */
   readonly spans: readonly (readonly [number, number, number, string, number])[];
   /** `[event of its sending, to whom, when it arrived (null: never), label]`. */
   readonly messages: readonly (readonly [number, string, number | null, string])[];
@@ -93,7 +93,7 @@ function spansOf(records: readonly RunRecord[], node: string, lane: number, end:
   };
   for (const { time, node: of, kind, detail } of records) {
     if (of !== node) continue;
-    if (kind === "process:crash" || kind === "process:kill") next(time, "down", term);
+    if (kind === "process:crash" || kind === "process:kill" || kind === "member:stopped") next(time, "down", term);
     else if (kind === "process:pause") {
       roleBeforePause = role;
       next(time, "paused", term);
