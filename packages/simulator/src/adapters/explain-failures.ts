@@ -80,7 +80,10 @@ async function shrinkSeed(failure: SeedFailure, original: Case, options: Argumen
   const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(() => void thread.stop());
   const result = shrunk === null ? undefined : results.get(shrunk.plan);
   if (shrunk === null || !result?.failure) return null;
-  const smallest = caseOf(seed, profile, differences(shrunk.plan, planOf({ seed, profile })), result.failure.message);
+  // What was given stays, though the seed draws the same: left out, it might give way to the rest.
+  const given = Object.entries(shrunk.plan).filter(([name]) => name in original.plan);
+  const plan = { ...Object.fromEntries(given), ...differences(shrunk.plan, planOf({ seed, profile })) };
+  const smallest = caseOf(seed, profile, plan, result.failure.message);
   say(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
   say(`  it says: ${smallest.message.split("\n", 1)[0]}`);
   say(`  replay: ${smallest.replay}`);

@@ -12,10 +12,7 @@ async function main(): Promise<number> {
   try {
     options = readArguments();
   } catch (error) {
-    // Node's own messages run to several sentences.
-    const [complaint = ""] = String(error instanceof Error ? error.message : error).split(". ");
-    process.stderr.write(`${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`);
-    return 2;
+    return refuse(error);
   }
   if (options.help) {
     process.stdout.write(`${help}\n`);
@@ -23,11 +20,23 @@ async function main(): Promise<number> {
   }
   const { seed } = options;
   if (seed === null) return (await runMany(options, new URL(import.meta.url))) ? 0 : 1;
-  const result = await runOne({ ...options, seed });
+  // The tuning of a plan is for the nodes to judge.
+  const result = await runOne({ ...options, seed }).catch((error: unknown) =>
+    error instanceof RangeError ? error : Promise.reject(error),
+  );
+  if (result instanceof RangeError) return refuse(result);
   if (result.failure !== null) await explainFailures([{ seed, ...result.failure }], options, new URL(import.meta.url));
   if (options.json !== null && options.json !== standardOutput) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
   process.stdout.write(`${JSON.stringify(result)}\n`);
   return result.failure === null ? 0 : 1;
+}
+
+/** @returns the exit code for bad input. */
+function refuse(error: unknown): number {
+  // Node's own messages run to several sentences.
+  const [complaint = ""] = String(error instanceof Error ? error.message : error).split(". ");
+  process.stderr.write(`${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`);
+  return 2;
 }
 
 // The program is its own thread file, so that one file is all there is to find.

@@ -7,7 +7,7 @@ const nodesMax = 9;
 const driftMax = 0.5;
 
 /** How far a clock may be off, in parts per million, so that two differ by no more than leases allow for: (1 - d)(1 + d/2) < 1 - d/2. */
-export const leaseSkew = (clockDriftMax: number): number => Math.floor((clockDriftMax / 2) * 1_000_000);
+export const leaseSkew = (clockDriftMax: number): number => Math.round((clockDriftMax / 2) * 1_000_000);
 
 /**
  * Puts what was given in the place of what was drawn, single options of the tuning included. Where the two contradict each other, what was drawn
@@ -149,6 +149,8 @@ function valueProblems(given: Partial<ClusterPlan>): string[] {
   }
   for (const kind of listed(given.faults)) if (!faultKinds.includes(kind as FaultKind)) problems.push(`there is no fault ${kind}`);
   for (const kind of listed(given.changes)) if (!changeKinds.includes(kind as ChangeKind)) problems.push(`there is no change ${kind}`);
+  for (const [name, kept] of Object.entries(given.keep ?? {}))
+    if (kept !== null && !Array.isArray(kept)) problems.push(`keep.${name} must be a list, or null for all, not ${String(kept)}`);
   return [...problems, ...unknownNames(given.tuning, tuningNames, "the tuning"), ...unknownNames(given.keep, keptNames, "keep")];
 }
 

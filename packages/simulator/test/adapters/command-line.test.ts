@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type Arguments, readArguments } from "../../src/adapters/arguments.js";
 import { explainFailures } from "../../src/adapters/explain-failures.js";
+import { planOf } from "../../src/index.js";
 import type { SeedFailure } from "../../src/runner/summary.js";
 
 const { argv } = process;
@@ -37,6 +38,7 @@ it("refuses options that would do nothing, and plans that make no sense, and lea
   expect(() => read("--plan", "{}")).toThrow("--plan needs --seed");
   expect(() => read("--seed", "1", "--workers", "2")).toThrow("--workers does not go with --seed");
   expect(() => read("--seed", "1", "--plan", '{"nodes":0}', ...view)).toThrow("nodes must be");
+  expect(() => read("--seed", "1", "--plan", '{"keep":{"faults":3}}')).toThrow("keep.faults must be");
   expect(() => read("--seed", "1", "--report", import.meta.filename, ...view)).toThrow("--report takes a directory");
   expect(readdirSync(directory)).toEqual([]);
 });
@@ -46,6 +48,12 @@ it("names code and configuration of each failure, and a command that can be past
   expect(said).toMatch(/^ {2}code: @octopii\/simulator \d+\.\d+\.\d+/m);
   expect(said).toMatch(/^ {2}configuration: \{.*"nodes":\d/m);
   expect(said).toMatch(/replay: .* --seed 1 --profile swarm\n$/);
+});
+
+it("repeats in a shrunk run's command what was given, even if the seed draws the same", async () => {
+  const { flushMs } = planOf({ seed: 1 });
+  const said = await explained([failure], "--seed", "1", "--plan", JSON.stringify({ nodes: 5, flushMs }), "--shrink", "60");
+  expect(said).toMatch(new RegExp(`it says: .*\\n {2}replay: .*"flushMs":${flushMs}`));
 });
 
 it("reports each message with the plan that gives it, and each way in which a seed has failed", async () => {

@@ -8,6 +8,13 @@ const plans = (plan: Partial<ClusterPlan>): ClusterPlan[] => seeds.map((seed) =>
 const leaseSkew = (share: number): number => (share / 2) * 1_000_000;
 
 describe("a plan that is given in part", () => {
+  it("can be given again as it was settled, as shrinking does", () => {
+    for (let clockSkewMax = 11_000; clockSkewMax <= 250_000; clockSkewMax += 100) {
+      const plan = planOf({ seed: 52, plan: { clockSkewMax, tuning: { leaseReads: true } } });
+      expect(planOf({ seed: 52, plan }).clockSkewMax).toBe(clockSkewMax);
+    }
+  });
+
   it("leaves the rest as it was drawn, single options included", () => {
     for (const seed of seeds) {
       const drawn = planOf({ seed });
