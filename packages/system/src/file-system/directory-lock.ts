@@ -169,10 +169,19 @@ class DirectoryLock implements FileLock {
   async #release(): Promise<void> {
     await this.#confirmed?.catch(() => undefined);
     try {
-      const owner = await readOwner(this.#directory, this.#path);
-      if (owner?.nonce === this.#nonce) await unlink(this.#path);
+      if (await this.#isOurs()) await unlink(this.#path);
     } finally {
       held.delete(this.#directory);
+    }
+  }
+
+  /** It is, unless somebody removed it by hand. Without a descriptor to look with, that is not assumed: left there, it would keep everybody out. */
+  async #isOurs(): Promise<boolean> {
+    try {
+      return (await readOwner(this.#directory, this.#path))?.nonce === this.#nonce;
+    } catch (error) {
+      if (errnoCode(error) === "EMFILE" || errnoCode(error) === "ENFILE") return true;
+      throw error;
     }
   }
 }

@@ -1,4 +1,4 @@
-import { readFileSync, readlinkSync } from "node:fs";
+import { existsSync, readFileSync, readlinkSync } from "node:fs";
 import { errnoCode } from "./settle.js";
 
 /** What tells one thread of one process from every other that ever had its numbers. Null stands where the system does not say. */
@@ -90,5 +90,8 @@ export function isAlive(identity: ProcessIdentity): boolean {
   if (startTime === null) return true;
   if (identity.startTime !== null && startTime !== identity.startTime) return false;
   const { thread = null } = identity;
-  return thread === null || threadStartTime(identity.pid, thread.id) === thread.startTime;
+  if (thread === null) return true;
+  const threadStart = threadStartTime(identity.pid, thread.id);
+  // To read may fail for want of a descriptor; to ask whether it is there takes none.
+  return threadStart === null ? existsSync(`/proc/${identity.pid}/task/${thread.id}`) : threadStart === thread.startTime;
 }

@@ -45,8 +45,12 @@ while (written === null) {
 }
 clearInterval(thief);
 const withoutRolling = await plain.append("a", new Uint8Array(100));
-for (const descriptor of taken) closeSync(descriptor);
+// As the error says, and at once.
+taken.push(...takeAllDescriptors());
+const closing = setInterval(() => taken.push(...takeAllDescriptors()), 0);
 await log.close();
+clearInterval(closing);
+for (const descriptor of taken) closeSync(descriptor);
 await plain.close();
 const reopened = await openWalrus(options);
 const found = (await reopened.read("a", 1, { maxEntries: 1e9, maxBytes: 1e9 })).length;
