@@ -28,8 +28,9 @@ const DEAD_DAMAGE = "walrus found damage to what does not count any more; nothin
  * Opens the log in a directory, or begins one, and takes the directory for itself.
  *
  * In a log that was not closed, a bad last commit is cut: a write that a crash interrupted looks like this. So does damage that was done
- * later to the last commit that was acknowledged, and nothing in the log can tell the two apart. Anything else that is wrong is refused,
- * and then every file in the directory is as it was, a dead owner's lock included.
+ * later to the last commit that was acknowledged, and nothing in the log can tell the two apart. Under the policies that flush later,
+ * that commit is all that the last flush carried. Anything else that is wrong is refused, and then every file in the directory is as it was, a
+ * dead owner's lock included.
  * @throws {WalrusError} `OCTOPII_WALRUS_INVALID_OPTIONS`, `OCTOPII_WALRUS_LOCKED`, `OCTOPII_WALRUS_WRONG_LOG`,
  * `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
@@ -116,8 +117,12 @@ async function openLocked(opening: Opening, lock: FileLock): Promise<Opened> {
     // A mark may be on stable storage that nobody sees, if the flush behind its removal failed. This one takes its place, and is true.
     await writeCleanMark(opening, { logId: log.logId, segment, end, last: previous });
   }
-  await removeMark(opening);
+  // While the mark is there: whoever may not write to the log must not take it away.
   const active = await segments.open(segment, end, previous, true);
+  await removeMark(opening).catch(async (error: unknown) => {
+    await active.close().catch(() => undefined);
+    throw error;
+  });
   const { state, logId, clean, tornBytes } = log;
   return { state, logId, id: name.id, segments, active, recovery: { clean, tornBytes, deadDamage } };
 }

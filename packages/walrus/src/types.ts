@@ -135,7 +135,7 @@ export interface WalrusStatus {
     readonly clean: boolean;
     /**
      * The bytes that were cut from the end of a log that was not closed. Most likely a write that a crash interrupted, so never
-     * acknowledged; but damage to the last commit, acknowledged or not, cannot be told from that.
+     * acknowledged; but damage to what the last flush carried, acknowledged or not, cannot be told from that.
      */
     readonly tornBytes: number;
     /**

@@ -323,6 +323,27 @@ test("a cut tail is logged with its place, and without a claim about where it ca
   const log = await openWalrus(options, { fileSystem: new CrashDisk(withFile(openLog.files, SECOND, bytes)), logger });
   const { start } = openLog.lastCommit;
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: bytes.length - start });
-  const words = expect.stringMatching(/an interrupted write, or damage to the last commit, which looks the same$/);
+  const words = expect.stringMatching(/an interrupted write, or damage within the last flush, which looks the same$/);
   expect(lines).toEqual([[{ file: SECOND, offset: start, bytes: bytes.length - start }, words]]);
+});
+
+test("under a policy that flushes later, the last commit is all that the last flush carried, until anything is written behind it", async () => {
+  const disk = new CrashDisk();
+  const relaxed = { directory: "/log", flush: "never" } as const;
+  const log = await openWalrus(relaxed, { fileSystem: disk });
+  const openDamaged = (): Promise<unknown> => {
+    const files = disk.files();
+    const bytes = files.get("/log/0000000000000001.wal") as Uint8Array;
+    bytes[Buffer.from(bytes).indexOf(Buffer.alloc(20, 7))] = 6;
+    return openWalrus(relaxed, { fileSystem: new CrashDisk(files) }).then(
+      (again) => ({ count: again.count("a"), isCut: again.status().recovery.tornBytes > 0 }),
+      ({ code }: { code: string }) => code,
+    );
+  };
+  for (let at = 0; at < 100; at++) await log.append("a", new Uint8Array(20).fill(7));
+  await log.flush();
+  expect(await openDamaged()).toEqual({ count: 0, isCut: true });
+  await log.append("b", new Uint8Array(0));
+  expect(await openDamaged()).toBe("OCTOPII_WALRUS_CORRUPT");
+  await log.close();
 });

@@ -6,6 +6,8 @@ import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { viewOf } from "../src/format/bytes.js";
 import { openHasher } from "../src/format/hasher.js";
 import { openWalrus, prepareWalrus, type WalrusOptions } from "../src/index.js";
+import { closedLog } from "./support/closed-log.js";
+import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 import { simulatedSnapshotOf, snapshotOf } from "./support/snapshot.js";
 
@@ -124,4 +126,14 @@ test("on a simulated disk too, with and without the lock of a killed owner, whic
   expect(process.disk.readCached("log/lock")).not.toEqual(former);
   await world.runUntilSettled(log.close());
   expect(process.disk.readCached("log/lock")).toBe(null);
+});
+
+test("an open that may not write to the last segment leaves the mark of the close", async () => {
+  const fileSystem = new CrashDisk(await closedLog());
+  const before = fileSystem.files();
+  const open = fileSystem.open.bind(fileSystem);
+  const denied = Object.assign(new Error("EACCES"), { code: "EACCES" });
+  fileSystem.open = (path, options) => (options.mode === "readWrite" ? Promise.reject(denied) : open(path, options));
+  await expect(openWalrus({ directory: "/log" }, { fileSystem })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+  expect(fileSystem.files()).toEqual(before);
 });

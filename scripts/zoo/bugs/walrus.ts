@@ -47,7 +47,12 @@ export const walrusBugs: readonly Bug[] = [
     "disks",
   ),
   bug("carry on after a failed write", "write/log-writer.ts", "    this.#failure = error;", ""),
-  bug("keep the mark of a close", "open-walrus.ts", "  await removeMark(opening);", "  if (!log.clean) await removeMark(opening);"),
+  bug(
+    "keep the mark of a close",
+    "open-walrus.ts",
+    "  await removeMark(opening).catch(",
+    "  if (!log.clean) await removeMark(opening).catch(",
+  ),
   bug(
     "share the directory with whoever comes",
     "recovery/lock-log.ts",

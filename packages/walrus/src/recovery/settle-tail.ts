@@ -5,7 +5,7 @@ import { readExactly } from "./read-exactly.js";
 import type { RecoveredLog } from "./recovery.js";
 
 const TAIL_CUT =
-  "walrus cut the bad tail of a log that was not closed: an interrupted write, or damage to the last commit, which looks the same";
+  "walrus cut the bad tail of a log that was not closed: an interrupted write, or damage within the last flush, which looks the same";
 
 /** How much of what is written anew is held at a time. */
 const REWRITE_BYTES = 1024 * 1024;
