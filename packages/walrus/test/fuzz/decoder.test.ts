@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { viewOf } from "../../src/format/bytes.js";
 import { decodeCleanMark, encodeCleanMark } from "../../src/format/clean-mark.js";
 import { FrameKind, RecordType } from "../../src/format/format.js";
@@ -30,6 +30,26 @@ beforeAll(async () => {
 });
 afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
+});
+
+/** No input here has a thousandth of it, and lengths that lie say up to 4 GiB. */
+const CAP_BYTES = 1024 * 1024;
+let largestBytes = 0;
+beforeEach(() => {
+  largestBytes = 0;
+  // Decoders allocate nothing else by a length.
+  for (const kind of [Uint8Array, Uint32Array, Float64Array]) {
+    const construct = (_: unknown, given: unknown[]): object => {
+      if (typeof given[0] === "number") largestBytes = Math.max(largestBytes, given[0] * kind.BYTES_PER_ELEMENT);
+      return Reflect.construct(kind, given);
+    };
+    vi.stubGlobal(kind.name, new Proxy(kind, { construct }));
+  }
+});
+afterEach(() => {
+  vi.unstubAllGlobals();
+  expect(largestBytes).toBeGreaterThan(0);
+  expect(largestBytes).toBeLessThanOrEqual(CAP_BYTES);
 });
 
 /** Bits flip, bytes vanish and appear, and lengths lie. Changes `bytes`, and gives as much of them as is left. */
@@ -93,7 +113,7 @@ function expectTyped(decode: Decode, bytes: Uint8Array, view: DataView): void {
   }
 }
 
-test(`no input makes a decoder throw, hang or allocate beyond its length: ${factor}000000 inputs`, { timeout: 1_800_000 }, () => {
+test(`no input makes a decoder throw, hang or allocate by a length that lies: ${factor}000000 inputs`, { timeout: 1_800_000 }, () => {
   const random = seededRandom(5);
   const all = decoders();
   const scratch = new Uint8Array(512);
