@@ -36,15 +36,18 @@ export function encodeCbor(value: unknown): Uint8Array {
   return new Uint8Array(encoded.buffer, encoded.byteOffset, encoded.byteLength);
 }
 
-/** @throws {RpcError} `OCTOPII_RPC_INVALID_ARGUMENT` if `bytes` are not one acceptable item. */
+/**
+ * @throws {RpcError} `OCTOPII_RPC_INVALID_ARGUMENT` if `bytes` are not one acceptable item. Not as `failed`: a handler may decode something when
+ * it has done its work, and its caller would repeat that.
+ */
 export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
   const problem = checkCbor(bytes, maxDepth);
-  if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem, { outcome: "failed" });
+  if (problem !== null) throw new RpcError("INVALID_ARGUMENT", problem);
   try {
     // A view of its own, since the decoder leaves a property behind on what it is given, and must not see a Buffer.
     return cbor.decode(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   } catch (cause) {
-    throw new RpcError("INVALID_ARGUMENT", "The CBOR item could not be decoded.", { outcome: "failed", cause });
+    throw new RpcError("INVALID_ARGUMENT", "The CBOR item could not be decoded.", { cause });
   }
 }
 
@@ -53,7 +56,7 @@ export function decodeCbor(bytes: Uint8Array, maxDepth: number): unknown {
  * bigints up to 8,192 bits, dates, sets, maps and typed arrays.
  *
  * Integers above 2^32 travel as 64-bit floats, exact up to 2^53; 64-bit integers from other encoders arrive as bigints. Negative zero
- * becomes zero, and a key `__proto__` is renamed.
+ * becomes zero, a key `__proto__` is renamed, and a string of over 64 bytes loses a byte order mark at its beginning.
  *
  * @throws {RangeError} if `maxDepth` is out of range.
  */

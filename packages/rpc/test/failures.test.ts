@@ -22,6 +22,14 @@ describe("errors", () => {
     expect(server.stats().handlersFailed).toBe(0);
   });
 
+  it("of a codec that a handler uses do not say that the handler did nothing", async () => {
+    const { client, server, time } = createHarness();
+    server.router.handle("pay", () => cborCodec<Uint8Array>().decode(bytes("paid, and no CBOR")));
+    const error = rejection(client.call("pay", none));
+    await time.settle();
+    expect(await error).toMatchObject({ outcome: "unknown" });
+  });
+
   it("of other kinds become INTERNAL without a word of their text, and are logged", async () => {
     const { client, server, time, log } = createHarness();
     const secret = new Error("password is 1234");
