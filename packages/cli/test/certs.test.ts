@@ -30,6 +30,21 @@ describe("octopii certs", () => {
     expect(shown.stdout).toContain("client laptop of cluster reef");
   });
 
+  it("rotates nothing by an authority that the configuration does not trust, nor into one file for both parts", async () => {
+    const other = join(directory, "staging");
+    await certs("init", "--cluster", "reef", "--authority", other);
+    const pair = (): string => ["node-3.pem", "node-3.key"].map((name) => readFileSync(join(directory, name), "utf8")).join("");
+    const before = pair();
+    const untrusted = await certs("rotate", "--config", join(directory, "node.json"), "--authority", other);
+    expect(untrusted).toMatchObject({ code: 2, stderr: expect.stringContaining("is not among the authorities") });
+    expect(pair()).toBe(before);
+    const [both, config] = [join(directory, "both.pem"), join(directory, "both.json")];
+    writeFileSync(both, before);
+    writeFileSync(config, JSON.stringify({ certificate: "both.pem", privateKey: "both.pem", authorities: "authority/authority.pem" }));
+    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({ code: 2 });
+    expect(readFileSync(both, "utf8")).toBe(before);
+  });
+
   it("shows as JSON, and by its exit code that one will expire soon", async () => {
     const made = await certs("issue", "--client", "short", "--days", "7", "--authority", authority, "--out", directory, "--json");
     expect(JSON.parse(made.stdout)).toEqual({ certificate: join(directory, "short.pem"), privateKey: join(directory, "short.key") });

@@ -131,9 +131,13 @@ async function rotate(values: Values, io: Io): Promise<number> {
   if (typeof values.config !== "string") throw usageError("--config FILE is missing", "certs");
   const file = new ConfigFile(values.config, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
   const paths = { certificate: file.filePath("certificate"), privateKey: file.filePath("privateKey") };
+  const authorities = file.filePath("authorities");
+  if (paths.certificate !== "" && paths.certificate === paths.privateKey)
+    file.problems.push("certificate and privateKey must be two files to be rotated");
   file.check();
   const old = read(paths.certificate);
   const authority = readAuthority(values);
+  expectTrusted(authority, authorities);
   const { cluster, name, nodeId } = old;
   if (cluster === null || name === null) {
     throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", `${paths.certificate} is the certificate of neither a node nor a client.`);
@@ -145,6 +149,14 @@ async function rotate(values: Values, io: Io): Promise<number> {
   );
   writePair(paths, issued);
   return tell(values, io, paths, describe(paths.certificate, read(paths.certificate)));
+}
+
+/** What another authority issues would take the place of a pair that works, and be refused at the next start. */
+function expectTrusted({ certificate }: IssuedCertificate, authorities: string): void {
+  const { fingerprint } = readCertificate(certificate);
+  if (readAll(authorities).some((trusted) => trusted.fingerprint === fingerprint)) return;
+  const message = `This authority is not among the authorities in ${authorities}, so nothing was changed; give another --authority DIR, or add it there, on every node, first.`;
+  throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message);
 }
 
 /** Says which files were written. */
