@@ -3,6 +3,7 @@ import type { OfferHandler } from "@octopii/shipping-lane";
 import { type Command, type Io, parseCommandLine, usageError } from "../command.js";
 import { CredentialsWatch } from "../config/credentials-watch.js";
 import { readNodeConfig } from "../config/node-config.js";
+import { supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
 import { logInbox, openInbox } from "../lane/inbox.js";
 import { jsonLine, type LogLevel, lineLogger, logLevels, textLine } from "../log.js";
@@ -128,8 +129,8 @@ class Life {
   #resolve: (ending: Ending) => void = () => undefined;
   #isOver = false;
   #askedAt: number | null = null;
-  /** Whoever gave us a channel sends SIGTERM when it wants us to end; what a terminal sends goes to us both, and is its business. */
-  readonly #supervised: boolean = process.connected ?? false;
+  /** `octopii dev` sends SIGTERM when it wants us to end; what a terminal sends goes to us both, and is its business. */
+  readonly #supervised: boolean = process.env[supervisedVariable] === "1";
 
   constructor() {
     this.over = new Promise((resolve) => {

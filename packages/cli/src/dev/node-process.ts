@@ -6,6 +6,9 @@ import { CliError } from "../errors.js";
 import { makePrivateDirectory } from "./files.js";
 import type { NodePaths } from "./layout.js";
 
+/** Tells a node by its environment that it shares a terminal with `octopii dev`. */
+export const supervisedVariable = "OCTOPII_SUPERVISED";
+
 /**
  * What a node's process does. `starting`: it runs and reads its log back. `up`: it takes part. `stopping`: it was asked to close.
  * The others have no process: `down` was not started yet, `stopped` closed on request, `killed` was killed by us, `crashed` ended by
@@ -67,7 +70,8 @@ export class NodeProcess {
     const log = this.#openLog();
     const { size: logStart } = fstatSync(log);
     const args = [this.#program, "node", "--config", this.paths.config];
-    const child = spawn(process.execPath, args, { stdio: ["ignore", log, log, "ipc"], windowsHide: true });
+    const env = { ...process.env, [supervisedVariable]: "1" };
+    const child = spawn(process.execPath, args, { env, stdio: ["ignore", log, log, "ipc"], windowsHide: true });
     closeSync(log);
     this.#child = child;
     this.#intent = null;
