@@ -9,6 +9,7 @@ export function nodeId(command: string, text: string | undefined): number {
 
 /** A node's address on the command line. @throws {CliError} `USAGE`. */
 export function nodeAddress(command: string, text: string | undefined): string {
-  if (text !== undefined && /^(\[[^\s[\]]+\]|[^\s:[\]]+):\d{1,5}$/.test(text)) return text;
+  const port = Number(/^(?:\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/.exec(text ?? "")?.[1]);
+  if (text !== undefined && port >= 1 && port <= 65_535) return text;
   throw usageError(`A node's address is host:port, not "${text ?? ""}"`, command);
 }

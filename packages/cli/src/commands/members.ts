@@ -32,7 +32,8 @@ examples:
   octopii members remove 2
 
 One change is made at a time, and one that would leave no quorum is refused.
-A node that was removed should be stopped then. Give its id to no other node.
+A node that was removed should be stopped then. Its id may join again only
+after that, with an empty directory.
 
 Exit code: 0 done; 1 refused, no majority of the nodes, or the outcome is
 unknown; 2 bad input.

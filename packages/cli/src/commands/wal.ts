@@ -38,8 +38,9 @@ Only repair changes anything, and only a log that nobody has open; run it as
 the user who owns the log. Progress of dump, verify and repair goes to stderr;
 info reads no more than opening does.
 
-Exit code: 0 the log is sound, or was made so; 1 it is damaged, or there is no
-log; 2 bad input, which includes a log that is in use.
+Exit code: 0 the log is sound, or was made so; 1 it is damaged, there is no
+log, or a writer took away what dump had yet to print; 2 bad input, which
+includes a log that is in use.
 `;
 
 /** How often progress is told, in bytes. */
@@ -116,8 +117,9 @@ async function dump({ directory, json, io }: Call): Promise<number> {
   try {
     const { isComplete } = await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
     output.signal.throwIfAborted();
-    if (!isComplete)
-      io.stderr.write("octopii: Segments were removed meanwhile, so records are missing; dump to a file, or close the log first.\n");
+    if (isComplete) return 0;
+    io.stderr.write("octopii: Segments were removed meanwhile, so records are missing; dump to a file, or close the log first.\n");
+    return 1;
   } catch (error) {
     if (!isReaderGone(error)) throw error;
   } finally {
