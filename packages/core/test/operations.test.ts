@@ -33,6 +33,21 @@ describe("an operation", () => {
     await world.runUntilSettled(keyValueClient(asked).put("k", bytes("v")));
   });
 
+  it.each(["leader", "follower", "client"] as const)("says why its time ran out, if a %s is asked", async (whom) => {
+    const cluster = await start(5);
+    await cluster.world.runUntilSettled(cluster.leader().addLearner(4, "n4:7000"));
+    const promoted = (whom === "client" ? clientOf(cluster) : cluster[whom]()).promote(4, { timeoutMs: 2_000 });
+    const why = { outcome: "failed", message: expect.stringContaining("caught up") };
+    await expect(cluster.world.runUntilSettled(promoted)).rejects.toMatchObject(why);
+  });
+
+  it("that hands leadership to who has it is done, as when it is repeated after a doubt", async () => {
+    const { world, leader, follower } = await start(6);
+    const { id } = leader();
+    await world.runUntilSettled(follower().transferLeadership(id));
+    expect(leader().id).toBe(id);
+  });
+
   it("is taken from a client, which finds the leader", async () => {
     const cluster = await start(61);
     const { world, leader, nodes } = cluster;

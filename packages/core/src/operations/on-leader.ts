@@ -47,7 +47,7 @@ async function changeMembers(decider: Decider, request: Exclude<OperationRequest
     case "updateAddress":
       return updateAddress(raft, id, request.address, limits);
     case "transfer":
-      return raft.transferLeadership(id, limits);
+      return transfer(raft, id, limits);
   }
 }
 
@@ -56,6 +56,12 @@ async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Pro
   // Whoever does not lead may not know the members of today: it has Raft say so.
   if (role === "leader" && configuration.voters.includes(id)) return;
   await raft.addVoter(id, { ...limits, membersOnly: true });
+}
+
+async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
+  const { id, role, transferTarget } = raft.status();
+  if (role === "leader" && id === target && transferTarget === 0) return;
+  await raft.transferLeadership(target, limits);
 }
 
 async function updateAddress(raft: RaftNode<unknown>, id: NodeId, address: string, limits: Limits): Promise<void> {

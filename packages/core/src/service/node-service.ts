@@ -40,7 +40,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, entryBytesMax: nu
   );
   router.handle(
     operateMethod,
-    translated((message: OperationMessage, options) => node.operate(message, options)),
+    translated((message: OperationMessage, options) => node.operate(message, withTimeToAnswer(options))),
   );
   router.handle(
     snapshotMethod,
@@ -61,6 +61,12 @@ function translated<Request, Response>(handler: (request: Request, options: Call
       throw toRpcError(error);
     }
   };
+}
+
+/** An operation whose time runs out says how far it has come. For that to arrive before its caller gives up, it ends a tenth sooner, 250 ms at most. */
+function withTimeToAnswer(options: CallOptions): CallOptions {
+  const { timeoutMs = 0 } = options;
+  return { ...options, timeoutMs: timeoutMs - Math.min(timeoutMs / 10, 250) };
 }
 
 /** @param outcome - `failed` for a query, which changes nothing. */
