@@ -288,6 +288,7 @@ export class Assembly<Result> {
     // Its gauges outlive it, and must not show a second leader.
     this.#metrics?.sample({ ...this.status(), role: "follower", leaderId: 0, progress: [] });
     void this.#snapshots?.stop();
+    void this.#applier.stop();
     this.callers.rejectAll((outcome) => stoppedError(error, outcome));
     this.snapshotCalls.rejectAll((outcome) => stoppedError(error, outcome));
   }

@@ -314,3 +314,20 @@ describe("close", () => {
     await group.close();
   });
 });
+
+it("gives its state machine no further batch of a long range once it has stopped", async () => {
+  const group = await Group.open({ voters: [1], options: { applyBytesMax: 1 } });
+  const member = await group.elect();
+  await group.write(member, 50);
+  await member.crash();
+  let applied = 0;
+  const apply: StateMachine<null>["apply"] = (commands) => {
+    applied += commands.length;
+    return new Promise((resolve) => group.time.scheduler.setTimer(1, () => resolve(commands.map(() => null))));
+  };
+  await group.start(1, {}, () => ({ stateMachine: { apply } }));
+  await group.until(() => applied === 5);
+  member.node.fail(bug);
+  await group.pass(200);
+  expect(applied).toBe(5);
+});
