@@ -94,7 +94,7 @@ export interface PeerReceiver {
 export interface PeerNetwork {
   /**
    * Takes the messages of one turn for one peer; `encodeMessages` makes bytes of them. Never blocks, never throws; what does not fit its limits
-   * is lost.
+   * is lost. Where bytes stay in order, `AppendEntries` and `ForwardProposals` need a stream apart from the rest, or heartbeats wait behind them.
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**

@@ -19,7 +19,10 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   readonly snapshotEntries?: number;
   /** Bytes of entries applied since the last snapshot after which the next is taken. Default 256 MiB; 0 for never. */
   readonly snapshotBytes?: number;
-  /** Entries before a snapshot that the log keeps for followers which are not far behind. Default 10,000. */
+  /**
+   * Entries before a snapshot that the log keeps for followers which are not far behind. Default 10,000. Of large ones it keeps fewer: none before
+   * an earlier snapshot since which `snapshotBytes` were applied.
+   */
   readonly tailEntries?: number;
   /** Bytes per second at which a snapshot is written, and sent to each follower. Default 64 MiB: it must not starve the log; 0 for no limit. */
   readonly snapshotBytesPerSecond?: number;

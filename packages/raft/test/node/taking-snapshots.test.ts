@@ -198,3 +198,13 @@ describe("while a snapshot is taken", () => {
     await group.close();
   });
 });
+
+it("keeps no more of a tail than makes a snapshot due by its bytes", async () => {
+  const { group, member } = await loneVoter({ snapshotBytes: 100_000, tailEntries: 10_000 });
+  for (let at = 0; at < 100; at++) await group.settled(member.node.propose(set("key", "x".repeat(10_000))));
+  await group.pass(100);
+  const { snapshotIndex, compactedIndex } = member.node.status();
+  expect(snapshotIndex).toBeGreaterThan(110);
+  expect(snapshotIndex - compactedIndex).toBe(10);
+  await group.close();
+});

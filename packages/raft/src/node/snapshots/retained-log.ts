@@ -46,6 +46,11 @@ export class RetainedLog {
     if (index > (this.#marks.at(-1)?.index ?? -1)) this.#marks.push({ index, bytes: this.#bytes });
   }
 
+  /** The newest snapshot since which `bytes` or more were applied; 0 for none. */
+  snapshotBefore(bytes: number): Index {
+    return this.#marks.findLast((mark) => this.#bytes - mark.bytes >= bytes)?.index ?? 0;
+  }
+
   /** `peer` is being sent the snapshot of `index`. */
   hold(peer: NodeId, index: Index): void {
     this.#held.set(peer, { index, isDelivered: false, movedAt: 0 });

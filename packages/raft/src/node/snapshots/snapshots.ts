@@ -126,7 +126,8 @@ export class Snapshots {
     // One from the leader may have overtaken it.
     if (this.#work.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
-    const wanted = Math.max(0, metadata.index - this.#work.config.tailEntries);
+    const { tailEntries, snapshotBytes } = this.#work.config;
+    const wanted = Math.max(metadata.index - tailEntries, snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes));
     const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) => this.#events.matchIndexOf(peer));
     this.#events.taken(metadata, compactTo);
     return metadata;
