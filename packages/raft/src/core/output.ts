@@ -9,7 +9,7 @@ const nothing: readonly never[] = [];
  * 10 µs a command it does so for 10 ms. An asynchronous one passes for one that hangs if a batch takes longer than `stallTimeouts`. From a few
  * hundred on, larger batches are no faster.
  */
-export const applyEntriesMax = 1_024;
+const applyEntriesMax = 1_024;
 
 /** Gathers what a step wants done. @param last - the hard state of the newest write so far. */
 export function takeOutput(raft: Replica, last: HardState, proposed: ProposalResult | null, changed: ChangeResult | null): RaftOutput {
@@ -68,12 +68,13 @@ function takeApplicable(raft: Replica): ApplyRange | null {
   // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes before everything that follows it.
   if (log.restoringIndex !== 0 || log.applyingIndex !== log.appliedIndex || log.applyingIndex >= applicableIndex) return null;
   const from = log.applyingIndex + 1;
+  const last = Math.min(applicableIndex, from + applyEntriesMax - 1);
   if (!log.isCached(from)) {
-    const to = Math.min(applicableIndex, log.firstCachedIndex - 1);
+    const to = Math.min(last, log.firstCachedIndex - 1);
     log.applyingIndex = to;
     return { from, to, entries: null, hasNext: to < applicableIndex };
   }
-  const entries = log.cached(from, Math.min(applicableIndex, from + applyEntriesMax - 1), config.applyBytesMax);
+  const entries = log.cached(from, last, config.applyBytesMax);
   const to = from + entries.length - 1;
   log.applyingIndex = to;
   return { from, to, entries, hasNext: to < applicableIndex };

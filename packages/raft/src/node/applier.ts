@@ -1,5 +1,4 @@
 import type { ApplyRange } from "../core/input-output.js";
-import { applyEntriesMax } from "../core/output.js";
 import type { LogStorage, StateMachine } from "../ports.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 
@@ -142,7 +141,7 @@ export class Applier<Result> {
   async #applyStored(range: ApplyRange, configurations: Entry[]): Promise<boolean> {
     let from = range.from;
     while (from <= range.to) {
-      const entries = await this.#storage.read(this.#group, from, Math.min(range.to, from + applyEntriesMax - 1), this.#batchBytesMax);
+      const entries = await this.#storage.read(this.#group, from, range.to, this.#batchBytesMax);
       if (this.#stopped || this.#superseded) return false;
       if (entries[0]?.index !== from) throw new Error(`Storage gave no entry ${from}, though the log reaches ${range.to}.`);
       await this.#apply(entries, configurations);

@@ -10,12 +10,11 @@ import type { Inbox } from "./inbox.js";
 import type { CompletePorts } from "./node-ports.js";
 import { Outbox } from "./outbox.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
+import { holdMsMax, takingTurns } from "./taking-turns.js";
 import { WriteQueue } from "./write-queue.js";
 
 /** How often the core is stepped again within a turn for what was done at once; then others get theirs. */
 const stepsPerTurnMax = 16;
-/** For how long it is: what a synchronous state machine still has to apply goes on in the next turn, and heartbeats pass in between. */
-const repeatMsMax = 10;
 /** So many entries may take a while to apply: the messages of the turn go before. */
 const longApply = 256;
 const nothing: readonly never[] = [];
@@ -207,7 +206,7 @@ export class Driver<Result> {
       this.#step(this.#host.takeInput());
       // A write that needs no flush, and a synchronous state machine, are done at once: what follows from that goes with the same turn.
       const { clock } = this.#ports;
-      const giveWayAt = this.#goesOn ? clock.now() + repeatMsMax : 0;
+      const giveWayAt = this.#goesOn ? clock.now() + holdMsMax : 0;
       for (let again = 0; again < stepsPerTurnMax && this.#goesOn && !this.#stopped; again++) {
         this.#goesOn = false;
         this.#step(this.#inbox.take(undefined, nothing, nothing, nothing));
@@ -284,7 +283,7 @@ export class Driver<Result> {
   #restore(snapshot: SnapshotMetadata): void {
     if (this.#snapshots === null || this.#ports.snapshots === undefined) return;
     this.#snapshots.installed(snapshot.index);
-    this.#applier.restore(snapshot, this.#ports.snapshots.read(this.#group, snapshot.index));
+    this.#applier.restore(snapshot, takingTurns(this.#ports.snapshots.read(this.#group, snapshot.index), this.#ports));
   }
 
   #compact(index: Index): void {

@@ -4,6 +4,7 @@ import type { InstallSnapshot, SnapshotKept } from "../../messages.js";
 import type { Index, SnapshotMetadata } from "../../types.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
 import { snapshotFailed } from "../refusals.js";
+import { takingTurns } from "../taking-turns.js";
 import { noChunks } from "./no-chunks.js";
 import { behindPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
@@ -146,7 +147,9 @@ export class SnapshotSends {
     const source = this.#readOwn(index);
     const watchdog = this.#work.watchdog();
     try {
-      const rest = await behindPrefix(source, prefix, (chunks) => untilAborted(watchdog.watch(chunks), given));
+      const rest = await behindPrefix(source, prefix, (chunks) =>
+        untilAborted(watchdog.watch(takingTurns(chunks, this.#work.ports)), given),
+      );
       if (rest === null) return false;
       watchdog.end();
       this.#reached(to, tries, prefix.bytes);

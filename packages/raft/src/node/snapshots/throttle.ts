@@ -1,4 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
+import { takingTurns } from "../taking-turns.js";
 
 /** Bytes that may pass at once after a pause. */
 const burstMs = 100;
@@ -25,7 +26,7 @@ export class Throttle {
 
   /** The bytes of `source`, each when its turn has come. Ends with an error when `signal` is aborted. */
   async *limit(source: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void, void> {
-    for await (const chunk of source) {
+    for await (const chunk of takingTurns(source, { clock: this.#clock, scheduler: this.#scheduler })) {
       for (let at = 0; at < chunk.length; at += this.#pieceBytes) {
         const piece = chunk.length <= this.#pieceBytes ? chunk : chunk.subarray(at, at + this.#pieceBytes);
         await this.#pass(piece.length, signal);
