@@ -5,7 +5,15 @@ const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "foundi
 
 /** Bytes that differ from place to place, and from those of another seed. */
 export function sampleBytes(length: number, seed: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff);
+  return inLargerBuffer(Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff));
+}
+
+/** A copy as a follower gets it: amid other bytes, those of its frame, at an offset that is no multiple of anything. */
+export function inLargerBuffer(bytes: Uint8Array): Uint8Array {
+  const [before, behind] = [13, 5];
+  const frame = new Uint8Array(before + bytes.length + behind).fill(0xa5);
+  frame.set(bytes, before);
+  return frame.subarray(before, before + bytes.length);
 }
 
 /** Entries `[from, to]` of one term; data of all sizes from none to `bytes`, and every kind. */

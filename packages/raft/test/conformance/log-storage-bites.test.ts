@@ -33,6 +33,17 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     }),
     seenBy: "a hard state alone is stored, and entries alone leave it as it is",
   },
+  "data is read from the beginning of its buffer": {
+    changes: (storage) => ({
+      append: (group, hardState, entries) =>
+        storage.append(
+          group,
+          hardState,
+          entries.map((entry) => ({ ...entry, data: new Uint8Array(entry.data.buffer, 0, entry.data.length) })),
+        ),
+    }),
+    seenBy: "what was acknowledged is there after a crash",
+  },
   "entries are written one by one": {
     changes: (storage) => ({
       append: async (group, hardState, entries) => {

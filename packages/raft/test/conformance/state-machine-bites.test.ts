@@ -31,12 +31,27 @@ async function* cutLate(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
+async function* fromTheirBuffers(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  for await (const chunk of chunks) yield new Uint8Array(chunk.buffer, 0, chunk.length);
+}
+
 let applied = 0;
 
 const bugs: Readonly<Record<string, { readonly changes: (sound: MemoryKeyValue) => Partial<Machine>; readonly seenBy: string }>> = {
   "results depend on something outside": {
     changes: (sound) => ({ apply: (commands) => sound.apply(commands).map((result) => `${result} ${applied++}`) }),
     seenBy: "the same commands give the same results",
+  },
+  "a command is read from the beginning of its buffer": {
+    changes: (sound) => ({
+      apply: (commands) =>
+        sound.apply(commands.map((entry) => ({ ...entry, data: new Uint8Array(entry.data.buffer, 0, entry.data.length) }))),
+    }),
+    seenBy: "a command may be a part of a larger buffer",
+  },
+  "a chunk is read from the beginning of its buffer": {
+    changes: (sound) => ({ restore: (chunks) => sound.restore(fromTheirBuffers(chunks)) }),
+    seenBy: "a snapshot is restored from chunks of any size",
   },
   "results depend on the batch": {
     changes: (sound) => ({ apply: (commands) => sound.apply(commands).map((result, at) => `${result} ${at}`) }),

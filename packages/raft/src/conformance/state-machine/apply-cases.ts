@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import type { Entry } from "../../types.js";
 import type { CaseTable } from "../case.js";
+import { inLargerBuffer } from "../samples.js";
 import type { MachineLab } from "./lab.js";
 
 async function deterministic(lab: MachineLab<unknown>): Promise<void> {
@@ -29,9 +30,18 @@ async function untouched(lab: MachineLab<unknown>): Promise<void> {
   }
 }
 
+async function views(lab: MachineLab<unknown>): Promise<void> {
+  const { stateMachine } = await lab.create();
+  const entries = lab.commands.map((data, at): Entry => ({ index: at + 1, term: 1, kind: "command", data: inLargerBuffer(data) }));
+  const expected = await (await lab.create()).applyTo(lab.commands.length);
+  const why = "on followers `data` is a view of a network frame: mind `byteOffset` and `byteLength` wherever you use `data.buffer`";
+  assert.deepEqual([...(await stateMachine.apply(entries))], expected, why);
+}
+
 /** What commands do. */
 export const applyCases: CaseTable<MachineLab<unknown>> = {
   "the same commands give the same results": deterministic,
   "it does not matter how commands are batched": batches,
   "commands are left as they are": untouched,
+  "a command may be a part of a larger buffer": views,
 };

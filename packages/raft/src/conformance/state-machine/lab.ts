@@ -3,6 +3,7 @@ import { type BegunIterator, begun } from "../../begun.js";
 import type { StateMachine } from "../../ports.js";
 import type { Entry } from "../../types.js";
 import type { Disposable } from "../case.js";
+import { inLargerBuffer } from "../samples.js";
 import type { StateMachineFixture, StateMachineSuiteOptions } from "./options.js";
 
 /** A state machine, and how far it has come. */
@@ -56,7 +57,7 @@ export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<Uint8A
 
 /** The same bytes, cut otherwise. */
 export async function* inChunks(bytes: Uint8Array, chunkBytes: number): AsyncGenerator<Uint8Array, void, void> {
-  for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.slice(at, at + chunkBytes);
+  for (let at = 0; at < bytes.length; at += chunkBytes) yield inLargerBuffer(bytes.subarray(at, at + chunkBytes));
 }
 
 /** Makes state machines for one case. */
