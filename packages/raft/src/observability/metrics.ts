@@ -269,5 +269,5 @@ type ElectionLike = Extract<
 
 /** A dropped message may be of any type at all. */
 function typeOf(type: MessageType): MessageType | "unknown" {
-  return Object.hasOwn(messageTypes, type) ? type : "unknown";
+  return typeof type === "string" && Object.hasOwn(messageTypes, type) ? type : "unknown";
 }

@@ -180,3 +180,9 @@ describe("raft metrics", () => {
     expect([of("octopii_raft_durable_index"), of("octopii_raft_snapshot_index"), of("octopii_raft_term")]).toEqual([29, 20, 6]);
   });
 });
+
+it("counts a dropped message whose type cannot even be made a string", () => {
+  const { raft, of } = recorded();
+  raft.observe(drop(JSON.parse('{"toString":0}')));
+  expect(of('octopii_raft_dropped_messages_total{type="unknown"}')).toBe(1);
+});
