@@ -265,8 +265,9 @@ export class Assembly<Result> {
   }
 
   #traced(event: TraceEvent): void {
-    this.#tell(event);
+    // First: a call that is made on hearing of the event is not for that event to end.
     this.callers.observe(event);
+    this.#tell(event);
     this.#snapshots?.observe(event);
     this.#log?.(event);
   }

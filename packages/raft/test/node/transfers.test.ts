@@ -2,6 +2,22 @@ import { describe, expect, it } from "vitest";
 import { Group, outcomeOf, set } from "./group.js";
 
 describe("transferLeadership (thesis §3.10)", () => {
+  it("is not ended by the very event in which it is asked for", async () => {
+    const group = await Group.open();
+    const leader = await group.elect(1);
+    const { node, events } = group.member(2);
+    let call: Promise<unknown> | undefined;
+    events.push = (event) => {
+      if (event?.type === "role" && event.role === "leader") call ??= outcomeOf(node.transferLeadership(3));
+      return 0;
+    };
+    void outcomeOf(leader.node.transferLeadership(2));
+    await group.until(() => group.member(3).isLeader);
+    await group.pass(10);
+    expect(await call).toBeUndefined();
+    await group.close();
+  });
+
   it("resolves when the target leads", async () => {
     const group = await Group.open();
     const leader = await group.elect(1);
