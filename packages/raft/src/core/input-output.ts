@@ -141,8 +141,8 @@ export interface ProposalResult {
 }
 
 /**
- * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who has outlived the quiescence is not known yet; ask
- * again after a tick. The last three: see {@link ChangeRequest}.
+ * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who works is not known yet, right after an
+ * election or a quiescence; ask again after a tick. The last three: see {@link ChangeRequest}.
  */
 export type ChangeRefusal =
   | ProposalRefusal

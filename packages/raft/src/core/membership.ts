@@ -53,8 +53,8 @@ export function judgeChange(raft: Replica, request: ChangeRequest): { refusal: C
   const { voters } = outcome.membership.configuration;
   const isEnough = (works: (id: NodeId) => boolean): boolean => canCommit(raft, outcome.membership.configuration, works);
   if (!request.mustKeepQuorum || isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)) return null;
-  if (isEnough((id) => isWorking(raft, id)))
-    return { refusal: "waking", reason: "the group was quiescent, and not enough voters have answered since" };
+  if (isEnough((id) => isWorking(raft, id) || raft.progressOf(id)?.isUntried === true))
+    return { refusal: "waking", reason: "not enough voters have answered since the election, or since the group was quiescent" };
   const silent = voters.filter((id) => !isWorking(raft, id));
   if (majorityVoteResult(voters, (id) => isWorking(raft, id)) === "won") {
     const remedy = canCommit(raft, raft.configuration, (id) => isWorking(raft, id))

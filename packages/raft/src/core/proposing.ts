@@ -74,10 +74,10 @@ const refusalReasons: Readonly<Record<ProposalRefusal, string>> = {
   entryTooLarge: "the change is larger than entryBytesMax",
 };
 
-/** One change at a time: the next one must build on what this one leaves. */
+/** One change at a time: the next one must build on what this one leaves, when a joint configuration has been left. */
 function pendingChange(raft: Replica): { refusal: ChangeRefusal; reason: string } | null {
   const { pendingChangeIndex, log, configuration } = raft;
-  if (pendingChangeIndex <= log.appliedIndex) return null;
+  if (pendingChangeIndex <= log.appliedIndex && !configuration.autoLeave) return null;
   const where = `possible unapplied change at index ${pendingChangeIndex}, applied to ${log.appliedIndex}`;
   return { refusal: "changePending", reason: `${where}, in ${describeConfiguration(configuration)}` };
 }

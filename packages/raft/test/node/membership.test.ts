@@ -342,3 +342,42 @@ describe("replacing a member", () => {
     await group.close();
   });
 });
+
+describe("a change that is asked of a leader who has just been elected", () => {
+  it("waits for the voters that have yet to answer it", async () => {
+    const group = await Group.open({ writeMs: 2 });
+    const old = await group.elect(1);
+    await group.pass(300);
+    const removed = old.node.transferLeadership(2).then(() => group.member(2).node.removeMember(1));
+    expect(await group.settled(removed)).toMatchObject({ voters: [2, 3] });
+  });
+
+  it("gives its own configuration, though the founders' is applied together with it", async () => {
+    const group = await Group.open();
+    const leader = group.member(1);
+    leader.mayPass = ({ type }) => type !== "AppendEntries";
+    leader.node.campaign();
+    await group.until(() => leader.isLeader);
+    const added = leader.node.addLearner(4);
+    await group.pass(2);
+    leader.mayPass = () => true;
+    expect((await group.settled(added)).learners).toEqual([4]);
+  });
+
+  it("waits until a joint configuration of the leader before has been left", async () => {
+    const group = await Group.open({ voters: [1, 2, 3, 4, 5], writeMs: 2 });
+    const old = await group.elect(1);
+    await group.pass(100);
+    const { lastIndex } = old.node.status();
+    old.mayPass = (message) => message.type !== "AppendEntries" || message.entries.every(({ index }) => index <= lastIndex + 1);
+    void outcomeOf(old.node.changeMembership({ transition: "implicit", changes: [{ type: "removeNode", nodeId: 5 }] }));
+    await group.pass(50);
+    await old.crash();
+    group.hub.isolate(5);
+    const next = (): Member | undefined => [...group.members.values()].find(({ isLeader }) => isLeader);
+    await group.until(() => next() !== undefined);
+    const { node } = next() as Member;
+    expect(node.status().configuration.autoLeave).toBe(true);
+    expect(await group.settled(node.addLearner(9))).toMatchObject({ voters: [1, 2, 3, 4], learners: [9] });
+  });
+});

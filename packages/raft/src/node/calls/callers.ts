@@ -222,7 +222,7 @@ export class Callers<Result> {
       this.changes.unblock();
       if (event.leaderId !== this.#host.id) this.changes.deposed();
     } else if (event.type === "configuration") {
-      this.changes.configured(event.configuration);
+      this.changes.configured(event.configuration, event.index);
       for (const id of membersOf(event.configuration)) this.#everMembers.add(id);
       if (this.#host.leaderId() !== this.#host.id) this.changes.deposed();
     } else if (event.type === "truncate") this.proposals.truncated(event.index);

@@ -43,7 +43,7 @@ export class Changes {
   #appended: AppendedChange[] = [];
   /** An earlier change, ours or an earlier leader's, is not applied yet: until more is applied, no other can be proposed. */
   #isBlocked = false;
-  /** It is blocked until the next tick only: the group wakes. */
+  /** It is blocked until the next tick only: voters have yet to answer. */
   #isWaking = false;
 
   enqueue(request: ChangeRequest, waiter: Waiter<Configuration>): void {
@@ -112,10 +112,11 @@ export class Changes {
     this.#reject((change) => !change.isApplied && change.index <= index, resultMissed);
   }
 
-  /** `configuration` has taken effect. */
-  configured(configuration: Configuration): void {
+  /** `configuration` has taken effect, by the entry or snapshot of `index`. */
+  configured(configuration: Configuration, index: Index): void {
     for (const change of this.#appended) {
-      const isDone = change.isApplied && !(isJoint(configuration) && change.request.change.transition !== "explicit");
+      const isDone =
+        change.isApplied && index >= change.index && !(isJoint(configuration) && change.request.change.transition !== "explicit");
       if (isDone) change.configuration ??= configuration;
     }
     // One that was forced may have left voters of whom no quorum answers.
