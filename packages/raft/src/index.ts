@@ -39,7 +39,7 @@ export { openRaftWitness, type RaftWitness } from "./node/open-raft-witness.js";
 export type { RaftNode } from "./node/raft-node.js";
 export { type GroupStorage, recoverGroup, type SurvivingGroup, surveyGroup } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
-export { createStateTrace, type StateTrace } from "./observability/state-trace.js";
+export { createStateTrace } from "./observability/state-trace.js";
 export type { StateTraceEvent, StateTraceEventName, TracedChange, TracedMessage } from "./observability/state-trace-event.js";
 export { type RaftCoreConfig, type RaftCoreOptions, raftCoreDefaults, resolveRaftCoreOptions } from "./options.js";
 export type { LogStorage, PeerNetwork, PeerReceiver, SnapshotStorage, SnapshotWriter, StateMachine, StoredLog } from "./ports.js";

@@ -91,6 +91,8 @@ export interface RaftCoreOptions {
    * no zone. Give every member the same. Null: a quorum will do.
    */
   readonly zones?: Zones | null;
+  /** Every message, write and step is an event too, as `createStateTrace` needs it. Off by default: these are several for each command. */
+  readonly traceSteps?: boolean;
 }
 
 /** {@link RaftCoreOptions} with everything decided. */
@@ -123,6 +125,7 @@ export const raftCoreDefaults: RaftCoreConfig = {
   eagerAppendsMax: 4,
   // Under load one message then does for two, and one step of the follower for two.
   eagerCommits: false,
+  traceSteps: false,
   inflightBytesMax: 16 * mebibyte,
   uncommittedBytesMax: 64 * mebibyte,
   entryBytesMax: 16 * mebibyte,
@@ -137,7 +140,7 @@ export const raftCoreDefaults: RaftCoreConfig = {
 };
 
 const booleans: readonly string[] = [
-  ...["preVote", "checkQuorum", "leaseReads"],
+  ...["preVote", "checkQuorum", "leaseReads", "traceSteps"],
   ...["settleChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"],
 ];
 const mayBeZero: readonly string[] = ["applyAheadBytesMax", "quiesceTicks"];

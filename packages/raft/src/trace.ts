@@ -174,13 +174,29 @@ export type MembershipEvent =
   /** The log has forgotten everything up to `index`. */
   | { readonly type: "compact"; readonly index: Index };
 
+/** Told only with `traceSteps`: there are several for each command. */
+export type StepEvent =
+  /** `sent`: it was made; if it promises something, it leaves when that is durable. `received`: it is about to be handled. */
+  | { readonly type: "message"; readonly way: "sent" | "received"; readonly message: Message }
+  /** Storage has reported every write up to `sequence`. */
+  | { readonly type: "durable"; readonly sequence: number }
+  /** A step ends. `sequence` is that of its write, 0 for none; `isApplying`: it gives the state machine something. */
+  | { readonly type: "stepped"; readonly sequence: number; readonly isApplying: boolean };
+
 /** What a replica tells of itself, in the order in which it happens. Logs, metrics and test oracles are made from these. */
 export type TraceEvent =
   /** The first of all: what this node found in its storage. */
-  | { readonly type: "restore"; readonly hardState: HardState; readonly lastIndex: Index; readonly terms: readonly TermRun[] }
+  | {
+      readonly type: "restore";
+      readonly hardState: HardState;
+      readonly lastIndex: Index;
+      readonly terms: readonly TermRun[];
+      readonly configuration: Configuration;
+    }
   | ElectionEvent
   | ReplicationEvent
   | MembershipEvent
+  | StepEvent
   /** A message told of a later term, which the replica enters. */
   | { readonly type: "laterTerm"; readonly message: Message; readonly ownTerm: Term }
   /** A message had no effect. */

@@ -24,7 +24,7 @@ export interface Member {
 type ConformanceOnly = "settleChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
 
 /** What is for those who run @octopii/raft themselves: a node has not the operations and guards that go with it. */
-const raftAlone = ["zones", "applyAheadBytesMax", "quiesceTicks"] as const;
+const raftAlone = ["zones", "applyAheadBytesMax", "quiesceTicks", "traceSteps"] as const;
 
 /** Who a node is, where it lives, and how it behaves. */
 export interface NodeOptions extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftAlone)[number]> {

@@ -82,7 +82,8 @@ export class RaftCore {
     this.#raft = new Replica({ ...start, snapshot: start.snapshot ?? null, log }, config, random, trace);
     this.#lastHardState = start.hardState;
     this.#membersTerm = start.hardState.currentTerm;
-    this.#raft.trace({ type: "restore", hardState: start.hardState, lastIndex: start.log.lastIndex, terms: start.log.terms });
+    const { hardState, configuration } = start;
+    this.#raft.trace({ type: "restore", hardState, lastIndex: start.log.lastIndex, terms: start.log.terms, configuration });
   }
 
   /** Takes everything that happened since the last step and says everything that is to be done about it. */
@@ -108,6 +109,7 @@ export class RaftCore {
     confirmReadsOfStep(raft);
     const output = takeOutput(raft, this.#lastHardState, proposed, changed);
     if (output.write?.hardState != null) this.#lastHardState = output.write.hardState;
+    if (raft.config.traceSteps) raft.trace({ type: "stepped", sequence: output.write?.sequence ?? 0, isApplying: output.apply !== null });
     return output;
   }
 
@@ -225,9 +227,10 @@ export class RaftCore {
     const { lastIndex, promises, isFlushed } = raft.writes.complete(sequence);
     raft.log.markDurable(lastIndex);
     raft.stored(isFlushed);
+    if (raft.config.traceSteps) raft.trace({ type: "durable", sequence });
     for (const promise of promises) {
       if (promise.to === raft.id) this.#receive(promise);
-      else raft.send(promise);
+      else raft.release(promise);
     }
     if (raft.role === "leader") handleOwnDurability(raft);
   }
@@ -276,6 +279,7 @@ export class RaftCore {
     if (isResponse(message) && message.from !== raft.id && !this.knows(message.from)) return raft.drop(message, "unknownSender");
     // These a stranger never sends, and by its term alone it would depose a leader.
     if (message.term > raft.currentTerm && isAmongMembers(message) && !this.knows(message.from)) return raft.drop(message, "unknownSender");
+    raft.traceMessage("received", message);
     if (message.type === "Wake") return handleWake(raft, message);
     wakeForMessage(raft, message);
     if (message.term > raft.currentTerm && !this.#acceptHigherTerm(message)) return;

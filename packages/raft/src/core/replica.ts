@@ -336,12 +336,23 @@ export class Replica {
 
   /** A message that is free to go in this step. */
   send(message: Message): void {
+    this.traceMessage("sent", message);
+    this.release(message);
+  }
+
+  /** Lets a message go that was made before. */
+  release(message: Message): void {
     this.messages = withItem(this.messages, message);
   }
 
   /** A message that promises something which this step's write makes durable: it waits for that. */
   promise(message: Message): void {
+    this.traceMessage("sent", message);
     this.promises = withItem(this.promises, message);
+  }
+
+  traceMessage(way: "sent" | "received", message: Message): void {
+    if (this.config.traceSteps) this.trace({ type: "message", way, message });
   }
 
   /** A message is due to the follower when the step ends. */

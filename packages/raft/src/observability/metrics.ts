@@ -3,7 +3,7 @@ import type { Configuration } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import type { MessageType } from "../messages.js";
 import type { RaftNodeEvent } from "../node/node-ports.js";
-import type { TraceEvent } from "../trace.js";
+import type { StepEvent, TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
 import { messageTypes } from "./label-values.js";
@@ -73,6 +73,11 @@ class Recorder {
         return this.#to.snapshots.failed.add(1);
       case "stopped":
         return this.#to.stopped.set(1);
+      case "message":
+      case "durable":
+      case "stepped":
+        // What comes of them is counted.
+        return;
       case "noMessage":
         this.#to.drops.malformed.add(1);
         return this.#to.droppedMessages.unknown.add(1);
@@ -81,7 +86,7 @@ class Recorder {
     }
   }
 
-  #traced(event: TraceEvent): void {
+  #traced(event: Exclude<TraceEvent, StepEvent>): void {
     const to = this.#to;
     switch (event.type) {
       case "restore":
@@ -120,7 +125,7 @@ class Recorder {
     }
   }
 
-  #replicated(event: Exclude<TraceEvent, ElectionLike>): void {
+  #replicated(event: Exclude<TraceEvent, ElectionLike | StepEvent>): void {
     const to = this.#to;
     switch (event.type) {
       case "append":

@@ -1,9 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration } from "../configuration/index.js";
-import type { RaftInput, RaftOutput } from "../core/input-output.js";
-import type { RaftCoreStart } from "../core/raft-core.js";
+import { type Configuration, emptyConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, Message } from "../messages.js";
-import type { TraceEvent, TraceSink } from "../trace.js";
+import type { RaftNodeEvent } from "../node/node-ports.js";
 import type { Entry, Role } from "../types.js";
 import {
   idsOf,
@@ -15,18 +13,6 @@ import {
   tracedMessage,
 } from "./state-trace-event.js";
 
-/** Renders what one replica does for etcd's TLA+ specification to validate. */
-export interface StateTrace {
-  /** For the core, as its trace sink. */
-  readonly sink: TraceSink;
-  /**
-   * After each step, with what the core was given and what it gave.
-   * @throws RangeError if the input holds several messages, or a message besides what the disk or the state machine has done: a line about a
-   * message must stand where the message was taken, so each needs a step of its own.
-   */
-  readonly stepped: (input: RaftInput, output: RaftOutput) => void;
-}
-
 /**
  * Writes a line of JSON for every transition, in the schema that etcd-io/raft's `Traceetcdraft.tla` reads; the lines of all replicas belong into
  * one file, in the order in which things happened. Each line is `{"tag":"trace","event":{…}}`: the event's name, the replica (`nid`), its hard
@@ -37,69 +23,68 @@ export interface StateTrace {
  * judge. It takes a write for done when it is handed over, so it cannot judge a crash that loses writes. Heartbeats, snapshots and the first
  * entry of a group stand for what the specification has in their place.
  *
- * @param start - what the core starts from.
+ * Our tests hold traces against rules taken from the specification; TLC itself has not been run on one.
+ *
+ * @param id - of the replica, which must run with `traceSteps`: without, no message is told of.
  * @param write - takes each line, without a line break.
+ * @returns what is to be given every event from the first: a node's `onEvent`, or a core's trace sink.
  */
-export function createStateTrace(start: RaftCoreStart, write: (line: string) => void): StateTrace {
-  const tracer = new StateTracer(start, write);
-  return { sink: (event) => tracer.take(event), stepped: (input, output) => tracer.stepped(input, output) };
+export function createStateTrace(id: NodeId, write: (line: string) => void): (event: RaftNodeEvent) => void {
+  const tracer = new StateTracer(id, write);
+  return (event) => tracer.take(event);
 }
-
-/** Reasons for which a message never comes before the protocol. */
-const unseen: readonly string[] = ["inboxFull", "notForUs", "malformed", "unknownSender"];
 
 class StateTracer {
   readonly #id: NodeId;
-  readonly #group: number;
   readonly #write: (line: string) => void;
   /** The replica, as its events tell. */
   #role: Role = "follower";
-  #term: number;
-  #votedFor: NodeId;
-  #commitIndex: number;
-  #lastIndex: number;
-  #configuration: Configuration;
+  #term = 0;
+  #votedFor: NodeId = 0;
+  #commitIndex = 0;
+  #lastIndex = 0;
+  #configuration: Configuration = emptyConfiguration;
   /** What this replica has acknowledged to itself as leader. */
   #ownMatch = 0;
-  #events: TraceEvent[] = [];
-  /** Promises that were told of when they were made, and leave later. */
-  readonly #told = new Set<Message>();
-  /** What this replica promised to itself, by the write that it waits for. */
-  #toSelf: { readonly sequence: number; readonly message: Message }[] = [];
-  /** The like of this step, whose write is not known yet. */
-  #newToSelf: Message[] = [];
+  /** What it is about to acknowledge so, each with the write that it waits for: infinite until the step has ended. */
+  #toSelf: { sequence: number; readonly message: AppendEntriesResponse }[] = [];
+  #hasSent = false;
 
-  constructor(start: RaftCoreStart, write: (line: string) => void) {
-    this.#id = start.id;
-    this.#group = start.group;
+  constructor(id: NodeId, write: (line: string) => void) {
+    this.#id = id;
     this.#write = write;
-    this.#term = start.hardState.currentTerm;
-    this.#votedFor = start.hardState.votedFor;
-    this.#commitIndex = start.log.commitIndex;
-    this.#lastIndex = start.log.lastIndex;
-    this.#configuration = start.configuration;
   }
 
-  take(event: TraceEvent): void {
-    if (event.type !== "restore") {
-      this.#events.push(event);
-      return;
+  take(event: RaftNodeEvent): void {
+    switch (event.type) {
+      case "restore":
+        return this.#begin(event);
+      case "message":
+        this.#hasSent ||= event.way === "sent";
+        return this.#message(event.way === "sent" ? "Send" : "Receive", event.message);
+      case "durable":
+        return this.#receiveOwn(event.sequence);
+      case "stepped":
+        return this.#stepped(event.sequence, event.isApplying);
+      default:
+        return this.#render(event);
     }
+  }
+
+  #begin({ hardState, lastIndex, configuration }: RaftNodeEvent & { readonly type: "restore" }): void {
+    this.#term = hardState.currentTerm;
+    this.#votedFor = hardState.votedFor;
+    this.#commitIndex = hardState.commitIndex;
+    this.#lastIndex = lastIndex;
+    this.#configuration = configuration;
     this.#line("InitState");
     this.#line("BecomeFollower");
   }
 
-  stepped(input: RaftInput, output: RaftOutput): void {
-    const messages = input.messages ?? [];
-    const isMixed = messages.length > 0 && (input.durableSequence !== undefined || input.applied !== undefined);
-    if (messages.length > 1 || isMixed) throw new RangeError("Give each message a step of its own while the state is traced.");
-    const events = this.#events;
-    this.#events = [];
-    if (input.durableSequence !== undefined) this.#receiveOwn(input.durableSequence);
-    for (const message of messages) if (!isUnseen(message, events)) this.#message("Receive", message);
-    for (const event of events) this.#render(event);
-    const isSending = this.#send(output);
-    if (output.write !== null || output.apply !== null || isSending) this.#line("Ready");
+  #stepped(sequence: number, isApplying: boolean): void {
+    for (const own of this.#toSelf) if (own.sequence === Number.POSITIVE_INFINITY) own.sequence = sequence;
+    if (sequence !== 0 || isApplying || this.#hasSent) this.#line("Ready");
+    this.#hasSent = false;
   }
 
   /** What waited for the writes up to `sequence` reaches this replica itself. */
@@ -108,30 +93,11 @@ class StateTracer {
     this.#toSelf = this.#toSelf.filter((own) => own.sequence > sequence);
     for (const { message } of arrived) {
       this.#message("Receive", message);
-      const isAck = message.type === "AppendEntriesResponse" && message.term === this.#term;
-      if (isAck) this.#ownMatch = Math.max(this.#ownMatch, message.index);
+      if (message.term === this.#term) this.#ownMatch = Math.max(this.#ownMatch, message.index);
     }
   }
 
-  /** @returns whether there was anything to send. */
-  #send({ write, messages }: RaftOutput): boolean {
-    let isSending = false;
-    for (const message of write?.releases ?? []) {
-      this.#message("Send", message);
-      if (message.to !== this.#id) this.#told.add(message);
-      else if (message.type === "RequestVoteResponse") this.#newToSelf.push(message);
-    }
-    for (const message of messages) {
-      if (this.#told.delete(message)) continue;
-      this.#message("Send", message);
-      isSending = true;
-    }
-    if (write !== null) for (const message of this.#newToSelf) this.#toSelf.push({ sequence: write.sequence, message });
-    this.#newToSelf = [];
-    return isSending;
-  }
-
-  #render(event: TraceEvent): void {
+  #render(event: RaftNodeEvent): void {
     switch (event.type) {
       case "role":
         return this.#become(event.role, event.term);
@@ -195,14 +161,14 @@ class StateTracer {
     const answer = { rejected: false, index: this.#lastIndex, hintIndex: 0, hintTerm: 0 };
     const own: AppendEntriesResponse = {
       type: "AppendEntriesResponse",
-      group: this.#group,
+      group: 0,
       from: this.#id,
       to: this.#id,
       term: this.#term,
       ...answer,
     };
     this.#message("Send", own);
-    this.#newToSelf.push(own);
+    this.#toSelf.push({ sequence: Number.POSITIVE_INFINITY, message: own });
   }
 
   #configured(index: number, configuration: Configuration): void {
@@ -238,8 +204,4 @@ class StateTracer {
     };
     this.#write(JSON.stringify({ tag: "trace", event }));
   }
-}
-
-function isUnseen(message: Message, events: readonly TraceEvent[]): boolean {
-  return events.some((event) => event.type === "drop" && event.message === message && unseen.includes(event.reason));
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
-import type { ConfigurationChange, MemberChange, Message, StateTraceEvent } from "../../src/index.js";
+import { type ConfigurationChange, createStateTrace, type MemberChange, type Message, type StateTraceEvent } from "../../src/index.js";
+import { Group, Member } from "../node/group.js";
 import { Seeded } from "../property/seeded.js";
 import { brokenRules } from "./trace-rules.js";
 import { TracedGroup } from "./traced-group.js";
@@ -168,12 +169,27 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     ).toEqual([]);
   });
 
-  it("refuses a step in which it could not tell what came before what", () => {
-    const { core, trace } = new TracedGroup([1, 2, 3]).at(1);
-    const heartbeat: Message = { type: "Heartbeat", group: 0, from: 2, to: 1, term: 1, commitIndex: 0, readRound: 0 };
-    const twice = { messages: [heartbeat, heartbeat] };
-    expect(() => trace.stepped(twice, core.step(twice))).toThrow(RangeError);
-    const mixed = { messages: [heartbeat], durableSequence: 1 };
-    expect(() => trace.stepped(mixed, core.step(mixed))).toThrow(/a step of its own/);
+  it("is made from the events of whole nodes too, whose steps take many messages at once", async () => {
+    const group = new Group({ writeMs: 2, options: { preVote: false, traceSteps: true } });
+    const events: StateTraceEvent[] = [];
+    for (const id of [1, 2, 3]) {
+      const member = new Member(id, group.time, group.hub, 2, 0);
+      const trace = createStateTrace(id, (line) => events.push((JSON.parse(line) as { event: StateTraceEvent }).event));
+      member.events.push = (...told) => told.map(trace).length;
+      group.members.set(id, member);
+      await group.start(id);
+    }
+    const leader = await group.elect(1);
+    await group.write(leader, 20);
+    group.hub.isolate(1);
+    const next = (): Member | undefined => [2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
+    await group.until(() => next() !== undefined);
+    await group.write(next() as Member, 20);
+    group.hub.heal();
+    await group.pass(300);
+    expect(brokenRules(events)).toEqual([]);
+    expect(events.filter(({ name }) => name === "Replicate").length).toBeGreaterThan(40);
+    expect(events.findLast(({ nid }) => nid === "1")).toMatchObject({ role: "StateFollower", log: leader.node.status().lastIndex });
+    await group.close();
   });
 });

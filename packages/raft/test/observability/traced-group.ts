@@ -6,7 +6,6 @@ import {
   RaftCore,
   type RaftInput,
   type RaftOutput,
-  type StateTrace,
   type StateTraceEvent,
 } from "../../src/index.js";
 import { Disk } from "../property/disk.js";
@@ -17,7 +16,6 @@ export class TracedReplica {
   readonly id: number;
   readonly disk = new Disk();
   core: RaftCore;
-  trace: StateTrace;
   apply: ApplyRange | null = null;
   #durable: number | null = null;
   readonly #configuration: Configuration;
@@ -27,7 +25,7 @@ export class TracedReplica {
     this.id = id;
     this.#configuration = configuration;
     this.#write = write;
-    [this.core, this.trace] = this.#start();
+    this.core = this.#start();
   }
 
   /** All that is on the disk is there; nothing is lost. */
@@ -35,22 +33,20 @@ export class TracedReplica {
     this.apply = null;
     this.#durable = null;
     this.disk.crash(0);
-    [this.core, this.trace] = this.#start();
+    this.core = this.#start();
   }
 
-  #start(): [RaftCore, StateTrace] {
+  #start(): RaftCore {
     const { hardState, durable } = this.disk;
     const { compactedIndex, lastIndex } = durable;
     const log = { compactedIndex, lastIndex, terms: durable.terms(), commitIndex: hardState.commitIndex, appliedIndex: compactedIndex };
     const start = { id: this.id, group: 0, hardState, configuration: this.#configuration, log };
-    const trace = createStateTrace(start, this.#write);
-    const options = { preVote: false, electionTicks: 5, appendBytesMax: 40 };
-    return [new RaftCore(start, options, new Seeded(this.id), trace.sink), trace];
+    const options = { preVote: false, electionTicks: 5, appendBytesMax: 40, traceSteps: true };
+    return new RaftCore(start, options, new Seeded(this.id), createStateTrace(this.id, this.#write));
   }
 
   step(input: RaftInput): readonly Message[] {
     const output: RaftOutput = this.core.step(input);
-    this.trace.stepped(input, output);
     // A write without a flush is durable as soon as those before it are.
     if (output.write !== null) this.#durable = this.disk.push(output.write) ?? this.#durable;
     if (output.apply !== null) this.apply = output.apply;

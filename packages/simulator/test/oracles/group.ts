@@ -35,7 +35,13 @@ export class Group {
   /** A process begins. @param terms - of its log, `terms[0]` being that of `compactedIndex`. */
   wake(id: number, hardState: HardState, terms: readonly number[] = [0], compactedIndex = 0): void {
     const runs: TermRun[] = terms.map((term, at) => ({ firstIndex: compactedIndex + at, term }));
-    this.tell(id, { type: "restore", hardState, lastIndex: compactedIndex + terms.length - 1, terms: runs });
+    this.tell(id, {
+      type: "restore",
+      hardState,
+      lastIndex: compactedIndex + terms.length - 1,
+      terms: runs,
+      configuration: configurationOf([]),
+    });
   }
 
   vote(voter: number, term: number, candidate: number, lastLogIndex = 0, lastLogTerm = 0): void {
