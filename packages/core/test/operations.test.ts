@@ -48,6 +48,17 @@ describe("an operation", () => {
     expect(leader().id).toBe(id);
   });
 
+  it("is not done by a leader of the past that is asked to hand leadership to itself", async () => {
+    const { world, leader, nodes } = await start(6);
+    const old = leader();
+    const process = world.process(`n${old.id}`);
+    process.pause();
+    world.network.isolate(`n${old.id}`);
+    await world.runUntil(() => nodes.some((node) => node !== old && node.isLeader));
+    process.resume();
+    await expect(world.runUntilSettled(old.transferLeadership(old.id))).rejects.toMatchObject({ outcome: "failed" });
+  });
+
   it("is taken from a client, which finds the leader", async () => {
     const cluster = await start(61);
     const { world, leader, nodes } = cluster;

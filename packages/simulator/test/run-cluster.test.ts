@@ -49,3 +49,9 @@ describe("a simulated cluster", () => {
       expect(await runCluster({ seed, plan: { nodes: 3, operations: 80 } })).toMatchObject({ seed, failure: null });
   });
 });
+
+it("finds no fault with a transfer to who leads already (handovers, seed 1)", { timeout: 60_000 }, async () => {
+  const { failure, changes } = await runCluster({ seed: 1, profile: "handovers" });
+  expect(failure).toBeNull();
+  expect(changes["transfer done"]).toBeGreaterThan(0);
+});

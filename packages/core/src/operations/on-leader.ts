@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { membersOf, type RaftNode } from "@octopii/raft";
+import { membersOf, type RaftNode, type RaftStatus } from "@octopii/raft";
 import { CoreError } from "../errors.js";
 import type { Member } from "../node/options.js";
 import type { OperationRequest } from "./request.js";
@@ -59,8 +59,12 @@ async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Pro
 }
 
 async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
-  const { id, role, transferTarget } = raft.status();
-  if (role === "leader" && id === target && transferTarget === 0) return;
+  const isThere = ({ id, role, transferTarget }: RaftStatus): boolean => role === "leader" && id === target && transferTarget === 0;
+  if (isThere(raft.status())) {
+    // It may be a leader of the past, until a quorum says otherwise.
+    await raft.readIndex(limits);
+    if (isThere(raft.status())) return;
+  }
   await raft.transferLeadership(target, limits);
 }
 

@@ -59,14 +59,14 @@ export class ChurnRequests {
     );
   }
 
-  /** Done when the target leads a later term than that of whoever was asked, which may be a leader of the past. */
+  /** Done when the target leads the term of whoever was asked, as it may already, or a later one. */
   transfer(id: number): ChurnRequest {
     let askedIn = 0;
     const ask = (node: Node): Promise<void> => {
       askedIn = node.status().term;
       return node.transferLeadership(id);
     };
-    return { ask, isKept: () => this.#oracle.latestTermLedBy(id) > askedIn };
+    return { ask, isKept: () => this.#oracle.latestTermLedBy(id) >= askedIn };
   }
 
   campaign(): ChurnRequest {
