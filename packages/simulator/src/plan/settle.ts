@@ -17,7 +17,7 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
   const problems = valueProblems(given);
   if (problems.length === 0) problems.push(...contradictions(given));
   if (problems.length > 0) throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
-  const plan = { ...drawn, ...givingWay(drawn, given), ...defined(given) };
+  const plan = { ...drawn, ...givingWay(drawn, given), ...(namesLimits(given) && { mixed: false }), ...defined(given) };
   const { spares, learners, faults, changes } = plan;
   return {
     ...plan,
@@ -33,6 +33,19 @@ function givingWay(drawn: ClusterPlan, { faults, changes = [] }: Partial<Cluster
   if (faults?.length === 0) return faultless;
   return changes.some(touchesVoters) ? { faults: drawn.faults.filter((kind) => !isDamaging(kind)) } : {};
 }
+
+/** What differs from node to node where options are `mixed`. */
+const mixedNames: readonly (keyof NodeTuning)[] = [
+  "logSegmentBytes",
+  "cacheBytesMax",
+  "appendBytesMax",
+  "applyBytesMax",
+  "inflightCountMax",
+  "eagerAppendsMax",
+  "electionTicks",
+];
+
+const namesLimits = ({ tuning }: Partial<ClusterPlan>): boolean => mixedNames.some((name) => tuning?.[name] !== undefined);
 
 /** Ticks and clocks that go with each other. */
 function settleClocks(clockSkewMax: number, drawn: NodeTuning, given: Partial<ClusterPlan>): Pick<ClusterPlan, "clockSkewMax" | "tuning"> {

@@ -15,6 +15,12 @@ describe("a plan that is given in part", () => {
     }
   });
 
+  it("gives every node a limit that it names, unless it asks for mixed options too", () => {
+    expect(plans({}).some(({ mixed }) => mixed)).toBe(true);
+    expect(plans({ tuning: { appendBytesMax: 4_096 } }).some(({ mixed }) => mixed)).toBe(false);
+    expect(plans({ tuning: { appendBytesMax: 4_096 }, mixed: true }).every(({ mixed }) => mixed)).toBe(true);
+  });
+
   it("leaves the rest as it was drawn, single options included", () => {
     for (const seed of seeds) {
       const drawn = planOf({ seed });
