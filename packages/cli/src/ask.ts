@@ -13,6 +13,8 @@ export interface Change {
   readonly what: string;
   /** The command that shows what came of it. */
   readonly check: string;
+  /** It waits for a newcomer too, and may have added it by then: when time is up, only the cluster can say why, and what stays. */
+  readonly waitsForNewcomer?: boolean | undefined;
   /** How long to wait. Default: what a person at a terminal waits. */
   readonly timeoutMs?: number | undefined;
   /** Ends it, with its reason. */
@@ -41,7 +43,7 @@ export async function read<Value>(
  */
 export async function change<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  { what, check, timeoutMs = patienceMs, signal }: Change,
+  { what, check, waitsForNewcomer = false, timeoutMs = patienceMs, signal }: Change,
 ): Promise<Value> {
   // The client turns to other members by itself for as long as nothing has happened; cutting it short would only sow doubt.
   const options: RepeatOptions = { timeoutMs, attemptTimeoutMs: timeoutMs, effect: "once", ...(signal && { signal }) };
@@ -52,6 +54,10 @@ export async function change<Value>(
     if (isCoreError(error) && error.outcome === "unknown") {
       const message = `It is unknown whether ${what}: no clear answer came, so it may have happened, or happen later; "${check}" shows what is there.`;
       throw new CoreError(error.code, message, { outcome: "unknown", cause: error });
+    }
+    if (waitsForNewcomer && isCoreError(error, "OCTOPII_CORE_TIMEOUT")) {
+      const message = `${error.message} --timeout gives it longer than ${timeoutMs / 1_000} s; "${check}" shows what is there.`;
+      throw new CoreError(error.code, message, { outcome: error.outcome, cause: error });
     }
     throw isOutOfTime(error) ? noQuorum(error, "could not do it", ", and nothing was changed", timeoutMs) : error;
   }

@@ -53,7 +53,9 @@ export async function repeatUntilDone<Value>(call: (timeoutMs: number) => Promis
         onUnknown?.(error);
       }
       const mayPass = repeatable.some((code) => isCoreError(error, code)) && performance.now() + pauseMs + leastAttemptMs < deadline;
-      if (!mayPass || (doubt !== null && effect === "once")) throw withDoubt(error, doubt);
+      // A member ends an operation a little early, so that its answer arrives: that was all the time there is.
+      const isSpent = isCoreError(error, "OCTOPII_CORE_TIMEOUT") && attemptTimeoutMs >= remainingMs;
+      if (!mayPass || isSpent || (doubt !== null && effect === "once")) throw withDoubt(error, doubt);
     }
     attemptTimeoutMs *= 2;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));

@@ -130,7 +130,8 @@ describe("octopii send and octopii receive", () => {
     mkdirSync(inbox);
     writeFileSync(join(inbox, "large.bin"), large);
     const receiver = await receive("--directory", inbox, "--count", "1");
-    const again = await send(path("large.bin"), path("small.txt"), "--to", receiver.address);
+    writeFileSync(path("un\u200bseen"), "");
+    const again = await send(path("large.bin"), path("un\u200bseen"), path("small.txt"), "--to", receiver.address);
     expect(again).toMatchObject({ code: 1, stdout: `${sha256(small)}  small.txt\n` });
     expect(again.stderr).toContain(`octopii: ${path("large.bin")}: node-9 did not take the transfer: a file of that name is there`);
     expect(await receiver.ended).toBe(0);

@@ -46,6 +46,7 @@ interface Change {
   readonly make: (client: Client, words: readonly string[], timeoutMs: number) => Promise<void>;
   /** Why the cluster as it is leaves nothing to do, or nothing that was meant; null where nothing speaks against it. */
   readonly obstacle: (status: NodeStatus, words: readonly string[]) => string | null;
+  readonly waitsForNewcomer?: true;
   /** To follow "It is unknown whether". */
   readonly done: (words: readonly string[]) => string;
 }
@@ -73,6 +74,7 @@ const changes: Readonly<Record<string, Change>> = {
     words: 1,
     make: (client, [node], timeoutMs) => client.promote(id(node), { timeoutMs }),
     obstacle: noMember,
+    waitsForNewcomer: true,
     done: ([node]) => `node ${node} was given a vote`,
   },
   demote: {
@@ -87,6 +89,7 @@ const changes: Readonly<Record<string, Change>> = {
     words: 3,
     make: (client, [old, node, address = ""], timeoutMs) => client.replaceMember(id(old), id(node), address, { timeoutMs }),
     obstacle: noMember,
+    waitsForNewcomer: true,
     done: ([old, node]) => `node ${node} took the place of node ${old}`,
   },
   remove: {
@@ -127,13 +130,17 @@ function choose(name: string, words: readonly string[]): Change | null {
   return chosen;
 }
 
-async function make({ make: carryOut, obstacle, done }: Change, words: readonly string[], call: ClusterCall): Promise<void> {
+async function make(
+  { make: carryOut, obstacle, waitsForNewcomer, done }: Change,
+  words: readonly string[],
+  call: ClusterCall,
+): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
   const what = done(words);
   const status = await askLeader(client, config, timeoutMs);
   const problem = obstacle(status, words);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem);
-  await change((limit) => carryOut(client, words, limit), { what, check: "octopii members", timeoutMs });
+  await change((limit) => carryOut(client, words, limit), { what, check: "octopii members", waitsForNewcomer, timeoutMs });
   io.stdout.write(json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`);
 }
 

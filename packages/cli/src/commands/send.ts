@@ -30,7 +30,7 @@ examples:
 
 Progress goes to stderr. If a transfer is interrupted, send the file again: only
 what is missing travels. Until it is whole, nothing has its name over there.
-A file whose name is taken there is not sent; the files after it are.
+A file whose name is taken there, or refused, is not sent; those after it are.
 
 Exit code: 0 all were sent; 1 one was not, and stderr says why; 2 bad input.
 `;
@@ -92,8 +92,9 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
         line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
         io.stdout.write(`${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`);
       } catch (error) {
-        // The same command, run again after an interruption, has to get past what it delivered the first time.
-        if (!isLaneError(error, "OCTOPII_LANE_EXISTS")) throw error;
+        // The same command, run again after an interruption, has to get past what it delivered the first time; and one name spoils no other.
+        const isOfName = isLaneError(error, "OCTOPII_LANE_EXISTS") || (files.length > 1 && isLaneError(error, "OCTOPII_LANE_NAME_INVALID"));
+        if (!isOfName || !isLaneError(error)) throw error;
         line.say(`octopii: ${file}: ${describeError(error)}`);
         if (json) io.stdout.write(`${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`);
         code = 1;

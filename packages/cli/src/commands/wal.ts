@@ -118,7 +118,7 @@ async function dump({ directory, json, io }: Call): Promise<number> {
     const { isComplete } = await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
     output.signal.throwIfAborted();
     if (isComplete) return 0;
-    io.stderr.write("octopii: Segments were removed meanwhile, so records are missing; dump to a file, or close the log first.\n");
+    io.stderr.write("octopii: Segments were removed meanwhile, so records may be missing; dump to a file, or close the log first.\n");
     return 1;
   } catch (error) {
     if (!isReaderGone(error)) throw error;
