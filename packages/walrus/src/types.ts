@@ -88,7 +88,10 @@ export interface Cursor {
   consume(options?: ReadOptions): Promise<Entry[]>;
   /** Puts the place where it is now on stable storage. @throws {WalrusError} as {@link Walrus.append} */
   checkpoint(): Promise<void>;
-  /** Moves the place, and puts it on stable storage. @param index - taken to the nearest bound if it is outside of the topic. */
+  /**
+   * Moves the place, and puts it on stable storage.
+   * @param index - taken to the nearest bound if it is outside of the entries that are acknowledged: to pass those on their way, await them first.
+   */
   seek(index: number): Promise<void>;
 }
 

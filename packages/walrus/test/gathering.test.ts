@@ -124,3 +124,15 @@ function bound(disk: CrashDisk): FileSystem {
     lock: (path) => disk.lock(path),
   };
 }
+
+test("a loop of flushes with nothing to flush lets the event loop turn", async () => {
+  const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });
+  await log.flush();
+  let hasTurned = false;
+  setImmediate(() => {
+    hasTurned = true;
+  });
+  for (let round = 0; round < 10; round++) await log.flush();
+  expect(hasTurned).toBe(true);
+  await log.close();
+});

@@ -12,7 +12,7 @@ export interface DumpOptions {
 
 /** How {@link dumpWalrus} ended. */
 export interface DumpReport {
-  /** False if a writer removed segments before they were given. Live entries may be missing then, too: they move to newer segments. */
+  /** False if a writer removed segments before they were known to be given. Records may be missing then, live ones too: they move to newer segments. */
   readonly isComplete: boolean;
 }
 

@@ -92,8 +92,13 @@ export class LogWriter {
     if (this.#writing) this.#sealAhead(next);
     else if (this.#isTurnDue()) this.#startLater();
     else if (this.#isWorthAFlush(next)) this.#start();
-    else if (next.waiting === this.#lastWaiting) void settled.then(this.#onSoon);
+    else if (next.waiting === this.#lastWaiting && this.#needsDisk(next)) void settled.then(this.#onSoon);
     else this.#startLater();
+  }
+
+  /** What does not would be done without a turn of the event loop, and a loop of flushes would keep everybody else from running. */
+  #needsDisk({ frame }: Group): boolean {
+    return frame.count > 0 || this.#active.unsyncedBytes > 0;
   }
 
   #isTurnDue(): boolean {
