@@ -1,43 +1,53 @@
-/** Octopii's sweep over I/O errors: 5 to 25 % of all disk operations fail, all the time, on clusters of 3, 5 and 7. */
+/** Octopii's sweeps over I/O errors: 5 to 30 % of all disk operations fail, all the time, on clusters of 3, 5 and 7. */
 import { prepareWalrus } from "@octopii/walrus";
-import { beforeAll, expect, it } from "vitest";
-import { RestlessCluster } from "./support/restless-cluster.js";
+import { beforeAll, describe, expect, it } from "vitest";
+import { RestlessCluster, type Surroundings } from "./support/restless-cluster.js";
 
 beforeAll(() => prepareWalrus());
 
+/** `pnpm test` runs one seed of each sweep, with so many writes at most; `pnpm test:long` runs all. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
-/** As many as its stress tests make; `pnpm test:long` makes those of its comprehensive ones. */
-const writes = isLong ? 1_000 : 50;
-const timeout = 600_000;
+const shortWrites = 30;
 
-/** No operation fails while a node starts: at these rates hardly a start would get through. */
-async function loseNothing(seed: number, percent: number, size: number, count: number): Promise<void> {
-  const cluster = await RestlessCluster.open(seed, size, { snapshotEntries: 50, tailEntries: 10, logSegmentBytes: 16_384 });
-  cluster.failDisks(percent / 100);
-  await cluster.write(count);
-  cluster.failDisks(0);
-  // Each node that a disk has stopped was another life.
-  expect(cluster.stopped).toBeGreaterThan(count / 20);
-  await cluster.settle();
-  for (const { id } of cluster.nodes) expect(cluster.contents(id)).toEqual(cluster.acknowledged);
+interface Sweep {
+  /** Of the disks' operations; each seed has up to 5 more, as there. */
+  readonly percent: number;
+  readonly size: number;
+  readonly seeds: number;
+  readonly writes: number;
+  readonly network: keyof typeof networks;
 }
 
-it.each([
-  [5, 3],
-  [10, 3],
-  [15, 3],
-  [20, 3],
-  [25, 3],
-  [10, 5],
-  [10, 7],
-])("with %i % of all disk operations failing, %i nodes lose nothing that was acknowledged", { timeout }, (percent, size) =>
-  loseNothing(300 + percent + size, percent, size, writes),
-);
+const networks = {
+  sound: {},
+  lossy: { network: { lossPerMillion: 50_000, duplicatePerMillion: 50_000, meanDelayMs: 5 } },
+  // Packets overtake each other by 50 to 250 ms, and a window of 2 KiB for each round trip lets some 10 bytes a millisecond through.
+  narrow: { network: { minDelayMs: 50, meanDelayMs: 50 }, transport: { streamWindowBytes: 2_048 } },
+} satisfies Record<string, Surroundings>;
 
-/** Its sweep has 20 seeds of each, and 150 operations at the higher rate. */
-const sweep = (isLong ? [3, 5, 7] : [5, 7]).flatMap((size) => Array.from({ length: isLong ? 20 : 1 }, (_, at) => [size, at + 1] as const));
+const sweeps: readonly Sweep[] = [
+  ...[5, 10, 15, 20, 25].map((percent) => ({ percent, size: 3, seeds: 50, writes: 250, network: "sound" as const })),
+  ...[3, 5, 7].map((size) => ({ percent: 10, size, seeds: 20, writes: 50, network: "lossy" as const })),
+  ...[3, 5, 7].map((size) => ({ percent: 15, size, seeds: 20, writes: 150, network: "sound" as const })),
+  { percent: 8, size: 3, seeds: 50, writes: 250, network: "narrow" },
+  { percent: 5, size: 3, seeds: 5, writes: 5_000, network: "lossy" },
+  { percent: 15, size: 3, seeds: 5, writes: 2_500, network: "lossy" },
+];
 
-it.each(sweep)("%i nodes lose nothing at the highest rates of its sweep, seed %i", { timeout }, async (size, seed) => {
-  if (isLong) await loseNothing(1_000 + seed, 15, size, 50);
-  await loseNothing(2_000 + seed, 20, size, isLong ? 150 : 50);
+describe.each(sweeps)("with $percent % of all disk operations failing, $size nodes on a $network network", (sweep) => {
+  const writes = isLong ? sweep.writes : shortWrites;
+  const seeds = Array.from({ length: isLong ? sweep.seeds : 1 }, (_, at) => at + 1);
+
+  // No operation fails while a node starts: at these rates hardly a start would get through.
+  it.each(seeds)("lose nothing that was acknowledged, seed %i", { timeout: 600_000 }, async (seed) => {
+    const tuning = { snapshotEntries: 50, tailEntries: 10, logSegmentBytes: 16_384 };
+    const cluster = await RestlessCluster.open(1_000 * sweep.percent + seed, sweep.size, tuning, networks[sweep.network]);
+    cluster.failDisks((sweep.percent + (seed % 6)) / 100);
+    await cluster.write(writes);
+    cluster.failDisks(0);
+    // Each node that a disk has stopped was another life.
+    expect(cluster.stopped).toBeGreaterThan(writes / 20);
+    await cluster.settle();
+    for (const { id } of cluster.nodes) expect(cluster.contents(id)).toEqual(cluster.acknowledged);
+  });
 });

@@ -9,6 +9,9 @@ interface Member {
   isUp: boolean;
 }
 
+/** What lies between the machines. */
+export type Surroundings = Pick<Parameters<typeof createSimulation>[0], "network" | "transport">;
+
 /** How long one attempt of a write may take before it is made again, elections included; virtual milliseconds. */
 const patienceMs = 2_000;
 
@@ -26,15 +29,20 @@ export class RestlessCluster {
   #diskErrorRate = 0;
   #isAttended = false;
 
-  private constructor(seed: number, size: number, tuning: Partial<NodeOptions>) {
-    this.world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
+  private constructor(seed: number, size: number, tuning: Partial<NodeOptions>, { network = {}, transport }: Surroundings) {
+    this.world = createSimulation({ seed, network, transport: { idleTimeoutMs: 1_000, ...transport } });
     const members = Array.from({ length: size }, (_, i) => ({ id: i + 1, address: `n${i + 1}:7000` }));
     this.#tuning = { members, ...tuning };
   }
 
   /** Founders 1 to `size`, of which one leads. */
-  static async open(seed: number, size: number, tuning: Partial<NodeOptions> = {}): Promise<RestlessCluster> {
-    const cluster = new RestlessCluster(seed, size, tuning);
+  static async open(
+    seed: number,
+    size: number,
+    tuning: Partial<NodeOptions> = {},
+    surroundings: Surroundings = {},
+  ): Promise<RestlessCluster> {
+    const cluster = new RestlessCluster(seed, size, tuning, surroundings);
     const started = Array.from({ length: size }, (_, i) =>
       cluster.#begin(i + 1, cluster.world.process(`n${i + 1}`, identityOf(i + 1)), {}),
     );
