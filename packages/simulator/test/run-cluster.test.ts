@@ -55,3 +55,7 @@ it("finds no fault with a transfer to who leads already (handovers, seed 1)", { 
   expect(failure).toBeNull();
   expect(changes["transfer done"]).toBeGreaterThan(0);
 });
+
+it("takes packets that wait to be sent again for no leak (nightly, seed 98750)", { timeout: 60_000 }, async () => {
+  expect((await runCluster({ seed: 98_750, profile: "nightly" })).failure).toBeNull();
+});

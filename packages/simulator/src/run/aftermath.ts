@@ -30,6 +30,8 @@ const closeLimitMs = 20_000;
 const eventsBetweenLooks = 32;
 /** Timers, transfers and messages that a node may wait for when nothing is asked of it: a few per peer. More is a leak. */
 const pendingMax = 200;
+/** Packets that were lost before the healing wait up to two seconds to be sent again, and count until then. */
+const drainMs = 2_500;
 /** Files that a node may have open besides its segments: snapshots being read and written, the lock, what is being made. More is a leak. */
 const openFilesMax = 32;
 
@@ -146,7 +148,7 @@ export class Aftermath {
     await this.#serve("service", members());
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
-    this.#checkQueues();
+    await this.#checkQueues();
     const { damaged } = this.#parts.nemesis.atlas;
     ledger.check(membersOf(oracle.configuration.configuration).filter((id) => !damaged.has(id)));
   }
@@ -202,10 +204,13 @@ export class Aftermath {
   }
 
   /** Whatever was queued while things went wrong has been dealt with. */
-  #checkQueues(): void {
-    for (const [name, count] of this.#parts.world.pendingByProcess()) {
-      if (count > pendingMax) throw new OracleViolation("queues", `${name} is at rest, and ${count} things are due there`);
-    }
+  async #checkQueues(): Promise<void> {
+    const { world, until } = this.#parts;
+    const crowded = (): [string, number] | undefined => [...world.pendingByProcess()].find(([, count]) => count > pendingMax);
+    const drainedAt = world.now() + drainMs;
+    if (crowded() !== undefined) await until("rest", () => world.now() >= drainedAt || crowded() === undefined, 2 * drainMs);
+    const [name, count] = crowded() ?? [];
+    if (name !== undefined) throw new OracleViolation("queues", `${name} is at rest, and ${count} things are due there`);
   }
 
   /** Whoever runs can be closed, whatever it is busy with, and leaves no file open. */
