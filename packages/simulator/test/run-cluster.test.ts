@@ -59,3 +59,7 @@ it("finds no fault with a transfer to who leads already (handovers, seed 1)", { 
 it("takes packets that wait to be sent again for no leak (nightly, seed 98750)", { timeout: 60_000 }, async () => {
   expect((await runCluster({ seed: 98_750, profile: "nightly" })).failure).toBeNull();
 });
+
+it("comes to the end of its clients though leaders are deposed one after the other (swarm, seed 50983)", { timeout: 60_000 }, async () => {
+  expect((await runCluster({ seed: 50_983 })).failure).toBeNull();
+});

@@ -93,6 +93,8 @@ export class Clients<Input, Output> {
     if (event.type === "role" && event.role === "leader") this.#newLeader = id;
     if (event.type !== "commit" || id !== this.#newLeader) return;
     this.#newLeader = 0;
+    // Where leaders are deposed faster than questions run out, whoever waits for the last operation would wait for ever.
+    if (this.started >= this.#limit && !this.isDone) return;
     const deposed = this.#parts.fleet.members.filter((member) => member.id !== id && member.node?.isLeader === true);
     if (deposed.length > 0) this.#scheduler.nextTurn(() => this.#ask(deposed, `deposed by ${id} at ${event.index}`));
   }
