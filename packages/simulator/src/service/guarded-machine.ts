@@ -81,7 +81,7 @@ class Guard {
 
   /** While it waits for a chunk it is not busy; and where they cannot be read, it is not to blame. */
   async restore(chunks: AsyncIterable<Uint8Array>, work: (chunks: AsyncIterable<Uint8Array>) => Promise<void>): Promise<void> {
-    const iterator = chunks[Symbol.asyncIterator]();
+    const iterator = cutUp(chunks);
     const call = { method: "restore", reads: 0, isOver: false, isExcused: false };
     const tell = (): void => this.#witness.busy(call, call.reads === 0 && !call.isOver);
     const read = async <Step>(step: Step): Promise<Awaited<Step>> => {
@@ -99,7 +99,7 @@ class Guard {
     };
     const watched = iterable(
       () => read(iterator.next()),
-      () => read(iterator.return?.()),
+      () => read(iterator.return()),
     );
     tell();
     try {
@@ -118,6 +118,14 @@ class Guard {
     this.#witness.busy(call, true);
     await promise.catch((error: unknown) => this.#witness.threw(method, error));
     this.#witness.busy(call, false);
+  }
+}
+
+/** A node cuts a snapshot every 256 KiB, wherever that falls; a test's small state would always come whole. */
+async function* cutUp(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  for await (const chunk of chunks) {
+    const middle = 1 + (chunk.length >> 1);
+    yield* [chunk.subarray(0, 1), chunk.subarray(1, middle), chunk.subarray(middle)].filter(({ length }) => length > 0);
   }
 }
 

@@ -28,6 +28,19 @@ function oops(): never {
   throw new TypeError("oops");
 }
 
+it("finds a restore that takes a chunk for all there is, however small the state", { timeout: 60_000 }, async () => {
+  const { failure } = await run((account) => ({
+    restore: async (chunks) => {
+      for await (const chunk of chunks) await account.restore(only(chunk));
+    },
+  }));
+  expect(failure).not.toBeNull();
+});
+
+async function* only(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> {
+  yield chunk;
+}
+
 describe("of runs that go on side by side", () => {
   it("that one fails which leaves a rejection unhandled, and that one has a mark which hit it", async () => {
     const listeners = process.listenerCount("unhandledRejection");
