@@ -81,8 +81,9 @@ async function shrinkSeed(failure: SeedFailure, original: Case, options: Argumen
   const result = shrunk === null ? undefined : results.get(shrunk.plan);
   if (shrunk === null || !result?.failure) return null;
   // What was given stays, though the seed draws the same: left out, it might give way to the rest.
-  const given = Object.entries(shrunk.plan).filter(([name]) => name in original.plan || (name === "mixed" && "tuning" in original.plan));
-  const plan = { ...Object.fromEntries(given), ...differences(shrunk.plan, planOf({ seed, profile })) };
+  const given = Object.entries(shrunk.plan).filter(([name]) => name in original.plan);
+  const named = { ...Object.fromEntries(given), ...differences(shrunk.plan, planOf({ seed, profile })) };
+  const plan = "tuning" in named ? { ...named, mixed: shrunk.plan.mixed } : named;
   const smallest = caseOf(seed, profile, plan, result.failure.message);
   say(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
   say(`  it says: ${smallest.message.split("\n", 1)[0]}`);

@@ -2,8 +2,9 @@ import type { NodeEvent } from "@octopii/core";
 import { changeKinds, faultKinds } from "../plan/kinds.js";
 
 /**
- * What seeds must get to sometimes, so that a quiet run is no proof: each name, over a thousand seeds of the nightly profile. Committed changes
- * that cannot be carried out are not among them: no honest leader appends one.
+ * What seeds must get to sometimes, so that a quiet run is no proof: each name, over a thousand seeds of the nightly profile. Runs count more
+ * than these, by the phases and reasons that nodes tell; those are not asked for which no honest node comes to (a committed change that cannot be
+ * carried out), which take what `core` does not offer (witnesses), or which are too rare for a thousand seeds.
  */
 const situations: readonly string[] = [
   "leaders",
@@ -23,6 +24,12 @@ const situations: readonly string[] = [
   "transfers aborted",
   "campaigns refused: leader",
   "campaigns refused: notVoter",
+  "campaigns refused: shielding",
+  "campaigns refused: unappliedChange",
+  "refused: changePending",
+  "refused: noVotersLeft",
+  "refused: waking",
+  "refused: wouldLoseQuorum",
   "a core converged",
   "a minimal core converged",
   "a core served over a bridge",
@@ -32,6 +39,7 @@ const situations: readonly string[] = [
   "a wiped node was disowned",
   "a double was disowned",
   "a node refused a damaged disk",
+  "a node started in spite of damage",
   "a node ran on a stale backup",
   "a lone node",
   "seven nodes",
