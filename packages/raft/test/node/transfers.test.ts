@@ -1,3 +1,4 @@
+import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { Group, outcomeOf, set } from "./group.js";
 
@@ -15,6 +16,31 @@ describe("transferLeadership (thesis §3.10)", () => {
     await group.until(() => group.member(3).isLeader);
     await group.pass(10);
     expect(await call).toBeUndefined();
+    await group.close();
+  });
+
+  it("is not ended by the deadline of the one before it, which runs out in the same turn", async () => {
+    let afterTick = (): void => undefined;
+    const watched = ({ scheduler }: { scheduler: Scheduler }): { scheduler: Scheduler } => ({
+      scheduler: {
+        nextTurn: (callback) => scheduler.nextTurn(callback),
+        setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, () => void [callback(), afterTick()]),
+      },
+    });
+    const group = await Group.open({ ports: (id, ports) => (id === 1 ? watched(ports) : {}) });
+    const leader = await group.elect(1);
+    leader.mayPass = ({ to, type }) => to !== 2 || type !== "AppendEntries";
+    await group.write(leader, 1);
+    void outcomeOf(leader.node.transferLeadership(2));
+    let ticks = 0;
+    let second: Promise<unknown> | undefined;
+    afterTick = () => {
+      if (++ticks !== 10) return;
+      leader.mayPass = () => true;
+      second = outcomeOf(leader.node.transferLeadership(2));
+    };
+    await group.pass(200);
+    expect([group.member(2).isLeader, await second]).toEqual([true, undefined]);
     await group.close();
   });
 

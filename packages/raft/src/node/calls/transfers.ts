@@ -9,6 +9,8 @@ interface PendingTransfer {
   readonly waiter: Waiter<void>;
   /** Until when to wait for a leader; null while one is known. */
   leaderBy: number | null;
+  /** The core has heard of it. Until then, a transfer to the same target that runs out is an earlier one. */
+  isBegun: boolean;
 }
 
 /** Callers that wait for leadership to pass to somebody. */
@@ -30,7 +32,7 @@ export class Transfers {
 
   add(target: NodeId, waiter: Waiter<void>): void {
     this.#isLeaderless = false;
-    this.#pending.push({ target, waiter, leaderBy: null });
+    this.#pending.push({ target, waiter, leaderBy: null, isBegun: false });
   }
 
   /** Another target was asked for before the core knew of this one. */
@@ -57,6 +59,7 @@ export class Transfers {
   }
 
   #phase(phase: (TraceEvent & { type: "transfer" })["phase"], target: NodeId): void {
+    if (phase === "started" || phase === "repeated") for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
     const why =
       phase === "refused"
         ? "it is no voter, is a witness, or leads already"
@@ -68,7 +71,7 @@ export class Transfers {
     if (why === null) return;
     const outcome = phase !== "refused" && target === this.#toldTarget ? "unknown" : "failed";
     this.#settle(
-      (pending) => pending.target === target,
+      (pending) => pending.target === target && (pending.isBegun || phase !== "aborted"),
       ({ waiter }) => waiter.reject(failed(why, outcome)),
     );
   }
