@@ -189,6 +189,8 @@ export type TraceEvent =
   | {
       readonly type: "restore";
       readonly hardState: HardState;
+      /** Beyond that of `hardState` where a snapshot is. */
+      readonly commitIndex: Index;
       readonly lastIndex: Index;
       readonly terms: readonly TermRun[];
       readonly configuration: Configuration;

@@ -83,7 +83,8 @@ export class RaftCore {
     this.#lastHardState = start.hardState;
     this.#membersTerm = start.hardState.currentTerm;
     const { hardState, configuration } = start;
-    this.#raft.trace({ type: "restore", hardState, lastIndex: start.log.lastIndex, terms: start.log.terms, configuration });
+    const { commitIndex, lastIndex, terms } = start.log;
+    this.#raft.trace({ type: "restore", hardState, commitIndex, lastIndex, terms, configuration });
   }
 
   /** Takes everything that happened since the last step and says everything that is to be done about it. */

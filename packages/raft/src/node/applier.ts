@@ -157,7 +157,9 @@ export class Applier<Result> {
     for (const entry of entries) if (changesMembership(entry)) configurations.push(entry);
     const commands = entries.filter(isCommand);
     const secured = entries.some(changesMembership) ? this.#events.secureCommit() : undefined;
-    return secured === undefined ? this.#applyTo(entries, commands) : secured.then(() => this.#applyTo(entries, commands));
+    return secured === undefined
+      ? this.#applyTo(entries, commands)
+      : secured.then(() => (this.#stopped ? undefined : this.#applyTo(entries, commands)));
   }
 
   #applyTo(entries: readonly Entry[], commands: readonly Entry[]): void | Promise<void> {

@@ -198,6 +198,8 @@ export class Assembly<Result> {
 
   #createSnapshots(group: GroupId, lastIndex: Index): Snapshots | null {
     const { snapshots: storage, stateMachine, network, clock, scheduler, logger } = this.ports;
+    if (storage === undefined && stateMachine.snapshot !== undefined)
+      logger?.warn({}, "The state machine can take snapshots, but there is no port `snapshots` to keep them: the log is never compacted.");
     if (storage === undefined) return null;
     return new Snapshots({ group, storage, stateMachine, network, clock, scheduler, logger }, this.config, lastIndex, {
       taken: (snapshot, compactTo) => {

@@ -71,10 +71,10 @@ class StateTracer {
     }
   }
 
-  #begin({ hardState, lastIndex, configuration }: RaftNodeEvent & { readonly type: "restore" }): void {
+  #begin({ hardState, commitIndex, lastIndex, configuration }: RaftNodeEvent & { readonly type: "restore" }): void {
     this.#term = hardState.currentTerm;
     this.#votedFor = hardState.votedFor;
-    this.#commitIndex = hardState.commitIndex;
+    this.#commitIndex = commitIndex;
     this.#lastIndex = lastIndex;
     this.#configuration = configuration;
     this.#line("InitState");

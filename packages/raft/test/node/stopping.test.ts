@@ -331,3 +331,15 @@ it("gives its state machine no further batch of a long range once it has stopped
   await group.pass(200);
   expect(applied).toBe(5);
 });
+
+it("gives its state machine no batch that waited for the disk when it stopped", async () => {
+  const group = await Group.open({ voters: [1], writeMs: 5 });
+  const { node, machine } = await group.elect(1);
+  const { lastIndex } = node.status();
+  void outcomeOf(node.propose(set("a")));
+  void outcomeOf(node.addLearner(2));
+  await group.until(() => node.status().commitIndex === lastIndex + 2);
+  node.fail(bug);
+  await group.pass(50);
+  expect(machine.get("a")).toBeNull();
+});

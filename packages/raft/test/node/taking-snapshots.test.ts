@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { createMemoryKeyValue } from "../../src/conformance/index.js";
 import type { RaftNodeOptions, SnapshotStorage } from "../../src/index.js";
-import { Group, type Member, outcomeOf, set } from "./group.js";
+import { Group, keepingLogger, type Member, outcomeOf, set } from "./group.js";
 
 /** One lone voter, and 20 keys. Nothing is taken by itself, unless the options say so. */
 async function loneVoter(options: RaftNodeOptions = {}): Promise<{ group: Group; member: Member }> {
@@ -206,5 +206,12 @@ it("keeps no more of a tail than makes a snapshot due by its bytes", async () =>
   const { snapshotIndex, compactedIndex } = member.node.status();
   expect(snapshotIndex).toBeGreaterThan(110);
   expect(snapshotIndex - compactedIndex).toBe(10);
+  await group.close();
+});
+
+it("warns where a state machine could take snapshots and there is no port for them", async () => {
+  const { logger, warnings } = keepingLogger();
+  const group = await Group.open({ voters: [1], ports: () => ({ snapshots: undefined, logger }) as never });
+  expect(warnings.map(({ message }) => message)).toEqual([expect.stringContaining("never compacted")]);
   await group.close();
 });

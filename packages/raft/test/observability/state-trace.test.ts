@@ -169,6 +169,19 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     ).toEqual([]);
   });
 
+  it("begins with what a snapshot says to be committed, where the hard state lags", async () => {
+    const group = await Group.open({ voters: [1], options: { traceSteps: true } });
+    const member = await group.elect(1);
+    await group.write(member, 5);
+    await group.settled(member.node.snapshot());
+    await member.crash();
+    member.events.length = 0;
+    await group.start(1);
+    const lines: string[] = [];
+    member.events.forEach(createStateTrace(1, (line) => lines.push(line)));
+    expect(JSON.parse(lines[0] ?? "")).toMatchObject({ event: { state: { commit: 6 } } });
+  });
+
   it("is made from the events of whole nodes too, whose steps take many messages at once", async () => {
     const group = new Group({ writeMs: 2, options: { preVote: false, traceSteps: true } });
     const events: StateTraceEvent[] = [];

@@ -39,6 +39,7 @@ export class Group {
       type: "restore",
       hardState,
       lastIndex: compactedIndex + terms.length - 1,
+      commitIndex: hardState.commitIndex,
       terms: runs,
       configuration: configurationOf([]),
     });
