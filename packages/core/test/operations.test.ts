@@ -48,7 +48,7 @@ describe("an operation", () => {
     expect(leader().id).toBe(id);
   });
 
-  it("is not done by a leader of the past that is asked to hand leadership to itself", async () => {
+  it.each(["transferLeadership", "promote"] as const)("is not done by a leader of the past that finds %s done already", async (what) => {
     const { world, leader, nodes } = await start(6);
     const old = leader();
     const process = world.process(`n${old.id}`);
@@ -56,7 +56,7 @@ describe("an operation", () => {
     world.network.isolate(`n${old.id}`);
     await world.runUntil(() => nodes.some((node) => node !== old && node.isLeader));
     process.resume();
-    await expect(world.runUntilSettled(old.transferLeadership(old.id))).rejects.toMatchObject({ outcome: "failed" });
+    await expect(world.runUntilSettled(old[what](old.id))).rejects.toMatchObject({ outcome: "failed" });
   });
 
   it("is taken from a client, which finds the leader", async () => {

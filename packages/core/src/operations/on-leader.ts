@@ -52,20 +52,21 @@ async function changeMembers(decider: Decider, request: Exclude<OperationRequest
 }
 
 async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Promise<void> {
-  const { role, configuration } = raft.status();
-  // Whoever does not lead may not know the members of today: it has Raft say so.
-  if (role === "leader" && configuration.voters.includes(id)) return;
+  if (await isSoAlready(raft, ({ configuration }) => configuration.voters.includes(id), limits)) return;
   await raft.addVoter(id, { ...limits, membersOnly: true });
 }
 
 async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
-  const isThere = ({ id, role, transferTarget }: RaftStatus): boolean => role === "leader" && id === target && transferTarget === 0;
-  if (isThere(raft.status())) {
-    // It may be a leader of the past, until a quorum says otherwise.
-    await raft.readIndex(limits);
-    if (isThere(raft.status())) return;
-  }
+  if (await isSoAlready(raft, ({ id, transferTarget }) => id === target && transferTarget === 0, limits)) return;
   await raft.transferLeadership(target, limits);
+}
+
+/** Whether this node leads, and finds nothing left to do. It may be a leader of the past, until a quorum says otherwise. */
+async function isSoAlready(raft: RaftNode<unknown>, isDone: (status: RaftStatus) => boolean, limits: Limits): Promise<boolean> {
+  const seemsSo = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
+  if (!seemsSo(raft.status())) return false;
+  await raft.readIndex(limits);
+  return seemsSo(raft.status());
 }
 
 async function updateAddress(raft: RaftNode<unknown>, id: NodeId, address: string, limits: Limits): Promise<void> {
@@ -101,6 +102,6 @@ function introduction({ raft, book }: Decider, id: NodeId, address: string): { r
   const home = membersOf(configuration).includes(id) ? book.addressOf(id) : null;
   if (home === null) return { context: book.introduce(address) };
   if (role !== "leader" || home === address) return {};
-  const message = `Node ${id} is a member at ${home} already; move it by updateAddress, and give it a vote there.`;
+  const message = `Node ${id} is a member at ${home} already; change its address first (updateAddress; octopii members move), and give it a vote there.`;
   throw new CoreError("OCTOPII_CORE_CHANGE_REFUSED", message);
 }
