@@ -115,6 +115,7 @@ describe("octopii send and octopii receive", () => {
     const { stdout } = await send(path("small.txt"), "--to", receiver.address, "--json");
     expect(JSON.parse(stdout)).toEqual({ event: "failed", name: "small.txt", code: "OCTOPII_LANE_EXISTS" });
     const tooLarge = await send(path("large.bin"), "--to", receiver.address);
+    expect(tooLarge.stderr).toContain(path("large.bin"));
     expect(tooLarge).toMatchObject({ code: 1, stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received.") });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
     expect(await receiver.ended).toBe(0);

@@ -30,7 +30,8 @@ examples:
 
 Progress goes to stderr. If a transfer is interrupted, send the file again: only
 what is missing travels. Until it is whole, nothing has its name over there.
-A file whose name is taken there, or refused, is not sent; those after it are.
+A file that is too large, or whose name is taken or not allowed, is not sent;
+the files after it are.
 
 Exit code: 0 all were sent; 1 one was not, and stderr says why; 2 bad input.
 `;
@@ -92,9 +93,8 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
         line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
         io.stdout.write(`${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`);
       } catch (error) {
-        // The same command, run again after an interruption, has to get past what it delivered the first time; and one name spoils no other.
-        const isOfName = isLaneError(error, "OCTOPII_LANE_EXISTS") || (files.length > 1 && isLaneError(error, "OCTOPII_LANE_NAME_INVALID"));
-        if (!isOfName || !isLaneError(error)) throw error;
+        // The same command, run again, has to get past what it delivered the first time, and past what will never be taken.
+        if (!isLaneError(error) || !isOfOneFile(error.code, files.length)) throw error;
         line.say(`octopii: ${file}: ${describeError(error)}`);
         if (json) io.stdout.write(`${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`);
         code = 1;
@@ -109,6 +109,11 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
     await lane.close();
     await transport.close();
   }
+}
+
+/** A lone file's bad name is bad input. */
+function isOfOneFile(code: string, fileCount: number): boolean {
+  return code === "OCTOPII_LANE_EXISTS" || code === "OCTOPII_LANE_TOO_LARGE" || (code === "OCTOPII_LANE_NAME_INVALID" && fileCount > 1);
 }
 
 /** @throws {CliError} `USAGE` for what cannot be sent: better before the first of several has gone than after it. */

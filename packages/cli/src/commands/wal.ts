@@ -1,4 +1,6 @@
 import { once } from "node:events";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import {
   containsWalrus,
   type DumpedRecord,
@@ -200,7 +202,8 @@ async function tail({ directory, json, io }: Call): Promise<number> {
 }
 
 function noLog(directory: string, io: Io): number {
-  io.stderr.write(`octopii: There is no log in ${directory}.\n`);
+  const inner = join(directory, "log");
+  io.stderr.write(`octopii: There is no log in ${directory}${existsSync(inner) ? `; a node keeps its own in ${inner}` : ""}.\n`);
   return 1;
 }
 
