@@ -42,6 +42,15 @@ describe("the table of simulated clusters", () => {
     expect(() => simulationRows("# Evidence")).toThrow(/no table/);
   });
 
+  it("has no failure in docs/EVIDENCE.md without its seed, and no such seed without an explanation", () => {
+    const evidence = readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8");
+    const explained = /^### The seeds that failed$(.*?)^## /ms.exec(evidence)?.[1]?.match(/\d+/g)?.map(Number);
+    for (const { failures, failedSeeds } of simulationRows(evidence)) {
+      expect(new Set(failedSeeds).size).toBe(failures);
+      expect(explained).toEqual(expect.arrayContaining([...failedSeeds]));
+    }
+  });
+
   it("is in docs/EVIDENCE.md, with ranges that do not overlap", () => {
     const rows = simulationRows(readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8"));
     expect(rows.length).toBeGreaterThan(0);
