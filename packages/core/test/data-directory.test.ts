@@ -1,8 +1,9 @@
 import { createAuthority } from "@octopii/certificates";
-import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
+import { createRandom, createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createNode, keyValueClient, keyValueStore, type Node, type NodeEvent } from "../src/index.js";
+import { identityOf, nodeIn } from "./support/cluster.js";
 
 const address = "n1:7000";
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -283,4 +284,15 @@ describe("a data directory, and the log in it", () => {
     expect([...outcomes].filter((outcome) => !/^start(ing|ed) /.test(outcome))).toEqual([]);
     expect([...outcomes].some((outcome) => outcome.endsWith("true true"))).toBe(true);
   });
+});
+
+it("gives the logs of two nodes different ids, though their randomness has one seed", async () => {
+  const world = createSimulation({ seed: 1 });
+  const ids = new Set<unknown>();
+  for (const id of [1, 2]) {
+    const process = world.process(`n${id}`, identityOf(id));
+    await world.runUntilSettled(nodeIn(process, id, keyValueStore(), [], {}, { random: createRandom(7) }).start());
+    ids.add(JSON.parse(Buffer.from(process.disk.durableImage().get("/data/node.json") ?? []).toString()).log);
+  }
+  expect(ids.size).toBe(2);
 });

@@ -35,13 +35,14 @@ export function snapshotFiles({ config, ports: { fileSystem, logger } }: DiskFra
  * @throws {CoreError} `LOG_MISSING`; or the log's own error if it is damaged, or in use.
  */
 export async function openLog({ config, ports }: DiskFrame, directory: DataDirectory, takesWhatIsLeft = false): Promise<Walrus> {
-  const { fileSystem, clock, scheduler, random, logger } = ports;
+  const { fileSystem, clock, scheduler, logger } = ports;
+  // A new log's id must be no other's, even where randomness comes from one seed at every start of every node.
+  const random = ports.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
   const { logPath, expectedLogId } = directory;
   const limits = logLimits(config.entryBytesMax, config.raft);
   // A node reads all of its log before it votes; if some of it is damaged, that must be known before anything is changed.
   const options = { directory: logPath, segmentBytes: config.logSegmentBytes, verifyOnOpen: "all", ...limits } as const;
-  const open = (one: WalrusOptions): Promise<Walrus> =>
-    openWalrus(one, { fileSystem, clock, scheduler, random: random.fork("log"), logger });
+  const open = (one: WalrusOptions): Promise<Walrus> => openWalrus(one, { fileSystem, clock, scheduler, random, logger });
   try {
     return await open(expectedLogId === null ? options : { ...options, expectedLogId });
   } catch (error) {
