@@ -131,7 +131,8 @@ export function readArguments(): Arguments {
     minutes: number("minutes", 24 * 60, 1),
     workers: number("workers", availableParallelism(), 1),
     repeat: number("repeat", 3, 0),
-    seedLimitMs: 1_000 * number("watchdog", 120, 1),
+    // A longer timer would fire at once.
+    seedLimitMs: Math.min(2 ** 31 - 1, 1_000 * number("watchdog", 120, 1)),
     untilFailure: values["until-failure"] ?? false,
     shrinkSeconds: number("shrink", values.seed !== undefined && values.report === undefined ? 0 : 60, 0),
     json: values.json ?? null,

@@ -43,6 +43,10 @@ it("refuses options that would do nothing, and plans that make no sense, and lea
   expect(readdirSync(directory)).toEqual([]);
 });
 
+it("takes a watchdog of any length for one that a timer can wait for", () => {
+  expect(read("--watchdog", "9999999").seedLimitMs).toBe(2 ** 31 - 1);
+});
+
 it("names code and configuration of each failure, and a command that can be pasted", async () => {
   const said = await explained([failure], "--seed", "1");
   expect(said).toMatch(/^ {2}code: @octopii\/simulator \d+\.\d+\.\d+/m);
