@@ -171,7 +171,7 @@ describe("the README of @octopii/simulator", () => {
     await expect(runExample(counter, modules)).rejects.toThrow(/^seed \d+: (equal results|linearizability)/);
     const mended = counter
       .replace("async restore(): Promise<void> {", "async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {")
-      .replace(bug, "    for await (const chunk of chunks) this.#count = count(chunk);\n")
+      .replace(bug, "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));\n")
       .replace("seed <= 20", "seed <= 3");
     await runExample(mended, modules);
   });
