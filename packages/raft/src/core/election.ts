@@ -145,7 +145,7 @@ function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term }
 }
 
 /** Someone else's ballot tells what is committed, and the logs match there: so it is here. A change among it ends our campaign. */
-function learnCommit(
+export function learnCommit(
   raft: Replica,
   { commitIndex = 0, commitTerm = 0 }: RequestVote | PreVote | RequestVoteResponse | PreVoteResponse,
 ): void {

@@ -19,6 +19,7 @@ import {
   handleVoteResponse,
   isShieldingLeader,
   keepShield,
+  learnCommit,
   mayCampaign,
   orderCampaign,
   shieldTicks,
@@ -336,6 +337,8 @@ export class RaftCore {
     if (isFromOldLeader) return acknowledge(raft, message.from, 0);
     if (message.type === "PreVote") return answerPreVote(raft, message, false);
     if (message.type === "RequestVote") return answerVote(raft, message, false);
+    // What is committed is so in every term. A voter that was taken out never campaigns, and no pre-vote raises its term: this is all that it says.
+    if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse") learnCommit(raft, message);
     raft.drop(message, "staleTerm");
   }
 

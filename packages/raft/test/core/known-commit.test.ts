@@ -67,6 +67,15 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     expect(only("PreVote", replica.step({ campaign: true })).map(({ to }) => to)).toEqual([2, 3, 4]);
   });
 
+  it("so does a refusal from an earlier term, which pre-votes never raise (strangers, seed 232253)", () => {
+    const replica = withChange();
+    replica.answer(requestVote({ ...ask, term: 7 }, 0, 0));
+    replica.step({ campaign: true });
+    replica.flush();
+    replica.answer({ ...preVoteAnswer({ ...ask, term: 4 }, false), ...told });
+    expect(replica.status).toMatchObject({ currentTerm: 7, commitIndex: 2, configuration: group([1, 2, 3, 4]) });
+  });
+
   it("a claim that is no index is malformed", () => {
     const replica = withChange();
     for (const commitIndex of [-1, 1.5, Number.NaN, 2 ** 53]) {
