@@ -84,7 +84,10 @@ export interface Cursor {
   readonly position: number;
   /** The entries that come next; the place stays. @throws {WalrusError} as {@link Walrus.read} */
   peek(options?: ReadOptions): Promise<Entry[]>;
-  /** The entries that come next, and moves the place behind them. Empty if there are none. @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append} */
+  /**
+   * The entries that come next, and moves the place behind them. Empty if there are none, or if all of them are being replaced again and again.
+   * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
+   */
   consume(options?: ReadOptions): Promise<Entry[]>;
   /** Puts the place where it is now on stable storage. @throws {WalrusError} as {@link Walrus.append} */
   checkpoint(): Promise<void>;

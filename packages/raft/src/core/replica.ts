@@ -351,6 +351,7 @@ export class Replica {
     this.promises = withItem(this.promises, message);
   }
 
+  /** Only with `traceSteps`: otherwise a message costs no event. */
   traceMessage(way: "sent" | "received", message: Message): void {
     if (this.config.traceSteps) this.trace({ type: "message", way, message });
   }

@@ -175,7 +175,10 @@ class DirectoryLock implements FileLock {
     }
   }
 
-  /** It is, unless somebody removed it by hand. Without a descriptor to look with, that is not assumed: left there, it would keep everybody out. */
+  /**
+   * Whether the lock file still holds our claim, as it does unless somebody removed it by hand. Without a descriptor to read it with, it is taken
+   * for ours: left there, it would keep everybody out.
+   */
   async #isOurs(): Promise<boolean> {
     try {
       return (await readOwner(this.#directory, this.#path))?.nonce === this.#nonce;
