@@ -1,7 +1,7 @@
 /** How many lines of agreement are shown around a difference. */
 const contextLines = 3;
 /** Texts with more pairs of differing lines than this are shown one after the other: the comparison takes memory for each pair. */
-const pairsMax = 4_000_000;
+const maxPairs = 4_000_000;
 
 type Mark = " " | "-" | "+";
 
@@ -39,7 +39,7 @@ function compareLines(expected: readonly string[], actual: readonly string[]): [
 function compareMiddle(expected: readonly string[], actual: readonly string[]): [Mark, string][] {
   const missing = expected.map((line): [Mark, string] => ["-", line]);
   const surplus = actual.map((line): [Mark, string] => ["+", line]);
-  if (expected.length === 0 || actual.length === 0 || expected.length * actual.length > pairsMax) return [...missing, ...surplus];
+  if (expected.length === 0 || actual.length === 0 || expected.length * actual.length > maxPairs) return [...missing, ...surplus];
   const width = actual.length + 1;
   // Cell (i, j): how many lines the rests from i and j on have in common.
   const common = new Uint32Array((expected.length + 1) * width);

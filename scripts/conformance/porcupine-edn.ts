@@ -8,7 +8,7 @@ export interface Keyword {
 export type Edn = null | boolean | number | string | Keyword | readonly Edn[] | ReadonlyMap<string, Edn>;
 
 const TOKEN = /[\s,]*([[\]{}]|"(?:[^"\\]|\\.)*"|[^\s,[\]{}"]+)/y;
-const MAX_DEPTH = 16;
+const maxDepth = 16;
 
 /** Every value that stands in `text`, in order. @throws {SyntaxError} saying what is wrong. */
 export function parseEdn(text: string): Edn[] {
@@ -28,7 +28,7 @@ export function parseEdn(text: string): Edn[] {
     return items;
   };
   const value = (depth: number): Edn => {
-    if (depth > MAX_DEPTH) throw new SyntaxError(`is nested more than ${MAX_DEPTH} deep`);
+    if (depth > maxDepth) throw new SyntaxError(`is nested more than ${maxDepth} deep`);
     const token = take();
     if (token === "[") return listUntil("]", depth + 1);
     if (token === "{") return toMap(listUntil("}", depth + 1));

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 /** The programs that stand between a person and a script: npx starts pnpm, pnpm a shell. */
 const launcher = /(^|[\s/])(npm|npx|pnpm)(\s|$|[./])|^(\/bin\/)?sh -c /;
 const shell = /^(\/bin\/)?sh -c /;
-const depthMax = 12;
+const maxDepth = 12;
 const intervalMs = 1_000;
 
 /**
@@ -32,7 +32,7 @@ interface Link {
 function launchersOf(pid: number): Link[] {
   const links: Link[] = [];
   let watched = 0;
-  for (let child = pid; links.length < depthMax; ) {
+  for (let child = pid; links.length < maxDepth; ) {
     const parent = parentOf(child);
     const command = parent === null ? "" : commandOf(parent);
     if (parent === null || !launcher.test(command)) break;

@@ -92,8 +92,8 @@ export const driverMutations: readonly Mutation[] = [
   {
     name: "a peer's word decides how much memory is taken",
     file: "node/calls/waiting-entries.ts",
-    find: "index - this.#firstIndex >= slotsMax) {",
-    replace: "index - this.#firstIndex >= slotsMax * 64) {",
+    find: "index - this.#firstIndex >= maxSlots) {",
+    replace: "index - this.#firstIndex >= maxSlots * 64) {",
     tests: ["fuzz/waiting"],
   },
   {
@@ -106,7 +106,7 @@ export const driverMutations: readonly Mutation[] = [
   {
     name: "believe a count of entries that cannot be there",
     file: "wire/message-codec.ts",
-    find: "if (count * messageBytesMin > reader.remaining)",
+    find: "if (count * minMessageBytes > reader.remaining)",
     replace: "if (count < 0)",
     tests: ["wire"],
   },

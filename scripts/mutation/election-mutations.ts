@@ -162,7 +162,7 @@ export const electionMutations: readonly Mutation[] = [
   {
     name: "adopt a term that uses all terms up",
     file: "core/raft-core.ts",
-    find: "term - this.#raft.currentTerm > termLeapMax",
+    find: "term - this.#raft.currentTerm > maxTermJump",
     replace: "term < 0",
     tests: ["node/outsiders"],
   },
@@ -183,8 +183,8 @@ export const electionMutations: readonly Mutation[] = [
   {
     name: "let a stranger raise terms as far as a member may",
     file: "core/raft-core.ts",
-    find: "term - this.#membersTerm <= strangersTermLeapMax",
-    replace: "term - this.#raft.currentTerm <= termLeapMax",
+    find: "term - this.#membersTerm <= maxNonMemberTermJump",
+    replace: "term - this.#raft.currentTerm <= maxTermJump",
     tests: ["node/outsiders"],
   },
   {

@@ -62,7 +62,7 @@ export const optionMutations: readonly Mutation[] = [
     name: "leave all room to the leader's own callers",
     file: "node/calls/fair-shares.ts",
     find: "room / parts",
-    replace: "this.#bytesMax",
+    replace: "this.#maxBytes",
     tests: ["node/overload"],
   },
 ];

@@ -35,7 +35,7 @@ export const readMutations: readonly Mutation[] = [
   {
     name: "a lease ignores how clocks differ",
     file: "core/lease.ts",
-    find: "(electionTicks - 1) * (1 - clockDriftMax)",
+    find: "(electionTicks - 1) * (1 - maxClockDrift)",
     replace: "(electionTicks - 1)",
     tests,
   },

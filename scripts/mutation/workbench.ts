@@ -121,7 +121,7 @@ export function unloadable({ report, output }: TestRun): string | null {
 }
 
 /** How much of what a test said is shown. */
-const complaintLengthMax = 100;
+const maxComplaintLength = 100;
 
 /**
  * The tests that failed, each with the beginning of what it said. A file that could not even be loaded has none: a mistake that does not compile
@@ -132,7 +132,7 @@ export function failedTests({ report }: TestRun): Map<string, string> {
   for (const { name, assertionResults } of report ?? []) {
     for (const { fullName, status, failureMessages } of assertionResults) {
       const complaint = failureMessages?.[0]?.split("\n")[0] ?? "";
-      if (status === "failed") failed.set(`${name}: ${fullName}`, complaint.slice(0, complaintLengthMax));
+      if (status === "failed") failed.set(`${name}: ${fullName}`, complaint.slice(0, maxComplaintLength));
     }
   }
   return failed;

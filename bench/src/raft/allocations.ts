@@ -5,7 +5,7 @@ import { type Group, openGroup, proposalsPerSecond } from "./group.js";
 const proposals = 500_000;
 /** Bytes between two samples, on average: some ten thousand for each run. */
 const samplingInterval = 32_768;
-const linesMax = 15;
+const maxLines = 15;
 
 /** What a proposal allocates over all three replicas, and where: with what the garbage collector has taken back meanwhile. */
 export async function benchRaftAllocations(progress: (line: string) => void): Promise<Row[]> {
@@ -17,7 +17,7 @@ export async function benchRaftAllocations(progress: (line: string) => void): Pr
       const places = await allocatedBy(group, inFlight);
       const total = [...places.values()].reduce((sum, bytes) => sum + bytes, 0);
       progress(`raft, ${inFlight} in flight: ${Math.round(total)} bytes for each proposal, of which`);
-      const largest = [...places].sort(([, a], [, b]) => b - a).slice(0, linesMax);
+      const largest = [...places].sort(([, a], [, b]) => b - a).slice(0, maxLines);
       for (const [place, bytes] of largest) progress(`  ${Math.round(bytes).toString().padStart(6)}  ${place}`);
       rows.push(rowOf({ name: `raft/bytes-allocated-${inFlight}-in-flight`, unit: "B", better: "less", samples: [total] }));
     }

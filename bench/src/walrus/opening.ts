@@ -3,7 +3,7 @@ import { resolve } from "node:path";
 import { openWalrus, verifyWalrus, type WalrusOptions } from "@octopii/walrus";
 import { type Row, rowOf } from "../row.js";
 
-const GIB = 1024 ** 3;
+const gib = 1024 ** 3;
 
 const rounds = 5;
 
@@ -50,7 +50,7 @@ async function openingFigures(directory: string, bytes: number, progress: (line:
     }
     rmSync(path, { recursive: true, force: true });
     // Flushed like most logs: of one that was not, opening also writes everything anew that may not have been on stable storage.
-    await fill(path, GIB / 2, { segmentBytes: GIB }, progress);
+    await fill(path, gib / 2, { segmentBytes: gib }, progress);
     rmSync(`${path}/closed.mark`);
     const recovery: number[] = [];
     const verify: number[] = [];
@@ -61,7 +61,7 @@ async function openingFigures(directory: string, bytes: number, progress: (line:
       await verifyWalrus(path);
       verify.push(size / (performance.now() - started) / 1e6);
       const start = performance.now();
-      const log = await openWalrus({ directory: path, segmentBytes: GIB });
+      const log = await openWalrus({ directory: path, segmentBytes: gib });
       recovery.push(size / (performance.now() - start) / 1e6);
       await log.close();
       rmSync(`${path}/closed.mark`);
@@ -83,9 +83,9 @@ async function fill(
   let told = 0;
   while (log.status().bytes < bytes) {
     await log.appendBatch([{ topic: "a", append }]);
-    if (log.status().bytes < told + GIB) continue;
+    if (log.status().bytes < told + gib) continue;
     told = log.status().bytes;
-    progress(`walrus, filling: ${(told / GIB).toFixed(1)} GiB`);
+    progress(`walrus, filling: ${(told / gib).toFixed(1)} GiB`);
   }
   await log.close();
 }
@@ -99,7 +99,7 @@ async function indexMegabytes(directory: string): Promise<number> {
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     return (heapUsed + arrayBuffers) / 1e6;
   };
-  const log = await openWalrus({ directory: path, flush: "never", segmentBytes: GIB, indexCacheBytes: GIB });
+  const log = await openWalrus({ directory: path, flush: "never", segmentBytes: gib, indexCacheBytes: gib });
   try {
     const append = Array.from({ length: 10_000 }, () => new Uint8Array(16));
     await log.appendBatch([{ topic: "a", append }]);

@@ -19,7 +19,7 @@ export interface InsecureTransportOptions {
 const kinds = { hello: 1, accept: 2, refuse: 3, open: 4, data: 5, end: 6, reset: 7, stop: 8, credit: 9, close: 10, ping: 11 } as const;
 const headerBytes = 9;
 /** Checked before anything is kept for a frame. */
-const frameBytesMax = 64 * 1024;
+const maxFrameBytes = 64 * 1024;
 const uint32 = (value: number): Buffer => Buffer.from([value >>> 24, value >>> 16, value >>> 8, value]);
 /** A turn of its own for each callback, in order; promises settle in between. */
 const later = (callback: () => void): void => void setImmediate(callback);
@@ -28,11 +28,11 @@ function checkCode(code: number): void {
 }
 
 const version = 1;
-const streamsMax = 4_096;
+const maxStreams = 4_096;
 const brokenCode = 0xffff_ffff;
 /** Each direction of a stream has a credit of this many unread bytes; as many may wait to be sent before a writer is told to. */
 const windowBytes = 256 * 1024;
-const sendBufferBytesMax = 16 * 1024 * 1024;
+const maxSendBufferBytes = 16 * 1024 * 1024;
 /** What the opener of a stream that nobody takes sees. */
 const refusedCode = 1;
 
@@ -152,7 +152,7 @@ class Link implements ports.Connection {
   openStream(protocol: string, { unidirectional = false }: ports.OpenStreamOptions = {}): ports.Stream {
     if (!/^[\x20-\x7e]{1,64}$/.test(protocol)) throw new RangeError("A protocol's name is 1 to 64 printable ASCII characters.");
     if (this.#state !== "open") throw new Error("The connection is closed.");
-    if (this.streams.size >= streamsMax) throw new Error(`${streamsMax} streams are open already.`);
+    if (this.streams.size >= maxStreams) throw new Error(`${maxStreams} streams are open already.`);
     const stream = new LinkStream(this, this.#nextId, protocol, { writes: true, reads: !unidirectional });
     this.#nextId += 2;
     this.streams.set(stream.id, stream);
@@ -205,7 +205,7 @@ class Link implements ports.Connection {
     while (bytes.length >= headerBytes && this.#state !== "closed") {
       const length = bytes.readUInt32BE(5);
       // Before anything is kept for it.
-      if (length > frameBytesMax) return this.#broke(`a frame of ${length} bytes`);
+      if (length > maxFrameBytes) return this.#broke(`a frame of ${length} bytes`);
       if (bytes.length < headerBytes + length) break;
       const payload = bytes.subarray(headerBytes, headerBytes + length);
       if (this.#state === "greeting") this.#greeted(bytes.readUInt8(0), bytes.readUInt32BE(1), payload);
@@ -254,7 +254,7 @@ class Link implements ports.Connection {
     this.#lastPeerId = id;
     const stream = new LinkStream(this, id, payload.subarray(1).toString("latin1"), { writes: payload[0] !== 1, reads: true });
     this.streams.set(id, stream);
-    if (this.streams.size > streamsMax) return stream.refuse();
+    if (this.streams.size > maxStreams) return stream.refuse();
     later(() => this.#state === "open" && (this.onStream === null ? stream.refuse() : this.onStream(stream)));
   }
 
@@ -319,7 +319,7 @@ class LinkStream implements ports.Stream {
     if (!this.#writes || this.#ending) {
       throw Object.assign(new Error("This direction of the stream is over."), { details: { error: this.#writeError } });
     }
-    if (this.#waitingBytes + bytes.length > sendBufferBytesMax && this.#waitingBytes > windowBytes) {
+    if (this.#waitingBytes + bytes.length > maxSendBufferBytes && this.#waitingBytes > windowBytes) {
       throw new Error("The stream does not drain; wait for onDrain after write gave false.");
     }
     if (bytes.length > 0) this.#outbox.push(bytes);
@@ -416,7 +416,7 @@ class LinkStream implements ports.Stream {
   /** Sends what the credit allows; then the end, if that was asked for. */
   #pump(): void {
     for (let first = this.#outbox[0]; first !== undefined && this.#credit > 0; first = this.#outbox[0]) {
-      const piece = first.subarray(0, Math.min(this.#credit, frameBytesMax));
+      const piece = first.subarray(0, Math.min(this.#credit, maxFrameBytes));
       this.#link.send(kinds.data, this.id, piece);
       this.#credit -= piece.length;
       this.#waitingBytes -= piece.length;

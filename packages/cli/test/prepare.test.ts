@@ -39,7 +39,7 @@ describe("preparing a development cluster again", () => {
 
   it("keeps what an operator has added and changed", async () => {
     edit(layout.node(1).config, { electionTicks: 20, tickMs: 50 });
-    edit(layout.node(2).config, { entryBytesMax: 1_048_576 });
+    edit(layout.node(2).config, { maxEntryBytes: 1_048_576 });
     edit(layout.client.config, { connectTimeoutMs: 1_500 });
     const before = hashOf(directory);
     expect((await prepareCluster(layout, request)).updates).toBeNull();

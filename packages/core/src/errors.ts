@@ -93,9 +93,9 @@ export function notBytes(what: string, value: unknown): TypeError | null {
 }
 
 /** The refusal of a command, or null: said before it is sent anywhere, so that every node says the same. */
-export function refusalOf(command: Uint8Array, entryBytesMax: number): Error | null {
+export function refusalOf(command: Uint8Array, maxEntryBytes: number): Error | null {
   const misuse = notBytes("A command", command);
-  if (misuse !== null || command.length <= entryBytesMax) return misuse;
-  const message = `The command has ${command.length} bytes, more than the ${entryBytesMax} of entryBytesMax; split it, or raise the limit on every node.`;
+  if (misuse !== null || command.length <= maxEntryBytes) return misuse;
+  const message = `The command has ${command.length} bytes, more than the ${maxEntryBytes} of maxEntryBytes; split it, or raise the limit on every node.`;
   return new CoreError("OCTOPII_CORE_TOO_LARGE", message);
 }

@@ -110,7 +110,7 @@ describe("a cluster of three nodes", () => {
   });
 
   it("takes a burst on a follower that is larger than a frame between nodes may be", async () => {
-    const tuning = { entryBytesMax: 64 * 1024, appendBytesMax: 64 * 1024 };
+    const tuning = { maxEntryBytes: 64 * 1024, maxAppendBytes: 64 * 1024 };
     const { world, follower } = await start(7, keyValueStore, tuning);
     const store = keyValueClient(follower());
     const calls = Array.from({ length: 300 }, (_, i) => store.put(`k${i}`, new Uint8Array(1024)));

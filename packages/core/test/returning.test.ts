@@ -8,7 +8,7 @@ beforeAll(() => prepareWalrus());
 
 const others = members.slice(1);
 // The log goes out in many messages, one after the other.
-const tuning = { appendBytesMax: 1_000, inflightCountMax: 1 };
+const tuning = { maxAppendBytes: 1_000, maxInflightMessages: 1 };
 
 function join(world: World, id: number, address: string): Node {
   const own = { ...tuning, join: "n1:7000", members: [{ id, address }] };

@@ -5,9 +5,9 @@ import { members, start } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
-const entryBytesMax = 100_000;
+const maxEntryBytes = 100_000;
 /** Begins as what the node itself puts around commands. */
-const enveloped = new Uint8Array(entryBytesMax);
+const enveloped = new Uint8Array(maxEntryBytes);
 enveloped.set([0x00, 0x8c, 0x7e, 0x53]);
 
 /** Answers a single byte with too much. */
@@ -18,24 +18,24 @@ const verbose = (): StateMachine => ({
 
 async function open(seed: number) {
   // The least that may wait is one command: what surrounds it must not make it too much.
-  const cluster = await start(seed, verbose, { entryBytesMax, uncommittedBytesMax: entryBytesMax });
+  const cluster = await start(seed, verbose, { maxEntryBytes, maxUncommittedBytes: maxEntryBytes });
   const { transport, clock, scheduler, random } = cluster.world.process("client");
-  const client = createClient({ addresses: members.map(({ address }) => address), entryBytesMax }, { transport, clock, scheduler, random });
+  const client = createClient({ addresses: members.map(({ address }) => address), maxEntryBytes }, { transport, clock, scheduler, random });
   const settled = (promise: Promise<unknown>): Promise<unknown> => cluster.world.runUntilSettled(promise.catch((error: unknown) => error));
   return { ...cluster, client, settled };
 }
 
-describe("what is as large as entryBytesMax allows", () => {
+describe("what is as large as maxEntryBytes allows", () => {
   it("is taken from nodes and clients, plainly and in sessions", async () => {
     const { world, leader, follower, client, settled } = await open(90);
     for (const target of [leader(), follower(), client]) {
       const session = await world.runUntilSettled(target.openSession());
-      for (const command of [new Uint8Array(entryBytesMax), enveloped]) {
+      for (const command of [new Uint8Array(maxEntryBytes), enveloped]) {
         expect(await settled(target.propose(command))).toEqual(new Uint8Array(1));
         expect(await settled(session.propose(command))).toEqual(new Uint8Array(1));
       }
-      const tooLarge = await settled(session.propose(new Uint8Array(entryBytesMax + 1)));
-      expect(tooLarge).toMatchObject({ code: "OCTOPII_CORE_TOO_LARGE", message: expect.stringContaining(`${entryBytesMax + 1} bytes`) });
+      const tooLarge = await settled(session.propose(new Uint8Array(maxEntryBytes + 1)));
+      expect(tooLarge).toMatchObject({ code: "OCTOPII_CORE_TOO_LARGE", message: expect.stringContaining(`${maxEntryBytes + 1} bytes`) });
     }
     await world.runUntilSettled(client.close());
   });

@@ -5,7 +5,7 @@ import type { CodedError, Outcome } from "@octopii/interfaces";
  * - `NOT_MEMBER`: the leader has removed this node from the group; ask a member. Failed.
  * - `BUSY`: a queue is full or too much waits for its commit; try again later. Failed.
  * - `TRANSFERRING`: leadership is being handed over; try again. Failed.
- * - `ENTRY_TOO_LARGE`: the command exceeds `entryBytesMax`. Failed.
+ * - `ENTRY_TOO_LARGE`: the command exceeds `maxEntryBytes`. Failed.
  * - `CHANGE_REFUSED`: the membership cannot change like that, or not now; `details.refusal` says which. Failed.
  * - `CATCH_UP_FAILED`: a learner did not come close enough to the leader to be given a vote; it stays a learner. Failed.
  * - `TRANSFER_FAILED`: the target did not become leader in time, or cannot. Unknown if it was told to campaign, and may win yet.

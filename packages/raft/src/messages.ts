@@ -163,7 +163,7 @@ export interface ForwardProposals extends Envelope {
 }
 
 /** Commands that a node passes on in one turn, and so in one frame. An empty one takes four bytes there, and a hundred in memory. */
-export const forwardedCommandsMax = 65_536;
+export const maxForwardedCommands = 65_536;
 
 /** Why a leader did not take all commands that were forwarded to it: the core's reasons, a full queue, and a sender that it has removed. */
 export type ForwardRefusal = ProposalRefusal | "busy" | "notMember";

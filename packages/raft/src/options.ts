@@ -33,7 +33,7 @@ export interface RaftCoreOptions {
    */
   readonly leaseReads?: boolean;
   /** By how much two members' clocks may differ in rate: the lease is shortened by this share. In `[0, 0.5]`. */
-  readonly clockDriftMax?: number;
+  readonly maxClockDrift?: number;
   /**
    * When a change of the voters is in effect on the leader, it has one entry more committed: then a quorum of the new voters holds on disk that
    * the change is committed, and needs nobody who was taken out. A leader that votes no more leads until then, and hands over. Only the
@@ -45,46 +45,46 @@ export interface RaftCoreOptions {
   /** A change waits for the one before it, and must fit the configuration it is proposed in. Only the conformance tests turn it off. */
   readonly validateChanges?: boolean;
   /** Data bytes in one AppendEntries; a larger single entry is sent alone. */
-  readonly appendBytesMax?: number;
+  readonly maxAppendBytes?: number;
   /** AppendEntries on their way to one follower. */
-  readonly inflightCountMax?: number;
+  readonly maxInflightMessages?: number;
   /**
    * With this many AppendEntries on their way to a follower, the next waits until it is full or an answer comes. So what arrives meanwhile
    * goes out in one message: deep pipelines of small messages cost more than the wait.
    */
-  readonly eagerAppendsMax?: number;
+  readonly maxEagerAppends?: number;
   /**
    * A new commit index goes out at once, if need be in a message of its own. Otherwise it waits for the next step, which under load has entries
    * to go with it. Only the conformance tests turn it on.
    */
   readonly eagerCommits?: boolean;
   /** Data bytes on their way to one follower. */
-  readonly inflightBytesMax?: number;
+  readonly maxInflightBytes?: number;
   /**
    * Bytes of entries not yet committed, or committed and not yet applied here, some 256 for each besides its data, beyond which a leader refuses
    * proposals: so slow followers, a slow disk and a slow state machine all hold it back.
    */
-  readonly uncommittedBytesMax?: number;
+  readonly maxUncommittedBytes?: number;
   /** Data bytes in one entry. */
-  readonly entryBytesMax?: number;
+  readonly maxEntryBytes?: number;
   /** Bytes of recent entries kept in memory, some 256 for each besides its data. What is not durable and applied stays regardless. */
-  readonly cacheBytesMax?: number;
+  readonly maxCacheBytes?: number;
   /** Data bytes of committed entries given to the state machine at once, which never are more than 1,024. */
-  readonly applyBytesMax?: number;
+  readonly maxApplyBytes?: number;
   /**
    * Commands that the disks of others have committed are applied, and their callers answered, while this node's own disk lacks no more than so many
    * bytes of them, some 256 for each besides its data: a hiccup of the leader's disk then delays nobody, and one of a follower's delays its callers only
-   * after `eagerAppendsMax` messages, when the leader waits for its answers. After a crash the node has applied less than before, until it hears from a
+   * after `maxEagerAppends` messages, when the leader waits for its answers. After a crash the node has applied less than before, until it hears from a
    * leader. 0: only what the own disk has is applied. Source: `max_apply_unpersisted_log_limit` of raft-rs.
    */
-  readonly applyAheadBytesMax?: number;
+  readonly maxApplyAheadBytes?: number;
   /**
    * For how many election timeouts storage, or the state machine, may work without bringing anything to an end. After that a leader steps down,
    * and nobody campaigns. Raise it if a batch of your commands takes longer to apply.
    */
   readonly stallTimeouts?: number;
   /** Questions for a confirmation of reads that wait. The reads of one turn share one. */
-  readonly pendingReadsMax?: number;
+  readonly maxPendingReads?: number;
   /**
    * Where the nodes stand, such as `{ 1: "east", 2: "east", 3: "west" }`. As leader, this node commits only what
    * a quorum holds, and voters in two zones: so nothing that was acknowledged is lost with one zone. A voter that is not named counts for
@@ -113,29 +113,29 @@ export const raftCoreDefaults: RaftCoreConfig = {
   // Reads then depend on clocks; ReadIndex does not, and costs one round trip that all waiting reads share.
   leaseReads: false,
   // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a time server.
-  clockDriftMax: 0.1,
+  maxClockDrift: 0.1,
   settleChanges: true,
   stepDownOnRemoval: true,
   validateChanges: true,
   // Large enough to fill a fast link per message, small enough that a heartbeat never waits long behind one.
-  appendBytesMax: mebibyte,
+  maxAppendBytes: mebibyte,
   // Bytes bound memory; the count only bounds bookkeeping.
-  inflightCountMax: 256,
+  maxInflightMessages: 256,
   // Two keep a link busy while the follower writes; from there on batches pay. Measured by `pnpm bench raft`.
-  eagerAppendsMax: 4,
+  maxEagerAppends: 4,
   // Under load one message then does for two, and one step of the follower for two.
   eagerCommits: false,
   traceSteps: false,
-  inflightBytesMax: 16 * mebibyte,
-  uncommittedBytesMax: 64 * mebibyte,
-  entryBytesMax: 16 * mebibyte,
-  cacheBytesMax: 64 * mebibyte,
-  applyBytesMax: 4 * mebibyte,
+  maxInflightBytes: 16 * mebibyte,
+  maxUncommittedBytes: 64 * mebibyte,
+  maxEntryBytes: 16 * mebibyte,
+  maxCacheBytes: 64 * mebibyte,
+  maxApplyBytes: 4 * mebibyte,
   // A state machine that keeps something on disk by itself may count on the log to hold all that it was ever given.
-  applyAheadBytesMax: 0,
+  maxApplyAheadBytes: 0,
   // Ten seconds at the driver's default tick: no disk that works takes so long, and callers wait no longer either.
   stallTimeouts: 10,
-  pendingReadsMax: 65_536,
+  maxPendingReads: 65_536,
   zones: null,
 };
 
@@ -143,8 +143,8 @@ const booleans: readonly string[] = [
   ...["preVote", "checkQuorum", "leaseReads", "traceSteps"],
   ...["settleChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"],
 ];
-const mayBeZero: readonly string[] = ["applyAheadBytesMax", "quiesceTicks"];
-const electionDelayTicksMax = 1_000;
+const mayBeZero: readonly string[] = ["maxApplyAheadBytes", "quiesceTicks"];
+const maxElectionDelayTicks = 1_000;
 const clockDriftLimit = 0.5;
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
@@ -171,11 +171,11 @@ function problemOf(name: string, value: unknown): string | null {
     return value === null || areZones(value) ? null : 'null, or put nodes into two zones at least, as in { 1: "east", 2: "west" }';
   const isWhole = Number.isSafeInteger(value);
   const number = value as number;
-  if (name === "clockDriftMax")
+  if (name === "maxClockDrift")
     return number >= 0 && number <= clockDriftLimit ? null : `from 0 to ${clockDriftLimit}, not ${String(value)}`;
   if (name === "electionDelayTicks") {
-    const isFine = isWhole && number >= 0 && number <= electionDelayTicksMax;
-    return isFine ? null : `a whole number from 0 to ${electionDelayTicksMax}, not ${String(value)}`;
+    const isFine = isWhole && number >= 0 && number <= maxElectionDelayTicks;
+    return isFine ? null : `a whole number from 0 to ${maxElectionDelayTicks}, not ${String(value)}`;
   }
   if (mayBeZero.includes(name)) return isWhole && number >= 0 ? null : `a whole number, 0 or more, not ${String(value)}`;
   return isWhole && number >= 1 ? null : `a whole number above 0, not ${String(value)}`;
@@ -186,8 +186,8 @@ function relationProblems(config: RaftCoreConfig): string[] {
   if (config.electionTicks <= config.heartbeatTicks) {
     problems.push(`electionTicks (${config.electionTicks}) must exceed heartbeatTicks (${config.heartbeatTicks})`);
   }
-  if (config.entryBytesMax > config.uncommittedBytesMax) {
-    problems.push(`uncommittedBytesMax (${config.uncommittedBytesMax}) must be at least entryBytesMax (${config.entryBytesMax})`);
+  if (config.maxEntryBytes > config.maxUncommittedBytes) {
+    problems.push(`maxUncommittedBytes (${config.maxUncommittedBytes}) must be at least maxEntryBytes (${config.maxEntryBytes})`);
   }
   if (config.leaseReads && !config.checkQuorum) problems.push("leaseReads needs checkQuorum: without it nobody shields the leader");
   if (config.quiesceTicks > 0 && config.quiesceTicks < 2 * config.electionTicks) {

@@ -6,7 +6,7 @@ import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } f
 
 /** Why a message from a peer had no effect. */
 export type DropReason =
-  /** More messages wait than `inboxMessagesMax` allows. */
+  /** More messages wait than `maxInboxMessages` allows. */
   | "inboxFull"
   /** Another group, or another node, is meant. */
   | "notForUs"

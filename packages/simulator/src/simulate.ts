@@ -63,7 +63,7 @@ function given<Input, Output>({ seed, nodes, operations, faults, changes, plan }
   const mild = drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !isDamaging(kind)) : [];
   return {
     // How many operations at once a model can judge, only its author knows.
-    burstMax: 1,
+    maxBurst: 1,
     ...(nodes !== undefined && { nodes }),
     ...(operations !== undefined && { operations }),
     ...(faults !== undefined && { faults: mild.length > 0 ? mild : faults }),

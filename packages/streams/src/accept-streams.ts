@@ -5,7 +5,7 @@ import { StreamError } from "./errors.js";
 /** Options of {@link acceptStreams}. */
 export interface AcceptStreamsOptions {
   /** How many streams may wait for the loop; those beyond are refused. Default 64: a loop that hands streams on never has so many. */
-  readonly waitingMax?: number;
+  readonly maxWaiting?: number;
   /** The code that the opener of a refused stream sees, 0 to 2^32-1. Default 0. */
   readonly refusalCode?: number;
 }
@@ -15,31 +15,31 @@ export interface AcceptStreamsOptions {
  * waits, and every stream from then on. For one loop at a time.
  */
 export function acceptStreams(connection: Connection, options: AcceptStreamsOptions = {}): AsyncIterable<AsyncStream> {
-  const { waitingMax = 64, refusalCode = 0 } = options;
+  const { maxWaiting = 64, refusalCode = 0 } = options;
   const problems: string[] = [];
-  if (!(Number.isSafeInteger(waitingMax) && waitingMax > 0)) problems.push(`waitingMax must be an integer above 0, not ${waitingMax}`);
+  if (!(Number.isSafeInteger(maxWaiting) && maxWaiting > 0)) problems.push(`maxWaiting must be an integer above 0, not ${maxWaiting}`);
   if (!(Number.isInteger(refusalCode) && refusalCode >= 0 && refusalCode < 2 ** 32)) {
     problems.push(`refusalCode must be an integer from 0 to 2^32-1, not ${refusalCode}`);
   }
   if (problems.length > 0) throw new RangeError(`acceptStreams: ${problems.join("; ")}.`);
-  return { [Symbol.asyncIterator]: () => new StreamAcceptor(connection, waitingMax, refusalCode) };
+  return { [Symbol.asyncIterator]: () => new StreamAcceptor(connection, maxWaiting, refusalCode) };
 }
 
 class StreamAcceptor implements AsyncIterator<AsyncStream, void, void> {
   readonly #connection: Connection;
-  readonly #waitingMax: number;
+  readonly #maxWaiting: number;
   readonly #refusalCode: number;
   readonly #waiting: AsyncStream[] = [];
   #isOver = false;
   readonly #waiters: (() => void)[] = [];
 
-  constructor(connection: Connection, waitingMax: number, refusalCode: number) {
+  constructor(connection: Connection, maxWaiting: number, refusalCode: number) {
     if (connection.onStream !== null) {
       const message = "Somebody takes the streams of this connection already; one owner can.";
       throw new StreamError("OCTOPII_STREAM_BUSY", message, { protocol: "" });
     }
     this.#connection = connection;
-    this.#waitingMax = waitingMax;
+    this.#maxWaiting = maxWaiting;
     this.#refusalCode = refusalCode;
     connection.onStream = (stream) => this.#arrive(asyncStream(stream));
     void connection.closed.then(() => this.#end());
@@ -63,7 +63,7 @@ class StreamAcceptor implements AsyncIterator<AsyncStream, void, void> {
   }
 
   #arrive(stream: AsyncStream): void {
-    if (this.#waiting.length >= this.#waitingMax) return this.#refuse(stream);
+    if (this.#waiting.length >= this.#maxWaiting) return this.#refuse(stream);
     this.#waiting.push(stream);
     this.#waiters.shift()?.();
   }

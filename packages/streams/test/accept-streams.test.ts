@@ -22,7 +22,7 @@ describe("streams that the peer opens", () => {
 
   it("are refused beyond the limit, and when the loop is left", () =>
     withPair(async ({ client, server }) => {
-      const loop = acceptStreams(server, { waitingMax: 2, refusalCode: 11 })[Symbol.asyncIterator]();
+      const loop = acceptStreams(server, { maxWaiting: 2, refusalCode: 11 })[Symbol.asyncIterator]();
       const opened = [1, 2, 3].map((i) => asyncStream(client.openStream(`s/${i}`)));
       expect(await reason((opened[2] as (typeof opened)[number]).read())).toMatchObject({
         code: "OCTOPII_STREAM_RESET",
@@ -41,7 +41,7 @@ describe("streams that the peer opens", () => {
     withPair(async ({ server }) => {
       acceptStreams(server)[Symbol.asyncIterator]();
       expect(() => acceptStreams(server)[Symbol.asyncIterator]()).toThrow("one owner");
-      expect(() => acceptStreams(server, { waitingMax: 0, refusalCode: -1 })).toThrow(/waitingMax .* 0; refusalCode .* -1/);
+      expect(() => acceptStreams(server, { maxWaiting: 0, refusalCode: -1 })).toThrow(/maxWaiting .* 0; refusalCode .* -1/);
     }));
 });
 

@@ -13,7 +13,7 @@ export type { SurvivalMode } from "./disk/survival.js";
 export type { SystemError } from "./disk/system-error.js";
 export { isTestingError, TestingError, type TestingErrorCode, type TestingErrorOptions } from "./errors.js";
 export { createManualTime, type ManualTime, type ManualTimeOptions } from "./manual-time/manual-time.js";
-export { STREAM_REFUSED } from "./memory-transport/codes.js";
+export { streamRefused } from "./memory-transport/codes.js";
 export { createMemoryNetwork, MemoryNetwork } from "./memory-transport/memory-network.js";
 export { createMemoryTransport } from "./memory-transport/memory-transport.js";
 export {
@@ -23,7 +23,7 @@ export {
   memoryTransportDefaults,
 } from "./memory-transport/options.js";
 export { encodeStandInCertificate, identifyStandIn } from "./memory-transport/stand-in-certificate.js";
-export { DatagramSocket, MAX_DATAGRAM_BYTES } from "./network/datagram-socket.js";
+export { DatagramSocket, maxDatagramBytes } from "./network/datagram-socket.js";
 export { type LinkConfig, type LinkOptions, linkDefaults } from "./network/options.js";
 export { type Direction, type NetworkFault, SimulatedNetwork } from "./network/simulated-network.js";
 export { createRandom, SeededRandom } from "./random/seeded-random.js";

@@ -28,12 +28,12 @@ export const quicCodes: {
 };
 
 /** The largest code that belongs to applications. */
-export const applicationCodeMax: number = 2 ** 32 - 1;
+export const maxApplicationCode: number = 2 ** 32 - 1;
 
 /** @throws RangeError unless `code` is an application's. */
 export function checkApplicationCode(code: number): void {
-  if (Number.isInteger(code) && code >= 0 && code <= applicationCodeMax) return;
-  throw new RangeError(`A close or stream code must be a whole number from 0 to ${applicationCodeMax}, not ${code}.`);
+  if (Number.isInteger(code) && code >= 0 && code <= maxApplicationCode) return;
+  throw new RangeError(`A close or stream code must be a whole number from 0 to ${maxApplicationCode}, not ${code}.`);
 }
 
 /** QUIC carries a TLS alert as a transport error code: this plus the alert (RFC 9001 section 4.8). */

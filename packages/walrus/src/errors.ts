@@ -66,10 +66,10 @@ export function isWalrusError(error: unknown, code?: WalrusErrorCode): error is 
   return code === undefined ? error.code.startsWith("OCTOPII_WALRUS_") : error.code === code;
 }
 
-const RESTORE = "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
+const restore = "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
 
 /** Damage to what was once durable. */
-export function corrupt(file: string, offset: number, problem: string, remedy: string = RESTORE): WalrusError {
+export function corrupt(file: string, offset: number, problem: string, remedy: string = restore): WalrusError {
   return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is corrupt at offset ${offset}: ${problem}. ${remedy}`, {
     details: { file, offset, problem },
   });
@@ -78,7 +78,7 @@ export function corrupt(file: string, offset: number, problem: string, remedy: s
 /** A segment that should be there and is not. @param why - how that is known; a clause without a full stop. */
 export function missing(file: string, why: string): WalrusError {
   const problem = `the file is missing: ${why}`;
-  return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${RESTORE}`, { details: { file, offset: 0, problem } });
+  return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${restore}`, { details: { file, offset: 0, problem } });
 }
 
 /** A file of a format that this release does not read. */
@@ -99,7 +99,7 @@ export function wrongLog(directory: string, expected: string, found: string | nu
 }
 
 /** What helps against a system's error, by its code. */
-const REMEDIES: ReadonlyMap<unknown, string> = new Map([
+const remedies: ReadonlyMap<unknown, string> = new Map([
   ["ENOSPC", "Make room on the disk"],
   ["EDQUOT", "Make room, or raise the quota"],
   ["EMFILE", "Raise the number of files that the process may have open (ulimit -n), or close some"],
@@ -114,7 +114,7 @@ const REMEDIES: ReadonlyMap<unknown, string> = new Map([
 /** A file operation that failed. @param doing - what was tried, such as `write to`. */
 export function ioFailed(doing: string, path: string, cause: unknown, outcome?: Outcome): WalrusError {
   const why = (cause instanceof Error ? cause.message : String(cause)).replace(/\.$/, "");
-  const remedy = REMEDIES.get((cause as { readonly code?: unknown } | null | undefined)?.code) ?? "Check the disk";
+  const remedy = remedies.get((cause as { readonly code?: unknown } | null | undefined)?.code) ?? "Check the disk";
   // Whoever writes or closes cannot just do it again; whoever reads or opens can.
   const next = outcome === undefined ? "try again" : "open the log again";
   const message = `Could not ${doing} ${path}: ${why}. ${remedy}, then ${next}.`;

@@ -3,7 +3,7 @@ import type { FileLock, FileSystem, Logger, Random, Scheduler } from "@octopii/i
 import { blockingFileSystem, nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { asWalrusError, wrongLog } from "./errors.js";
 import { toHex } from "./format/bytes.js";
-import { LOG_ID_BYTES, MARK_NAME, segmentName } from "./format/format.js";
+import { logIdBytes, markName, segmentName } from "./format/format.js";
 import { type Hasher, openHasher } from "./format/hasher.js";
 import { resolveWalrusOptions, type WalrusConfig, type WalrusOptions } from "./options.js";
 import { type DirectoryContents, sortNames } from "./recovery/directory-contents.js";
@@ -22,7 +22,7 @@ import { DirectoryFlusher } from "./write/directory-flusher.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 import { writeCleanMark } from "./write/whole-file.js";
 
-const DEAD_DAMAGE = "walrus found damage to what does not count any more; nothing is lost, but check the disk";
+const truncatedCorruptionWarning = "walrus found damage to what does not count any more; nothing is lost, but check the disk";
 
 /**
  * Opens the log in a directory, or begins one, and takes the directory for itself.
@@ -104,7 +104,7 @@ async function openLocked(opening: Opening, lock: FileLock): Promise<Opened> {
   await lock.confirm();
   await removeTemporaries(fileSystem, directory, contents);
   if (log === null || name === null) {
-    const logId = random.bytes(LOG_ID_BYTES);
+    const logId = random.bytes(logIdBytes);
     const segments = new SegmentWriter({ fileSystem, names, logId, hasher, ...opening.config });
     const state = new LogState();
     const active = await segments.create(1, 0n, state);
@@ -135,7 +135,7 @@ async function verifyAll({ fileSystem, directory, hasher, logger }: Opening, con
   const path = (segment: number): string => `${directory}/${segmentName(segment)}`;
   const { problem, deadDamage } = await new Replayer({ fileSystem, directory, hasher, contents, path }).run();
   if (problem !== null) throw problem;
-  for (const damage of deadDamage) logger?.warn({ ...damage }, DEAD_DAMAGE);
+  for (const damage of deadDamage) logger?.warn({ ...damage }, truncatedCorruptionWarning);
   return deadDamage;
 }
 
@@ -146,6 +146,6 @@ function checkLogId({ directory, expectedLogId }: Opening, found: LogName | null
 
 /** The mark must be gone for good before anything is written: from then on the log does not end where it says. */
 async function removeMark({ fileSystem, directory, names }: Opening): Promise<void> {
-  await fileSystem.remove(`${directory}/${MARK_NAME}`);
+  await fileSystem.remove(`${directory}/${markName}`);
   await names.flush();
 }

@@ -1,9 +1,9 @@
 import { WalrusError } from "./errors.js";
-import { LOG_ID_BYTES } from "./format/format.js";
+import { logIdBytes } from "./format/format.js";
 
-const KIB = 1024;
-const MIB = 1024 * KIB;
-const GIB = 1024 * MIB;
+const kib = 1024;
+const mib = 1024 * kib;
+const gib = 1024 * mib;
 
 /** What {@link openWalrus} takes. `undefined` means the default. */
 export interface WalrusOptions {
@@ -114,11 +114,11 @@ export interface WalrusConfig {
 /** The defaults, each with its reason. */
 export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expectedLogId">> = {
   /** Large enough that sealing (three flushes) is rare, small enough that reclaim frees space in useful steps. */
-  segmentBytes: 64 * MIB,
+  segmentBytes: 64 * mib,
   /** A flush carries whole records, so a longer one would hold everybody up; log a reference to a file instead. */
-  maxRecordBytes: 64 * MIB,
+  maxRecordBytes: 64 * mib,
   /** Room for one record of the largest size and as much again behind it. */
-  maxQueuedBytes: 128 * MIB + 64 * KIB,
+  maxQueuedBytes: 128 * mib + 64 * kib,
   /** Far more than Raft groups in one process; restating them costs half a megabyte per segment. */
   maxTopics: 10_000,
   /** One for each topic, or as many for a few. */
@@ -128,7 +128,7 @@ export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expected
   /** Long enough that the disk is idle most of the time. */
   flushIntervalMs: 200,
   /** A flush of so much takes hardly longer than one of nothing. */
-  flushBytes: MIB,
+  flushBytes: mib,
   maxDiskBytes: null,
   /** Nothing is dropped that nobody gave up. */
   whenFull: "reject",
@@ -136,30 +136,30 @@ export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expected
   /** Doubles the disk at most, and writes each live entry about twice. */
   rewriteAtDeadRatio: 0.5,
   /** Thousands of small flushes per filling, and next to nothing on disk. */
-  fillAheadBytes: MIB,
+  fillAheadBytes: mib,
   /** Eight million entries. */
-  indexCacheBytes: 64 * MIB,
+  indexCacheBytes: 64 * mib,
   /** Nothing is given out unchecked, and who has a long log should not wait for all of it. */
   verifyOnOpen: "tail",
   blocking: false,
 };
 
-const LOG_ID = new RegExp(`^[0-9a-f]{${2 * LOG_ID_BYTES}}$`);
+const logId = new RegExp(`^[0-9a-f]{${2 * logIdBytes}}$`);
 
 /** What a record needs besides its payload, a declaration of its topic included. */
-const RECORD_OVERHEAD_BYTES = 512;
+const recordOverheadBytes = 512;
 
 /** The options that are numbers, with what they may be. */
 const limits = {
-  segmentBytes: [4 * KIB, GIB],
-  maxRecordBytes: [1, GIB],
-  maxQueuedBytes: [1 + RECORD_OVERHEAD_BYTES, 2 * GIB],
+  segmentBytes: [4 * kib, gib],
+  maxRecordBytes: [1, gib],
+  maxQueuedBytes: [1 + recordOverheadBytes, 2 * gib],
   maxTopics: [1, 1_000_000],
   maxCursors: [1, 1_000_000],
   flushIntervalMs: [1, 3_600_000],
-  flushBytes: [1, GIB],
-  fillAheadBytes: [0, 64 * MIB],
-  indexCacheBytes: [MIB, 16 * GIB],
+  flushBytes: [1, gib],
+  fillAheadBytes: [0, 64 * mib],
+  indexCacheBytes: [mib, 16 * gib],
 } as const;
 
 /** The options that are one of a few words. */
@@ -209,8 +209,8 @@ function problemsOf(config: WalrusConfig): string[] {
   const { directory, expectedLogId, maxQueuedBytes, maxRecordBytes, maxDiskBytes, segmentBytes, rewriteAtDeadRatio } = config;
   const problems: string[] = [];
   if (typeof directory !== "string" || directory === "") problems.push("directory must be a path");
-  if (expectedLogId !== null && !(typeof expectedLogId === "string" && LOG_ID.test(expectedLogId))) {
-    problems.push(`expectedLogId must be ${2 * LOG_ID_BYTES} lower-case hexadecimal digits, not ${String(expectedLogId)}`);
+  if (expectedLogId !== null && !(typeof expectedLogId === "string" && logId.test(expectedLogId))) {
+    problems.push(`expectedLogId must be ${2 * logIdBytes} lower-case hexadecimal digits, not ${String(expectedLogId)}`);
   }
   for (const name of Object.keys(limits) as (keyof typeof limits)[]) {
     const [low, high] = limits[name];
@@ -223,8 +223,8 @@ function problemsOf(config: WalrusConfig): string[] {
   }
   if (typeof config.blocking !== "boolean") problems.push("blocking must be true or false");
   if (!(rewriteAtDeadRatio >= 0.1 && rewriteAtDeadRatio <= 0.9)) problems.push("rewriteAtDeadRatio must be from 0.1 to 0.9");
-  if (maxQueuedBytes < maxRecordBytes + RECORD_OVERHEAD_BYTES) {
-    problems.push(`maxQueuedBytes must be at least maxRecordBytes + ${RECORD_OVERHEAD_BYTES}, or the longest record could never be taken`);
+  if (maxQueuedBytes < maxRecordBytes + recordOverheadBytes) {
+    problems.push(`maxQueuedBytes must be at least maxRecordBytes + ${recordOverheadBytes}, or the longest record could never be taken`);
   }
   if (maxDiskBytes !== null && !isWhole(maxDiskBytes, 4 * segmentBytes, Number.MAX_SAFE_INTEGER)) {
     problems.push(`maxDiskBytes must be a whole number of at least four segments, ${4 * segmentBytes}, not ${String(maxDiskBytes)}`);

@@ -6,15 +6,15 @@ import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 const segmentBytes = 4096;
 const appended = 150;
 /** Far more turns of the event loop than any schedule needs. */
-const turnsMax = 30_000;
+const maxTurns = 30_000;
 
 /** What the payload of the entry that stays for good is made of. */
-const IDLE = 7;
+const idle = 7;
 
 function damageIdle(disk: CrashDisk): void {
   for (const [path, bytes] of disk.files()) {
-    const at = Buffer.from(bytes).indexOf(Buffer.alloc(20, IDLE));
-    if (at >= 0) disk.overwrite(path, at, IDLE + 1);
+    const at = Buffer.from(bytes).indexOf(Buffer.alloc(20, idle));
+    if (at >= 0) disk.overwrite(path, at, idle + 1);
   }
 }
 
@@ -54,14 +54,14 @@ class Traffic {
     const disk = new CrashDisk();
     const log = await openWalrus(this.#options, { fileSystem: disk });
     // It stays for good, and has to be moved out of the way again and again.
-    await log.append("idle", new Uint8Array(20).fill(IDLE));
+    await log.append("idle", new Uint8Array(20).fill(idle));
     const kept = [{ topic: "kept", append: [new Uint8Array(1_200), new Uint8Array(1_200)] }];
     while (log.status().bytes < this.#keptSegments * segmentBytes) await log.appendBatch(kept);
     if (this.#isDamaged) damageIdle(disk);
     disk.onIo = () => turns(Math.floor(this.#random() * 3));
     const writers = [1, 2, 3].map(() => this.#write(log));
     const readers = this.#topics.map((topic) => this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once", persistEvery: 10 })));
-    for (let turn = 0; this.#writing > 0 && turn < turnsMax; turn++) await turns(1);
+    for (let turn = 0; this.#writing > 0 && turn < maxTurns; turn++) await turns(1);
     if (this.#writing > 0) this.problems.add(`writers wait for ever: ${JSON.stringify(log.status())}`);
     this.#writing = 0;
     await Promise.all(readers);

@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { getUint64, setUint64, viewOf } from "../src/format/bytes.js";
-import { FRAME_HEADER_BYTES, FrameKind, RecordType } from "../src/format/format.js";
+import { FrameKind, frameHeaderBytes, RecordType } from "../src/format/format.js";
 import { type Hasher, openHasher } from "../src/format/hasher.js";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/format/segment-header.js";
 import { FrameScanner } from "../src/recovery/frame-scanner.js";
-import { ScanWindow, WINDOW_BYTES } from "../src/recovery/scan-window.js";
-import { FrameBuilder, VECTORED_FROM_BYTES } from "../src/write/frame-builder.js";
+import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
+import { FrameBuilder, vectoredFromBytes } from "../src/write/frame-builder.js";
 import { FrameRecords } from "../src/write/frame-records.js";
 
 let hasher: Hasher;
@@ -28,13 +28,13 @@ function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
     size: async () => bytes.length,
     close: async () => undefined,
   };
-  return new FrameScanner(new ScanWindow(file, bytes.length, new Uint8Array(WINDOW_BYTES)), seed, hasher);
+  return new FrameScanner(new ScanWindow(file, bytes.length, new Uint8Array(windowBytes)), seed, hasher);
 }
 
 const safeIndex = fc.oneof(fc.integer({ min: 1, max: 1000 }), fc.maxSafeNat());
 const lengths = fc.oneof(
   { weight: 20, arbitrary: fc.nat(300) },
-  { weight: 1, arbitrary: fc.integer({ min: VECTORED_FROM_BYTES - 1, max: 300_000 }) },
+  { weight: 1, arbitrary: fc.integer({ min: vectoredFromBytes - 1, max: 300_000 }) },
 );
 const record = fc.record({
   type: fc.constantFrom(RecordType.append, RecordType.truncateBack, RecordType.truncateFront, 200),
@@ -128,7 +128,7 @@ test("no bytes make the scanner throw, and it finds a frame wherever one is", as
 });
 
 test("a frame is found across the edges of the window", async () => {
-  for (const position of [WINDOW_BYTES - FRAME_HEADER_BYTES, WINDOW_BYTES - 47, WINDOW_BYTES - 1, WINDOW_BYTES, 2 * WINDOW_BYTES - 60]) {
+  for (const position of [windowBytes - frameHeaderBytes, windowBytes - 47, windowBytes - 1, windowBytes, 2 * windowBytes - 60]) {
     const { bytes } = build([], position, 3n);
     const file = Buffer.concat([new Uint8Array(position).fill(0x57), bytes]);
     expect(await scannerOver(file, 3n).find(1)).toBe(position);

@@ -40,13 +40,13 @@ async function makeLog(closed: boolean): Promise<Fixture> {
   }
   if (closed) await log.close();
   const files = disk.files();
-  expect([...files.keys()]).toEqual(closed ? [FIRST, SECOND, MARK] : [FIRST, SECOND]);
+  expect([...files.keys()]).toEqual(closed ? [FIRST, SECOND, mark] : [FIRST, SECOND]);
   return { files, after, lastCommit: { start, end: files.get(SECOND)?.length ?? 0 } };
 }
 
 const FIRST = "/log/0000000000000001.wal";
 const SECOND = "/log/0000000000000002.wal";
-const MARK = "/log/closed.mark";
+const mark = "/log/closed.mark";
 
 let closedLog: Fixture;
 let openLog: Fixture;
@@ -100,11 +100,11 @@ function fileOf(fixture: Fixture, path: string): Uint8Array {
   return bytes;
 }
 
-const SENTENCE = /^\/log\/\S+ is corrupt at offset \d+: .+\. Nothing was changed; .+\.$/;
+const sentence = /^\/log\/\S+ is corrupt at offset \d+: .+\. Nothing was changed; .+\.$/;
 
 /** As an assertion, but cheap enough for tens of thousands of calls. */
 function expectCorrupt(outcome: Outcome, what: string): void {
-  const right = "refused" in outcome && outcome.refused === "OCTOPII_WALRUS_CORRUPT" && SENTENCE.test(outcome.message);
+  const right = "refused" in outcome && outcome.refused === "OCTOPII_WALRUS_CORRUPT" && sentence.test(outcome.message);
   if (!right) expect.fail(`${what}: ${JSON.stringify(outcome)}`);
 }
 

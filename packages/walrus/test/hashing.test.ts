@@ -2,9 +2,9 @@ import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import { openPublic, openXxhash, type Xxhash } from "../src/adapters/xxhash.js";
 import { FrameKind, RecordType } from "../src/format/format.js";
-import { BENCH_BYTES, HASHER_BYTES, Hasher, openHasher } from "../src/format/hasher.js";
+import { benchBytes, Hasher, hasherBytes, openHasher } from "../src/format/hasher.js";
 import { RecordHasher } from "../src/format/record-hasher.js";
-import { FrameBuilder, VECTORED_FROM_BYTES } from "../src/write/frame-builder.js";
+import { FrameBuilder, vectoredFromBytes } from "../src/write/frame-builder.js";
 import { sealedRecord } from "./support/sealed-record.js";
 
 const SEED = 0x1234_5678_9abc_def0n;
@@ -13,7 +13,7 @@ let publicHasher: Hasher;
 
 beforeAll(async () => {
   hasher = await openHasher();
-  publicHasher = new Hasher(await openPublic(HASHER_BYTES));
+  publicHasher = new Hasher(await openPublic(hasherBytes));
 });
 
 function pattern(length: number, salt: number): Uint8Array {
@@ -23,7 +23,7 @@ function pattern(length: number, salt: number): Uint8Array {
 }
 
 test("the compiled code and the package's own interface give the same hashes, whole and in pieces that take turns", async () => {
-  const both: readonly Xxhash[] = [await openXxhash(HASHER_BYTES), await openPublic(HASHER_BYTES)];
+  const both: readonly Xxhash[] = [await openXxhash(hasherBytes), await openPublic(hasherBytes)];
   const hashes = both.map((xxhash) => {
     const bytes = pattern(5000, 3);
     xxhash.memory.set(bytes, 128);
@@ -45,7 +45,7 @@ test("the compiled code and the package's own interface give the same hashes, wh
 });
 
 test("records that stand in a row verify wherever the bench begins, every flip is found, and the array stays as it is", () => {
-  const lengths = [0, 1, 300, BENCH_BYTES - 24, 5, 60_000, BENCH_BYTES, 60_000, 9, 200_000, 100_000, 2];
+  const lengths = [0, 1, 300, benchBytes - 24, 5, 60_000, benchBytes, 60_000, 9, 200_000, 100_000, 2];
   for (const hashing of [hasher, publicHasher]) {
     const records = lengths.map((length, number) => sealedRecord(number + 1, pattern(length, number), SEED, hasher));
     const bytes = Buffer.concat(records.map(({ whole }) => whole));
@@ -71,12 +71,9 @@ test("records that stand in a row verify wherever the bench begins, every flip i
   }
 });
 
-const payloads = fc.array(
-  fc.oneof(fc.nat(400), fc.constantFrom(0, VECTORED_FROM_BYTES - 1, VECTORED_FROM_BYTES, VECTORED_FROM_BYTES + 500)),
-  {
-    maxLength: 12,
-  },
-);
+const payloads = fc.array(fc.oneof(fc.nat(400), fc.constantFrom(0, vectoredFromBytes - 1, vectoredFromBytes, vectoredFromBytes + 500)), {
+  maxLength: 12,
+});
 
 test("a frame whose checksums were made ahead, for the right place or a wrong one, is the one that was finished at once", () => {
   fc.assert(
@@ -117,7 +114,7 @@ test("a frame whose checksums were made ahead, for the right place or a wrong on
 
 test("a payload that was transferred away before its frame was finished is reported, ahead and at the end", () => {
   const builder = new FrameBuilder();
-  const payload = new Uint8Array(VECTORED_FROM_BYTES);
+  const payload = new Uint8Array(vectoredFromBytes);
   builder.add(RecordType.append, 1, 1, payload);
   structuredClone(payload.buffer, { transfer: [payload.buffer] });
   expect(() => builder.sealAhead(SEED, 64, hasher)).toThrow("changed or transferred");

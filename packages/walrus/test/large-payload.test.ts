@@ -5,21 +5,21 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
-const MIB = 2 ** 20;
-const GIB = 2 ** 30;
+const mib = 2 ** 20;
+const gib = 2 ** 30;
 
 test("a payload of 1 GiB is written, recovered and read without being held twice", { timeout: 300_000 }, async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/large-payload.ts", import.meta.url));
     const env = { ...process.env, TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)) };
-    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", script, directory, `${GIB}`], { env });
+    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", script, directory, `${gib}`], { env });
     const { before, written, recovered, read, isSame } = JSON.parse(stdout) as Record<string, number>;
     expect(isSame).toBe(true);
-    expect(before, "the caller holds it").toBeGreaterThan(GIB);
-    expect((written ?? Number.NaN) - (before ?? 0), "writing").toBeLessThan(64 * MIB);
-    expect((recovered ?? Number.NaN) - (before ?? 0), "opening").toBeLessThan(64 * MIB);
-    expect((read ?? Number.NaN) - (before ?? 0), "reading").toBeLessThan(GIB + 64 * MIB);
+    expect(before, "the caller holds it").toBeGreaterThan(gib);
+    expect((written ?? Number.NaN) - (before ?? 0), "writing").toBeLessThan(64 * mib);
+    expect((recovered ?? Number.NaN) - (before ?? 0), "opening").toBeLessThan(64 * mib);
+    expect((read ?? Number.NaN) - (before ?? 0), "reading").toBeLessThan(gib + 64 * mib);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }

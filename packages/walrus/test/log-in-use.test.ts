@@ -11,7 +11,7 @@ import {
 } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const MIB = 1024 * 1024;
+const mib = 1024 * 1024;
 
 /** What a tool says of the log: its topics, or what is wrong. */
 type Look = (ports: ToolPorts) => Promise<unknown>;
@@ -30,7 +30,7 @@ const looks: readonly (readonly [string, Look])[] = [
     async (ports) => {
       const given: DumpedRecord[] = [];
       await dumpWalrus("/log", (record) => void given.push(record), {}, ports);
-      const places = given.map(({ segment, offset }) => segment * MIB * 4 + offset);
+      const places = given.map(({ segment, offset }) => segment * mib * 4 + offset);
       expect(places).toEqual([...new Set(places)].toSorted((a, b) => a - b));
       const last = given.findLast(({ type }) => type === "append");
       return [{ name: last?.topic, next: (last?.index ?? 0) + 1 }];
@@ -73,7 +73,7 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
   test("is written to, beyond what has been read", async () => {
     const found = await lookBeside(look, async (disk) => {
       const log = await open(disk);
-      const end = MIB - 700;
+      const end = mib - 700;
       while (log.status().bytes < end) await log.append("a", new Uint8Array(Math.min(50_000, end - log.status().bytes)));
       const event = async (): Promise<Walrus> => {
         for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(100));

@@ -19,7 +19,7 @@ const options = {
 };
 const topics = ["log", "votes", "peers", "state"];
 /** A start that fails so often finds a disk that works, while it lasts: with 30 % of all operations failing it would take thousands. */
-const failedStartsMax = 3;
+const maxFailedStarts = 3;
 
 interface Topic {
   first: number;
@@ -158,7 +158,7 @@ class History {
 
   async #open(): Promise<void> {
     for (let attempt = 0; ; attempt++) {
-      let isSpared = attempt >= failedStartsMax;
+      let isSpared = attempt >= maxFailedStarts;
       this.#disk.fault = () => {
         if (isSpared || this.#random() >= this.#errorRate) return null;
         this.#errors++;

@@ -3,22 +3,22 @@ import { openWalrus } from "../src/index.js";
 import { rest } from "./support/calls.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const MIB = 1024 * 1024;
+const mib = 1024 * 1024;
 
 it("a log that evicts stays near its limit, however fast appends come while it moves what is live", async () => {
-  const segmentBytes = 8 * MIB;
+  const segmentBytes = 8 * mib;
   const options = { directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, whenFull: "evict", flush: "never" } as const;
   const log = await openWalrus(options, { fileSystem: new CrashDisk() });
   // The oldest segment is live, and behind it is nothing but what was consumed.
-  for (let i = 0; i < 28; i++) await log.append("kept", new Uint8Array(MIB / 4));
-  for (let i = 0; i < 22; i++) await log.append("consumed", new Uint8Array(MIB));
+  for (let i = 0; i < 28; i++) await log.append("kept", new Uint8Array(mib / 4));
+  for (let i = 0; i < 22; i++) await log.append("consumed", new Uint8Array(mib));
   await log.truncateFront("consumed", 23);
   // The peak differs by a few MiB with the step of the move at which the writers set in; were the log to go on moving, it would be twice as high.
   await Promise.resolve();
   let most = 0;
   const writers = Array.from({ length: 8 }, async () => {
     for (let i = 0; i < 12; i++) {
-      await log.append("fast", new Uint8Array(MIB));
+      await log.append("fast", new Uint8Array(mib));
       most = Math.max(most, log.status().bytes);
     }
   });

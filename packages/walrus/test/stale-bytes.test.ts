@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from "vitest";
-import { FRAME_HEADER_BYTES, FrameKind, RecordType, SEGMENT_HEADER_BYTES } from "../src/format/format.js";
+import { FrameKind, frameHeaderBytes, RecordType, segmentHeaderBytes } from "../src/format/format.js";
 import { type Hasher, openHasher } from "../src/format/hasher.js";
 import { decodeSegmentHeader, segmentSeed } from "../src/format/segment-header.js";
 import { openWalrus } from "../src/index.js";
@@ -10,7 +10,7 @@ import { payload } from "./support/model.js";
 const options = { directory: "/log", fillAheadBytes: 0 };
 const path = "/log/0000000000000001.wal";
 /** The head of a log without topics: its header and an empty checkpoint. */
-const head = SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES;
+const head = segmentHeaderBytes + frameHeaderBytes;
 
 let hasher: Hasher;
 beforeAll(async () => {
@@ -67,7 +67,7 @@ test("a torn frame whose missing records are filled by those of an older write a
   const log = await smallLog();
   const written = frameAt(log, log.length, lastChecksum(log), 2, "new");
   const older = frameAt(log, log.length, lastChecksum(log), 2, "old");
-  const mixed = Buffer.concat([written.subarray(0, FRAME_HEADER_BYTES), older.subarray(FRAME_HEADER_BYTES)]);
+  const mixed = Buffer.concat([written.subarray(0, frameHeaderBytes), older.subarray(frameHeaderBytes)]);
   expect(await open(log, mixed)).toEqual({ next: 2, tornBytes: mixed.length });
 });
 
@@ -91,5 +91,5 @@ test("what was cut does not come back behind what is written in its place", asyn
   await opened.append("a", payload("2"));
   const bytes = disk.files().get(path) ?? new Uint8Array(0);
   expect(Buffer.from(bytes).includes("torn one")).toBe(false);
-  expect(bytes.length).toBe(log.length + FRAME_HEADER_BYTES + 24 + 3);
+  expect(bytes.length).toBe(log.length + frameHeaderBytes + 24 + 3);
 });

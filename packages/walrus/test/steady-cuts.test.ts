@@ -3,14 +3,14 @@ import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { follow, rest } from "./support/calls.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const SEGMENT_BYTES = 4096;
+const segmentBytes = 4096;
 const payload = (mark: number): Uint8Array => new Uint8Array(500).fill(mark);
 const lasting = [1, 2, 3, 4].map((index) => ({ index, payload: payload(index) }));
 
 /** A log of five entries, on a disk where no read is over before the next write. */
 async function begin(options: Partial<WalrusOptions> = {}): Promise<Walrus> {
   const disk = new CrashDisk();
-  const log = await openWalrus({ directory: "/log", segmentBytes: SEGMENT_BYTES, ...options }, { fileSystem: disk });
+  const log = await openWalrus({ directory: "/log", segmentBytes, ...options }, { fileSystem: disk });
   for (let index = 1; index <= 5; index++) await log.append("a", payload(index));
   disk.onIo = (operation) => rest(operation === "read" ? 20 : 1);
   return log;
@@ -36,9 +36,9 @@ describe("beside a writer that replaces the last entry of a topic without a paus
   });
 
   it("eviction keeps the log at its limit", async () => {
-    const log = await begin({ maxDiskBytes: 4 * SEGMENT_BYTES, whenFull: "evict" });
+    const log = await begin({ maxDiskBytes: 4 * segmentBytes, whenFull: "evict" });
     await keepReplacingTheLast(log);
-    expect(log.status().bytes).toBeLessThan(6 * SEGMENT_BYTES);
+    expect(log.status().bytes).toBeLessThan(6 * segmentBytes);
     expect(await log.get("a", 5)).toEqual({ index: 5, payload: payload(99) });
     await log.close();
   });

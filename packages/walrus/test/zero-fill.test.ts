@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { ZeroFill } from "../src/write/zero-fill.js";
 import { memoryFile } from "./support/memory-file.js";
 
-const KIB = 1024;
+const kib = 1024;
 
 /** A file whose flushes end when they are told to. */
 function slowFile(): { readonly file: File; readonly written: string[]; flushed(): Promise<void> } {
@@ -13,7 +13,7 @@ function slowFile(): { readonly file: File; readonly written: string[]; flushed(
     ...memoryFile(new Uint8Array(0)),
     write: async (buffers, position) => {
       const bytes = buffers.reduce((sum, { length }) => sum + length, 0);
-      written.push(`${position / KIB} to ${(position + bytes) / KIB}`);
+      written.push(`${position / kib} to ${(position + bytes) / kib}`);
     },
     sync: () =>
       new Promise((resolve) => {
@@ -33,21 +33,21 @@ function slowFile(): { readonly file: File; readonly written: string[]; flushed(
 
 test("a file is filled piece by piece, so that appends hardly wait for a flush of zeros, and no further once somebody waits for it", async () => {
   const { file, written, flushed } = slowFile();
-  const fill = new ZeroFill(1024 * KIB, 4096 * KIB, file);
+  const fill = new ZeroFill(1024 * kib, 4096 * kib, file);
   fill.keepAheadOf(0);
   await flushed();
   expect(written).toEqual(["256 to 384"]);
-  expect([fill.isInTheWayOf(256 * KIB), fill.isInTheWayOf(256 * KIB + 1)]).toEqual([false, true]);
+  expect([fill.isInTheWayOf(256 * kib), fill.isInTheWayOf(256 * kib + 1)]).toEqual([false, true]);
   await flushed();
   expect(written).toEqual(["256 to 384", "384 to 512"]);
-  expect([fill.isInTheWayOf(384 * KIB), fill.isInTheWayOf(384 * KIB + 1)]).toEqual([false, true]);
+  expect([fill.isInTheWayOf(384 * kib), fill.isInTheWayOf(384 * kib + 1)]).toEqual([false, true]);
   const settled = fill.settled();
   await flushed();
   await settled;
   expect(written).toHaveLength(2);
-  expect(fill.isInTheWayOf(4096 * KIB)).toBe(false);
-  expect(fill.end).toBe(512 * KIB);
-  fill.keepAheadOf(300 * KIB);
+  expect(fill.isInTheWayOf(4096 * kib)).toBe(false);
+  expect(fill.end).toBe(512 * kib);
+  fill.keepAheadOf(300 * kib);
   await flushed();
   expect(written.at(-1)).toBe("512 to 640");
 });
@@ -60,7 +60,7 @@ test("fills at whole offsets, whatever it is to fill at a time", async () => {
       write: async (_, position) => void positions.push(position),
       sync: async () => undefined,
     };
-    const fill = new ZeroFill(aheadBytes, 4096 * KIB, file);
+    const fill = new ZeroFill(aheadBytes, 4096 * kib, file);
     fill.keepAheadOf(1_001);
     await fill.settled();
     expect(positions.length).toBeGreaterThan(0);

@@ -40,7 +40,7 @@ outcome is unknown; 2 bad input.
 `;
 
 /** What nodes and clients take unless they are told otherwise, so what a client that takes no other limit can store. */
-const valueBytesMax = 16 * 1024 * 1024;
+const maxValueBytes = 16 * 1024 * 1024;
 
 interface Call {
   readonly kv: KeyValueClient;
@@ -155,12 +155,12 @@ async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
     for await (const chunk of file === "-" ? stdin : createReadStream(file)) {
       chunks.push(chunk as Uint8Array);
       size += (chunk as Uint8Array).length;
-      if (size > valueBytesMax) break;
+      if (size > maxValueBytes) break;
     }
   } catch (error) {
     const sentence = `${reasonOf(error, file)}; give --file the path of a file.`;
     throw new CliError("OCTOPII_CLI_USAGE", sentence, { cause: error });
   }
-  if (size <= valueBytesMax) return Buffer.concat(chunks);
-  throw new CliError("OCTOPII_CLI_USAGE", `The value has more than ${valueBytesMax} bytes, the most that a node takes; store it in parts.`);
+  if (size <= maxValueBytes) return Buffer.concat(chunks);
+  throw new CliError("OCTOPII_CLI_USAGE", `The value has more than ${maxValueBytes} bytes, the most that a node takes; store it in parts.`);
 }

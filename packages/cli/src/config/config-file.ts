@@ -4,7 +4,7 @@ import { CliError, oneLine } from "../errors.js";
 import { suggestion } from "../suggest.js";
 
 /** Far more than any configuration, certificate or key needs; a larger file is something else. */
-const fileBytesMax = 1024 * 1024;
+const maxFileBytes = 1024 * 1024;
 
 /**
  * A configuration in JSON, read field by field. Whatever is wrong is collected, so that the operator hears all of it at once.
@@ -71,7 +71,7 @@ export function show(value: unknown): string {
 /** The text of a file that ought to be small. Its size is checked before anything is read. */
 function readSmallFile(path: string): string {
   const { size } = statSync(path);
-  if (size > fileBytesMax) throw new Error(`${path} has ${size} bytes, more than any such file needs`);
+  if (size > maxFileBytes) throw new Error(`${path} has ${size} bytes, more than any such file needs`);
   return readFileSync(path, "utf8");
 }
 

@@ -17,10 +17,10 @@ export const supervisedVariable = "OCTOPII_SUPERVISED";
 export type ProcessState = "down" | "starting" | "up" | "stopping" | "stopped" | "killed" | "crashed" | "refused";
 
 /** A log file that has grown beyond this begins anew at the next start; the old one is kept beside it. */
-const logBytesMax = 1024 * 1024;
+const maxLogBytes = 1024 * 1024;
 /** A node closes within a moment; one that does not is stuck. */
 const closeTimeoutMs = 10_000;
-const lastLineBytesMax = 4 * 1024;
+const maxLastLineBytes = 4 * 1024;
 
 /** One node of a development cluster in a process of its own, which can be killed and started again. */
 export class NodeProcess {
@@ -124,7 +124,7 @@ export class NodeProcess {
   #openLog(): number {
     const { log } = this.paths;
     makePrivateDirectory(dirname(log));
-    if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) > logBytesMax) renameSync(log, `${log}.old`);
+    if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) > maxLogBytes) renameSync(log, `${log}.old`);
     return openSync(log, "a");
   }
 
@@ -150,7 +150,7 @@ function lastLine(path: string, start: number): string | null {
   const file = openSync(path, "r");
   try {
     const { size } = fstatSync(file);
-    const from = Math.max(start, size - lastLineBytesMax);
+    const from = Math.max(start, size - maxLastLineBytes);
     const bytes = Buffer.alloc(Math.max(0, size - from));
     const length = readSync(file, bytes, 0, bytes.length, from);
     return bytes.toString("utf8", 0, length).trimEnd().split("\n").at(-1) || null;

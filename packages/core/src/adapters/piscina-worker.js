@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import { move, transferableSymbol, valueSymbol } from "piscina";
 
 /** Causes can go in a circle. */
-const causesMax = 8;
+const maxCauses = 8;
 /** An `import` of what is loaded already takes longer than many a call. The thread keeps its modules anyway. */
 const modules = new Map();
 
@@ -19,7 +19,7 @@ export default async function call({ module, name, input }) {
     if (value?.[transferableSymbol] === undefined) return { value };
     return move({ [transferableSymbol]: value[transferableSymbol], [valueSymbol]: { value: value[valueSymbol] } });
   } catch (error) {
-    return { thrown: takenApart(error, causesMax) };
+    return { thrown: takenApart(error, maxCauses) };
   }
 }
 

@@ -36,7 +36,7 @@ export interface ClientOptions {
    */
   readonly connectTimeoutMs?: number;
   /** The longest command, query and answer: the same as the nodes', or answers that they send do not arrive. Default 16 MiB, as for nodes. */
-  readonly entryBytesMax?: number;
+  readonly maxEntryBytes?: number;
 }
 
 /** What a client is made of. */
@@ -113,7 +113,7 @@ class ClusterClient extends Operator implements Client {
     this.#clock = parts.clock ?? systemClock;
     this.#scheduler = parts.scheduler ?? systemScheduler;
     this.#pauses = new Pauses(this.#scheduler);
-    const maxFrameBytes = (options.entryBytesMax ?? entryBytesMaxDefault) + envelopeBytes;
+    const maxFrameBytes = (options.maxEntryBytes ?? entryBytesMaxDefault) + envelopeBytes;
     const ports = { clock: this.#clock, scheduler: this.#scheduler, logger: parts.logger ?? silence };
     const limits = { maxFrameBytes, maxQueuedBytes: 4 * maxFrameBytes, maxInboundBytes: 4 * maxFrameBytes, maxTimeoutMs: longestCallMs };
     this.#rpc = createRpc(ports, limits);
@@ -125,18 +125,18 @@ class ClusterClient extends Operator implements Client {
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const refusal = refusalOf(command, this.#options.entryBytesMax ?? entryBytesMaxDefault);
+    const refusal = refusalOf(command, this.#options.maxEntryBytes ?? entryBytesMaxDefault);
     if (refusal !== null) return Promise.reject(refusal);
     return this.#callAny(proposeMethod, encodePlain(command), this.#attempts(options));
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
-    const { entryBytesMax = entryBytesMaxDefault, requestTimeoutMs = requestTimeoutMsDefault } = this.#options;
+    const { maxEntryBytes = entryBytesMaxDefault, requestTimeoutMs = requestTimeoutMsDefault } = this.#options;
     const host = {
       clock: this.#clock,
       pauses: this.#pauses,
       requestTimeoutMs,
-      refusalOf: (command: Uint8Array) => refusalOf(command, entryBytesMax),
+      refusalOf: (command: Uint8Array) => refusalOf(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) => this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };

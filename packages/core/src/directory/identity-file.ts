@@ -5,7 +5,7 @@ import { CoreError } from "../errors.js";
 export const identityFile = "node.json";
 const formatVersion = 1;
 /** More than any identity needs, with as many authorities as a node may trust; a larger file is none. */
-const identityBytesMax = 64 * 1024;
+const maxIdentityBytes = 64 * 1024;
 
 /** Whose a data directory is, as its `node.json` says. */
 export interface DirectoryIdentity {
@@ -97,7 +97,7 @@ async function readText(fileSystem: FileSystem, path: string): Promise<string | 
   const file = await fileSystem.open(path, { mode: "read" }).catch(ifMissing(null));
   if (file === null) return null;
   try {
-    const bytes = new Uint8Array(Math.min(await file.size(), identityBytesMax));
+    const bytes = new Uint8Array(Math.min(await file.size(), maxIdentityBytes));
     const length = await file.read(bytes, 0);
     return new TextDecoder().decode(bytes.subarray(0, length));
   } finally {

@@ -79,18 +79,18 @@ class ClusterNode extends Operator implements Node {
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const refusal = refusalOf(command, this.#frame.config.entryBytesMax);
+    const refusal = refusalOf(command, this.#frame.config.maxEntryBytes);
     return refusal === null ? this.#proposeEntry(encodePlain(command), options) : Promise.reject(refusal);
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
     const { clock } = this.#frame.ports;
-    const { entryBytesMax, requestTimeoutMs } = this.#frame.config;
+    const { maxEntryBytes, requestTimeoutMs } = this.#frame.config;
     const host = {
       clock,
       pauses: this.#pauses,
       requestTimeoutMs,
-      refusalOf: (command: Uint8Array) => refusalOf(command, entryBytesMax),
+      refusalOf: (command: Uint8Array) => refusalOf(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) => this.#proposeEntry(bytes, limits),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
@@ -189,10 +189,10 @@ class ClusterNode extends Operator implements Node {
   async #start(): Promise<void> {
     const running = await openParts(this.#frame);
     this.#running = running;
-    const { clientRetryMs: retryMs, entryBytesMax } = this.#frame.config;
+    const { clientRetryMs: retryMs, maxEntryBytes } = this.#frame.config;
     const served: ServedNode = {
       propose: async (data, options) => {
-        const refusal = refusalOfEntry(data, entryBytesMax);
+        const refusal = refusalOfEntry(data, maxEntryBytes);
         if (refusal !== null) throw refusal;
         return this.#proposeEntry(data, { ...options, retryMs });
       },
@@ -201,7 +201,7 @@ class ClusterNode extends Operator implements Node {
       snapshot: (options) => this.snapshot(options),
       status: () => this.status(),
     };
-    serveNode(running.rpc.router, served, entryBytesMax);
+    serveNode(running.rpc.router, served, maxEntryBytes);
     const { config, ports } = this.#frame;
     const { contact } = config;
     if (contact === null) return;
@@ -251,11 +251,11 @@ class ClusterNode extends Operator implements Node {
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node was closed.");
 
 /** Why what a client proposes does not go into the log; null if nothing is wrong. */
-function refusalOfEntry(data: Uint8Array, entryBytesMax: number): Error | null {
+function refusalOfEntry(data: Uint8Array, maxEntryBytes: number): Error | null {
   const envelope = decodeEnvelope(data);
   // An operator's decision: the leader alone knows whether it can be carried out.
   if (envelope.kind === "skip") {
     return new CoreError("OCTOPII_CORE_CHANGE_REFUSED", "Nobody can propose that an entry is skipped: ask for it by skipEntry.");
   }
-  return "command" in envelope ? refusalOf(envelope.command, entryBytesMax) : null;
+  return "command" in envelope ? refusalOf(envelope.command, maxEntryBytes) : null;
 }

@@ -13,10 +13,10 @@ const pauseMs = { first: 500, most: 10_000 };
  * So many times in a row a contact has to count a node whose log is empty among the members before that is believed: one that was cut off only just now
  * may speak of long ago. Whoever goes on asking would undo its own removal.
  */
-const listingsMax = 4;
+const maxListings = 4;
 
 /** After so many answers in a row from which nothing follows, some 15 seconds, the operator is told why the node waits. */
-const doubtsMax = 6;
+const maxDoubts = 6;
 
 /**
  * Has the cluster add this node as a learner, by way of one member, until it belongs to it. Harmless for a node that does already, and for one that
@@ -52,10 +52,10 @@ export async function joinCluster(frame: NodeFrame, running: Running, contact: s
         }
         if (answer === "removed") logger.warn({ contact }, removedMessage(config));
         listings = answer === "listed" ? listings + 1 : 0;
-        if (listings === listingsMax) logger.warn({ contact }, unreachedMessage(config));
+        if (listings === maxListings) logger.warn({ contact }, unreachedMessage(config));
         doubts = answer === "unknown" ? doubts + 1 : 0;
-        if (doubts === doubtsMax) logger.warn({ contact }, doubtMessage(contact));
-        if (answer === "member" || answer === "removed" || listings === listingsMax) return;
+        if (doubts === maxDoubts) logger.warn({ contact }, doubtMessage(contact));
+        if (answer === "member" || answer === "removed" || listings === maxListings) return;
       } catch (error) {
         if (signal.aborted) return;
         const why = error instanceof Error ? error.message : String(error);

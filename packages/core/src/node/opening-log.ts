@@ -39,7 +39,7 @@ export async function openLog({ config, ports }: DiskFrame, directory: DataDirec
   // A new log's id must be no other's, even where randomness comes from one seed at every start of every node.
   const random = ports.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
   const { logPath, expectedLogId } = directory;
-  const limits = logLimits(config.entryBytesMax, config.raft);
+  const limits = logLimits(config.maxEntryBytes, config.raft);
   // A node reads all of its log before it votes; if some of it is damaged, that must be known before anything is changed.
   const options = { directory: logPath, segmentBytes: config.logSegmentBytes, verifyOnOpen: "all", ...limits } as const;
   const open = (one: WalrusOptions): Promise<Walrus> => openWalrus(one, { fileSystem, clock, scheduler, random, logger });

@@ -42,7 +42,7 @@ export async function openReplica(
       return raft?.status().snapshotIndex ?? 0;
     },
     snapshot: (index: number) => snapshots.read(0, index),
-    read: (from: number, to: number) => storage.read(0, from, to, config.appendBytesMax),
+    read: (from: number, to: number) => storage.read(0, from, to, config.maxAppendBytes),
   };
   const tell = (event: NodeEvent): void => {
     frame.news.observe(event);

@@ -139,7 +139,7 @@ async function openTransport({ config, ports }: NodeFrame): Promise<{ own: OwnTr
 }
 
 function openRpc({ config, ports: { clock, scheduler, logger, services, authorize } }: NodeFrame): Rpc {
-  const maxFrameBytes = config.entryBytesMax + envelopeBytes;
+  const maxFrameBytes = config.maxEntryBytes + envelopeBytes;
   const maxQueuedBytes = Math.max(4 * maxFrameBytes, 64 * 1024 * 1024);
   const router = nodeRouter(services, authorize, logger);
   const limits = { maxFrameBytes, maxQueuedBytes, maxInboundBytes: maxQueuedBytes, maxTimeoutMs: longestCallMs };
@@ -154,8 +154,8 @@ function openPeers({ config, ports, lane }: NodeFrame, transport: Transport, rpc
     acceptStream: (stream, connection) => lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
   };
   const peers = new Peers({ cluster, id }, served, linkPorts, { minMs: reconnectMinMs, maxMs: reconnectMaxMs });
-  const { entryBytesMax, appendBytesMax, inflightBytesMax } = config;
-  const limits = { frameBytesMax: entryBytesMax + appendBytesMax + envelopeBytes, queuedBytesMax: 2 * inflightBytesMax };
+  const { maxEntryBytes, maxAppendBytes, maxInflightBytes } = config;
+  const limits = { maxFrameBytes: maxEntryBytes + maxAppendBytes + envelopeBytes, maxQueuedBytes: 2 * maxInflightBytes };
   const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
   peers.network = network;
   const faulty = faults === null ? network : new FaultyNetwork(network, faults, scheduler, random.fork("faults"));

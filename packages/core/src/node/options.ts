@@ -11,7 +11,7 @@ import { resolveShippingLaneOptions, type ShippingLaneConfig, type ShippingLaneO
 import { isWalrusError, resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { isAddress } from "../address.js";
 import { configurationError } from "../errors.js";
-import { surroundingBytesMax } from "../sessions/envelope.js";
+import { maxEnvelopeOverheadBytes } from "../sessions/envelope.js";
 
 /** One member of a cluster, as its founders agree on it. */
 export interface Member {
@@ -24,7 +24,7 @@ export interface Member {
 type ConformanceOnly = "settleChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
 
 /** What is for those who run @octopii/raft themselves: a node has not the operations and guards that go with it. */
-const raftAlone = ["zones", "applyAheadBytesMax", "quiesceTicks", "traceSteps"] as const;
+const raftAlone = ["zones", "maxApplyAheadBytes", "quiesceTicks", "traceSteps"] as const;
 
 /** Who a node is, where it lives, and how it behaves. */
 export interface NodeOptions extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftAlone)[number]> {
@@ -83,9 +83,9 @@ export interface NodeConfig {
   readonly shippingLane: ShippingLaneConfig;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
-  readonly entryBytesMax: number;
-  readonly appendBytesMax: number;
-  readonly inflightBytesMax: number;
+  readonly maxEntryBytes: number;
+  readonly maxAppendBytes: number;
+  readonly maxInflightBytes: number;
   readonly raft: RaftNodeOptions;
 }
 
@@ -138,9 +138,9 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     shippingLane: resolveShippingLaneOptions(options.shippingLane),
     reconnectMinMs: options.reconnectMinMs ?? 100,
     reconnectMaxMs: options.reconnectMaxMs ?? 2_000,
-    entryBytesMax: raft.entryBytesMax,
-    appendBytesMax: raft.appendBytesMax,
-    inflightBytesMax: raft.inflightBytesMax,
+    maxEntryBytes: raft.maxEntryBytes,
+    maxAppendBytes: raft.maxAppendBytes,
+    maxInflightBytes: raft.maxInflightBytes,
     raft: raftWithRoom(options, raft),
   };
 }
@@ -231,9 +231,9 @@ function raftPart(options: NodeOptions): RaftNodeOptions {
 }
 
 /** Raft counts what surrounds a command in the log; whoever sends one need not. */
-function raftWithRoom(options: NodeOptions, { entryBytesMax, uncommittedBytesMax }: RaftCoreConfig): RaftNodeOptions {
-  const bytes = entryBytesMax + surroundingBytesMax;
-  return { ...raftPart(options), entryBytesMax: bytes, uncommittedBytesMax: Math.max(uncommittedBytesMax, bytes) };
+function raftWithRoom(options: NodeOptions, { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig): RaftNodeOptions {
+  const bytes = maxEntryBytes + maxEnvelopeOverheadBytes;
+  return { ...raftPart(options), maxEntryBytes: bytes, maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes) };
 }
 
 const isId = (id: unknown): id is NodeId => Number.isSafeInteger(id) && (id as number) > 0;

@@ -37,7 +37,7 @@ export interface ClusterView {
 }
 
 /** So many peers are remembered, those that were met last: far more than a cluster has members. */
-const disksMax = 1_000;
+const maxKnownPeers = 1_000;
 
 /** Whom a node has met, and how it knows them again. */
 export class Acquaintances {
@@ -88,7 +88,7 @@ export class Acquaintances {
     this.#disks.delete(id);
     this.#disks.set(id, disk);
     const [oldest] = this.#disks.keys();
-    if (this.#disks.size > disksMax && oldest !== undefined) this.#disks.delete(oldest);
+    if (this.#disks.size > maxKnownPeers && oldest !== undefined) this.#disks.delete(oldest);
   }
 }
 

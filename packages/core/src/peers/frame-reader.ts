@@ -5,14 +5,14 @@ const prefixBytes = 4;
 
 /** Cuts a byte stream into frames of announced lengths. Lengths are checked before anything is allocated. */
 export class FrameReader {
-  readonly #frameBytesMax: number;
+  readonly #maxFrameBytes: number;
   readonly #prefix: Uint8Array = new Uint8Array(prefixBytes);
   #prefixFilled = 0;
   #frame: Uint8Array | null = null;
   #frameFilled = 0;
 
-  constructor(frameBytesMax: number) {
-    this.#frameBytesMax = frameBytesMax;
+  constructor(maxFrameBytes: number) {
+    this.#maxFrameBytes = maxFrameBytes;
   }
 
   /**
@@ -34,7 +34,7 @@ export class FrameReader {
       if (this.#prefixFilled < prefixBytes) return true;
       this.#prefixFilled = 0;
       const length = readU32(this.#prefix, 0);
-      if (length > this.#frameBytesMax) return false;
+      if (length > this.#maxFrameBytes) return false;
       if (position + length <= chunk.length) {
         onFrame(chunk.subarray(position, position + length));
         position += length;

@@ -3,16 +3,16 @@ import type { Stream } from "@octopii/interfaces";
 /** Writes frames to a stream and holds back, up to a limit, what the stream has no room for. */
 export class FrameWriter {
   readonly #stream: Stream;
-  readonly #queuedBytesMax: number;
+  readonly #maxQueuedBytes: number;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #blocked = false;
   /** What the stream threw when it was written to from its own callback, where nobody could catch it. */
   #failure: unknown = null;
 
-  constructor(stream: Stream, queuedBytesMax: number) {
+  constructor(stream: Stream, maxQueuedBytes: number) {
     this.#stream = stream;
-    this.#queuedBytesMax = queuedBytesMax;
+    this.#maxQueuedBytes = maxQueuedBytes;
     stream.onDrain = () => this.#drain();
   }
 
@@ -25,7 +25,7 @@ export class FrameWriter {
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
     // A frame is sent whole or not at all; alone, it may exceed the limit.
-    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > this.#queuedBytesMax) return false;
+    if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > this.#maxQueuedBytes) return false;
     for (const chunk of chunks) {
       if (this.#blocked) {
         this.#queue.push(chunk);

@@ -2,10 +2,10 @@ import type { IdentityRefusal, Logger, NodeId } from "@octopii/interfaces";
 import type { Objection } from "./acquaintances.js";
 
 /** Different refusals that are told between two connections. Their words may be the peer's, so they must not gather without end. */
-const warningsMax = 10;
+const maxWarnings = 10;
 
 /** With pauses that grow to seconds. */
-const doubtsMax = 10;
+const maxDoubts = 10;
 
 const certificateRemedy = "see that the certificates of both are valid, of one cluster, and signed by an authority that the other accepts";
 const addressRemedy = "see that members gives its address, and that the node there has a certificate of its own";
@@ -56,7 +56,7 @@ export class RefusalWarnings {
   /** It is to be seen whether a peer that has lost its directory has a vote. A newcomer is admitted by a leader before this is told. */
   doubted(address: string): void {
     this.#doubts += 1;
-    if (this.#doubts !== doubtsMax) return;
+    if (this.#doubts !== maxDoubts) return;
     const reason = "it comes without the data directory that it had, and no leader has admitted it";
     this.#tell(address, { by: "local", reason }, "bring the other members back with theirs, or restore its own");
   }
@@ -70,7 +70,7 @@ export class RefusalWarnings {
     const peer = `node ${this.#peerId} at ${address}`;
     const who = by === "local" ? `This node refuses the identity of ${peer}` : `N${peer.slice(1)} refuses the identity of this node`;
     const message = `${who}: ${reason}; ${remedy}.`;
-    const isNews = !this.#told.has(message) && this.#told.size < warningsMax;
+    const isNews = !this.#told.has(message) && this.#told.size < maxWarnings;
     if (isNews) this.#told.add(message);
     this.#logger[isNews ? "warn" : "debug"]({ peer: this.#peerId, by }, message);
   }

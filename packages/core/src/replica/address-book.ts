@@ -1,11 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
-import { changeContextBytesMax, decodeConfigurationChange, type Entry } from "@octopii/raft";
+import { decodeConfigurationChange, type Entry, maxChangeContextBytes } from "@octopii/raft";
 import type { Member } from "../node/options.js";
 import type { ChunkReader } from "../state-machine/chunk-reader.js";
 
 /** Far more than any address needs. */
-const addressBytesMax = 1_024;
-const membersMax = 65_536;
+const maxAddressBytes = 1_024;
+const maxMembers = 65_536;
 const formatVersion = 1;
 const headerBytes = 5;
 const memberHeaderBytes = 10;
@@ -54,7 +54,7 @@ export class AddressBook {
   introduce(address: string): Uint8Array {
     const lines = [address, ...this.members().map((member) => `${member.id} ${member.address}`)];
     const encode = (): Uint8Array => new TextEncoder().encode(lines.join("\n"));
-    while (encode().length > changeContextBytesMax) lines.pop();
+    while (encode().length > maxChangeContextBytes) lines.pop();
     return encode();
   }
 
@@ -73,7 +73,7 @@ export class AddressBook {
 
   #take(nodeId: NodeId, context: Uint8Array): void {
     const [address = "", ...others] = new TextDecoder().decode(context).split("\n");
-    if (address !== "" && address.length <= addressBytesMax) {
+    if (address !== "" && address.length <= maxAddressBytes) {
       this.#replicated.set(nodeId, address);
       this.#repeated.delete(nodeId);
     }
@@ -115,7 +115,7 @@ export class AddressBook {
         `The snapshot has format ${version}; this release reads format ${formatVersion}: run the release that wrote it, or a newer one.`,
       );
     const count = header.getUint32(1, true);
-    if (count > membersMax) throw new Error(`The snapshot tells of ${count} members; that cannot be.`);
+    if (count > maxMembers) throw new Error(`The snapshot tells of ${count} members; that cannot be.`);
     this.#replicated.clear();
     this.#repeated.clear();
     for (let i = 0; i < count; i++) {

@@ -24,7 +24,7 @@ export interface ReplicaEvents {
 }
 
 /** A state machine that begins with more is built anew by a restart of its node. */
-const beginningBytesMax = 1024 * 1024;
+const maxBeginningBytes = 1024 * 1024;
 const nothing = new Uint8Array(0);
 const skippedResult = { rejection: "The command was skipped: no replica could apply it, and an operator had the cluster leave it out." };
 
@@ -75,7 +75,7 @@ export class Replica {
   /** To be called before anything is restored or applied. */
   async begin(): Promise<void> {
     const machine = this.#machine;
-    this.#reset = machine.reset === undefined ? await rememberBeginning(machine, beginningBytesMax) : () => machine.reset?.();
+    this.#reset = machine.reset === undefined ? await rememberBeginning(machine, maxBeginningBytes) : () => machine.reset?.();
     await machine.reset?.();
   }
 

@@ -4,7 +4,7 @@ import type { ChunkReader } from "../state-machine/chunk-reader.js";
 const formatVersion = 1;
 const headerBytes = 5;
 /** Each is an operator's decision: nobody makes so many. */
-const skippedMax = 65_536;
+const maxSkipped = 65_536;
 const twoTo32 = 2 ** 32;
 
 /** The entries that the cluster skips, as far as this replica knows, and those of them that its state was indeed built without. */
@@ -55,7 +55,7 @@ export class SkippedEntries {
     if (version !== formatVersion) {
       throw new Error(`The snapshot's list of skipped entries has format ${version}; this release reads format ${formatVersion}.`);
     }
-    if (count > skippedMax) throw new Error(`The snapshot tells of ${count} skipped entries; that cannot be.`);
+    if (count > maxSkipped) throw new Error(`The snapshot tells of ${count} skipped entries; that cannot be.`);
     this.#skipped.clear();
     for (let i = 0; i < count; i++) {
       const item = await reader.expect(8);

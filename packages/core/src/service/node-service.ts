@@ -20,10 +20,10 @@ export interface ServedNode {
 const answerRoomBytes = 32 * 1024;
 
 /** Registers a node's methods. */
-export function serveNode(router: RpcRouter, node: ServedNode, entryBytesMax: number): void {
+export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: number): void {
   const checked = async (answer: Promise<Uint8Array>, outcome: Outcome): Promise<Uint8Array> => {
     const bytes = await answer;
-    if (bytes.length > entryBytesMax + answerRoomBytes) throw answerTooLarge(bytes.length, entryBytesMax, outcome);
+    if (bytes.length > maxEntryBytes + answerRoomBytes) throw answerTooLarge(bytes.length, maxEntryBytes, outcome);
     return bytes;
   };
   router.handle(
@@ -72,6 +72,6 @@ function withTimeToAnswer(options: CallOptions): CallOptions {
 /** @param outcome - `failed` for a query, which changes nothing. */
 function answerTooLarge(bytes: number, limit: number, outcome: Outcome): CoreError {
   const what = outcome === "failed" ? "The answer" : "The command was applied, but its answer";
-  const message = `${what} has ${bytes} bytes, more than the ${limit} of entryBytesMax; ask for less, or raise the limit on every node and client.`;
+  const message = `${what} has ${bytes} bytes, more than the ${limit} of maxEntryBytes; ask for less, or raise the limit on every node and client.`;
   return new CoreError("OCTOPII_CORE_ANSWER_TOO_LARGE", message, { outcome });
 }

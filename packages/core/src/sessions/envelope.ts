@@ -32,7 +32,7 @@ const formatVersion = 1;
 const headerBytes = 6;
 const commandHeaderBytes = headerBytes + 24;
 /** How much longer an entry can be than the command in it. */
-export const surroundingBytesMax: number = commandHeaderBytes;
+export const maxEnvelopeOverheadBytes: number = commandHeaderBytes;
 const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4 } as const;
 
 /** A plain command as it stands in the log; itself, as a rule. */

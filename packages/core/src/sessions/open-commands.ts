@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { CoreError, isCoreError } from "../errors.js";
 
 /** A command that is in doubt is given up when so many others have ended since: until then the cluster keeps the results of all of them. */
-const doubtsMax = 128;
+const maxDoubts = 128;
 
 /** A command whose caller does not know what became of it. */
 interface Doubt {
@@ -70,7 +70,7 @@ export class OpenCommands {
   #countEnded(): void {
     this.#ended += 1;
     for (const [sequence, { since }] of this.#doubts) {
-      if (this.#ended - since < doubtsMax) return;
+      if (this.#ended - since < maxDoubts) return;
       this.giveUp(sequence);
     }
   }

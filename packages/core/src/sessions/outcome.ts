@@ -2,7 +2,7 @@ import { CoreError } from "../errors.js";
 import { haltedError } from "../replica/halt.js";
 import type { ApplyResult } from "../replica/replica.js";
 import { Rejection } from "../state-machine/state-machine.js";
-import { resultBytesMax, resultsMax, type SessionRefusal } from "./session-table.js";
+import { maxResultBytes, maxResults, type SessionRefusal } from "./session-table.js";
 
 /** A command's result for its caller. @throws {Rejection} {@link CoreError} */
 export function resultOf(outcome: ApplyResult): Uint8Array {
@@ -22,7 +22,7 @@ function refusalError(refusal: SessionRefusal): CoreError {
         outcome: "unknown",
       });
     case "crowded": {
-      const limits = `${resultsMax} results or ${resultBytesMax} bytes of them`;
+      const limits = `${maxResults} results or ${maxResultBytes} bytes of them`;
       return new CoreError("OCTOPII_CORE_SESSION_CROWDED", `The session waits for more than ${limits}; send less at once.`);
     }
   }

@@ -25,11 +25,11 @@ interface Session {
  * Limits that every replica must share, or the replicas would part: so they are no options. The session that was used least recently, by the
  * order of the log, goes first: the log is the one clock that all replicas read alike. Source: Raft thesis section 6.3.
  */
-export const sessionsMax = 4_096;
+export const maxSessions = 4_096;
 /** How many results of one session are kept at once: a window of sequences that begins at the oldest without an answer. */
-export const resultsMax = 1_024;
+export const maxResults = 1_024;
 /** How many bytes of results are kept for all sessions together. */
-export const resultBytesMax: number = 16 * 1024 * 1024;
+export const maxResultBytes: number = 16 * 1024 * 1024;
 
 /** What a kept result costs beyond its bytes. */
 const resultOverheadBytes = 64;
@@ -105,7 +105,7 @@ export class SessionTable {
       );
     }
     const count = head.getUint32(1, true);
-    if (count > sessionsMax) throw new Error(`The snapshot tells of ${count} sessions; there are ${sessionsMax} at most.`);
+    if (count > maxSessions) throw new Error(`The snapshot tells of ${count} sessions; there are ${maxSessions} at most.`);
     for (let i = 0; i < count; i++) await this.#restoreOne(reader);
   }
 
@@ -113,7 +113,7 @@ export class SessionTable {
     const head = viewOf(await reader.expect(20));
     const session: Session = { id: getU64(head, 0), answered: getU64(head, 8), results: new Map(), bytes: 0 };
     const count = head.getUint32(16, true);
-    if (count > resultsMax) throw new Error(`The snapshot tells of ${count} results in a session; there are ${resultsMax} at most.`);
+    if (count > maxResults) throw new Error(`The snapshot tells of ${count} results in a session; there are ${maxResults} at most.`);
     this.#sessions.set(session.id, session);
     for (let i = 0; i < count; i++) {
       const result = viewOf(await reader.expect(13));
@@ -139,7 +139,7 @@ export class SessionTable {
   /** Makes room. @param spared - was used just now. */
   #evict(spared: number): void {
     for (const session of this.#sessions.values()) {
-      if (this.#sessions.size <= sessionsMax && this.#bytes <= resultBytesMax) return;
+      if (this.#sessions.size <= maxSessions && this.#bytes <= maxResultBytes) return;
       if (session.id !== spared) this.#remove(session);
     }
   }
@@ -157,7 +157,7 @@ export class SessionTable {
 
 /** Only the answer to the oldest command frees room, so those that overtook it must not keep it out: all would wait for each other. */
 function hasRoom({ answered, bytes }: Session, sequence: number): boolean {
-  return sequence === answered || (sequence - answered < resultsMax && bytes < resultBytesMax);
+  return sequence === answered || (sequence - answered < maxResults && bytes < maxResultBytes);
 }
 
 /** A result of one's own, which keeps no larger buffer alive. Not by `slice`, which does not copy what is a Buffer. */

@@ -2,16 +2,16 @@ import type { StateMachine } from "./state-machine.js";
 
 /**
  * Keeps the state of a new state machine, so that it can begin again.
- * @param bytesMax - how much may be kept.
+ * @param maxBytes - how much may be kept.
  * @returns puts the state back; null if it is larger, or cannot leave the state machine.
  */
-export async function rememberBeginning(machine: StateMachine, bytesMax: number): Promise<(() => Promise<void>) | null> {
+export async function rememberBeginning(machine: StateMachine, maxBytes: number): Promise<(() => Promise<void>) | null> {
   if (machine.snapshot === undefined || machine.restore === undefined) return null;
   const kept: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of machine.snapshot()) {
     size += chunk.length;
-    if (size > bytesMax) return null;
+    if (size > maxBytes) return null;
     kept.push(new Uint8Array(chunk));
   }
   async function* chunks(): AsyncGenerator<Uint8Array, void, void> {

@@ -1,7 +1,7 @@
 import { isWalrusError, type Walrus } from "@octopii/walrus";
 
 /** So much may wait here before commands are held up: enough that a batch of small ones is applied without a pause. */
-const backlogBytesMax = 256 * 1024;
+const maxBacklogBytes = 256 * 1024;
 
 const isBusy = (error: unknown): boolean => isWalrusError(error, "OCTOPII_WALRUS_BUSY");
 
@@ -32,7 +32,7 @@ export class JournalWriter {
 
   /** Null while there is room for more; otherwise it resolves when there is. Never rejects. */
   backPressure(): Promise<void> | null {
-    return this.#backlogBytes > backlogBytesMax ? this.#draining : null;
+    return this.#backlogBytes > maxBacklogBytes ? this.#draining : null;
   }
 
   /** @returns the record's index in the topic. Nobody has to wait for it: a failure is kept. */

@@ -4,7 +4,7 @@ import { ChunkReader } from "./chunk-reader.js";
 const snapshotVersion = 1;
 const lengthsBytes = 8;
 /** More than any command can carry: a longer one is damage, and nothing is allocated for it. */
-const fieldBytesMax = 2 ** 30;
+const maxFieldBytes = 2 ** 30;
 /** How much is gathered into one chunk of a snapshot. */
 const snapshotChunkBytes = 256 * 1024;
 
@@ -53,6 +53,6 @@ export async function* readSnapshot(chunks: AsyncIterable<Uint8Array>): AsyncGen
 }
 
 function readField(reader: ChunkReader, length: number): Promise<Uint8Array> {
-  if (length > fieldBytesMax) throw new Error(`The store's snapshot announces ${length} bytes in one piece; it is damaged.`);
+  if (length > maxFieldBytes) throw new Error(`The store's snapshot announces ${length} bytes in one piece; it is damaged.`);
   return reader.expect(length);
 }

@@ -6,13 +6,13 @@ import { Pauses } from "../../src/service/pauses.js";
 import { decodeEnvelope } from "../../src/sessions/envelope.js";
 import { resultOf } from "../../src/sessions/outcome.js";
 import { openSession } from "../../src/sessions/session.js";
-import { resultBytesMax, resultsMax, SessionTable } from "../../src/sessions/session-table.js";
+import { maxResultBytes, maxResults, SessionTable } from "../../src/sessions/session-table.js";
 
 // Commands that were lost come again when later ones have taken all the room, which only the answers to the lost ones can free.
 it.each([
-  { what: "results", count: 2 * resultsMax + 1, lost: 0, resultBytes: 1 },
-  { what: "results", count: resultsMax + 8, lost: 4, resultBytes: 1 },
-  { what: "bytes", count: 5, lost: 2, resultBytes: resultBytesMax / 2 },
+  { what: "results", count: 2 * maxResults + 1, lost: 0, resultBytes: 1 },
+  { what: "results", count: maxResults + 8, lost: 4, resultBytes: 1 },
+  { what: "bytes", count: 5, lost: 2, resultBytes: maxResultBytes / 2 },
 ])("A session with more on its way than the cluster keeps $what for has all of it done, with $lost lost at first", async (load) => {
   const { count, lost, resultBytes } = load;
   const table = new SessionTable();
@@ -30,7 +30,7 @@ it.each([
   const scheduler: Pick<Scheduler, "setTimer"> = {
     setTimer(delayMs, callback) {
       const timer = setImmediate(() => {
-        now += delayMs / Math.min(count, resultsMax);
+        now += delayMs / Math.min(count, maxResults);
         callback();
       });
       return { cancel: () => clearImmediate(timer) };

@@ -5,7 +5,7 @@ import { Pauses } from "../../src/service/pauses.js";
 import { decodeEnvelope } from "../../src/sessions/envelope.js";
 import { resultOf } from "../../src/sessions/outcome.js";
 import { openSession } from "../../src/sessions/session.js";
-import { resultsMax, SessionTable } from "../../src/sessions/session-table.js";
+import { maxResults, SessionTable } from "../../src/sessions/session-table.js";
 import { bytes, members, start } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -138,8 +138,8 @@ describe("a session's doubts", () => {
     expect(await errorOf(session.propose(bytes("a"), { again: oldest }))).toMatchObject(notRepeatable);
     expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([2]));
     await lose("d");
-    for (let i = 0; i < 2 * resultsMax; i++) await session.propose(bytes("e"));
-    expect(link.applied).toBe(130 + 2 * resultsMax);
+    for (let i = 0; i < 2 * maxResults; i++) await session.propose(bytes("e"));
+    expect(link.applied).toBe(130 + 2 * maxResults);
   });
 
   it("are given up sooner where the cluster keeps no more results for them", async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { decodeEnvelope, encodeClose, encodeOpen, encodePlain, encodeSessionCommand } from "../../src/sessions/envelope.js";
-import { resultBytesMax, resultsMax, SessionTable, sessionsMax } from "../../src/sessions/session-table.js";
+import { maxResultBytes, maxResults, maxSessions, SessionTable } from "../../src/sessions/session-table.js";
 import { ChunkReader } from "../../src/state-machine/chunk-reader.js";
 
 const command = (session: number, sequence: number, answered = 0) =>
@@ -60,10 +60,10 @@ describe("a session table", () => {
 
   it("forgets the session used least recently when there are too many", () => {
     const table = new SessionTable();
-    for (let id = 1; id <= sessionsMax; id++) table.open(id);
+    for (let id = 1; id <= maxSessions; id++) table.open(id);
     table.apply(command(1, 1), () => result(1));
-    table.open(sessionsMax + 1);
-    expect(table.size).toBe(sessionsMax);
+    table.open(maxSessions + 1);
+    expect(table.size).toBe(maxSessions);
     expect(table.apply(command(2, 1), never)).toBe("expired");
     expect(table.apply(command(1, 1), never)).toEqual(result(1));
     table.close(1);
@@ -73,10 +73,10 @@ describe("a session table", () => {
   it("bounds the results of a session, and the bytes of all", () => {
     const table = new SessionTable();
     table.open(1);
-    for (let i = 0; i < resultsMax; i++) expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
-    expect(table.apply(command(1, resultsMax + 1), never)).toBe("crowded");
-    expect(table.apply(command(1, resultsMax + 1, 2), () => result(0))).toEqual(result(0));
-    const half = resultBytesMax / 2;
+    for (let i = 0; i < maxResults; i++) expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
+    expect(table.apply(command(1, maxResults + 1), never)).toBe("crowded");
+    expect(table.apply(command(1, maxResults + 1, 2), () => result(0))).toEqual(result(0));
+    const half = maxResultBytes / 2;
     for (const id of [2, 3, 4]) {
       table.open(id);
       table.apply(command(id, 1), () => ({ result: new Uint8Array(half - 1_000) }));
@@ -91,7 +91,7 @@ describe("a session table", () => {
   it("comes back from a snapshot as it was, whatever the results are, or replicas would part over whom to forget", async () => {
     const table = new SessionTable();
     table.open(1);
-    const long = { result: new Uint8Array(resultBytesMax + 1) };
+    const long = { result: new Uint8Array(maxResultBytes + 1) };
     table.apply(command(1, 1), () => long);
     const other = new SessionTable();
     const chunks = table.encode();
@@ -102,7 +102,7 @@ describe("a session table", () => {
         })(),
       ),
     );
-    expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(resultBytesMax + 1);
+    expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(maxResultBytes + 1);
     table.apply(command(1, 2, 2), () => ({ rejection: "\uFEFFno" }));
     expect((await copyOf(table)).apply(command(1, 2), never)).toEqual({ rejection: "\uFEFFno" });
   });

@@ -52,7 +52,7 @@ export class Participant {
     };
     const linkPorts = { ...ports, transport, logger: silent };
     this.#peers = new Peers({ cluster: "test", id }, createRpc(linkPorts), linkPorts, { minMs: 20, maxMs: 500 });
-    const limits = { frameBytesMax: 1024 * 1024, queuedBytesMax: 1024 * 1024 };
+    const limits = { maxFrameBytes: 1024 * 1024, maxQueuedBytes: 1024 * 1024 };
     this.#network = new TransportPeerNetwork((peer) => this.#peers.connectionTo(peer), limits, silent);
     this.#network.attach(0, {
       receive: (from, messages) => {

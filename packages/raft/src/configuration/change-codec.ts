@@ -1,10 +1,10 @@
 import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
 import {
   type ConfigurationChange,
-  changeContextBytesMax,
-  configurationChangesMax,
   type MemberChange,
   type MemberChangeType,
+  maxChangeContextBytes,
+  maxConfigurationChanges,
   type Transition,
   validateConfigurationChange,
 } from "./change.js";
@@ -76,7 +76,7 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
   const transition = transitionOf[transitionCode];
   if (transition === undefined) return malformed(what, `the transition ${transitionCode} is not defined`);
   const count = reader.u16();
-  if (count > configurationChangesMax) return malformed(what, `${count} steps are more than ${configurationChangesMax}`);
+  if (count > maxConfigurationChanges) return malformed(what, `${count} steps are more than ${maxConfigurationChanges}`);
   const changes: MemberChange[] = [];
   for (let read = 0; read < count; read++) {
     const step = readStep(reader);
@@ -100,7 +100,7 @@ function readStep(reader: ByteReader): MemberChange | string {
   const hasContext = reader.u8();
   const length = reader.u16();
   if (hasContext > 1 || (hasContext === 0 && length > 0)) return "is unclear about its context";
-  if (length > changeContextBytesMax) return `has a context of ${length} bytes, more than ${changeContextBytesMax}`;
+  if (length > maxChangeContextBytes) return `has a context of ${length} bytes, more than ${maxChangeContextBytes}`;
   if (length > reader.remaining) return "has a context that is cut off";
   return hasContext === 0 ? { type, nodeId } : { type, nodeId, context: reader.raw(length) };
 }

@@ -14,7 +14,7 @@ export interface MemberChange {
   readonly type: MemberChangeType;
   /** Whom it concerns. 0 names nobody: the step is skipped, by which a proposed step can be made void in place. */
   readonly nodeId: NodeId;
-  /** The application's, such as the node's address; at most {@link changeContextBytesMax}. Default: none. */
+  /** The application's, such as the node's address; at most {@link maxChangeContextBytes}. Default: none. */
   readonly context?: Uint8Array;
 }
 
@@ -28,15 +28,15 @@ export type Transition = "auto" | "implicit" | "explicit";
 /** What an entry of kind `configuration` holds. Source: thesis §4.1 (one voter at a time), §4.3 (joint). */
 export interface ConfigurationChange {
   readonly transition: Transition;
-  /** Carried out in order, all or none; at most {@link configurationChangesMax}. */
+  /** Carried out in order, all or none; at most {@link maxConfigurationChanges}. */
   readonly changes: readonly MemberChange[];
 }
 
 /** How many steps one change may have: enough to replace the largest configuration. */
-export const configurationChangesMax = 2048;
+export const maxConfigurationChanges = 2048;
 
 /** How long one step's context may be: room for addresses, not for data. */
-export const changeContextBytesMax = 4096;
+export const maxChangeContextBytes = 4096;
 
 /** Leaves a joint configuration: the change without steps. */
 export const leaveJointChange: ConfigurationChange = { transition: "auto", changes: [] };
@@ -64,10 +64,10 @@ const changeTypes: readonly string[] = ["addVoter", "addLearner", "removeNode", 
 export function validateConfigurationChange(change: ConfigurationChange): MembershipRefusal | null {
   if (!transitions.includes(change.transition))
     return refuse("unknownChange", `${change.transition} is no transition: use auto, implicit or explicit`);
-  if (change.changes.length > configurationChangesMax) {
+  if (change.changes.length > maxConfigurationChanges) {
     return refuse(
       "tooManyChanges",
-      `${change.changes.length} steps are too many: split the change, at most ${configurationChangesMax} are allowed`,
+      `${change.changes.length} steps are too many: split the change, at most ${maxConfigurationChanges} are allowed`,
     );
   }
   for (const step of change.changes) {
@@ -81,8 +81,8 @@ function validateStep({ type, nodeId, context }: MemberChange): MembershipRefusa
   if (!changeTypes.includes(type))
     return refuse("unknownChange", `${type} is no change: use addVoter, addLearner, addWitness, removeNode or updateNode`);
   if (nodeId !== 0 && !isNodeId(nodeId)) return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [nodeId]);
-  if (context !== undefined && context.length > changeContextBytesMax) {
-    const limit = `at most ${changeContextBytesMax} are allowed`;
+  if (context !== undefined && context.length > maxChangeContextBytes) {
+    const limit = `at most ${maxChangeContextBytes} are allowed`;
     return refuse("contextTooLong", `the context of node ${nodeId} has ${context.length} bytes: shorten it, ${limit}`, [nodeId]);
   }
   return null;

@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import { ByteReader, ByteWriter, type DecodeOutcome, malformed, unknownVersion } from "./bytes.js";
-import { type Configuration, configurationMembersMax } from "./configuration.js";
+import { type Configuration, maxConfigurationMembers } from "./configuration.js";
 import { validateConfiguration } from "./validate.js";
 
 /**
@@ -53,7 +53,7 @@ export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configurat
   const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16(), hasWitnesses ? reader.u16() : 0] as const;
   if (hasWitnesses && counts[4] === 0) return malformed(what, "they are of the format for witnesses, and have none");
   const total = counts[0] + counts[1] + counts[2] + counts[3] + counts[4];
-  if (Math.max(...counts) > configurationMembersMax) return malformed(what, `a list is longer than ${configurationMembersMax} members`);
+  if (Math.max(...counts) > maxConfigurationMembers) return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
   if (reader.remaining !== 8 * total) return malformed(what, `${total} ids take ${8 * total} bytes, not ${reader.remaining}`);
   const configuration: Configuration = {
     voters: readIds(reader, counts[0]),

@@ -35,7 +35,7 @@ export const emptyConfiguration: Configuration = {
  * How many members a configuration may have, over all its parts. A decision needs a majority to answer, so nobody profits
  * from thousands; the bound keeps what a stored or received configuration can make us allocate at a few kilobytes.
  */
-export const configurationMembersMax = 1024;
+export const maxConfigurationMembers = 1024;
 
 /** Whether a change of membership is half done: decisions need a majority of both halves. */
 export function isJoint(configuration: Configuration): boolean {

@@ -2,11 +2,11 @@ export type { DecodeOutcome } from "./bytes.js";
 export {
   type ChangeRoute,
   type ConfigurationChange,
-  changeContextBytesMax,
-  configurationChangesMax,
   leaveJointChange,
   type MemberChange,
   type MemberChangeType,
+  maxChangeContextBytes,
+  maxConfigurationChanges,
   routeOf,
   type Transition,
   validateConfigurationChange,
@@ -15,10 +15,10 @@ export { decodeConfigurationChange, encodeConfigurationChange } from "./change-c
 export { applyConfigurationChange, emptyMembership, enterJoint, leaveJoint, restoreMembership, simpleChange } from "./changer.js";
 export {
   type Configuration,
-  configurationMembersMax,
   describeConfiguration,
   emptyConfiguration,
   isJoint,
+  maxConfigurationMembers,
   membersOf,
 } from "./configuration.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, configurationMembersMax, isJoint, membersOf } from "./configuration.js";
+import { type Configuration, isJoint, maxConfigurationMembers, membersOf } from "./configuration.js";
 import { type MembershipRefusal, refuse } from "./refusal.js";
 
 type List = "voters" | "votersOutgoing" | "learners" | "learnersNext" | "witnesses";
@@ -22,11 +22,11 @@ export function validateConfiguration(configuration: Configuration): MembershipR
   return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration) ?? checkWitnesses(configuration);
 }
 
-/** Refuses a configuration with more than {@link configurationMembersMax} members. */
+/** Refuses a configuration with more than {@link maxConfigurationMembers} members. */
 export function checkSize(configuration: Configuration): MembershipRefusal | null {
   const { voters, votersOutgoing, learners } = configuration;
   const members = new Set([...voters, ...votersOutgoing, ...learners]).size;
-  return members > configurationMembersMax ? tooManyMembers(members) : null;
+  return members > maxConfigurationMembers ? tooManyMembers(members) : null;
 }
 
 /** Witnesses are members, and every quorum has somebody else in it. */
@@ -50,12 +50,12 @@ export function checkWitnesses(configuration: Configuration): MembershipRefusal 
 }
 
 function tooManyMembers(members: number): MembershipRefusal {
-  return refuse("tooManyMembers", `${members} members are too many: remove some, at most ${configurationMembersMax} are allowed`);
+  return refuse("tooManyMembers", `${members} members are too many: remove some, at most ${maxConfigurationMembers} are allowed`);
 }
 
 function checkList(configuration: Configuration, name: List): MembershipRefusal | null {
   const ids = configuration[name] ?? [];
-  if (ids.length > configurationMembersMax) return tooManyMembers(ids.length);
+  if (ids.length > maxConfigurationMembers) return tooManyMembers(ids.length);
   let previous = 0;
   for (const id of ids) {
     if (!isNodeId(id)) return refuse("invalidNodeId", `${id} in ${name} is no node id: ids are safe integers above 0`, [id]);

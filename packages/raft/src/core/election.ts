@@ -15,7 +15,7 @@ export type CampaignKind = "timeout" | "transfer";
  * After so many campaigns without a leader, a node asks for pre-votes though they are switched off. One that has missed a change of the membership
  * may never win; if its timer is the quicker one it is first in every term, and keeps out the only one who could. Split votes rarely take more.
  */
-const vainCampaignsMax = 3;
+const maxFailedElections = 3;
 
 /**
  * Starts a campaign, unless this node may not lead. Source: Raft §5.2, thesis §9.6 for the pre-vote.
@@ -27,7 +27,7 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null) return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
   raft.isCampaignOrdered = isOrdered;
-  const asksFirst = raft.config.preVote || (raft.vainCampaigns >= vainCampaignsMax && !isOrdered);
+  const asksFirst = raft.config.preVote || (raft.vainCampaigns >= maxFailedElections && !isOrdered);
   const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
   raft.trace({ type: "campaign", kind, ballot, term: raft.currentTerm });
   if (ballot === "preVote") {

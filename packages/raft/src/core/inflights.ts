@@ -5,19 +5,19 @@ const initialSize = 16;
 
 /** Append messages that a follower has not acknowledged: a ring of their last indexes, bounded by count and bytes. */
 export class Inflights {
-  readonly #countMax: number;
-  readonly #bytesMax: number;
+  readonly #maxCount: number;
+  readonly #maxBytes: number;
   #lastIndexes: Index[];
   #sizes: number[];
   #start = 0;
   #count = 0;
   #bytes = 0;
 
-  /** @param countMax - at least 1. @param bytesMax - a message over it is still sent when nothing else is in flight. */
-  constructor(countMax: number, bytesMax: number) {
-    this.#countMax = countMax;
-    this.#bytesMax = bytesMax;
-    const size = Math.min(countMax, initialSize);
+  /** @param maxCount - at least 1. @param maxBytes - a message over it is still sent when nothing else is in flight. */
+  constructor(maxCount: number, maxBytes: number) {
+    this.#maxCount = maxCount;
+    this.#maxBytes = maxBytes;
+    const size = Math.min(maxCount, initialSize);
     this.#lastIndexes = new Array<Index>(size).fill(0);
     this.#sizes = new Array<number>(size).fill(0);
   }
@@ -27,7 +27,7 @@ export class Inflights {
   }
 
   get isFull(): boolean {
-    return this.#count >= this.#countMax || this.#bytes >= this.#bytesMax;
+    return this.#count >= this.#maxCount || this.#bytes >= this.#maxBytes;
   }
 
   /** Notes a message that ends with `lastIndex` and carries `bytes` of data. */

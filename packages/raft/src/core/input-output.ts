@@ -177,7 +177,7 @@ export interface FetchRequest {
   readonly maxBytes: number;
 }
 
-/** Why a read was not taken. `noLeader`: nobody who could confirm it is known. `tooManyReads`: `pendingReadsMax` of them wait already. */
+/** Why a read was not taken. `noLeader`: nobody who could confirm it is known. `tooManyReads`: `maxPendingReads` of them wait already. */
 export type ReadRefusal = "noLeader" | "tooManyReads";
 
 /** A read may be served once `index` is applied, unless it was refused. */

@@ -1,5 +1,5 @@
 /** Rounds that are kept until they are confirmed. They lie so far apart that one which is forgotten could not extend the lease any more. */
-const roundsMax = 64;
+const maxRounds = 64;
 
 /**
  * A leader's lease: while it lasts, no rival can have been elected, because a quorum that heard from us refuses to vote. It begins when a
@@ -12,15 +12,15 @@ export class Lease {
   #sentAt: number[] = [];
   #until = Number.NEGATIVE_INFINITY;
 
-  constructor(electionTicks: number, clockDriftMax: number) {
-    this.#lengthTicks = (electionTicks - 1) * (1 - clockDriftMax);
+  constructor(electionTicks: number, maxClockDrift: number) {
+    this.#lengthTicks = (electionTicks - 1) * (1 - maxClockDrift);
   }
 
   sent(round: number, now: number): void {
     // Reads may begin thousands of rounds within one round trip. The one before says almost as much, and is confirmed by the same answers.
     const last = this.#sentAt[this.#sentAt.length - 1];
-    if (last !== undefined && now - last < this.#lengthTicks / roundsMax) return;
-    if (this.#rounds.length === roundsMax) {
+    if (last !== undefined && now - last < this.#lengthTicks / maxRounds) return;
+    if (this.#rounds.length === maxRounds) {
       this.#rounds.shift();
       this.#sentAt.shift();
     }

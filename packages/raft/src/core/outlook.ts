@@ -15,7 +15,7 @@ export function comingConfiguration(raft: Replica): Configuration | null {
   if (outlook.index === log.lastIndex) return outlook.configuration;
   if (raft.tickCount >= outlook.fetchInTick) {
     outlook.fetchInTick = raft.tickCount + config.electionTicks;
-    raft.fetches.push({ peer: raft.id, from, to: log.firstCachedIndex - 1, maxBytes: config.appendBytesMax });
+    raft.fetches.push({ peer: raft.id, from, to: log.firstCachedIndex - 1, maxBytes: config.maxAppendBytes });
   }
   return null;
 }

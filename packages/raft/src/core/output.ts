@@ -9,7 +9,7 @@ const nothing: readonly never[] = [];
  * 10 µs a command it does so for 10 ms. An asynchronous one passes for one that hangs if a batch takes longer than `stallTimeouts`. From a few
  * hundred on, larger batches are no faster.
  */
-const applyEntriesMax = 1_024;
+const maxApplyEntries = 1_024;
 
 /** Gathers what a step wants done. @param last - the hard state of the newest write so far. */
 export function takeOutput(raft: Replica, last: HardState, proposed: ProposalResult | null, changed: ChangeResult | null): RaftOutput {
@@ -58,8 +58,8 @@ function hardStateOf({ currentTerm, votedFor, votelessUntil, isWitness, log: { c
 /** How far the state machine may go. A change of the membership never goes ahead of the disk: a restart must find it. */
 function applicableIndexOf({ log, config, changesAhead }: Replica): Index {
   const { committedIndex, durableIndex } = log;
-  if (config.applyAheadBytesMax === 0 || committedIndex <= durableIndex || changesAhead.length > 0) return log.applicableIndex;
-  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.applyAheadBytesMax ? committedIndex : durableIndex;
+  if (config.maxApplyAheadBytes === 0 || committedIndex <= durableIndex || changesAhead.length > 0) return log.applicableIndex;
+  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.maxApplyAheadBytes ? committedIndex : durableIndex;
 }
 
 function takeApplicable(raft: Replica): ApplyRange | null {
@@ -68,13 +68,13 @@ function takeApplicable(raft: Replica): ApplyRange | null {
   // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes before everything that follows it.
   if (log.restoringIndex !== 0 || log.applyingIndex !== log.appliedIndex || log.applyingIndex >= applicableIndex) return null;
   const from = log.applyingIndex + 1;
-  const last = Math.min(applicableIndex, from + applyEntriesMax - 1);
+  const last = Math.min(applicableIndex, from + maxApplyEntries - 1);
   if (!log.isCached(from)) {
     const to = Math.min(last, log.firstCachedIndex - 1);
     log.applyingIndex = to;
     return { from, to, entries: null, hasNext: to < applicableIndex };
   }
-  const entries = log.cached(from, last, config.applyBytesMax);
+  const entries = log.cached(from, last, config.maxApplyBytes);
   const to = from + entries.length - 1;
   log.applyingIndex = to;
   return { from, to, entries, hasNext: to < applicableIndex };

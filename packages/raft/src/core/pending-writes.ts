@@ -15,7 +15,7 @@ interface PendingWrite {
  * So many writes may wait before those that need no flush are told by the one before them, and the answers that they hold back are lost, as in a
  * network: each heartbeat brings one, and a disk may hang for a day.
  */
-const gatheringMax = 1_000;
+const maxGathering = 1_000;
 
 /** Writes that storage has not reported durable, oldest first, and the promises that each of them holds back. */
 export class PendingWrites {
@@ -28,7 +28,7 @@ export class PendingWrites {
 
   /** @returns the new write's sequence number. */
   add(lastIndex: Index, promises: readonly Message[], lazy: boolean): number {
-    if (lazy && this.#writes.length >= gatheringMax) return this.#lastSequence;
+    if (lazy && this.#writes.length >= maxGathering) return this.#lastSequence;
     this.#writes.push({ sequence: ++this.#lastSequence, lastIndex, promises, lazy });
     return this.#lastSequence;
   }

@@ -66,13 +66,13 @@ export class Progress {
   confirmedReadRound = 0;
   due: SendDue = "nothing";
 
-  constructor(id: NodeId, isLearner: boolean, matchIndex: Index, nextIndex: Index, inflightCountMax: number, inflightBytesMax: number) {
+  constructor(id: NodeId, isLearner: boolean, matchIndex: Index, nextIndex: Index, maxInflightMessages: number, maxInflightBytes: number) {
     this.id = id;
     this.isLearner = isLearner;
     this.matchIndex = matchIndex;
     this.nextIndex = nextIndex;
     this.#wantedAtCheck = nextIndex - 1;
-    this.inflights = new Inflights(inflightCountMax, inflightBytesMax);
+    this.inflights = new Inflights(maxInflightMessages, maxInflightBytes);
   }
 
   /**

@@ -38,10 +38,10 @@ function refusalOfAny(raft: Replica): ProposalRefusal | null {
 
 /** @param bytesBefore - what the commands cost that are taken in the same step. */
 function refusalOfSize(raft: Replica, bytes: number, bytesBefore: number): ProposalRefusal | null {
-  if (bytes > raft.config.entryBytesMax) return "entryTooLarge";
+  if (bytes > raft.config.maxEntryBytes) return "entryTooLarge";
   const unapplied = raft.unappliedBytes + bytesBefore;
   // One entry is always taken, or a limit below its size would block for ever.
-  return unapplied > 0 && unapplied + bytes + entryMemoryBytes > raft.config.uncommittedBytesMax ? "tooManyUncommittedBytes" : null;
+  return unapplied > 0 && unapplied + bytes + entryMemoryBytes > raft.config.maxUncommittedBytes ? "tooManyUncommittedBytes" : null;
 }
 
 /** Appends a change of the membership, if there is none under way and this one can be carried out. Source: Raft §6, thesis §4. */
@@ -71,7 +71,7 @@ const refusalReasons: Readonly<Record<ProposalRefusal, string>> = {
   removed: "this node was removed from the group",
   transferring: "leadership is being handed over",
   tooManyUncommittedBytes: "too many bytes wait for their commit",
-  entryTooLarge: "the change is larger than entryBytesMax",
+  entryTooLarge: "the change is larger than maxEntryBytes",
 };
 
 /** One change at a time: the next one must build on what this one leaves, when a joint configuration has been left. */

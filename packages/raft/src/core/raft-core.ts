@@ -40,12 +40,12 @@ import { abortTransfer, continueTransfer, transferLeadership } from "./transfer.
 import { isResponse, isWellFormed } from "./well-formed.js";
 
 /** No group holds so many elections while a member is away. Whoever claims it would have us use up the numbers that terms can have. */
-const termLeapMax = 2 ** 32;
+const maxTermJump = 2 ** 32;
 /**
  * How far the term of a node that we don't know may lie above any that a member has told of. It may be a leader that we are yet to hear of; but
  * whatever it says, and however often, must leave us within the reach of the other members.
  */
-const strangersTermLeapMax = 2 ** 20;
+const maxNonMemberTermJump = 2 ** 20;
 
 /** What a {@link RaftCore} starts from: the whole persistent state, read back and verified by the driver. */
 export interface RaftCoreStart {
@@ -79,7 +79,7 @@ export class RaftCore {
     const config = resolveRaftCoreOptions(options);
     const problem = validateConfiguration(start.configuration);
     if (problem !== null) throw new RangeError(`Raft configuration: ${problem.message}.`);
-    const log = new RaftLog(start.log, config.cacheBytesMax);
+    const log = new RaftLog(start.log, config.maxCacheBytes);
     this.#raft = new Replica({ ...start, snapshot: start.snapshot ?? null, log }, config, random, trace);
     this.#lastHardState = start.hardState;
     this.#membersTerm = start.hardState.currentTerm;
@@ -296,8 +296,8 @@ export class RaftCore {
     if (from === this.#raft.id) return term <= this.#raft.currentTerm + 1;
     // Whoever waits to be added knows nobody, and has to begin with what it is told.
     const isMember = this.knows(from) || this.#raft.configuration.voters.length === 0;
-    if (!isMember) return term - this.#membersTerm <= strangersTermLeapMax;
-    if (term - this.#raft.currentTerm > termLeapMax) return false;
+    if (!isMember) return term - this.#membersTerm <= maxNonMemberTermJump;
+    if (term - this.#raft.currentTerm > maxTermJump) return false;
     this.#membersTerm = term;
     return true;
   }

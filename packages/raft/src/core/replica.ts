@@ -159,7 +159,7 @@ export class Replica {
     this.currentTerm = start.hardState.currentTerm;
     this.votedFor = start.hardState.votedFor;
     this.votelessUntil = start.hardState.votelessUntil ?? 0;
-    this.reads = new PendingReads(config.pendingReadsMax, new Lease(config.electionTicks, config.clockDriftMax));
+    this.reads = new PendingReads(config.maxPendingReads, new Lease(config.electionTicks, config.maxClockDrift));
     this.unseenUpTo = start.log.lastIndex;
     // In term 0 as well: the answer to a heartbeat does not wait until the term is on disk.
     this.olderShieldTicks = config.leaseReads ? config.electionTicks : 0;
@@ -401,8 +401,8 @@ export class Replica {
   }
 
   #addProgress(id: NodeId, isLearner: boolean, nextIndex: Index): Progress {
-    const { inflightCountMax, inflightBytesMax } = this.config;
-    const progress = new Progress(id, isLearner, 0, nextIndex, inflightCountMax, inflightBytesMax);
+    const { maxInflightMessages, maxInflightBytes } = this.config;
+    const progress = new Progress(id, isLearner, 0, nextIndex, maxInflightMessages, maxInflightBytes);
     progress.isWitness = this.configuration.witnesses?.includes(id) ?? false;
     this.progress.push(progress);
     this.#progressById.set(id, progress);

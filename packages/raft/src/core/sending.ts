@@ -66,10 +66,10 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
   }
   if (!log.isCached(from)) {
     progress.beginRead(from, raft.tickCount, config.electionTicks);
-    raft.fetches.push({ peer: progress.id, from, to: Math.min(to, log.durableIndex), maxBytes: config.appendBytesMax });
+    raft.fetches.push({ peer: progress.id, from, to: Math.min(to, log.durableIndex), maxBytes: config.maxAppendBytes });
     return false;
   }
-  const entries = log.cached(from, to, config.appendBytesMax);
+  const entries = log.cached(from, to, config.maxAppendBytes);
   emitAppend(raft, progress, entries, log.wireBytes(from, from + entries.length - 1));
   return true;
 }
@@ -78,7 +78,7 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
 function isTimeForEntries({ log, config }: Replica, { nextIndex, state, inflights }: Progress): boolean {
   if (state !== "replicate") return true;
   if (inflights.isFull) return false;
-  return inflights.count < config.eagerAppendsMax || log.wireBytesReach(nextIndex, config.appendBytesMax);
+  return inflights.count < config.maxEagerAppends || log.wireBytesReach(nextIndex, config.maxAppendBytes);
 }
 
 /** Sends `entries`, which begin at the follower's next index. @param bytes - what they come to on the wire. */

@@ -19,7 +19,7 @@ export function countStall(raft: Replica): void {
  * work may neither lead nor stand for election.
  */
 export function stalledPart({ config, unstoredTicks, unappliedTicks }: Replica): StallingPart | null {
-  const ticksMax = config.stallTimeouts * config.electionTicks;
-  if (unstoredTicks >= ticksMax) return "storage";
-  return unappliedTicks >= ticksMax ? "stateMachine" : null;
+  const maxTicks = config.stallTimeouts * config.electionTicks;
+  if (unstoredTicks >= maxTicks) return "storage";
+  return unappliedTicks >= maxTicks ? "stateMachine" : null;
 }

@@ -21,7 +21,7 @@ export interface LogStart {
  *
  *     compacted ≤ applied ≤ applying ≤ min(committed, durable);   durable ≤ handedOver ≤ last
  *
- * With `applyAheadBytesMax`, `applied` and `applying` may pass `durable`.
+ * With `maxApplyAheadBytes`, `applied` and `applying` may pass `durable`.
  * While a snapshot is being restored, `applied`, `applying` and `durable` still tell of the log that it replaces, and lie below `compacted`.
  *
  * It holds terms of all entries and the data of the newest; the rest is on disk, and the driver fetches it when asked to.
@@ -29,7 +29,7 @@ export interface LogStart {
 export class RaftLog {
   #terms: TermRuns;
   readonly #cache: EntryCache;
-  readonly #cacheBytesMax: number;
+  readonly #maxCacheBytes: number;
   /** The index before the first entry; its term is known all the same. */
   compactedIndex: Index;
   /** Index of the last entry, on disk or not. */
@@ -45,12 +45,12 @@ export class RaftLog {
   /** A snapshot took the place of the log and the state machine does not hold it yet: nothing is applied meanwhile. */
   restoringIndex: Index = 0;
 
-  constructor(start: LogStart, cacheBytesMax: number) {
+  constructor(start: LogStart, maxCacheBytes: number) {
     if (start.appliedIndex > start.commitIndex) broken(`applied ${start.appliedIndex} is beyond committed ${start.commitIndex}`);
     if (start.commitIndex > start.lastIndex) broken(`committed ${start.commitIndex} is beyond the last entry ${start.lastIndex}`);
     this.#terms = new TermRuns(start.terms);
     this.#cache = new EntryCache(start.lastIndex + 1);
-    this.#cacheBytesMax = cacheBytesMax;
+    this.#maxCacheBytes = maxCacheBytes;
     this.compactedIndex = start.compactedIndex;
     this.lastIndex = start.lastIndex;
     this.handedOverIndex = start.lastIndex;
@@ -174,7 +174,7 @@ export class RaftLog {
 
   /** Lets go of the oldest data in memory, none above `upTo`, until the cache is as small as it should be. What is not durable must stay. */
   shrinkCache(upTo: Index): void {
-    this.#cache.shrink(this.#cacheBytesMax, upTo);
+    this.#cache.shrink(this.#maxCacheBytes, upTo);
   }
 
   get firstCachedIndex(): Index {

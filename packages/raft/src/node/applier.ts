@@ -25,7 +25,7 @@ export class Applier<Result> {
   readonly #stateMachine: StateMachine<Result>;
   readonly #storage: LogStorage;
   readonly #group: GroupId;
-  readonly #batchBytesMax: number;
+  readonly #maxBatchBytes: number;
   readonly #events: ApplierEvents<Result>;
   /** What the state machine is busy with; the next thing waits for it. */
   #running: Promise<void> = Promise.resolve();
@@ -38,13 +38,13 @@ export class Applier<Result> {
     stateMachine: StateMachine<Result>,
     storage: LogStorage,
     group: GroupId,
-    batchBytesMax: number,
+    maxBatchBytes: number,
     events: ApplierEvents<Result>,
   ) {
     this.#stateMachine = stateMachine;
     this.#storage = storage;
     this.#group = group;
-    this.#batchBytesMax = batchBytesMax;
+    this.#maxBatchBytes = maxBatchBytes;
     this.#events = events;
   }
 
@@ -141,7 +141,7 @@ export class Applier<Result> {
   async #applyStored(range: ApplyRange, configurations: Entry[]): Promise<boolean> {
     let from = range.from;
     while (from <= range.to) {
-      const entries = await this.#storage.read(this.#group, from, range.to, this.#batchBytesMax);
+      const entries = await this.#storage.read(this.#group, from, range.to, this.#maxBatchBytes);
       if (this.#stopped || this.#superseded) return false;
       if (entries[0]?.index !== from) throw new Error(`Storage gave no entry ${from}, though the log reaches ${range.to}.`);
       await this.#apply(entries, configurations);

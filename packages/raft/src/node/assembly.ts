@@ -58,7 +58,7 @@ export class Assembly<Result> {
     this.coreConfig = resolveRaftCoreOptions(options);
     const { group } = start;
     this.#metrics = ports.metrics === undefined ? null : createRaftMetrics(ports.metrics, { node: `${id}`, group: `${group}` });
-    this.inbox = new Inbox(this.config.inboxMessagesMax);
+    this.inbox = new Inbox(this.config.maxInboxMessages);
     this.callers = this.#createCallers(group, membersOf(start.configuration));
     this.core = new RaftCore({ id, ...start }, options, ports.random.fork(`raft ${group} ${id}`), (event) => this.#traced(event));
     this.callers.restored(start.log.appliedIndex);
@@ -169,7 +169,7 @@ export class Assembly<Result> {
 
   #createApplier(group: GroupId): Applier<Result> {
     const { stateMachine, storage } = this.ports;
-    return new Applier(stateMachine, storage, group, this.coreConfig.applyBytesMax, {
+    return new Applier(stateMachine, storage, group, this.coreConfig.maxApplyBytes, {
       secureCommit: () => this.driver.flush(),
       applied: (entries, results) => {
         if (this.#isWatched) this.#tell({ type: "applied", entries });

@@ -10,11 +10,11 @@ import type { Inbox } from "./inbox.js";
 import type { CompletePorts } from "./node-ports.js";
 import { Outbox } from "./outbox.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
-import { holdMsMax, takingTurns } from "./taking-turns.js";
+import { maxHoldMs, takingTurns } from "./taking-turns.js";
 import { WriteQueue } from "./write-queue.js";
 
 /** How often the core is stepped again within a turn for what was done at once; then others get theirs. */
-const stepsPerTurnMax = 16;
+const maxStepsPerTurn = 16;
 /** So many entries may take a while to apply: the messages of the turn go before. */
 const longApply = 256;
 const nothing: readonly never[] = [];
@@ -206,8 +206,8 @@ export class Driver<Result> {
       this.#step(this.#host.takeInput());
       // A write that needs no flush, and a synchronous state machine, are done at once: what follows from that goes with the same turn.
       const { clock } = this.#ports;
-      const giveWayAt = this.#goesOn ? clock.now() + holdMsMax : 0;
-      for (let again = 0; again < stepsPerTurnMax && this.#goesOn && !this.#stopped; again++) {
+      const giveWayAt = this.#goesOn ? clock.now() + maxHoldMs : 0;
+      for (let again = 0; again < maxStepsPerTurn && this.#goesOn && !this.#stopped; again++) {
         this.#goesOn = false;
         this.#step(this.#inbox.take(undefined, nothing, nothing, nothing));
         if (clock.now() >= giveWayAt) break;

@@ -7,7 +7,7 @@ import type { Entry, Index, SnapshotMetadata } from "../types.js";
 
 /** Everything that happened since the last turn, ready to become one input of the core. */
 export class Inbox {
-  readonly #messagesMax: number;
+  readonly #maxMessages: number;
   durableSequence: number | undefined;
   restoredIndex: Index | undefined;
   snapshot: SnapshotMetadata | undefined;
@@ -28,13 +28,13 @@ export class Inbox {
   #messages: Message[] = [];
   #applied: Applied | undefined;
 
-  constructor(messagesMax: number) {
-    this.#messagesMax = messagesMax;
+  constructor(maxMessages: number) {
+    this.#maxMessages = maxMessages;
   }
 
   /** @returns false if too much waits already; the message is lost then, as Raft allows. */
   add(message: Message): boolean {
-    if (this.#messages.length >= this.#messagesMax) return false;
+    if (this.#messages.length >= this.#maxMessages) return false;
     this.#messages = withItem(this.#messages, message);
     return true;
   }

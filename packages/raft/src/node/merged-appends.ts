@@ -2,9 +2,9 @@ import type { LogStorage } from "../ports.js";
 import { type Entry, entryMemoryBytes, type GroupId, type HardState } from "../types.js";
 
 /** Enough to keep a disk busy. Storage that flushes for each has so many flushes ahead of a new entry, and no more. */
-const inFlightMax = 4;
+const maxInFlight = 4;
 /** An append of this size is worth a flush of its own. */
-const mergedBytesMax = 1024 * 1024;
+const maxMergedBytes = 1024 * 1024;
 
 /** Appends that wait, as one. */
 class Merged {
@@ -44,11 +44,11 @@ export class MergedAppends {
   /** As {@link LogStorage.append}. */
   append(hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
     if (this.failed !== null) return this.failed;
-    if (this.#waiting === null && this.#inFlight < inFlightMax) return this.#store(hardState, entries);
+    if (this.#waiting === null && this.#inFlight < maxInFlight) return this.#store(hardState, entries);
     this.#waiting ??= new Merged();
     const merged = this.#waiting;
     merged.add(hardState, entries);
-    if (merged.bytes >= mergedBytesMax) this.release();
+    if (merged.bytes >= maxMergedBytes) this.release();
     return merged.stored;
   }
 
@@ -80,6 +80,6 @@ export class MergedAppends {
   }
 
   readonly #onStored = (): void => {
-    if (--this.#inFlight < inFlightMax) this.release();
+    if (--this.#inFlight < maxInFlight) this.release();
   };
 }

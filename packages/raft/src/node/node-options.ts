@@ -10,9 +10,9 @@ export interface RaftNodeOptions extends RaftCoreOptions {
    * Proposals that wait for the next turn or the leader's word; reads that wait for theirs; other calls. Of each, what is beyond it is refused
    * with `BUSY`. Default 16,384.
    */
-  readonly queuedProposalsMax?: number;
+  readonly maxQueuedProposals?: number;
   /** Messages that wait for the next turn. Default 16,384; beyond it they are lost, as Raft allows. */
-  readonly inboxMessagesMax?: number;
+  readonly maxInboxMessages?: number;
   /** A follower passes proposals on to the leader. Default true; otherwise it refuses them with `NOT_LEADER`. */
   readonly forwardProposals?: boolean;
   /** Entries applied since the last snapshot after which the next is taken. Default 100,000; 0 for never. */
@@ -35,14 +35,14 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   readonly snapshotFlushMs?: number;
   /**
    * For how long leader and follower may lose each other, and still go on with a snapshot where it broke off. Both keep their part meanwhile, the
-   * leader the log behind it too, within `catchUpBytesMax`. An election or a restart has it begin anew. Default 120,000: most outages are shorter; 0 for never.
+   * leader the log behind it too, within `maxCatchUpBytes`. An election or a restart has it begin anew. Default 120,000: most outages are shorter; 0 for never.
    */
   readonly snapshotResumeMs?: number;
   /**
    * Bytes of entries that the log keeps, beyond `tailEntries`, for followers that are being sent a snapshot or catch up from one. Default 1 GiB.
    * A follower for which that is not enough needs another snapshot: raise it where a snapshot takes long to deliver and much is written.
    */
-  readonly catchUpBytesMax?: number;
+  readonly maxCatchUpBytes?: number;
   /** Rounds in which a new voter may catch up before it is given up. Default 10, as in the thesis §4.2.1. */
   readonly catchUpRounds?: number;
 }
@@ -51,8 +51,8 @@ export interface RaftNodeOptions extends RaftCoreOptions {
 export interface RaftNodeConfig {
   readonly tickMs: number;
   readonly requestTimeoutMs: number;
-  readonly queuedProposalsMax: number;
-  readonly inboxMessagesMax: number;
+  readonly maxQueuedProposals: number;
+  readonly maxInboxMessages: number;
   readonly forwardProposals: boolean;
   readonly snapshotEntries: number;
   readonly snapshotBytes: number;
@@ -61,7 +61,7 @@ export interface RaftNodeConfig {
   readonly snapshotStallMs: number;
   readonly snapshotFlushMs: number;
   readonly snapshotResumeMs: number;
-  readonly catchUpBytesMax: number;
+  readonly maxCatchUpBytes: number;
   readonly catchUpRounds: number;
 }
 
@@ -71,8 +71,8 @@ const mebibyte = 1024 * 1024;
 export const raftNodeDefaults: RaftNodeConfig = {
   tickMs: 100,
   requestTimeoutMs: 10_000,
-  queuedProposalsMax: 16_384,
-  inboxMessagesMax: 16_384,
+  maxQueuedProposals: 16_384,
+  maxInboxMessages: 16_384,
   forwardProposals: true,
   snapshotEntries: 100_000,
   snapshotBytes: 256 * mebibyte,
@@ -81,21 +81,21 @@ export const raftNodeDefaults: RaftNodeConfig = {
   snapshotStallMs: 10_000,
   snapshotFlushMs: 600_000,
   snapshotResumeMs: 120_000,
-  catchUpBytesMax: 1024 * mebibyte,
+  maxCatchUpBytes: 1024 * mebibyte,
   catchUpRounds: 10,
 };
 
 /** Durations may be fractions; what is counted may not. */
 const durations: readonly string[] = ["tickMs", "requestTimeoutMs", "snapshotStallMs", "snapshotFlushMs", "snapshotResumeMs"];
 /** Beyond it a timer fires at once: Node.js counts milliseconds in 32 bits. */
-export const durationMax: number = 2 ** 31 - 1;
+export const maxDuration: number = 2 ** 31 - 1;
 const mayBeZero: readonly string[] = [
   "snapshotEntries",
   "snapshotBytes",
   "tailEntries",
   "snapshotBytesPerSecond",
   "snapshotResumeMs",
-  "catchUpBytesMax",
+  "maxCatchUpBytes",
 ];
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
@@ -110,7 +110,7 @@ export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig
 function problemOf(name: string, value: unknown): string[] {
   if (name === "forwardProposals") return typeof value === "boolean" ? [] : [`${name} must be true or false`];
   const zero = mayBeZero.includes(name);
-  if (durations.includes(name) && (value as number) > durationMax) return [`${name} must be at most ${durationMax}, not ${String(value)}`];
+  if (durations.includes(name) && (value as number) > maxDuration) return [`${name} must be at most ${maxDuration}, not ${String(value)}`];
   const isWhole = durations.includes(name) || Number.isSafeInteger(value);
   if (typeof value === "number" && Number.isFinite(value) && isWhole && (value > 0 || (zero && value === 0))) return [];
   const kind = durations.includes(name) ? "" : "a whole number, ";

@@ -9,7 +9,7 @@ import type { Index, SnapshotMetadata } from "../types.js";
 import type { Assembly } from "./assembly.js";
 import { changeOf } from "./calls/changes.js";
 import { type ChangeOptions, type LearnerOptions, type ReadOptions, timeLeft, type Waiter, type WaitOptions } from "./calls/waiter.js";
-import { durationMax } from "./node-options.js";
+import { maxDuration } from "./node-options.js";
 import { busy, entryTooLarge, isChange, misuseOf, notAChange, notANodeId, notBytes, notLeader } from "./refusals.js";
 import { within } from "./within.js";
 
@@ -37,10 +37,10 @@ export class RaftNode<Result> {
       const waiter = this.#parts.waiter(options, resolve, reject);
       if (waiter === null) return;
       const { callers, config, coreConfig } = this.#parts;
-      const { entryBytesMax } = coreConfig;
+      const { maxEntryBytes } = coreConfig;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
-      if (command.length > entryBytesMax) return callers.refuse(waiter, "entryTooLarge", entryTooLarge(command.length, entryBytesMax));
-      if (callers.proposalCount >= config.queuedProposalsMax) return callers.refuse(waiter, "busy", busy("proposals"));
+      if (command.length > maxEntryBytes) return callers.refuse(waiter, "entryTooLarge", entryTooLarge(command.length, maxEntryBytes));
+      if (callers.proposalCount >= config.maxQueuedProposals) return callers.refuse(waiter, "busy", busy("proposals"));
       callers.proposals.enqueue(command, waiter);
       this.#parts.driver.wake();
     });
@@ -55,7 +55,7 @@ export class RaftNode<Result> {
    */
   readIndex(options: ReadOptions = {}): Promise<Index> {
     return this.#wait<Index>(options, (waiter) => {
-      if (this.#parts.callers.reads.count >= this.#parts.config.queuedProposalsMax) return waiter.reject(busy("reads"));
+      if (this.#parts.callers.reads.count >= this.#parts.config.maxQueuedProposals) return waiter.reject(busy("reads"));
       this.#parts.callers.reads.enqueue(waiter, this.#parts.ports.clock.now(), options.lease ?? false);
     });
   }
@@ -250,7 +250,7 @@ export class RaftNode<Result> {
     if (misuse !== null) throw misuse;
     const { logger, scheduler } = this.#parts.ports;
     const late = (): void => logger?.warn({ id: this.#parts.id }, "Closed, though its storage or state machine still works.");
-    await within(this.#closing, { timeoutMs: Math.min(timeoutMs, durationMax), signal }, scheduler, late);
+    await within(this.#closing, { timeoutMs: Math.min(timeoutMs, maxDuration), signal }, scheduler, late);
   }
 
   /**
@@ -277,7 +277,7 @@ export class RaftNode<Result> {
     return new Promise<Value>((resolve, reject) => {
       const waiter = this.#parts.waiter(options, resolve, reject);
       if (waiter === null) return;
-      if (this.#parts.callers.controlCount + this.#parts.snapshotCalls.count >= this.#parts.config.queuedProposalsMax)
+      if (this.#parts.callers.controlCount + this.#parts.snapshotCalls.count >= this.#parts.config.maxQueuedProposals)
         return waiter.reject(busy("calls"));
       begin(waiter);
       this.#parts.driver.wake();

@@ -9,7 +9,7 @@ export function busy(what: string): RaftError {
 }
 
 export function entryTooLarge(bytes: number, limit: number): RaftError {
-  const message = `The command has ${bytes} bytes, more than the ${limit} of entryBytesMax; split it, or raise the limit on every node.`;
+  const message = `The command has ${bytes} bytes, more than the ${limit} of maxEntryBytes; split it, or raise the limit on every node.`;
   return new RaftError("OCTOPII_RAFT_ENTRY_TOO_LARGE", message, { outcome: "failed" });
 }
 

@@ -1,7 +1,7 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
 /** For how long a node keeps the thread before it lets the event loop turn, in milliseconds: a tenth of the default time between heartbeats. */
-export const holdMsMax = 10;
+export const maxHoldMs = 10;
 
 /**
  * The same chunks, with a turn of the event loop between them now and then. Where neither their maker nor their taker waits for anything real, they
@@ -14,7 +14,7 @@ export async function* takingTurns(
   let turnedAt = clock.now();
   for await (const chunk of chunks) {
     yield chunk;
-    if (clock.now() - turnedAt < holdMsMax) continue;
+    if (clock.now() - turnedAt < maxHoldMs) continue;
     await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
     turnedAt = clock.now();
   }

@@ -1,5 +1,5 @@
 /** Data at least this large is not copied into the frame but handed on as a chunk of its own. */
-const chunkBytesMin = 16 * 1024;
+const minChunkBytes = 16 * 1024;
 
 const twoTo32 = 2 ** 32;
 
@@ -42,7 +42,7 @@ export class ByteWriter {
   }
 
   bytes(data: Uint8Array): void {
-    if (data.length >= chunkBytesMin) {
+    if (data.length >= minChunkBytes) {
       this.#flush();
       this.#chunks.push(data);
       this.#flushedBytes += data.length;

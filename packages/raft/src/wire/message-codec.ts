@@ -1,11 +1,11 @@
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
 import { isWellFormed } from "../core/well-formed.js";
 import {
-  forwardedCommandsMax,
   forwardRefusals,
   isReplicating,
   type Message,
   type MessageType,
+  maxForwardedCommands,
   readRefusals,
   type SnapshotPrefix,
 } from "../messages.js";
@@ -43,9 +43,9 @@ const sequelFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
 
 /** The least bytes that a message, and an entry, take: a count of them can be checked against what is there. */
-const messageBytesMin = 33;
-const entryBytesMin = 13;
-const commandBytesMin = 4;
+const minMessageBytes = 33;
+const minEntryBytes = 13;
+const minCommandBytes = 4;
 
 /**
  * Encodes the messages of one turn for one peer as one frame: `version u8, count u32, messages`. Numbers are little-endian.
@@ -71,14 +71,14 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     if (version !== messageFormatVersion)
       return `Raft messages of format ${version} are unknown; this node speaks format ${messageFormatVersion}.`;
     const count = reader.u32();
-    if (count * messageBytesMin > reader.remaining) return `${count} messages cannot fit in ${reader.remaining} bytes.`;
+    if (count * minMessageBytes > reader.remaining) return `${count} messages cannot fit in ${reader.remaining} bytes.`;
     const messages: Message[] = [];
     let commands = 0;
     for (let i = 0; i < count; i++) {
       const message = readMessage(reader);
       if (!isWellFormed(message)) return `A ${message.type} holds impossible values.`;
       if (message.type === "ForwardProposals") commands += message.commands.length;
-      if (commands > forwardedCommandsMax) return `The frame holds more than ${forwardedCommandsMax} commands.`;
+      if (commands > maxForwardedCommands) return `The frame holds more than ${maxForwardedCommands} commands.`;
       messages.push(message);
     }
     return reader.remaining === 0 ? messages : `${reader.remaining} bytes are left over after ${count} messages.`;
@@ -259,7 +259,7 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
 
 function readEntries(reader: ByteReader, prevLogIndex: number): Entry[] {
   const count = reader.u32();
-  if (count * entryBytesMin > reader.remaining) throw new MalformedBytes(`${count} entries cannot fit in ${reader.remaining} bytes`);
+  if (count * minEntryBytes > reader.remaining) throw new MalformedBytes(`${count} entries cannot fit in ${reader.remaining} bytes`);
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) {
     const term = reader.u64();
@@ -280,8 +280,8 @@ function writeCommands(writer: ByteWriter, commands: readonly Uint8Array[]): voi
 
 function readCommands(reader: ByteReader): Uint8Array[] {
   const count = reader.u32();
-  if (count * commandBytesMin > reader.remaining) throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
-  if (count > forwardedCommandsMax) throw new MalformedBytes(`it holds more than ${forwardedCommandsMax} commands`);
+  if (count * minCommandBytes > reader.remaining) throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
+  if (count > maxForwardedCommands) throw new MalformedBytes(`it holds more than ${maxForwardedCommands} commands`);
   const commands: Uint8Array[] = [];
   for (let i = 0; i < count; i++) commands.push(reader.bytes(reader.u32()));
   return commands;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from "vitest";
 import {
   applyConfigurationChange,
-  configurationMembersMax,
   emptyMembership,
   enterJoint,
   leaveJoint,
   leaveJointChange,
   type MemberChange,
   type Membership,
+  maxConfigurationMembers,
   restoreMembership,
   simpleChange,
 } from "../../src/configuration/index.js";
@@ -135,8 +135,8 @@ describe("limits and unsound input", () => {
     Array.from({ length: count }, (_, at): MemberChange => ({ type: "addLearner", nodeId: 100 + at }));
 
   it("refuses more members than allowed, and takes as many as allowed", () => {
-    const full = accepted(simpleChange(grow("v1"), 1, learners(configurationMembersMax - 1)));
-    expect(full.progress).toHaveLength(configurationMembersMax);
+    const full = accepted(simpleChange(grow("v1"), 1, learners(maxConfigurationMembers - 1)));
+    expect(full.progress).toHaveLength(maxConfigurationMembers);
     expectRefusal(simpleChange(full, 1, steps("l2")), "tooManyMembers");
     expectRefusal(simpleChange(full, 1, steps("v2")), "tooManyMembers");
   });

@@ -4,12 +4,12 @@ import {
   applyConfigurationChange,
   type Configuration,
   type ConfigurationChange,
-  changeContextBytesMax,
   decodeConfiguration,
   decodeConfigurationChange,
   encodeConfiguration,
   encodeConfigurationChange,
   type MemberChange,
+  maxChangeContextBytes,
   type Transition,
 } from "../../src/configuration/index.js";
 import { anySteps, configurationOf, grow, steps } from "./generators.js";
@@ -146,9 +146,9 @@ describe("bytes that are no such record", () => {
     expect(decodeConfigurationChange(change.with(3, 0xff))).toMatchObject({
       refusal: { message: expect.stringMatching(/more than 2048/) },
     });
-    const long = new Uint8Array(16 + changeContextBytesMax + 1);
+    const long = new Uint8Array(16 + maxChangeContextBytes + 1);
     long.set(encodeConfigurationChange({ transition: "auto", changes: [{ type: "addVoter", nodeId: 1, context: Uint8Array.of(0) }] }));
-    new DataView(long.buffer).setUint16(14, changeContextBytesMax + 1, true);
+    new DataView(long.buffer).setUint16(14, maxChangeContextBytes + 1, true);
     expect(decodeConfigurationChange(long)).toMatchObject({ refusal: { message: expect.stringMatching(/4097 bytes/) } });
   });
 

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
 import {
   type Configuration,
-  changeContextBytesMax,
-  configurationChangesMax,
-  configurationMembersMax,
   emptyConfiguration,
   isJoint,
   type MemberChangeType,
+  maxChangeContextBytes,
+  maxConfigurationChanges,
+  maxConfigurationMembers,
   membersOf,
   type Transition,
   validateConfiguration,
@@ -53,11 +53,11 @@ describe("an unsound configuration", () => {
 
   it("has too many members, in one list or over all", () => {
     const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at);
-    const half = configurationMembersMax / 2;
-    expect(validateConfiguration(configurationOf({ voters: range(1, configurationMembersMax) }))).toBeNull();
+    const half = maxConfigurationMembers / 2;
+    expect(validateConfiguration(configurationOf({ voters: range(1, maxConfigurationMembers) }))).toBeNull();
     expect(validateConfiguration(configurationOf({ voters: range(1, half), learners: range(half + 1, half) }))).toBeNull();
     for (const parts of [
-      { voters: range(1, configurationMembersMax + 1) },
+      { voters: range(1, maxConfigurationMembers + 1) },
       { voters: range(1, half), learners: range(half + 1, half + 1) },
     ]) {
       expect(validateConfiguration(configurationOf(parts))).toMatchObject({ code: "tooManyMembers" });
@@ -67,9 +67,9 @@ describe("an unsound configuration", () => {
 
 describe("a change on its own", () => {
   it("is accepted up to its limits", () => {
-    const context = new Uint8Array(changeContextBytesMax);
+    const context = new Uint8Array(maxChangeContextBytes);
     expect(validateConfigurationChange({ transition: "auto", changes: [{ type: "addVoter", nodeId: 1, context }] })).toBeNull();
-    const changes = Array.from({ length: configurationChangesMax }, () => steps("v1")).flat();
+    const changes = Array.from({ length: maxConfigurationChanges }, () => steps("v1")).flat();
     expect(validateConfigurationChange({ transition: "explicit", changes })).toBeNull();
     expect(validateConfigurationChange({ transition: "explicit", changes: [...changes, ...changes] })).toMatchObject({
       code: "tooManyChanges",
@@ -77,7 +77,7 @@ describe("a change on its own", () => {
   });
 
   it("is refused when malformed", () => {
-    const context = new Uint8Array(changeContextBytesMax + 1);
+    const context = new Uint8Array(maxChangeContextBytes + 1);
     const check = (type: string, nodeId: number, transition = "auto", bytes?: Uint8Array): unknown =>
       validateConfigurationChange({
         transition: transition as Transition,

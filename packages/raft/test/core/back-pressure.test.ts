@@ -4,7 +4,7 @@ import { accepted } from "./messages.js";
 import { TestReplica } from "./replica.js";
 
 const kibibyte = 1024;
-const options = { uncommittedBytesMax: 64 * kibibyte, entryBytesMax: 16 * kibibyte, cacheBytesMax: 64 * kibibyte };
+const options = { maxUncommittedBytes: 64 * kibibyte, maxEntryBytes: 16 * kibibyte, maxCacheBytes: 64 * kibibyte };
 
 /** Proposes until something is refused. @returns how many bytes were taken. */
 function flood(replica: TestReplica, whenProposed: () => void): number {
@@ -22,7 +22,7 @@ describe("a leader takes no more than its limit while", () => {
   it("its state machine hangs, though everything is committed", () => {
     const replica = leading({ options });
     replica.holdApply = true;
-    expect(flood(replica, () => replica.flush())).toBeLessThanOrEqual(options.uncommittedBytesMax);
+    expect(flood(replica, () => replica.flush())).toBeLessThanOrEqual(options.maxUncommittedBytes);
     expect(replica.status.commitIndex).toBe(replica.status.lastIndex);
     // It goes on as soon as that does.
     replica.holdApply = false;
@@ -33,7 +33,7 @@ describe("a leader takes no more than its limit while", () => {
 
   it("its disk hangs, though the others commit", () => {
     const replica = leading({ options });
-    expect(flood(replica, () => undefined)).toBeLessThanOrEqual(options.uncommittedBytesMax);
+    expect(flood(replica, () => undefined)).toBeLessThanOrEqual(options.maxUncommittedBytes);
     replica.flush();
     replica.step({ proposals: [new Uint8Array(kibibyte)] });
     expect(replica.proposed).toMatchObject({ count: 1, refusal: null });
@@ -42,7 +42,7 @@ describe("a leader takes no more than its limit while", () => {
 
 describe("a follower whose state machine hangs", () => {
   it("keeps in memory what it should, and reads the rest from its disk", () => {
-    const replica = new TestReplica(1, { options: { cacheBytesMax: 4 * kibibyte } });
+    const replica = new TestReplica(1, { options: { maxCacheBytes: 4 * kibibyte } });
     replica.holdApply = true;
     const entries = 200;
     for (let index = 1; index <= entries; index++) {

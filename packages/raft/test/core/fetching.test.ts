@@ -6,7 +6,7 @@ import { accepted, heartbeatAnswer, rejected } from "./messages.js";
 const at = { from: 2, to: 1, term: 1 };
 
 describe("entries that only the disk has", () => {
-  const options = { cacheBytesMax: 1, appendBytesMax: 60, preVote: false };
+  const options = { maxCacheBytes: 1, maxAppendBytes: 60, preVote: false };
 
   /** A leader that has restarted with a log of four: none of it is in memory. */
   function restarted(): TestReplica {
@@ -67,7 +67,7 @@ describe("entries that only the disk has", () => {
   });
 
   it("follow those from memory without a gap", () => {
-    const cluster = new TestCluster(3, { ...options, entryBytesMax: 60, uncommittedBytesMax: 10_000 });
+    const cluster = new TestCluster(3, { ...options, maxEntryBytes: 60, maxUncommittedBytes: 10_000 });
     cluster.elect(1);
     cluster.cut(3);
     for (let i = 0; i < 30; i++) cluster.run(1, { proposals: [bytes(`${i}`)] });

@@ -15,7 +15,7 @@ import {
   vote,
 } from "./messages.js";
 
-const options = { leaseReads: true, clockDriftMax: 0.1 };
+const options = { leaseReads: true, maxClockDrift: 0.1 };
 /** (10 ticks - 1) * (1 - 0.1) */
 const leaseTicks = 8.1;
 const read = (id: number) => ({ id, lease: true });

@@ -26,7 +26,7 @@ describe("the shield that a lease rests on", () => {
   });
 
   it("keeps a paused leader's lease true though messages between its followers are late", () => {
-    const cluster = new TestCluster(3, { leaseReads: true, clockDriftMax: 0.1 });
+    const cluster = new TestCluster(3, { leaseReads: true, maxClockDrift: 0.1 });
     const [a, b, c] = [cluster.at(1), cluster.at(2), cluster.at(3)];
     cluster.tick(15);
     expect(a.status).toMatchObject({ role: "leader", currentTerm: 1 });
@@ -67,8 +67,8 @@ describe("the shield that a lease rests on", () => {
     expect(c.status.role).not.toBe("leader");
   });
 
-  it.each([0, 0.1])("lasts longer than the lease though the follower read the heartbeat late, with a drift of %d", (clockDriftMax) => {
-    const cluster = new TestCluster(3, { leaseReads: true, clockDriftMax });
+  it.each([0, 0.1])("lasts longer than the lease though the follower read the heartbeat late, with a drift of %d", (maxClockDrift) => {
+    const cluster = new TestCluster(3, { leaseReads: true, maxClockDrift });
     const [a, b] = [cluster.at(1), cluster.at(2)];
     cluster.tick(20);
     expect(a.status.role).toBe("leader");

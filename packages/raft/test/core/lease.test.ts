@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Lease } from "../../src/core/lease.js";
 
 describe("Lease", () => {
-  it("lasts (electionTicks - 1) * (1 - clockDriftMax) from when the latest confirmed round was sent", () => {
+  it("lasts (electionTicks - 1) * (1 - maxClockDrift) from when the latest confirmed round was sent", () => {
     for (const [electionTicks, drift] of [
       [10, 0],
       [10, 0.1],

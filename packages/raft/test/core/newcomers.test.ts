@@ -6,7 +6,7 @@ const newcomer = { votelessUntil: Number.MAX_SAFE_INTEGER };
 
 /** Node 1 has gone on alone. Nodes 2 and 3, voters once, join again with empty disks, and get the log up to where they still were. */
 function rejoined(): TestCluster {
-  const made = new TestCluster(group([1]), { appendBytesMax: 1 });
+  const made = new TestCluster(group([1]), { maxAppendBytes: 1 });
   made.elect(1);
   for (const id of [2, 3]) {
     made.join(id);

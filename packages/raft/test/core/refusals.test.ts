@@ -1,10 +1,10 @@
 import { describe, expect, it } from "vitest";
 import {
   type ChangeRefusal,
-  configurationChangesMax,
-  configurationMembersMax,
   leaveJointChange,
   type MemberChange,
+  maxConfigurationChanges,
+  maxConfigurationMembers,
 } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { leading } from "./leading.js";
@@ -44,14 +44,14 @@ describe("proposals", () => {
   });
 
   it("entryTooLarge: what comes before it is taken, what comes after it is not", () => {
-    const replica = leader({ entryBytesMax: 3 });
+    const replica = leader({ maxEntryBytes: 3 });
     replica.step({ proposals: [bytes("abc"), bytes("abcd"), bytes("a")] });
     expect(replica.proposed).toEqual({ count: 1, firstIndex: 2, term: 1, refusal: "entryTooLarge" });
     expect(replica.traced("proposalsDropped")).toMatchObject([{ refusal: "entryTooLarge", count: 2 }]);
   });
 
   it("tooManyUncommittedBytes: within one step and over several; commits make room again", () => {
-    const replica = leader({ entryBytesMax: 100, uncommittedBytesMax: 3 * cost });
+    const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 3 * cost });
     replica.step({ proposals: [bytes(""), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 2, refusal: null });
     replica.step({ proposals: [bytes(""), bytes("")] });
@@ -63,13 +63,13 @@ describe("proposals", () => {
   });
 
   it("tooManyUncommittedBytes: an entry above the limit is taken when nothing else waits", () => {
-    const replica = leader({ entryBytesMax: 100, uncommittedBytesMax: 100 });
+    const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 100 });
     replica.step({ proposals: [new Uint8Array(100), bytes("")] });
     expect(replica.proposed).toMatchObject({ count: 1, refusal: "tooManyUncommittedBytes" });
   });
 
   it("tooManyUncommittedBytes: what earlier leaders left counts, and its commit makes no more room than it took", () => {
-    const replica = new TestReplica(1, { options: { preVote: false, entryBytesMax: 100, uncommittedBytesMax: 6 * cost } });
+    const replica = new TestReplica(1, { options: { preVote: false, maxEntryBytes: 100, maxUncommittedBytes: 6 * cost } });
     const entries = [1, 2, 3].map((index) => ({ index, term: 1, kind: "command" as const, data: bytes("") }));
     replica.answer({ type: "AppendEntries", group: 0, ...at, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0 });
     replica.step({ ticks: 11 });
@@ -86,7 +86,7 @@ describe("proposals", () => {
   });
 
   it("tooManyUncommittedBytes: a leader that leads again begins with what is in its log", () => {
-    const replica = leader({ entryBytesMax: 100, uncommittedBytesMax: 4 * cost });
+    const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 4 * cost });
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
     replica.answer(heartbeatAnswer({ ...at, term: 2 }));
     replica.step({ ticks: 11 });
@@ -101,7 +101,7 @@ describe("proposals", () => {
 describe("changes of the membership", () => {
   const step = (nodeId: number, type: MemberChange["type"] = "addLearner"): MemberChange => ({ type, nodeId });
   const joint = group([1, 2, 3], { votersOutgoing: [1, 2] });
-  const full = group([1, 2, 3], { learners: Array.from({ length: configurationMembersMax - 3 }, (_, at) => at + 4) });
+  const full = group([1, 2, 3], { learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, at) => at + 4) });
   const cases: [ChangeRefusal, Parameters<typeof tryChange>[1], typeof joint?][] = [
     ["alreadyJoint", change("l9"), joint],
     ["alreadyJoint", change("l9", "explicit"), joint],
@@ -109,7 +109,7 @@ describe("changes of the membership", () => {
     ["noVotersLeft", change("r1"), group([1])],
     ["noVotersLeft", change("r1 r2 r3")],
     ["tooManyMembers", change("l2000"), full],
-    ["tooManyChanges", { transition: "auto", changes: Array.from({ length: configurationChangesMax + 1 }, () => step(4)) }],
+    ["tooManyChanges", { transition: "auto", changes: Array.from({ length: maxConfigurationChanges + 1 }, () => step(4)) }],
     ["contextTooLong", { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] }],
     ["invalidNodeId", { transition: "auto", changes: [step(-1)] }],
     ["invalidNodeId", { transition: "auto", changes: [step(2 ** 53)] }],

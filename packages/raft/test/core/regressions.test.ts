@@ -78,7 +78,7 @@ describe("bugs of others", () => {
 
   it("databendlabs/openraft#1810: one follower that never answers holds up neither the leader nor another follower", () => {
     // There, its RPC was awaited. Here nothing is: what it is sent is bounded, and then it is left alone.
-    const replica = leading({ options: { inflightCountMax: 4 } });
+    const replica = leading({ options: { maxInflightMessages: 4 } });
     for (const from of [2, 3]) replica.receive(accepted({ from, to: 1, term: 1 }, 1));
     let sent = 0;
     for (let index = 2; index <= 100; index++) {
@@ -192,7 +192,7 @@ describe("bugs of others", () => {
 
   it("cockroachdb/cockroach#90314, out of memory: what is on its way to a follower is bounded in bytes, not only in messages", () => {
     const mebibyte = 1024 * 1024;
-    const replica = leading({ options: { inflightCountMax: 128, inflightBytesMax: 4 * mebibyte, appendBytesMax: mebibyte } });
+    const replica = leading({ options: { maxInflightMessages: 128, maxInflightBytes: 4 * mebibyte, maxAppendBytes: mebibyte } });
     replica.receive(accepted({ from: 2, to: 1, term: 1 }, 1));
     const data = new Uint8Array(mebibyte - 16);
     let bytesSent = 0;

@@ -40,7 +40,7 @@ describe("replication", () => {
 
   it("never commits an entry of an earlier term by counting (Raft §5.4.2, figure 8)", () => {
     // One entry per message, so that the old entry reaches a majority before the new term's no-op does.
-    const cluster = new TestCluster(5, { appendBytesMax: 1, preVote: false, checkQuorum: false });
+    const cluster = new TestCluster(5, { maxAppendBytes: 1, preVote: false, checkQuorum: false });
     cluster.elect(1);
     cluster.cut(1, 2);
     cluster.run(1, { proposals: [bytes("old")] });
@@ -97,7 +97,7 @@ describe("replication", () => {
   });
 
   it("feeds a slow follower from storage when the cache has moved on", () => {
-    const cluster = new TestCluster(3, { cacheBytesMax: 10, appendBytesMax: 20, entryBytesMax: 100, uncommittedBytesMax: 1000 });
+    const cluster = new TestCluster(3, { maxCacheBytes: 10, maxAppendBytes: 20, maxEntryBytes: 100, maxUncommittedBytes: 1000 });
     cluster.elect(1);
     cluster.cut(3);
     for (let i = 0; i < 20; i++) cluster.run(1, { proposals: [bytes(`entry ${i}`)] });
@@ -132,7 +132,7 @@ describe("replication", () => {
   });
 
   it("refuses proposals over the limits, in order, and says why", () => {
-    const cluster = new TestCluster(3, { entryBytesMax: 4, uncommittedBytesMax: 2 * 256 + 6 });
+    const cluster = new TestCluster(3, { maxEntryBytes: 4, maxUncommittedBytes: 2 * 256 + 6 });
     expect(cluster.at(1).core.step({ proposals: [bytes("a")] }).proposed).toMatchObject({ count: 0, refusal: "notLeader" });
     const leader = cluster.elect(1);
     expect(leader.core.step({ proposals: [bytes("abcde")] }).proposed).toMatchObject({ count: 0, refusal: "entryTooLarge" });

@@ -158,13 +158,13 @@ describe("thesis §6.4, read-only queries", () => {
   });
 
   it("reads over the limit are refused at once, one's own and a follower's", () => {
-    const replica = leader({ pendingReadsMax: 2 });
+    const replica = leader({ maxPendingReads: 2 });
     const asked: Message = { type: "ReadIndex", group: 0, ...at, requestId: 9, lease: false };
     const said = replica.step({ reads: [read(1), read(2), read(3)] });
     expect(replica.reads).toEqual([{ id: 3, index: null, refusal: "tooManyReads" }]);
     expect(only("Heartbeat", said)).toHaveLength(2);
     expect(only("ReadIndexResponse", replica.receive(asked))).toMatchObject([{ requestId: 9, index: 0, refusal: "tooManyReads" }]);
-    const early = leading({ options: { pendingReadsMax: 1 } });
+    const early = leading({ options: { maxPendingReads: 1 } });
     early.step({ reads: [read(1), read(2)] });
     expect(early.reads).toEqual([{ id: 2, index: null, refusal: "tooManyReads" }]);
   });

@@ -104,8 +104,8 @@ describe("what a step has the state machine apply", () => {
     expect(replica.applying).toMatchObject({ from: 2, to: 4 });
   });
 
-  it("what is in memory as entries, up to applyBytesMax and at least one; what only the disk has as a range", () => {
-    const replica = new TestReplica(1, { log: [1, 1], options: { applyBytesMax: 50 } });
+  it("what is in memory as entries, up to maxApplyBytes and at least one; what only the disk has as a range", () => {
+    const replica = new TestReplica(1, { log: [1, 1], options: { maxApplyBytes: 50 } });
     replica.holdApply = true;
     replica.answer(append(at, [2, 1], [1, 1, 1, 1], 6));
     expect(replica.applying).toEqual({ from: 1, to: 2, entries: null, hasNext: false });

@@ -30,7 +30,7 @@ describe("a node and its peers", () => {
     log.hardState = { currentTerm: 1, votedFor: 0, commitIndex: 20 };
     machine.applying.isOpen = false;
     // A restart: all twenty come from storage, two at a time, and the leader has compacted far beyond them.
-    const lonely = await openLonely({ log, snapshots, machine }, { applyBytesMax: 20 });
+    const lonely = await openLonely({ log, snapshots, machine }, { maxApplyBytes: 20 });
     await lonely.pass(5);
     const taken = lonely.receiver.receiveSnapshot(2, offer(50), oneChunk(50));
     await lonely.pass(5);

@@ -9,7 +9,7 @@ import { Violation } from "../property/violation.js";
 import type { Victim } from "./plausible.js";
 
 /** How many real messages are kept for replays. */
-const rememberedMax = 400;
+const maxRemembered = 400;
 
 /** A working group that is shot at. */
 export class Siege {
@@ -72,7 +72,7 @@ export class BesiegedCluster extends SimulatedCluster {
       return;
     }
     // Old ones give way to new ones, at places that go round.
-    if (message.type !== "InstallSnapshot") this.remembered[this.#remember++ % rememberedMax] = message;
+    if (message.type !== "InstallSnapshot") this.remembered[this.#remember++ % maxRemembered] = message;
     super.send(message, data);
   }
 

@@ -6,8 +6,8 @@ import { entries } from "./entries.js";
 const empty: LogStart = { compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }], commitIndex: 0, appliedIndex: 0 };
 
 /** A log that holds entries of `terms`, none of them written. */
-function logOf(terms: readonly number[], start: LogStart = empty, cacheBytesMax = 1_000_000): RaftLog {
-  const log = new RaftLog(start, cacheBytesMax);
+function logOf(terms: readonly number[], start: LogStart = empty, maxCacheBytes = 1_000_000): RaftLog {
+  const log = new RaftLog(start, maxCacheBytes);
   for (const entry of entries(start.lastIndex + 1, terms)) log.append([entry]);
   return log;
 }

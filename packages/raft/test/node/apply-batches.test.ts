@@ -2,7 +2,7 @@ import type { Scheduler } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { Group, set } from "./group.js";
 
-const commandsMax = 1_024;
+const maxCommands = 1_024;
 const microsecondsEach = 10;
 
 /** Tells of each turn when it begins. */
@@ -21,7 +21,7 @@ describe("many small commands that are committed at once", () => {
     const turns: number[] = [0];
     const group = await Group.open({
       voters: [1],
-      options: { queuedProposalsMax: 100_000 },
+      options: { maxQueuedProposals: 100_000 },
       ports: (_id, { clock, scheduler, stateMachine }) => ({
         clock: { now: () => clock.now() + busyMs, wallTime: () => clock.wallTime() },
         scheduler: watched(scheduler, () => turns.push(0)),
@@ -37,12 +37,12 @@ describe("many small commands that are committed at once", () => {
     const leader = await group.elect(1);
     await group.write(leader, 20_000);
     expect(turns.reduce((sum, count) => sum + count)).toBe(20_000);
-    expect(Math.max(...turns)).toBeLessThanOrEqual(2 * commandsMax);
+    expect(Math.max(...turns)).toBeLessThanOrEqual(2 * maxCommands);
     await group.close();
   });
 
   it("are given to the state machine in parts after a restart as well", async () => {
-    const group = await Group.open({ voters: [1], options: { queuedProposalsMax: 100_000 } });
+    const group = await Group.open({ voters: [1], options: { maxQueuedProposals: 100_000 } });
     const before = await group.elect(1);
     await group.write(before, 10_000);
     await before.crash();
@@ -56,7 +56,7 @@ describe("many small commands that are committed at once", () => {
       },
     }));
     await group.until(() => group.member(1).machine.get("key 9999") !== null);
-    expect(Math.max(...batches)).toBeLessThanOrEqual(commandsMax);
+    expect(Math.max(...batches)).toBeLessThanOrEqual(maxCommands);
     await group.close();
   });
 

@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { Group, Member, outcomeOf, set } from "./group.js";
 
 /** A group whose leader's disk takes 50 ms for a write, and the others' no time. */
-async function slowLeader(applyAheadBytesMax: number): Promise<{ group: Group; leader: Member }> {
-  const group = new Group({ options: { applyAheadBytesMax, tailEntries: 0 } });
+async function slowLeader(maxApplyAheadBytes: number): Promise<{ group: Group; leader: Member }> {
+  const group = new Group({ options: { maxApplyAheadBytes, tailEntries: 0 } });
   group.members.set(1, new Member(1, group.time, group.hub, 50, 0));
   for (const id of [1, 2, 3]) await group.start(id);
   return { group, leader: await group.elect() };

@@ -3,7 +3,7 @@ import { Group, outcomeOf, set } from "./group.js";
 
 describe("a leader that is deposed while commands wait in its log", () => {
   it("takes new ones as soon as it follows another; the old hear that they failed when others stand in their place", async () => {
-    const group = await Group.open({ options: { queuedProposalsMax: 10, requestTimeoutMs: 10_000 } });
+    const group = await Group.open({ options: { maxQueuedProposals: 10, requestTimeoutMs: 10_000 } });
     const old = await group.elect(1);
     group.hub.isolate(1);
     const lost: Promise<unknown>[] = [];

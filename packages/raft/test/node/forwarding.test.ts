@@ -79,7 +79,7 @@ describe("what the leader refuses", () => {
   it("comes back with the leader's reason, and what it took before stands", async () => {
     const group = new Group({ voters: [1, 2] });
     // A command costs 256 bytes beside its data.
-    await group.start(1, { entryBytesMax: 100, uncommittedBytesMax: 800 });
+    await group.start(1, { maxEntryBytes: 100, maxUncommittedBytes: 800 });
     await group.start(2);
     await group.elect(1);
     const { node } = group.member(2);
@@ -112,7 +112,7 @@ describe("what the leader refuses", () => {
 
   it("is BUSY while more waits for its turn than its queue takes", async () => {
     const group = new Group({});
-    await group.start(1, { queuedProposalsMax: 10 });
+    await group.start(1, { maxQueuedProposals: 10 });
     await group.start(2);
     await group.start(3);
     await group.elect(1);
@@ -301,7 +301,7 @@ describe("a proposal that the next leader overtakes", () => {
 
 describe("the queue of forwarded proposals", () => {
   it("is bounded, and what has settled makes room again", async () => {
-    const { group, leader, heartbeat } = await ledByTest({ queuedProposalsMax: 10, requestTimeoutMs: 50 });
+    const { group, leader, heartbeat } = await ledByTest({ maxQueuedProposals: 10, requestTimeoutMs: 50 });
     const { node } = group.member(1);
     const asked = Array.from({ length: 10 }, (_, at) => outcomeOf(node.propose(set(`${at}`))));
     expect(await outcomeOf(node.propose(set("one too many")))).toMatchObject({ code: "OCTOPII_RAFT_BUSY", outcome: "failed" });
@@ -336,7 +336,7 @@ describe("the queue of forwarded proposals", () => {
   });
 
   it("go to the leader as far as the way there has room, and the rest when it has answered", async () => {
-    const { group, leader } = await ledByTest({ inflightBytesMax: 50_000, appendBytesMax: 20_000, entryBytesMax: 20_000 });
+    const { group, leader } = await ledByTest({ maxInflightBytes: 50_000, maxAppendBytes: 20_000, maxEntryBytes: 20_000 });
     const { node } = group.member(1);
     const refused: unknown[] = [];
     for (let i = 0; i < 20; i++) node.propose(new Uint8Array(10_000)).catch((error: unknown) => refused.push(error));
@@ -354,7 +354,7 @@ describe("the queue of forwarded proposals", () => {
   });
 
   it("do not hold up others for long when they are lost on the way", async () => {
-    const { group, leader, heartbeat } = await ledByTest({ inflightBytesMax: 10_000 });
+    const { group, leader, heartbeat } = await ledByTest({ maxInflightBytes: 10_000 });
     const { node } = group.member(1);
     const lost = outcomeOf(node.propose(new Uint8Array(10_000)));
     await group.pass(2);
@@ -374,7 +374,7 @@ describe("the queue of forwarded proposals", () => {
   it("are refused beyond the limit where this node's state machine hangs, though the leader has them all committed", async () => {
     let hangs = false;
     const group = await Group.open({
-      options: { queuedProposalsMax: 100 },
+      options: { maxQueuedProposals: 100 },
       ports: (_id, { stateMachine }) => ({
         stateMachine: { apply: (commands) => (hangs ? new Promise(() => undefined) : stateMachine.apply(commands)) },
       }),

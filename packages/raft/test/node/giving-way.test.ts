@@ -60,7 +60,7 @@ describe("where every port is done at once, timers and messages get their turns"
   });
 
   it("while a long log is applied from storage", async () => {
-    const group = await Group.open({ voters: [1], options: { queuedProposalsMax: 100_000 } });
+    const group = await Group.open({ voters: [1], options: { maxQueuedProposals: 100_000 } });
     const member = await group.elect(1);
     await group.write(member, 10_000);
     await member.crash();

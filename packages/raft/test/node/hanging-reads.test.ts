@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { Group } from "./group.js";
 
 it("a read of the leader's log that never returns does not shut out the follower that it was for", async () => {
-  const group = await Group.open({ writeMs: 1, options: { cacheBytesMax: 1 } });
+  const group = await Group.open({ writeMs: 1, options: { maxCacheBytes: 1 } });
   const leader = await group.elect(1);
   await group.member(3).crash();
   await group.write(leader, 50);

@@ -66,9 +66,9 @@ async function staleRead(group: Group, old: Member): Promise<boolean> {
 
 describe("a lease ends before the shield of a follower that paused does", () => {
   it.each([
-    { clockDriftMax: 0, electionTicks: 10, pauses: false },
-    { clockDriftMax: 0, electionTicks: 10, pauses: true },
-    { clockDriftMax: 0.1, electionTicks: 5, pauses: true },
+    { maxClockDrift: 0, electionTicks: 10, pauses: false },
+    { maxClockDrift: 0, electionTicks: 10, pauses: true },
+    { maxClockDrift: 0.1, electionTicks: 5, pauses: true },
   ])("with $electionTicks ticks and a drift of $clockDriftMax, paused: $pauses", async ({ pauses, ...options }) => {
     const stale: number[] = [];
     for (let offset = 0; offset < 20; offset++) {

@@ -63,7 +63,7 @@ describe("appends that come while storage is busy", () => {
   });
 
   it("are not asked back of storage for a follower before it has them", async () => {
-    const group = await Group.open({ writeMs: 5, options: { cacheBytesMax: 1 } });
+    const group = await Group.open({ writeMs: 5, options: { maxCacheBytes: 1 } });
     const { node, log } = await group.elect();
     const beyond: number[] = [];
     const read = log.read.bind(log);

@@ -89,7 +89,7 @@ describe("what the types forbid", () => {
   });
 
   it("fractions of what can only be counted are refused, and of time are not", () => {
-    const whole = ["queuedProposalsMax", "inboxMessagesMax", "snapshotEntries", "snapshotBytes", "tailEntries", "catchUpRounds"];
+    const whole = ["maxQueuedProposals", "maxInboxMessages", "snapshotEntries", "snapshotBytes", "tailEntries", "catchUpRounds"];
     for (const name of whole) expect(() => resolveRaftNodeOptions({ [name]: 10.5 })).toThrow(`${name} must be a whole number`);
     for (const name of ["tickMs", "requestTimeoutMs", "snapshotStallMs"])
       expect(resolveRaftNodeOptions({ [name]: 10.5 })).toMatchObject({ [name]: 10.5 });

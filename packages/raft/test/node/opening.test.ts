@@ -181,7 +181,7 @@ it("tells how far the state machine is while it is still taking in what the log 
         applied.push(() => resolve(commands.map(() => null)));
       }),
   };
-  await group.start(1, { applyBytesMax: 1 }, () => ({ stateMachine }));
+  await group.start(1, { maxApplyBytes: 1 }, () => ({ stateMachine }));
   const { node } = group.member(1);
   const seen: number[] = [];
   for (let at = 0; at < 5; at++) {

@@ -61,9 +61,9 @@ describe("commands that are passed on", () => {
 
   it("take nobody else's down when one is over the leader's limit", async () => {
     const group = new Group({});
-    await group.start(1, { entryBytesMax: 64 });
-    await group.start(2, { entryBytesMax: 1_024 });
-    await group.start(3, { entryBytesMax: 64 });
+    await group.start(1, { maxEntryBytes: 64 });
+    await group.start(2, { maxEntryBytes: 1_024 });
+    await group.start(3, { maxEntryBytes: 64 });
     await group.elect(1);
     const large = outcomeOf(group.member(2).node.propose(set("large", "x".repeat(500))));
     const small = outcomeOf(group.member(3).node.propose(set("small")));
@@ -107,7 +107,7 @@ describe("messages that have no effect", () => {
   });
 
   it("are counted where too many wait", async () => {
-    const group = await Group.open({ options: { inboxMessagesMax: 8 } });
+    const group = await Group.open({ options: { maxInboxMessages: 8 } });
     const leader = await group.elect(1);
     const term = leader.node.status().currentTerm;
     const heartbeat: Message = { type: "HeartbeatResponse", group: 0, from: 2, to: 1, term, readRound: 2 ** 40 };

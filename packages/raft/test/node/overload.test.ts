@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Group, type Member, outcomeOf, set } from "./group.js";
 
 /** Room for thirty commands. */
-const open = (): Promise<Group> => Group.open({ writeMs: 5, options: { uncommittedBytesMax: 8_400, entryBytesMax: 2_000 } });
+const open = (): Promise<Group> => Group.open({ writeMs: 5, options: { maxUncommittedBytes: 8_400, maxEntryBytes: 2_000 } });
 
 /** Has so many callers on each member propose one command after the other, or two milliseconds after a refusal. */
 async function overload(
@@ -85,7 +85,7 @@ describe("a leader that is asked for more than it has room for", () => {
   });
 
   it("tells of what it refuses before its turn, too", async () => {
-    const group = await Group.open({ options: { queuedProposalsMax: 1, entryBytesMax: 100 } });
+    const group = await Group.open({ options: { maxQueuedProposals: 1, maxEntryBytes: 100 } });
     const { node, events } = await group.elect();
     await group.settled(Promise.allSettled([set("a"), set("b"), new Uint8Array(101)].map((command) => node.propose(command))));
     expect(events.filter(({ type }) => type === "proposalsDropped")).toMatchObject([{ refusal: "busy" }, { refusal: "entryTooLarge" }]);

@@ -84,7 +84,7 @@ describe("a group that has nothing to do", () => {
   });
 
   it("gives a call its whole time, however long ago another was refused", async () => {
-    const group = await quiescent({ entryBytesMax: 100 });
+    const group = await quiescent({ maxEntryBytes: 100 });
     const { node } = group.member(1);
     await outcomeOf(node.propose(new Uint8Array(101)));
     group.time.advance(5_000);

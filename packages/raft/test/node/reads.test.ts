@@ -96,11 +96,11 @@ describe("readIndex (thesis §6.4)", () => {
     await group.close();
   });
 
-  it.each([1, 2])("over pendingReadsMax is BUSY, and those before it go on (asked on node %i, 1 leads)", async (on) => {
-    const group = new Group({ options: { pendingReadsMax: 4 } });
+  it.each([1, 2])("over maxPendingReads is BUSY, and those before it go on (asked on node %i, 1 leads)", async (on) => {
+    const group = new Group({ options: { maxPendingReads: 4 } });
     // A follower that would take more than its leader does.
     await group.start(1);
-    await group.start(2, { pendingReadsMax: 6 });
+    await group.start(2, { maxPendingReads: 6 });
     await group.start(3);
     await group.elect(1);
     const { node } = group.member(on);
@@ -120,7 +120,7 @@ describe("readIndex (thesis §6.4)", () => {
   });
 
   it("that its caller waits for no longer makes room for another", async () => {
-    const group = await Group.open({ options: { pendingReadsMax: 2 } });
+    const group = await Group.open({ options: { maxPendingReads: 2 } });
     await group.elect(1);
     const { node } = group.member(2);
     for (let round = 0; round < 3; round++) {
@@ -134,7 +134,7 @@ describe("readIndex (thesis §6.4)", () => {
   });
 
   it("of a learner whose leader was out of reach is forgotten with that leader, and bars the way for none", async () => {
-    const group = await Group.open({ options: { pendingReadsMax: 3 } });
+    const group = await Group.open({ options: { maxPendingReads: 3 } });
     const leader = await group.elect(1);
     const { node } = await group.start(4);
     await group.settled(leader.node.addLearner(4));
@@ -221,8 +221,8 @@ describe("readIndex (thesis §6.4)", () => {
 });
 
 describe("a flood of messages", () => {
-  it("is bounded by inboxMessagesMax: what is beyond it is lost, and nothing else", async () => {
-    const group = new Group({ options: { inboxMessagesMax: 10 } });
+  it("is bounded by maxInboxMessages: what is beyond it is lost, and nothing else", async () => {
+    const group = new Group({ options: { maxInboxMessages: 10 } });
     for (const id of [1, 2, 3]) await group.start(id);
     const leader = await group.elect(1);
     const stranger = group.hub.connect(2);

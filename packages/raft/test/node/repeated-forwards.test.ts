@@ -45,7 +45,7 @@ describe("proposals that were passed on, and that the network repeats", () => {
   });
 
   it("are never said to have failed when the first copy was taken, and the second has no room", async () => {
-    const { group, applied } = await open({ uncommittedBytesMax: 1024, entryBytesMax: 1024 });
+    const { group, applied } = await open({ maxUncommittedBytes: 1024, maxEntryBytes: 1024 });
     const outcome = await group.settled(outcomeOf(group.member(2).node.propose(set("a", "x".repeat(600)))));
     await group.pass(50);
     expect(outcome).toBeNull();

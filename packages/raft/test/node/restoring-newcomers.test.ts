@@ -70,7 +70,7 @@ describe("a newcomer that is sent the log", () => {
   });
 
   it.each([3, 4])("is waited for while it works, at what came meanwhile too, whether it once voted or not: node %d", async (id) => {
-    const group = await Group.open({ options: { applyBytesMax: 1, requestTimeoutMs: 200 } });
+    const group = await Group.open({ options: { maxApplyBytes: 1, requestTimeoutMs: 200 } });
     const leader = await group.elect();
     await group.member(3).crash();
     await group.write(leader, 40);
@@ -119,7 +119,7 @@ describe("a newcomer that is sent the log", () => {
   });
 
   it("is given up if it crashes at the same place again and again", async () => {
-    const group = await Group.open({ options: { applyBytesMax: 1, catchUpRounds: 2, requestTimeoutMs: 200 } });
+    const group = await Group.open({ options: { maxApplyBytes: 1, catchUpRounds: 2, requestTimeoutMs: 200 } });
     const leader = await group.elect();
     await group.write(leader, 30);
     const added = outcomeOf(leader.node.addVoter(4));

@@ -93,14 +93,14 @@ describe("a snapshot that breaks off", () => {
         await group.settled(group.member(1).node.snapshot());
       }
     };
-    await expect(catchUp(100, { meanwhile, catchUpBytesMax: 0, catchUpRounds: 4 })).rejects.toMatchObject({
+    await expect(catchUp(100, { meanwhile, maxCatchUpBytes: 0, catchUpRounds: 4 })).rejects.toMatchObject({
       code: "OCTOPII_RAFT_CATCH_UP_FAILED",
     });
   });
 
   it("ends it as well if whole ones arrive, each too late", async () => {
     const group: Group = await Group.open({
-      options: { tailEntries: 0, snapshotEntries: 2, catchUpBytesMax: 0, catchUpRounds: 3 },
+      options: { tailEntries: 0, snapshotEntries: 2, maxCatchUpBytes: 0, catchUpRounds: 3 },
       ports: (_id, { network, scheduler }) => ({
         network: {
           ...network,
@@ -116,6 +116,6 @@ describe("a snapshot that breaks off", () => {
       await group.write(leader, 1);
       await group.pass(10);
     }
-    expect(await group.settled(added, 1)).toMatchObject({ message: expect.stringContaining("catchUpBytesMax") });
+    expect(await group.settled(added, 1)).toMatchObject({ message: expect.stringContaining("maxCatchUpBytes") });
   });
 });

@@ -5,7 +5,7 @@ import { RetainedLog } from "../../src/node/snapshots/retained-log.js";
 /** A log of which each entry has a byte, with snapshots at 100 and 200; follower 2 is sent the first of them. */
 function lab(): { retained: RetainedLog; time: ReturnType<typeof createManualTime> } {
   const time = createManualTime();
-  const retained = new RetainedLog(time.clock, undefined, { bytesMax: 150, stallMs: 1_000 }, 0);
+  const retained = new RetainedLog(time.clock, undefined, { maxBytes: 150, stallMs: 1_000 }, 0);
   retained.applied(100);
   retained.snapshotAt(100);
   retained.hold(2, 100);

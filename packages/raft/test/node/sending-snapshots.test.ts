@@ -82,7 +82,7 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
 
   it("keeps no older snapshots, whether its own or the leader's", async () => {
     // It is to need a snapshot each time.
-    const { group, leader, behind } = await leftBehind({ options: { catchUpBytesMax: 0 } });
+    const { group, leader, behind } = await leftBehind({ options: { maxCatchUpBytes: 0 } });
     for (let round = 0; round < 3; round++) {
       await group.start(3);
       await group.until(() => behind.count("restored") === round + 1);

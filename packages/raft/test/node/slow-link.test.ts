@@ -3,7 +3,7 @@ import type { Message, PeerReceiver } from "../../src/index.js";
 import { type ChangePorts, Group, set } from "./group.js";
 
 const bytesPerMs = 1_250;
-const queuedBytesMax = 400_000;
+const maxQueuedBytes = 400_000;
 
 const sizeOf = (message: Message): number =>
   message.type === "AppendEntries" ? message.entries.reduce((bytes, { data }) => bytes + data.length, 100) : 0;
@@ -16,7 +16,7 @@ const slowLink =
     let freeAt = 0;
     const sendData = (message: Message): void => {
       const size = sizeOf(message);
-      if (Math.max(0, freeAt - clock.now()) * bytesPerMs + size > queuedBytesMax) return receiver?.unreachable(3);
+      if (Math.max(0, freeAt - clock.now()) * bytesPerMs + size > maxQueuedBytes) return receiver?.unreachable(3);
       carried.bytes += size;
       freeAt = Math.max(freeAt, clock.now()) + size / bytesPerMs;
       scheduler.setTimer(Math.ceil(freeAt - clock.now()), () => network.send(3, [message]));
@@ -44,7 +44,7 @@ describe("a slow link", () => {
   it("carries what a follower lacks once, and not again with each heartbeat that it answers meanwhile", async () => {
     const carried = { bytes: 0 };
     const group = await Group.open({
-      options: { appendBytesMax: 100_000, inflightBytesMax: 300_000 },
+      options: { maxAppendBytes: 100_000, maxInflightBytes: 300_000 },
       ports: (id, ports) => (id === 1 ? slowLink(carried)(ports) : {}),
     });
     const leader = await group.elect(1);

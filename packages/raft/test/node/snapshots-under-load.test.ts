@@ -73,10 +73,10 @@ describe("a follower that is sent a snapshot while there is load", () => {
     await group.close();
   });
 
-  it("cannot hold more of the log than catchUpBytesMax", async () => {
+  it("cannot hold more of the log than maxCatchUpBytes", async () => {
     const { logger, warnings } = keepingLogger();
     const { group, leader } = await busyGroup(
-      { catchUpBytesMax: 20_000 },
+      { maxCatchUpBytes: 20_000 },
       { ports: (_, { network, scheduler }) => ({ logger, network: slowFor(network, scheduler, 1_000) }) },
     );
     void outcomeOf(leader.node.addLearner(4));
@@ -89,7 +89,7 @@ describe("a follower that is sent a snapshot while there is load", () => {
     expect(most).toBeGreaterThan(50);
     expect(most).toBeLessThan(200);
     expect(held(leader)).toBeLessThanOrEqual(5);
-    expect(warnings).toMatchObject([{ fields: { peer: 4 }, message: expect.stringContaining("raise catchUpBytesMax") }]);
+    expect(warnings).toMatchObject([{ fields: { peer: 4 }, message: expect.stringContaining("raise maxCatchUpBytes") }]);
     await group.close();
   });
 

@@ -106,7 +106,7 @@ describe("storage that fails (RULE 4)", () => {
   });
 
   it("while entries are read for a follower stops the node", async () => {
-    const group = await Group.open({ options: { cacheBytesMax: 1 } });
+    const group = await Group.open({ options: { maxCacheBytes: 1 } });
     const leader = await group.elect(1);
     await group.member(3).crash();
     await group.write(leader, 5);
@@ -239,7 +239,7 @@ describe("close", () => {
     let end = (): void => undefined;
     const group = await Group.open({
       voters: [1],
-      options: { applyBytesMax: 1 },
+      options: { maxApplyBytes: 1 },
       ports: () => ({
         stateMachine: {
           apply: async (commands) => {
@@ -316,7 +316,7 @@ describe("close", () => {
 });
 
 it("gives its state machine no further batch of a long range once it has stopped", async () => {
-  const group = await Group.open({ voters: [1], options: { applyBytesMax: 1 } });
+  const group = await Group.open({ voters: [1], options: { maxApplyBytes: 1 } });
   const member = await group.elect();
   await group.write(member, 50);
   await member.crash();

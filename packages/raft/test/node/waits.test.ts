@@ -196,8 +196,8 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
 });
 
 describe("calls that wait", () => {
-  it("are bounded by queuedProposalsMax, of each kind, and what has settled makes room", async () => {
-    const group = await Group.open({ options: { checkQuorum: false, queuedProposalsMax: 5 } });
+  it("are bounded by maxQueuedProposals, of each kind, and what has settled makes room", async () => {
+    const group = await Group.open({ options: { checkQuorum: false, maxQueuedProposals: 5 } });
     const { node } = await group.elect(1);
     group.hub.isolate(1);
     const kinds: ((options: WaitOptions) => Promise<unknown>)[] = [

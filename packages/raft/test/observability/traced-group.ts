@@ -41,7 +41,7 @@ export class TracedReplica {
     const { compactedIndex, lastIndex } = durable;
     const log = { compactedIndex, lastIndex, terms: durable.terms(), commitIndex: hardState.commitIndex, appliedIndex: compactedIndex };
     const start = { id: this.id, group: 0, hardState, configuration: this.#configuration, log };
-    const options = { preVote: false, electionTicks: 5, appendBytesMax: 40, traceSteps: true };
+    const options = { preVote: false, electionTicks: 5, maxAppendBytes: 40, traceSteps: true };
     return new RaftCore(start, options, new Seeded(this.id), createStateTrace(this.id, this.#write));
   }
 

@@ -29,7 +29,7 @@ export const readProfile: Profile = {
   voters: [3, 4, 5],
   others: 0,
   actions: 300,
-  options: { checkQuorum: true, leaseReads: true, pendingReadsMax: 100 },
+  options: { checkQuorum: true, leaseReads: true, maxPendingReads: 100 },
 };
 
 /** All of it at once. */

@@ -144,29 +144,29 @@ export class RandomCalls {
 
 /** Three founders and two who may join, with limits so tight that everything happens, on slow disks or quick ones. */
 async function openGroup(random: Seeded): Promise<Group> {
-  const applyMsMax = random.pick([0, 0, 1, 15]);
+  const maxApplyMs = random.pick([0, 0, 1, 15]);
   const preVote = random.chance(0.9);
   const group = await Group.open({
     writeMs: random.pick([0, 0, 1, 4]),
     options: {
       snapshotEntries: random.pick([5, 20, 100_000]),
       tailEntries: random.pick([0, 3, 50]),
-      catchUpBytesMax: random.pick([0, 2_000, 1e9]),
-      cacheBytesMax: random.pick([1, 2_000, 1e8]),
-      applyBytesMax: random.pick([1, 4e6]),
-      appendBytesMax: random.pick([1, 200, 1e6]),
-      eagerAppendsMax: random.pick([1, 4]),
-      inflightCountMax: random.pick([1, 4, 256]),
+      maxCatchUpBytes: random.pick([0, 2_000, 1e9]),
+      maxCacheBytes: random.pick([1, 2_000, 1e8]),
+      maxApplyBytes: random.pick([1, 4e6]),
+      maxAppendBytes: random.pick([1, 200, 1e6]),
+      maxEagerAppends: random.pick([1, 4]),
+      maxInflightMessages: random.pick([1, 4, 256]),
       leaseReads: random.chance(0.3),
       snapshotStallMs: 200,
-      uncommittedBytesMax: random.pick([3_000, 64e6]),
-      entryBytesMax: 1_000,
+      maxUncommittedBytes: random.pick([3_000, 64e6]),
+      maxEntryBytes: 1_000,
       preVote,
       quiesceTicks: preVote ? random.pick([0, 20]) : 0,
-      applyAheadBytesMax: random.pick([0, 5_000]),
+      maxApplyAheadBytes: random.pick([0, 5_000]),
       zones: random.pick([null, null, { 1: "a", 2: "a", 3: "b", 4: "b" }]),
     },
-    ports: (_id, ports) => (applyMsMax === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(applyMsMax)) }),
+    ports: (_id, ports) => (maxApplyMs === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(maxApplyMs)) }),
   });
   await group.start(4);
   await group.start(5);

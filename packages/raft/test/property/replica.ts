@@ -155,7 +155,7 @@ export class SimulatedReplica {
     for (const message of output.messages) this.#send(message);
     for (const { id, index } of output.reads) this.#readable(id, index);
     this.#fetches.push(...output.fetch);
-    if (output.apply !== null) this.#machine.give(output.apply, (this.#options.applyAheadBytesMax ?? 0) > 0);
+    if (output.apply !== null) this.#machine.give(output.apply, (this.#options.maxApplyAheadBytes ?? 0) > 0);
     if (compactTo !== undefined) this.#compact(compactTo);
   }
 

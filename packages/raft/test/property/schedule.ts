@@ -205,23 +205,23 @@ export function drawOptions(random: Seeded, given: RaftCoreOptions): RaftCoreOpt
     checkQuorum,
     electionDelayTicks: random.pick([0, 0, 2]),
     leaseReads: checkQuorum && random.chance(0.5),
-    clockDriftMax: random.pick([0, 0.1, 0.3]),
-    appendBytesMax: random.pick([1, 60, 1000]),
-    inflightCountMax: random.pick([1, 2, 100]),
-    eagerAppendsMax: random.pick([1, 2, 4]),
-    inflightBytesMax: random.pick([1, 100, 10_000]),
-    entryBytesMax: 100,
-    uncommittedBytesMax: random.pick([300, 2000, 100_000]),
-    cacheBytesMax: random.pick([1, 800, 100_000]),
-    applyBytesMax: random.pick([1, 40, 1000]),
-    pendingReadsMax: random.pick([1, 3, 100]),
+    maxClockDrift: random.pick([0, 0.1, 0.3]),
+    maxAppendBytes: random.pick([1, 60, 1000]),
+    maxInflightMessages: random.pick([1, 2, 100]),
+    maxEagerAppends: random.pick([1, 2, 4]),
+    maxInflightBytes: random.pick([1, 100, 10_000]),
+    maxEntryBytes: 100,
+    maxUncommittedBytes: random.pick([300, 2000, 100_000]),
+    maxCacheBytes: random.pick([1, 800, 100_000]),
+    maxApplyBytes: random.pick([1, 40, 1000]),
+    maxPendingReads: random.pick([1, 3, 100]),
     ...given,
   };
 }
 
 /** Clocks that differ by no more than the options allow. */
-export function drawClockRates(random: Seeded, nodes: number, { clockDriftMax = 0 }: RaftCoreOptions): number[] {
-  const slowest = Math.sqrt(1 - clockDriftMax);
+export function drawClockRates(random: Seeded, nodes: number, { maxClockDrift = 0 }: RaftCoreOptions): number[] {
+  const slowest = Math.sqrt(1 - maxClockDrift);
   return Array.from({ length: nodes }, () => random.pick([slowest, 1, 1 / slowest]));
 }
 

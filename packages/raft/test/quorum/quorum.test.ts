@@ -10,9 +10,9 @@ import { Seeded } from "../property/seeded.js";
 import { slowCommittedIndex, slowVoteResult } from "./slow-quorum.js";
 
 /** Up to so many of twelve nodes, in order. */
-function someIds(random: Seeded, lengthMax: number): number[] {
+function someIds(random: Seeded, maxLength: number): number[] {
   const ids = new Set<number>();
-  for (let left = random.below(lengthMax + 1); left > 0; left--) ids.add(1 + random.below(12));
+  for (let left = random.below(maxLength + 1); left > 0; left--) ids.add(1 + random.below(12));
   return [...ids].sort((a, b) => a - b);
 }
 

@@ -4,7 +4,7 @@ import { chunkHeadBytes, digestBytes, encodingPlain, frameKinds, idBytes } from 
 
 const prefixBytes = 4;
 /** A peer wrote or caused the sentence; it goes into logs and onto terminals. */
-const sentenceCharsMax = 512;
+const maxSentenceChars = 512;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -199,5 +199,5 @@ function viewOf(bytes: Uint8Array): DataView {
 }
 
 function printable(sentence: string): string {
-  return sentence.slice(0, sentenceCharsMax).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
+  return sentence.slice(0, maxSentenceChars).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 }

@@ -9,7 +9,7 @@ import { storageFailed } from "./storage-failed.js";
 import type { Target } from "./target.js";
 
 /** So much is written between two flushes: the last one, for which the sender waits, is then short. */
-const unsyncedBytesMax = 8 * 1024 * 1024;
+const maxUnsyncedBytes = 8 * 1024 * 1024;
 /** Ends that say nothing against what has come, and that nobody chose for this transfer: its sender is likely to try again. */
 const interruptions: readonly LaneErrorCode[] = ["OCTOPII_LANE_DISCONNECTED", "OCTOPII_LANE_TIMEOUT", "OCTOPII_LANE_CLOSED"];
 
@@ -59,7 +59,7 @@ export class FileTarget implements Target {
       if (!isCopy) await basis?.remove();
       // Gives its room on the disk back.
       if (basis !== null && this.#position >= basis.size) await basis.close();
-      if (this.#unsynced < unsyncedBytesMax) return;
+      if (this.#unsynced < maxUnsyncedBytes) return;
       await file.sync();
       // Once: without its name, what was flushed is of no use after a power failure.
       if (this.#unsynced === this.#position) await directories.flush(directoryOf(temporary));

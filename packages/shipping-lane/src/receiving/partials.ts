@@ -6,7 +6,7 @@ import type { ShippingLaneConfig } from "../options.js";
 import type { LanePorts } from "../ports.js";
 
 /** From so many directories on, it is forgotten what is in them; looking again does no harm. */
-const directoriesMax = 1_024;
+const maxDirectories = 1_024;
 /** What follows {@link temporaryPrefix}: the format's version, the key, the time, and something random. */
 const namePattern = /^1-([0-9a-f]{32})-(\d+)-[0-9a-f]+$/;
 
@@ -104,7 +104,7 @@ export class Partials {
         this.#ports.logger.debug({ directory, error }, "A directory could not be searched for unfinished files.");
         return [];
       });
-    if (this.#known.size >= directoriesMax) this.#known.clear();
+    if (this.#known.size >= maxDirectories) this.#known.clear();
     this.#known.set(directory, swept);
     return swept;
   }

@@ -84,7 +84,7 @@ export class Reception {
     const frame = await this.#frames.next();
     if (frame === null) throw new LaneError("OCTOPII_LANE_PROTOCOL", `${this.#parts.peer.name} ended the stream before its offer.`);
     const offer = this.#protocol.offer(frame, this.#parts.isWindows);
-    this.#frames.frameBytesMax = chunkHeadBytes + Math.max(offer.chunkBytes, 64);
+    this.#frames.maxFrameBytes = chunkHeadBytes + Math.max(offer.chunkBytes, 64);
     return offer;
   }
 

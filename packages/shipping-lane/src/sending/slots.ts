@@ -2,14 +2,14 @@ import { LaneError } from "../errors.js";
 
 /** So many at once; more wait for their turn, in order, up to a limit. */
 export class Slots {
-  readonly #activeMax: number;
-  readonly #waitingMax: number;
+  readonly #maxActive: number;
+  readonly #maxWaiting: number;
   readonly #waiting = new Set<() => void>();
   #active = 0;
 
-  constructor(activeMax: number, waitingMax: number) {
-    this.#activeMax = activeMax;
-    this.#waitingMax = waitingMax;
+  constructor(maxActive: number, maxWaiting: number) {
+    this.#maxActive = maxActive;
+    this.#maxWaiting = maxWaiting;
   }
 
   get isIdle(): boolean {
@@ -23,11 +23,11 @@ export class Slots {
   /** Resolves when it is our turn. @throws {LaneError} `BUSY`; the signal's reason */
   async enter(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    if (this.#active < this.#activeMax) {
+    if (this.#active < this.#maxActive) {
       this.#active += 1;
       return;
     }
-    if (this.#waiting.size >= this.#waitingMax) {
+    if (this.#waiting.size >= this.#maxWaiting) {
       const message = `${this.#active} transfers are under way on this connection and ${this.#waiting.size} wait already (maxWaitingPerConnection); send this one later.`;
       throw new LaneError("OCTOPII_LANE_BUSY", message);
     }

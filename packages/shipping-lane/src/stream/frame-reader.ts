@@ -10,10 +10,10 @@ export class FrameReader {
   #frameFilled = 0;
 
   /** The longest frame that may come next. */
-  frameBytesMax: number;
+  maxFrameBytes: number;
 
-  constructor(frameBytesMax: number) {
-    this.frameBytesMax = frameBytesMax;
+  constructor(maxFrameBytes: number) {
+    this.maxFrameBytes = maxFrameBytes;
   }
 
   /**
@@ -27,7 +27,7 @@ export class FrameReader {
       at = this.#fillPrefix(bytes);
       if (this.#prefixFilled < prefixBytes) return { taken: at, frame: null };
       const length = this.#prefixView.getUint32(0, true);
-      if (length === 0 || length > this.frameBytesMax) return null;
+      if (length === 0 || length > this.maxFrameBytes) return null;
       if (at + length <= bytes.length) {
         this.#prefixFilled = 0;
         return { taken: at + length, frame: bytes.subarray(at, at + length) };

@@ -26,9 +26,9 @@ export class FrameStream {
   #wakeWriter: (() => void) | null = null;
 
   /** @param closedBy - the error for whoever waits when the stream closes. */
-  constructor(stream: Stream, frameBytesMax: number, closedBy: (close: StreamClose["error"]) => LaneError) {
+  constructor(stream: Stream, maxFrameBytes: number, closedBy: (close: StreamClose["error"]) => LaneError) {
     this.#stream = stream;
-    this.#reader = new FrameReader(frameBytesMax);
+    this.#reader = new FrameReader(maxFrameBytes);
     this.#closedBy = closedBy;
     stream.onReadable = () => {
       if (this.#wakeReader === null) return;
@@ -51,8 +51,8 @@ export class FrameStream {
   }
 
   /** The longest frame that may come next. */
-  set frameBytesMax(bytes: number) {
-    this.#reader.frameBytesMax = bytes;
+  set maxFrameBytes(bytes: number) {
+    this.#reader.maxFrameBytes = bytes;
   }
 
   /** The next frame; null when the peer has ended its direction. @throws what {@link fail} was given, or the stream's end. */
@@ -134,7 +134,7 @@ export class FrameStream {
   #take(bytes: Uint8Array): Uint8Array | null {
     const step = this.#reader.take(bytes);
     if (step === null)
-      throw new LaneError("OCTOPII_LANE_PROTOCOL", `A frame is empty, or longer than ${this.#reader.frameBytesMax} bytes.`);
+      throw new LaneError("OCTOPII_LANE_PROTOCOL", `A frame is empty, or longer than ${this.#reader.maxFrameBytes} bytes.`);
     if (step.taken < bytes.length) this.#rest = bytes.subarray(step.taken);
     return step.frame;
   }

@@ -11,9 +11,9 @@ import { describeOrigin, originOf } from "./origin.js";
 import { SeedThread } from "./seed-thread.js";
 
 /** So many failures are made smaller; the others are only named. */
-const shrunkMax = 3;
+const maxShrunk = 3;
 /** So many runs are tried for each. */
-const attemptsMax = 1_000;
+const maxAttempts = 1_000;
 
 /** One run that fails: what it says, and what repeats it. */
 interface Case {
@@ -29,7 +29,7 @@ export async function explainFailures(failures: readonly SeedFailure[], options:
   if (failures.length === 0) return;
   const { profile, report } = options;
   const origin = originOf(program);
-  let left = options.shrinkSeconds === 0 ? 0 : shrunkMax;
+  let left = options.shrinkSeconds === 0 ? 0 : maxShrunk;
   for (const failure of failures) {
     const { seed, oracle, message } = failure;
     const original = caseOf(seed, profile, options.plan, message);
@@ -76,7 +76,7 @@ async function shrinkSeed(failure: SeedFailure, original: Case, options: Argumen
     thread = new SeedThread(program, seedLimitMs);
     return null;
   };
-  const limits = { attempts: attemptsMax, isOver: () => performance.now() > end };
+  const limits = { attempts: maxAttempts, isOver: () => performance.now() > end };
   const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(() => void thread.stop());
   const result = shrunk === null ? undefined : results.get(shrunk.plan);
   if (shrunk === null || !result?.failure) return null;

@@ -13,7 +13,7 @@ import type { SimulatedMember } from "./simulated-member.js";
 /** Longer than any call may take on a live node. */
 const patienceMs = 2_500;
 /** Requests that are under way at once. */
-const pendingMax = 3;
+const maxPending = 3;
 
 /** What a churn works with. */
 export interface ChurnParts {
@@ -92,7 +92,7 @@ export class Churn {
     // Each act draws from its own numbers, so that one can be left out and the others stay as they were.
     this.#random = this.#source.fork(`act ${number}`);
     const leader = this.#fleet.leader();
-    if (leader === null || this.#pending >= pendingMax) return;
+    if (leader === null || this.#pending >= maxPending) return;
     this.#see(leader.status);
     if (this.#repair(leader)) return;
     const isLearnerDue = this.#learnersWanted > 0;

@@ -158,7 +158,7 @@ export class Clients<Input, Output> {
       // Where no node is up, operations would be used up in no time, and show nothing.
       if (!this.#parts.fleet.members.some(({ isStarted }) => isStarted)) return this.#later(client, 1);
       // Bursts that pile up behind an election would make a history too tangled to judge.
-      const room = Math.max(1, this.#parts.plan.burstMax - this.#open);
+      const room = Math.max(1, this.#parts.plan.maxBurst - this.#open);
       this.#burst(client, Math.min(wanted, room, this.#limit - this.started));
     });
   }
@@ -171,7 +171,7 @@ export class Clients<Input, Output> {
     let target = this.#healed === null ? client.remote : null;
     const ended = (): void => {
       this.#open--;
-      if (--left === 0) this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.burstMax));
+      if (--left === 0) this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
     };
     this.#open += count;
     onOperation(this.started + count);

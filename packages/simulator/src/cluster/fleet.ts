@@ -62,7 +62,7 @@ export class Fleet {
     const isSlow = plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
     const timeouts = { electionDelayTicks, ...(isSlow && { electionTicks: 2 * electionTicks }) };
     const member = new SimulatedMember(id, world, { ...plan.tuning, ...own, ...setup, ...timeouts }, stateMachine, observer);
-    member.skew(random, plan.clockSkewMax);
+    member.skew(random, plan.maxClockSkew);
     return member;
   }
 }

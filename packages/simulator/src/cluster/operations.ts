@@ -232,10 +232,10 @@ export class Operations<Input, Output> {
 }
 
 /** So much of an input is shown, in characters. */
-const shownMax = 200;
+const maxShown = 200;
 
 /** An input in a sentence. */
 export function show(input: unknown): string {
   const text = textOf(input);
-  return text.length > shownMax ? `${text.slice(0, shownMax)}…` : text;
+  return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
 }

@@ -9,7 +9,7 @@ import type { SimulatedMember } from "./simulated-member.js";
 /** What failed is asked for again after this long, on average. */
 const retryMs = 50;
 /** A workload that has written nothing in so many operations, all of them answered, need not write. */
-const readsMax = 100;
+const maxReads = 100;
 
 /** What a probe works with. */
 export interface ProbeParts<Input, Output> {
@@ -86,7 +86,7 @@ export class ServiceProbe<Input, Output> {
       const input = workload.next({ random: random.fork(`write ${number}`), number });
       this.#ask(demand, input, random, (ending) => {
         reads = isAnswer(ending) ? reads + 1 : 0;
-        if (!ending.hasWritten && reads < readsMax) return this.#later(reads > 0 ? 0 : retryMs, random, write);
+        if (!ending.hasWritten && reads < maxReads) return this.#later(reads > 0 ? 0 : retryMs, random, write);
         this.#unserved.delete(demand);
         then();
       });

@@ -153,8 +153,8 @@ export class SimulatedMember {
   }
 
   /** The machine's clock runs fast or slow from now on. */
-  skew(random: SeededRandom, partsPerMillionMax: number): void {
-    this.#process.setClockRate(random.between(-partsPerMillionMax, partsPerMillionMax));
+  skew(random: SeededRandom, maxPartsPerMillion: number): void {
+    this.#process.setClockRate(random.between(-maxPartsPerMillion, maxPartsPerMillion));
   }
 
   /** The power fails. @param unsynced - what becomes of what was not synced. */

@@ -1,10 +1,10 @@
 import type { LinearizedSet } from "./linearized-set.js";
 import type { Model } from "./model.js";
 
-const INITIAL_CAPACITY = 1024;
-const EMPTY = -1;
+const initialCapacity = 1024;
+const empty = -1;
 /** Bytes of one configuration beside its words: two hashes, chain link, two bucket slots, and the state's reference. */
-const OVERHEAD_BYTES = 28;
+const overheadBytes = 28;
 
 /**
  * The configurations (what has been linearized, and the state that it led to) which a search has already entered (Lowe 2017).
@@ -21,11 +21,11 @@ export class ConfigurationCache<State> {
   readonly #stride: number;
   readonly #maxEntries: number;
   readonly #states: State[] = [];
-  #capacity: number = INITIAL_CAPACITY;
-  #buckets: Int32Array = new Int32Array(2 * INITIAL_CAPACITY).fill(EMPTY);
-  #chain: Int32Array = new Int32Array(INITIAL_CAPACITY);
-  #low: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
-  #high: Uint32Array = new Uint32Array(INITIAL_CAPACITY);
+  #capacity: number = initialCapacity;
+  #buckets: Int32Array = new Int32Array(2 * initialCapacity).fill(empty);
+  #chain: Int32Array = new Int32Array(initialCapacity);
+  #low: Uint32Array = new Uint32Array(initialCapacity);
+  #high: Uint32Array = new Uint32Array(initialCapacity);
   #words: Uint32Array;
 
   /** @param maxBytes - when that much is held, further configurations are not remembered: slower, but no less right. */
@@ -33,8 +33,8 @@ export class ConfigurationCache<State> {
     this.#equal = model.equal?.bind(model) ?? Object.is;
     this.#hash = model.hash?.bind(model);
     this.#stride = set.words.length;
-    this.#maxEntries = Math.floor(maxBytes / (4 * this.#stride + OVERHEAD_BYTES));
-    this.#words = new Uint32Array(INITIAL_CAPACITY * this.#stride);
+    this.#maxEntries = Math.floor(maxBytes / (4 * this.#stride + overheadBytes));
+    this.#words = new Uint32Array(initialCapacity * this.#stride);
   }
 
   /** How many configurations are remembered. */
@@ -47,7 +47,7 @@ export class ConfigurationCache<State> {
     const low = this.#hash === undefined ? set.hashLow : (set.hashLow ^ Math.imul(this.#hash(state), 0x9e3779b1)) >>> 0;
     const high = set.hashHigh;
     const mask = this.#buckets.length - 1;
-    for (let entry = this.#buckets[low & mask] as number; entry !== EMPTY; entry = this.#chain[entry] as number) {
+    for (let entry = this.#buckets[low & mask] as number; entry !== empty; entry = this.#chain[entry] as number) {
       this.comparisons += 1;
       if (this.#low[entry] === low && this.#high[entry] === high && this.#covers(entry, set, state)) return false;
     }
@@ -83,7 +83,7 @@ export class ConfigurationCache<State> {
   }
 
   #grow(): void {
-    this.#capacity = Math.min(2 * this.#capacity, Math.max(this.#maxEntries, INITIAL_CAPACITY));
+    this.#capacity = Math.min(2 * this.#capacity, Math.max(this.#maxEntries, initialCapacity));
     const chain = new Int32Array(this.#capacity);
     const low = new Uint32Array(this.#capacity);
     const high = new Uint32Array(this.#capacity);
@@ -95,7 +95,7 @@ export class ConfigurationCache<State> {
     this.#low = low;
     this.#high = high;
     this.#words = words;
-    this.#buckets = new Int32Array(2 * this.#buckets.length).fill(EMPTY);
+    this.#buckets = new Int32Array(2 * this.#buckets.length).fill(empty);
     for (let entry = 0; entry < this.size; entry += 1) this.#enter(entry, low[entry] as number);
   }
 }

@@ -2,9 +2,9 @@ import type { Model, Operation } from "./model.js";
 import type { Evidence } from "./stuck-point.js";
 import { textOf } from "./text-of.js";
 
-const SHOWN_PREFIX = 8;
-const SHOWN_OPEN = 16;
-const SHOWN_CHARACTERS = 200;
+const shownPrefix = 8;
+const shownOpen = 16;
+const shownCharacters = 200;
 
 /** What a violation means, in lines for people: the answer that nothing explains, what was possible instead, and what was under way. */
 export function explainViolation<State, Input, Output>(
@@ -18,10 +18,10 @@ export function explainViolation<State, Input, Output>(
     `Not linearizable (${where}): no order of the operations explains ${describe(model, stuckAt)}.`,
     `Everything that returned before ${stuckAt.return} has an order, but each leaves a state in which that answer is impossible:`,
     ...states.map((state) => `  ${describeState(model, state)}`),
-    `The longest order found, ${counted(longestPrefix.length, SHOWN_PREFIX, "last")}:`,
-    ...longestPrefix.slice(-SHOWN_PREFIX).map((operation) => `  ${describe(model, operation)}`),
-    `Called before then but not in that order, ${counted(open.length, SHOWN_OPEN, "first")}:`,
-    ...open.slice(0, SHOWN_OPEN).map((operation) => `  ${describe(model, operation)}`),
+    `The longest order found, ${counted(longestPrefix.length, shownPrefix, "last")}:`,
+    ...longestPrefix.slice(-shownPrefix).map((operation) => `  ${describe(model, operation)}`),
+    `Called before then but not in that order, ${counted(open.length, shownOpen, "first")}:`,
+    ...open.slice(0, shownOpen).map((operation) => `  ${describe(model, operation)}`),
   ];
   return lines.join("\n");
 }
@@ -44,7 +44,7 @@ function describeState<State, Input, Output>(model: Model<State, Input, Output>,
 
 /** Keeps both ends: an append's news is at the back. */
 function shorten(text: string): string {
-  if (text.length <= SHOWN_CHARACTERS) return text;
-  const half = SHOWN_CHARACTERS / 2;
+  if (text.length <= shownCharacters) return text;
+  const half = shownCharacters / 2;
   return `${text.slice(0, half)}…${text.slice(-half)}`;
 }

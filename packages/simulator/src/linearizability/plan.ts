@@ -1,5 +1,5 @@
 import type { Model, Operation } from "./model.js";
-import { NONE } from "./timeline.js";
+import { none } from "./timeline.js";
 
 /** One partition made ready for a search, one slot per operation: first those that returned, then the others in order of call. */
 export interface Plan<Input, Output> {
@@ -54,13 +54,13 @@ export function planSearch<State, Input, Output>(
 }
 
 function twinsOf<Input, Output>(operations: readonly Operation<Input, Output>[], inputs: readonly Input[], required: number): Int32Array {
-  const twin = new Int32Array(inputs.length).fill(NONE);
+  const twin = new Int32Array(inputs.length).fill(none);
   const latest = new Map<Input, number>();
   for (let slot = required; slot < inputs.length; slot += 1) {
     // A known answer that came after the history was cut still tells two equal calls apart.
     if (operations[slot]?.output !== undefined) continue;
     const input = inputs[slot] as Input;
-    twin[slot] = latest.get(input) ?? NONE;
+    twin[slot] = latest.get(input) ?? none;
     latest.set(input, slot);
   }
   return twin;

@@ -3,7 +3,7 @@ import { LinearizedSet } from "./linearized-set.js";
 import type { Model, Operation } from "./model.js";
 import { type Plan, planSearch } from "./plan.js";
 import { type Evidence, StuckPoint } from "./stuck-point.js";
-import { NONE, Timeline } from "./timeline.js";
+import { none, Timeline } from "./timeline.js";
 
 /** What a search of one partition came to. */
 export type SearchOutcome<State, Input, Output> =
@@ -18,13 +18,13 @@ export interface SearchLimits {
 }
 
 /** So many comparisons with remembered configurations take about as long as a step of a model, and count as one. */
-const COMPARISONS_PER_STEP = 64;
+const comparisonsPerStep = 64;
 
-const REFUSED = 0;
-const TAKEN = 1;
-const DEAD_END = 2;
-const EXHAUSTED = 3;
-type Attempt = typeof REFUSED | typeof TAKEN | typeof DEAD_END | typeof EXHAUSTED;
+const refused = 0;
+const taken = 1;
+const deadEnd = 2;
+const exhausted = 3;
+type Attempt = typeof refused | typeof taken | typeof deadEnd | typeof exhausted;
 
 /** Looks for one order of `operations` that the model allows and that respects real time. */
 export function searchLinearization<State, Input, Output>(
@@ -79,8 +79,8 @@ class Search<State, Input, Output> {
     let from = this.#timeline.firstRequired();
     while (this.#missing > 0) {
       const attempt = this.#takeNext(from);
-      if (attempt === EXHAUSTED) return { verdict: "unknown", steps: this.#work };
-      if (attempt === TAKEN) {
+      if (attempt === exhausted) return { verdict: "unknown", steps: this.#work };
+      if (attempt === taken) {
         from = this.#timeline.firstRequired();
         continue;
       }
@@ -93,21 +93,21 @@ class Search<State, Input, Output> {
 
   /** In steps. */
   get #work(): number {
-    return this.#steps + Math.floor(this.#cache.comparisons / COMPARISONS_PER_STEP);
+    return this.#steps + Math.floor(this.#cache.comparisons / comparisonsPerStep);
   }
 
   /** Takes the first allowed operation at or behind entry `from`; optional ones stand behind all required ones. */
   #takeNext(from: number): Attempt {
     const timeline = this.#timeline;
     let entry = from;
-    while (entry !== NONE && timeline.operationOf(entry) < timeline.required) {
+    while (entry !== none && timeline.operationOf(entry) < timeline.required) {
       if (timeline.isReturn(entry)) {
         this.#stuck.note(timeline.operationOf(entry), timeline.rank(entry), this.#order, this.#depth, this.#state);
         entry = timeline.firstOptional();
         break;
       }
       const attempt = this.#tryRequired(entry);
-      if (attempt !== REFUSED) return attempt;
+      if (attempt !== refused) return attempt;
       entry = timeline.after(entry);
     }
     return this.#takeOptional(entry);
@@ -115,38 +115,38 @@ class Search<State, Input, Output> {
 
   #takeOptional(from: number): Attempt {
     const timeline = this.#timeline;
-    if (from === NONE) return DEAD_END;
+    if (from === none) return deadEnd;
     const deadline = timeline.rank(timeline.firstReturn());
-    for (let entry = from; entry !== NONE && timeline.rank(entry) < deadline; entry = timeline.after(entry)) {
+    for (let entry = from; entry !== none && timeline.rank(entry) < deadline; entry = timeline.after(entry)) {
       const attempt = this.#tryOptional(entry);
-      if (attempt !== REFUSED) return attempt;
+      if (attempt !== refused) return attempt;
     }
-    return DEAD_END;
+    return deadEnd;
   }
 
   #tryRequired(operation: number): Attempt {
-    if (this.#work >= this.#limits.maxSteps) return EXHAUSTED;
+    if (this.#work >= this.#limits.maxSteps) return exhausted;
     const next = this.#step(operation, this.#state);
-    if (next === null || this.#needsNoOptional(operation, next)) return REFUSED;
-    if (this.#enter(operation, next)) return TAKEN;
-    return this.#plan.readOnly[operation] === 1 ? DEAD_END : REFUSED;
+    if (next === null || this.#needsNoOptional(operation, next)) return refused;
+    if (this.#enter(operation, next)) return taken;
+    return this.#plan.readOnly[operation] === 1 ? deadEnd : refused;
   }
 
   #tryOptional(operation: number): Attempt {
-    if (this.#work >= this.#limits.maxSteps) return EXHAUSTED;
+    if (this.#work >= this.#limits.maxSteps) return exhausted;
     // What an overwrite follows at once might as well not have happened.
-    if (this.#plan.overwrite[operation] === 1 && this.#latestOptional() !== NONE) return REFUSED;
+    if (this.#plan.overwrite[operation] === 1 && this.#latestOptional() !== none) return refused;
     const twin = this.#plan.twin[operation] as number;
-    if (twin !== NONE && !this.#linearized.has(twin)) return REFUSED;
+    if (twin !== none && !this.#linearized.has(twin)) return refused;
     const next = this.#step(operation, this.#state);
-    if (next === null || this.#equal(next, this.#state)) return REFUSED;
-    return this.#enter(operation, next) ? TAKEN : REFUSED;
+    if (next === null || this.#equal(next, this.#state)) return refused;
+    return this.#enter(operation, next) ? taken : refused;
   }
 
   /** The operation chosen last if it was an optional one, or `NONE`. */
   #latestOptional(): number {
-    const latest = this.#depth === 0 ? NONE : (this.#order[this.#depth - 1] as number);
-    return latest < this.#timeline.required ? NONE : latest;
+    const latest = this.#depth === 0 ? none : (this.#order[this.#depth - 1] as number);
+    return latest < this.#timeline.required ? none : latest;
   }
 
   /**
@@ -155,7 +155,7 @@ class Search<State, Input, Output> {
    */
   #needsNoOptional(operation: number, next: State): boolean {
     const optional = this.#latestOptional();
-    if (optional === NONE) return false;
+    if (optional === none) return false;
     const without = this.#step(operation, this.#earlierStates[this.#depth - 1] as State);
     if (without === null) return false;
     if (this.#equal(without, next)) return true;

@@ -1,7 +1,7 @@
 import type { Model, Operation } from "./model.js";
 
 /** How many different states a report keeps. */
-const MAX_STATES = 8;
+const maxStates = 8;
 
 /** Why a partition is not linearizable: the earliest return that nothing explains, and how far the search came. */
 export interface Evidence<State, Input, Output> {
@@ -45,8 +45,8 @@ export class StuckPoint<State, Input, Output> {
       this.#states = [state];
     } else if (depth > this.#order.length) {
       this.#order = order.slice(0, depth);
-      this.#states = [state, ...this.#states.filter((known) => !this.#equal(known, state))].slice(0, MAX_STATES);
-    } else if (this.#states.length < MAX_STATES && !this.#states.some((known) => this.#equal(known, state))) {
+      this.#states = [state, ...this.#states.filter((known) => !this.#equal(known, state))].slice(0, maxStates);
+    } else if (this.#states.length < maxStates && !this.#states.some((known) => this.#equal(known, state))) {
       this.#states.push(state);
     }
   }

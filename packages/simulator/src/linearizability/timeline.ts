@@ -1,7 +1,7 @@
 import type { Operation } from "./model.js";
 
 /** No entry: the end of a list. */
-export const NONE = -1;
+export const none = -1;
 
 /**
  * The calls and returns of one partition in order of time, as two doubly linked lists from which an operation can be lifted
@@ -65,7 +65,7 @@ export class Timeline {
   /** The earliest return that has not been lifted, or `NONE`. */
   firstReturn(): number {
     let entry = this.firstRequired();
-    while (entry !== NONE && entry < this.size) entry = this.after(entry);
+    while (entry !== none && entry < this.size) entry = this.after(entry);
     return entry;
   }
 
@@ -82,7 +82,7 @@ export class Timeline {
   }
 
   #entryOrNone(entry: number): number {
-    return entry >= this.#requiredHead ? NONE : entry;
+    return entry >= this.#requiredHead ? none : entry;
   }
 
   #link(entries: Int32Array): void {

@@ -6,7 +6,7 @@ import type { aimedFaults as kinds } from "../plan/kinds.js";
 import type { FaultAction, FaultContext, Strike } from "./fault.js";
 
 /** By then somebody else has been elected, or nobody is. */
-const successionMsMax = 1_000;
+const maxSuccessionMs = 1_000;
 /** So long a leader that nobody hears is still followed, and given commands. */
 const unheardMs = 150;
 /** So often rivals are told to campaign, and so many times: until no leader is shielded any more. */
@@ -41,9 +41,9 @@ function splitAtJoint(context: FaultContext, { random, hits }: Strike): "armed" 
     if (event.type !== "configuration") return;
     const { voters, votersOutgoing } = event.configuration;
     const [weakened, spared] = random.chance(1, 2) ? [voters, votersOutgoing] : [votersOutgoing, voters];
-    context.impose(network.isolate(first.host, "in"), successionMsMax);
+    context.impose(network.isolate(first.host, "in"), maxSuccessionMs);
     for (const { id, host } of context.fleet.members)
-      if (id !== first.id && weakened.includes(id) && !spared.includes(id)) context.impose(network.isolate(host), successionMsMax);
+      if (id !== first.id && weakened.includes(id) && !spared.includes(id)) context.impose(network.isolate(host), maxSuccessionMs);
     hits(first);
   });
   return isArmed && "armed";
@@ -55,8 +55,8 @@ function hastyRivals(context: FaultContext, { hits }: Strike): boolean {
   const leader = fleet.leader()?.member;
   const rivals = fleet.members.filter((member) => member !== leader);
   if (leader === undefined || rivals.length < 2) return false;
-  leader.process.setClockRate(-plan.clockSkewMax);
-  for (const { process } of rivals) process.setClockRate(plan.clockSkewMax);
+  leader.process.setClockRate(-plan.maxClockSkew);
+  for (const { process } of rivals) process.setClockRate(plan.maxClockSkew);
   context.impose(world.network.isolate(leader.host), urgings * urgingMs);
   const urge = (left: number): void => {
     if (left === 0 || rivals.some(({ node }) => node?.isLeader === true)) return;
@@ -88,7 +88,7 @@ function staleTail(context: FaultContext, { hits }: Strike): boolean {
     context.later(0, () => void tell(context, next, (node) => node.snapshot()).then(() => context.later(0, comeBack)));
   context.impose(context.world.network.isolate(leader.host, "out"), unheardMs);
   context.later(unheardMs, () => {
-    crash(leader, successionMsMax);
+    crash(leader, maxSuccessionMs);
     context.atNext("election", () => context.atNext("commit", compact));
   });
   hits(leader);

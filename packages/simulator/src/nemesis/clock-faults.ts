@@ -7,8 +7,8 @@ const wallStepMs = 300_000;
 /** Clocks that run wrong, are set, or stand still. */
 export const clockFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   skew: ({ plan }, { member, random }) => {
-    member.skew(random, plan.clockSkewMax);
-    return plan.clockSkewMax > 0;
+    member.skew(random, plan.maxClockSkew);
+    return plan.maxClockSkew > 0;
   },
   wallStep: (_context, { member, random }) => {
     member.process.stepWallClock(random.between(-wallStepMs, wallStepMs));

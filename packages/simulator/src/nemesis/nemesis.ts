@@ -12,7 +12,7 @@ import type { Ambush, FaultContext, Moment } from "./fault.js";
 import { Trials } from "./trials.js";
 
 /** Faults that wait for one moment, at most; more are not armed. */
-const armedMax = 2;
+const maxArmed = 2;
 
 /** Does harm to a cluster at random moments, and undoes it again a while later. */
 export class Nemesis {
@@ -184,7 +184,7 @@ export class Nemesis {
           if (!this.#isStopped) work();
         }),
       atNext: (moment, strike) => {
-        const isFree = this.#waiting[moment].length < armedMax;
+        const isFree = this.#waiting[moment].length < maxArmed;
         if (isFree) this.#waiting[moment].push(strike);
         return isFree;
       },

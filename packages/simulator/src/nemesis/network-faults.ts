@@ -6,7 +6,7 @@ import type { FaultAction, FaultContext, Strike } from "./fault.js";
 /** Packets above this many bytes are lost on a narrow path; heartbeats, votes and single small entries are below it. */
 const narrowPathBytes = [700, 1_500] as const;
 /** By then somebody else has been elected, or nobody is. */
-const lateLeaderMsMax = 1_000;
+const maxLateLeaderMs = 1_000;
 
 /** Partitions of all shapes, and links that misbehave. */
 export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
@@ -90,7 +90,7 @@ function lateLeader(context: FaultContext, { random, hits }: Strike): boolean {
   const clog = (from: string, to: string): void => {
     const fault = network.clog(from, to);
     clogs.push(fault);
-    context.impose(fault, lateLeaderMsMax);
+    context.impose(fault, maxLateLeaderMs);
   };
   const free = (): void => {
     for (const fault of clogs) fault.heal();

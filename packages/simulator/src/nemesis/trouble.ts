@@ -2,7 +2,7 @@ import type { DiskImage } from "@octopii/testing";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 
 /** How deep an error's causes are looked into. */
-const causesMax = 8;
+const maxCauses = 8;
 
 /** What the system says of a disk that fails, is full, or has no handle left. */
 const diskCodes: readonly string[] = ["EIO", "ENOSPC", "EMFILE"];
@@ -20,7 +20,7 @@ const damageCodes: readonly string[] = [
 export function causeCodes(error: unknown): string[] {
   const codes: string[] = [];
   let cause = error;
-  for (let depth = 0; depth < causesMax && cause instanceof Error; depth++) {
+  for (let depth = 0; depth < maxCauses && cause instanceof Error; depth++) {
     const { code } = cause as { code?: unknown };
     if (typeof code === "string") codes.push(code);
     cause = cause.cause;

@@ -3,7 +3,7 @@ import type { Index } from "@octopii/raft";
 import { OracleViolation } from "./violation.js";
 
 /** So much of a command or a result is shown, in characters. */
-const shownMax = 80;
+const maxShown = 80;
 
 /** All proposals of the same bytes. */
 interface Tally {
@@ -73,4 +73,4 @@ export class CommandLedger {
 /** Bytes as they are now, in quotes: equal only for equal bytes, and readable where they are text. */
 export const textOf = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes).toString("latin1"));
 
-const cut = (text: string): string => (text.length > shownMax ? `${text.slice(0, shownMax)}…` : text);
+const cut = (text: string): string => (text.length > maxShown ? `${text.slice(0, maxShown)}…` : text);

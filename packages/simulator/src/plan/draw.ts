@@ -40,7 +40,7 @@ export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterP
     clients,
     remoteClients: of("remote clients").pick([0, 0, 1, clients]),
     // What happens to one key at once must be few enough for all its orders to be tried.
-    burstMax: Math.min(of("bursts").pick([1, 4, 8, 16]), 4 * keys),
+    maxBurst: Math.min(of("bursts").pick([1, 4, 8, 16]), 4 * keys),
     keys,
     valueBytes: membership.pick([0, 0, 0, 4_000]),
     operations: drawOperations(of("operations"), profile.operations),
@@ -68,32 +68,32 @@ export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterP
 const drawOperations = (random: SeededRandom, [least, most]: readonly [number, number]): number =>
   random.between(least, random.between(least, most));
 
-function drawTuning(random: SeededRandom): { clockSkewMax: number; tuning: NodeTuning } {
+function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: NodeTuning } {
   const leaseReads = random.chance(1, 3);
-  const clockDriftMax = random.pick([0.02, 0.1, 0.3]);
+  const maxClockDrift = random.pick([0.02, 0.1, 0.3]);
   const tuning = {
     ...random.fork("pace").pick(paces),
     ...drawLimits(random.fork("limits")),
     preVote: random.chance(3, 4),
     leaseReads,
-    clockDriftMax,
+    maxClockDrift,
     snapshotEntries: random.pick([0, 3, 20, 200]),
     snapshotBytes: 0,
     tailEntries: random.pick([0, 2, 50]),
     snapshotBytesPerSecond: random.pick([0, 2_000, 64 * 1024 * 1024]),
   };
-  return { clockSkewMax: leaseReads ? leaseSkew(clockDriftMax) : random.pick([0, 1_000, 200_000]), tuning };
+  return { maxClockSkew: leaseReads ? leaseSkew(maxClockDrift) : random.pick([0, 1_000, 200_000]), tuning };
 }
 
 /** Limits that nodes of one cluster may differ in. */
 export function drawLimits(random: SeededRandom): Partial<NodeTuning> {
   return {
     logSegmentBytes: random.pick([4096, 16_384, 64 * 1024 * 1024]),
-    cacheBytesMax: random.pick([1, 2000, 64 * 1024 * 1024]),
-    appendBytesMax: random.pick([1, 500, 1024 * 1024]),
-    applyBytesMax: random.pick([1, 4 * 1024 * 1024]),
-    inflightCountMax: random.pick([1, 4, 256]),
-    eagerAppendsMax: random.pick([1, 4, 1_000_000]),
+    maxCacheBytes: random.pick([1, 2000, 64 * 1024 * 1024]),
+    maxAppendBytes: random.pick([1, 500, 1024 * 1024]),
+    maxApplyBytes: random.pick([1, 4 * 1024 * 1024]),
+    maxInflightMessages: random.pick([1, 4, 256]),
+    maxEagerAppends: random.pick([1, 4, 1_000_000]),
   };
 }
 

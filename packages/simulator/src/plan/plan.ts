@@ -8,14 +8,14 @@ export type NodeTuning = Pick<
   | "electionTicks"
   | "heartbeatTicks"
   | "logSegmentBytes"
-  | "cacheBytesMax"
-  | "appendBytesMax"
-  | "applyBytesMax"
-  | "inflightCountMax"
-  | "eagerAppendsMax"
+  | "maxCacheBytes"
+  | "maxAppendBytes"
+  | "maxApplyBytes"
+  | "maxInflightMessages"
+  | "maxEagerAppends"
   | "preVote"
   | "leaseReads"
-  | "clockDriftMax"
+  | "maxClockDrift"
   | "snapshotEntries"
   | "snapshotBytes"
   | "tailEntries"
@@ -47,7 +47,7 @@ export interface ClusterPlan {
   /** So many of them are programs on machines of their own, that speak to the cluster over the network. */
   readonly remoteClients: number;
   /** A client asks for up to so many operations at once, which nodes then forward, write and answer together. */
-  readonly burstMax: number;
+  readonly maxBurst: number;
   readonly keys: number;
   /** What values are filled up with, so that snapshots and logs have some size. */
   readonly valueBytes: number;
@@ -65,7 +65,7 @@ export interface ClusterPlan {
   /** How long a flush takes on average: the longer, the more happens while one is under way. */
   readonly flushMs: number;
   /** By how much a clock may gain or lose against the world, in parts per million. */
-  readonly clockSkewMax: number;
+  readonly maxClockSkew: number;
   /** Ticks that nodes wait on top of their election timeout; each draws one of these. */
   readonly electionDelays: readonly number[];
   /** Whether the cluster must first get along without those that are not needed for a quorum. True unless it is given. */
@@ -79,4 +79,4 @@ export interface ClusterPlan {
 }
 
 /** Without what goes wrong all the time, between the faults. */
-export const faultless: Partial<ClusterPlan> = { lossPerMillion: 0, duplicatePerMillion: 0, clockSkewMax: 0 };
+export const faultless: Partial<ClusterPlan> = { lossPerMillion: 0, duplicatePerMillion: 0, maxClockSkew: 0 };

@@ -107,8 +107,8 @@ export const profiles: Readonly<Record<string, Profile>> = {
     sizes: [3],
     faults: ["lateLeader", "isolate", "pause", "hastyRivals"],
     changes: [],
-    tuning: { leaseReads: true, clockDriftMax: 0.3 },
-    fixed: { clockSkewMax: 150_000, meanMsBetweenFaults: 300 },
+    tuning: { leaseReads: true, maxClockDrift: 0.3 },
+    fixed: { maxClockSkew: 150_000, meanMsBetweenFaults: 300 },
   },
   handovers: {
     ...everything,
@@ -116,8 +116,8 @@ export const profiles: Readonly<Record<string, Profile>> = {
     summary: "lease reads while leadership is handed over and voters start anew",
     sizes: [3],
     faults: ["lateLeader", "deaf", "clog", "bridge", "kill", "hastyRivals"],
-    tuning: { leaseReads: true, clockDriftMax: 0.02 },
-    fixed: { clockSkewMax: 0, meanMsBetweenFaults: 200, changes: ["transfer", "campaign"], meanMsBetweenChanges: 100 },
+    tuning: { leaseReads: true, maxClockDrift: 0.02 },
+    fixed: { maxClockSkew: 0, meanMsBetweenFaults: 200, changes: ["transfer", "campaign"], meanMsBetweenChanges: 100 },
   },
   aimed: {
     ...everything,

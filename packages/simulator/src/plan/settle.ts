@@ -2,12 +2,12 @@ import { type ChangeKind, changeKinds, changesBeside, type FaultKind, faultKinds
 import { type ClusterPlan, faultless, type Kept, type NodeTuning } from "./plan.js";
 
 /** A founder for each of at most so many lanes; more tell nothing new. */
-const nodesMax = 9;
+const maxNodes = 9;
 /** The largest drift that leases can be told to allow for. */
-const driftMax = 0.5;
+const maxDrift = 0.5;
 
 /** How far a clock may be off, in parts per million, so that two differ by no more than leases allow for: (1 - d)(1 + d/2) < 1 - d/2. */
-export const leaseSkew = (clockDriftMax: number): number => Math.round((clockDriftMax / 2) * 1_000_000);
+export const leaseSkew = (maxClockDrift: number): number => Math.round((maxClockDrift / 2) * 1_000_000);
 
 /**
  * Puts what was given in the place of what was drawn, single options of the tuning included. Where the two contradict each other, what was drawn
@@ -24,7 +24,7 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
     spares: given.spares ?? Math.max(spares, given.learners ?? 0),
     learners: Math.min(learners, given.spares ?? learners),
     changes: changesBeside(faults, changes),
-    ...settleClocks(plan.clockSkewMax, drawn.tuning, given),
+    ...settleClocks(plan.maxClockSkew, drawn.tuning, given),
   };
 }
 
@@ -37,27 +37,27 @@ function givingWay(drawn: ClusterPlan, { faults, changes = [] }: Partial<Cluster
 /** What differs from node to node where options are `mixed`. */
 const mixedNames: readonly (keyof NodeTuning)[] = [
   "logSegmentBytes",
-  "cacheBytesMax",
-  "appendBytesMax",
-  "applyBytesMax",
-  "inflightCountMax",
-  "eagerAppendsMax",
+  "maxCacheBytes",
+  "maxAppendBytes",
+  "maxApplyBytes",
+  "maxInflightMessages",
+  "maxEagerAppends",
   "electionTicks",
 ];
 
 const namesLimits = ({ tuning }: Partial<ClusterPlan>): boolean => mixedNames.some((name) => tuning?.[name] !== undefined);
 
 /** Ticks and clocks that go with each other. */
-function settleClocks(clockSkewMax: number, drawn: NodeTuning, given: Partial<ClusterPlan>): Pick<ClusterPlan, "clockSkewMax" | "tuning"> {
+function settleClocks(maxClockSkew: number, drawn: NodeTuning, given: Partial<ClusterPlan>): Pick<ClusterPlan, "maxClockSkew" | "tuning"> {
   const own = defined(given.tuning ?? {});
   // No machine sleeps beside leases, so they give way where nothing else could strike.
   const onlySleeps = given.faults?.length === 1 && given.faults[0] === "suspend";
   const tuning = { ...drawn, ...settlePace(drawn, own), ...(onlySleeps && { leaseReads: false }), ...own };
-  const allowed = leaseSkew(tuning.clockDriftMax ?? 0);
-  if (tuning.leaseReads !== true || clockSkewMax <= allowed) return { clockSkewMax, tuning };
-  if (given.clockSkewMax === undefined) return { clockSkewMax: allowed, tuning };
-  if (own.leaseReads === undefined) return { clockSkewMax, tuning: { ...tuning, leaseReads: false } };
-  return { clockSkewMax, tuning: { ...tuning, clockDriftMax: (2 * clockSkewMax) / 1_000_000 } };
+  const allowed = leaseSkew(tuning.maxClockDrift ?? 0);
+  if (tuning.leaseReads !== true || maxClockSkew <= allowed) return { maxClockSkew, tuning };
+  if (given.maxClockSkew === undefined) return { maxClockSkew: allowed, tuning };
+  if (own.leaseReads === undefined) return { maxClockSkew, tuning: { ...tuning, leaseReads: false } };
+  return { maxClockSkew, tuning: { ...tuning, maxClockDrift: (2 * maxClockSkew) / 1_000_000 } };
 }
 
 /** A leader must be heard more than once before somebody else campaigns. */
@@ -72,17 +72,17 @@ function contradictions({
   changes = [],
   spares,
   learners = 0,
-  clockSkewMax = 0,
+  maxClockSkew = 0,
   tuning = {},
 }: Partial<ClusterPlan>): string[] {
   const problems: string[] = [];
   if (changesBeside(faults, changes).length < changes.length)
     problems.push("where disks are lost for good, the voters must stay: leave out faults that damage a log, or changes of the membership");
   if (learners > (spares ?? learners)) problems.push(`${learners} learners need as many spares, not ${spares}`);
-  const { leaseReads, clockDriftMax = driftMax } = tuning;
-  if (leaseReads === true && clockSkewMax > leaseSkew(clockDriftMax))
+  const { leaseReads, maxClockDrift = maxDrift } = tuning;
+  if (leaseReads === true && maxClockSkew > leaseSkew(maxClockDrift))
     problems.push(
-      `leases that allow for a drift of ${clockDriftMax} need a clockSkewMax of ${leaseSkew(clockDriftMax)} at most, not ${clockSkewMax}`,
+      `leases that allow for a drift of ${maxClockDrift} need a maxClockSkew of ${leaseSkew(maxClockDrift)} at most, not ${maxClockSkew}`,
     );
   return problems;
 }
@@ -104,12 +104,12 @@ const object: Rule = (value) => (typeof value === "object" && value !== null ? n
 const list: Rule = (value) => (Array.isArray(value) ? null : "a list");
 
 const rules: Readonly<Record<keyof ClusterPlan, Rule>> = {
-  nodes: whole(1, nodesMax),
+  nodes: whole(1, maxNodes),
   spares: whole(0),
   learners: whole(0),
   clients: whole(1),
   remoteClients: whole(0),
-  burstMax: whole(1),
+  maxBurst: whole(1),
   keys: whole(1),
   valueBytes: whole(0),
   operations: whole(0),
@@ -123,7 +123,7 @@ const rules: Readonly<Record<keyof ClusterPlan, Rule>> = {
   meanDelayMs: amount,
   streamWindowBytes: whole(1),
   flushMs: amount,
-  clockSkewMax: whole(0, 900_000),
+  maxClockSkew: whole(0, 900_000),
   electionDelays: numbers,
   coreFirst: flag,
   repairs: flag,
@@ -138,14 +138,14 @@ const tuningNames: Readonly<Record<keyof NodeTuning, true>> = {
   electionTicks: true,
   heartbeatTicks: true,
   logSegmentBytes: true,
-  cacheBytesMax: true,
-  appendBytesMax: true,
-  applyBytesMax: true,
-  inflightCountMax: true,
-  eagerAppendsMax: true,
+  maxCacheBytes: true,
+  maxAppendBytes: true,
+  maxApplyBytes: true,
+  maxInflightMessages: true,
+  maxEagerAppends: true,
   preVote: true,
   leaseReads: true,
-  clockDriftMax: true,
+  maxClockDrift: true,
   snapshotEntries: true,
   snapshotBytes: true,
   tailEntries: true,

@@ -29,11 +29,11 @@ const closeLimitMs = 20_000;
 /** A goal that is costly to judge is judged after so many events. */
 const eventsBetweenLooks = 32;
 /** Timers, transfers and messages that a node may wait for when nothing is asked of it: a few per peer. More is a leak. */
-const pendingMax = 200;
+const maxPending = 200;
 /** Packets that were lost before the healing wait up to two seconds to be sent again, and count until then. */
 const drainMs = 2_500;
 /** Files that a node may have open besides its segments: snapshots being read and written, the lock, what is being made. More is a leak. */
-const openFilesMax = 32;
+const maxOpenFiles = 32;
 
 /** What a run consists of, when its faults have ended. */
 export interface AftermathParts {
@@ -173,7 +173,7 @@ export class Aftermath {
       if (world.events < nextLook) return false;
       nextLook = world.events + eventsBetweenLooks;
       const those = members();
-      for (const member of those) checkHandles(member, openFilesMax + member.process.disk.fileCount);
+      for (const member of those) checkHandles(member, maxOpenFiles + member.process.disk.fileCount);
       return hasConverged(those, leaders, oracle);
     };
     return until(what, isReached, this.#limitMs);
@@ -206,7 +206,7 @@ export class Aftermath {
   /** Whatever was queued while things went wrong has been dealt with. */
   async #checkQueues(): Promise<void> {
     const { world, until } = this.#parts;
-    const crowded = (): [string, number] | undefined => [...world.pendingByProcess()].find(([, count]) => count > pendingMax);
+    const crowded = (): [string, number] | undefined => [...world.pendingByProcess()].find(([, count]) => count > maxPending);
     const drainedAt = world.now() + drainMs;
     if (crowded() !== undefined) await until("rest", () => world.now() >= drainedAt || crowded() === undefined, 2 * drainMs);
     const [name, count] = crowded() ?? [];

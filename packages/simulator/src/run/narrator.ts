@@ -14,7 +14,7 @@ export interface RunRecord extends TraceRecord {
 }
 
 /** So much of an operation is told, in characters. */
-const toldMax = 200;
+const maxTold = 200;
 
 /** Adds to a trace what people need and its hash does not. Only a run that is traced has one, and it does nothing but look on. */
 export class Narrator<Input, Output> {
@@ -57,7 +57,7 @@ export class Narrator<Input, Output> {
   #describe({ type, input, output, error }: HistoryEvent<Input, Output>): string {
     try {
       const whole = this.#model?.describe?.(input, output) ?? `${show(input)} -> ${type === "ok" ? show(output) : "?"}`;
-      const what = whole.length > toldMax ? `${whole.slice(0, toldMax / 2)}…${whole.slice(-toldMax / 2)}` : whole;
+      const what = whole.length > maxTold ? `${whole.slice(0, maxTold / 2)}…${whole.slice(-maxTold / 2)}` : whole;
       return error === undefined ? what : `${what} (${error})`;
     } catch (thrown) {
       // Thrown on, it would make a run that is traced differ from one that is not.

@@ -7,7 +7,7 @@ import { writeNumber } from "../oracles/disk-witness.js";
 
 /** The only group there is. */
 const group = 0;
-const readBytesMax = 1024 * 1024;
+const maxReadBytes = 1024 * 1024;
 
 /** A log as its files tell it. */
 export interface StoredLog {
@@ -57,7 +57,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   const { hardState, compactedIndex, lastIndex } = await storage.load(group);
   const entries: Entry[] = [];
   for (let from = compactedIndex + 1; from <= lastIndex; ) {
-    const read = await storage.read(group, from, lastIndex, readBytesMax);
+    const read = await storage.read(group, from, lastIndex, maxReadBytes);
     if (read.length === 0) throw new Error(`the log says that it ends at ${lastIndex}, and gives nothing from ${from} on`);
     entries.push(...read);
     from += read.length;

@@ -130,7 +130,7 @@ const captions = [[/^fault:(.*) .*/, "$1", 1], [/^node:restored /, "restored ", 
   [/^raft:snapshot-available/, "snapshot", 5], [/^operator:ok /, "", 5], [/^raft:(commit|configuration)/, "$1", 6]];
 
 function drawEvents() {
-  const seen = shown.filter((at) => isInView(events[at][0])), rankMax = seen.length > wide ? 1 : 9;
+  const seen = shown.filter((at) => isInView(events[at][0])), maxRank = seen.length > wide ? 1 : 9;
   for (const at of seen) {
     const [time, node, kind, detail, group] = events[at];
     if (!nodes.includes(node) || kind.startsWith("sent:") || group === "violation" || group === "role") continue;
@@ -138,7 +138,7 @@ function drawEvents() {
     ink(tints[group], group === "loss" && seen.length > wide ? 0.25 : 1);
     if (group === "loss") cross(px, py); else dot(px, py, at === now ? 5 : group === "fault" ? 3.5 : 2);
     targets.push([at, px, py, px, py]);
-    const words = kind + " " + detail, caption = captions.find(([pattern, , rank]) => rank <= rankMax && pattern.test(words));
+    const words = kind + " " + detail, caption = captions.find(([pattern, , rank]) => rank <= maxRank && pattern.test(words));
     const places = [[px + 5, py + 2 * side], ...(laneHeight() > 70 ? [[px + 2, py + 15 * side]] : [])];
     if (caption !== undefined) label(caption[2], words.replace(caption[0], caption[1]), tints[group], ...places);
   }

@@ -2,11 +2,11 @@ import { expect, it } from "vitest";
 import { runCluster } from "../../src/index.js";
 
 it.each([
-  { where: "on a member", remoteClients: 0, burstMax: 1 },
-  { where: "on a member", remoteClients: 0, burstMax: 4 },
-  { where: "over the network", remoteClients: 1, burstMax: 4 },
-])("a client $where has up to $burstMax operations under way at once", async ({ remoteClients, burstMax }) => {
-  const plan = { nodes: 3, clients: 1, keys: 1, operations: 60, faults: [], changes: [], remoteClients, burstMax };
+  { where: "on a member", remoteClients: 0, maxBurst: 1 },
+  { where: "on a member", remoteClients: 0, maxBurst: 4 },
+  { where: "over the network", remoteClients: 1, maxBurst: 4 },
+])("a client $where has up to $burstMax operations under way at once", async ({ remoteClients, maxBurst }) => {
+  const plan = { nodes: 3, clients: 1, keys: 1, operations: 60, faults: [], changes: [], remoteClients, maxBurst };
   let open = 0;
   let most = 0;
   const { failure } = await runCluster({
@@ -19,5 +19,5 @@ it.each([
       }
     },
   });
-  expect({ failure, most }).toEqual({ failure: null, most: burstMax });
+  expect({ failure, most }).toEqual({ failure: null, most: maxBurst });
 });

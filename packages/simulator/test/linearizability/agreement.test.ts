@@ -13,7 +13,7 @@ import { bruteForce } from "./brute-force.js";
 import { type Seeded, seeded } from "./seeded.js";
 import { appendHistory, registerHistory, type Shape, storeHistory } from "./workloads.js";
 
-const ROUNDS = 2_500;
+const rounds = 2_500;
 
 /** Small, with few values, so that operations confuse one another as much as they can. */
 function smallShape(random: Seeded): Shape {
@@ -55,7 +55,7 @@ function compare<State, Input extends { kind: string }, Output>(
   makeHistory: (random: Seeded) => Operation<Input, Output>[],
 ): { linearizable: number; violation: number } {
   const counts = { linearizable: 0, violation: 0 };
-  for (let seed = 1; seed <= ROUNDS; seed += 1) {
+  for (let seed = 1; seed <= rounds; seed += 1) {
     const random = seeded(seed);
     const history = disturb(random, makeHistory(random));
     const expected = bruteForce(model, history) ? "linearizable" : "violation";
@@ -69,8 +69,8 @@ function compare<State, Input extends { kind: string }, Output>(
 
 /** Both verdicts must occur often, or agreement would mean little. */
 function expectBoth(counts: { linearizable: number; violation: number }): void {
-  expect(counts.linearizable).toBeGreaterThan(ROUNDS / 20);
-  expect(counts.violation).toBeGreaterThan(ROUNDS / 20);
+  expect(counts.linearizable).toBeGreaterThan(rounds / 20);
+  expect(counts.violation).toBeGreaterThan(rounds / 20);
 }
 
 describe("agreement with trying every order", () => {

@@ -6,12 +6,12 @@ import { bruteForce } from "./brute-force.js";
 import { seeded } from "./seeded.js";
 import { registerHistory } from "./workloads.js";
 
-const UNBOUNDED = 2 ** 30;
+const unbounded = 2 ** 30;
 
 describe("the cache of configurations", () => {
   it("tells equal hashes from equal configurations", () => {
     const set = new LinearizedSet(4, 0);
-    const cache = new ConfigurationCache<string>({ hash: () => 1 }, set, UNBOUNDED);
+    const cache = new ConfigurationCache<string>({ hash: () => 1 }, set, unbounded);
     expect(cache.add(set, "a")).toBe(true);
     expect(cache.add(set, "b")).toBe(true);
     expect(cache.add(set, "a")).toBe(false);
@@ -24,7 +24,7 @@ describe("the cache of configurations", () => {
 
   it("covers a configuration that used more optional operations, not one that used fewer or others", () => {
     const set = new LinearizedSet(3, 40);
-    const cache = new ConfigurationCache<string>({}, set, UNBOUNDED);
+    const cache = new ConfigurationCache<string>({}, set, unbounded);
     set.toggle(1);
     set.toggle(3 + 35);
     expect(cache.add(set, "a")).toBe(true);
@@ -39,7 +39,7 @@ describe("the cache of configurations", () => {
 
   it("keeps everything while it grows, and no more than it may", () => {
     const set = new LinearizedSet(64, 0);
-    const cache = new ConfigurationCache<number>({}, set, UNBOUNDED);
+    const cache = new ConfigurationCache<number>({}, set, unbounded);
     for (let state = 0; state < 5_000; state += 1) {
       set.toggle(state % 64);
       expect(cache.add(set, state)).toBe(true);

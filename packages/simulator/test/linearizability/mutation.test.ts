@@ -3,8 +3,8 @@ import { checkLinearizability, type Operation, registerModel, storeModel } from 
 import { seeded } from "./seeded.js";
 import { registerHistory, storeHistory } from "./workloads.js";
 
-const SEEDS = Array.from({ length: 30 }, (_, index) => index + 1);
-const SHAPE = { operations: 200, clients: 4, unknownPercent: 2 };
+const seeds = Array.from({ length: 30 }, (_, index) => index + 1);
+const shape = { operations: 200, clients: 4, unknownPercent: 2 };
 
 type Keyed = { kind: string; value?: unknown; key?: string };
 
@@ -34,14 +34,14 @@ function swap<Input extends Keyed, Output extends Keyed>(history: readonly Opera
 }
 
 describe("a valid history with the answers of two reads exchanged", () => {
-  it.each(SEEDS)("is caught on a register, seed %i", (seed) => {
-    const history = registerHistory(seeded(seed), SHAPE);
+  it.each(seeds)("is caught on a register, seed %i", (seed) => {
+    const history = registerHistory(seeded(seed), shape);
     expect(checkLinearizability(registerModel(), history).verdict).toBe("linearizable");
     expect(checkLinearizability(registerModel(), swap(history)).verdict).toBe("violation");
   });
 
-  it.each(SEEDS)("is caught on a store of three keys, seed %i", (seed) => {
-    const history = storeHistory(seeded(seed), SHAPE, ["a", "b", "c"]);
+  it.each(seeds)("is caught on a store of three keys, seed %i", (seed) => {
+    const history = storeHistory(seeded(seed), shape, ["a", "b", "c"]);
     expect(checkLinearizability(storeModel(), history).verdict).toBe("linearizable");
     expect(checkLinearizability(storeModel(), swap(history)).verdict).toBe("violation");
   });

@@ -10,7 +10,7 @@ const quiet: Partial<ClusterPlan> = {
   valueBytes: 1_000,
   changes: [],
   meanMsBetweenFaults: 150,
-  clockSkewMax: 1_000,
+  maxClockSkew: 1_000,
   lossPerMillion: 0,
   repairs: true,
   coreFirst: true,
@@ -34,7 +34,7 @@ const operations = process.env.OCTOPII_TEST_LONG === undefined ? 35 : 90;
 
 /** Seeds until one has struck. */
 async function strike(kind: FaultKind): Promise<{ strokes: number; failure: string | null }> {
-  const limits = { ...tuning, logSegmentBytes: 4_096, snapshotEntries: 0, cacheBytesMax: 1 };
+  const limits = { ...tuning, logSegmentBytes: 4_096, snapshotEntries: 0, maxCacheBytes: 1 };
   const plan = { ...quiet, operations, faults: [kind], tuning: limits, ...conditions[kind] };
   for (let seed = 1; seed <= 6; seed++) {
     const { faults, failure } = await runCluster({ seed, plan });
@@ -75,7 +75,7 @@ it("does not blame a node for a snapshot that its disk has put elsewhere", { tim
   const often = { operations: 30, valueBytes: 10, meanMsBetweenFaults: 30, tuning: { ...tuning, snapshotEntries: 2 } };
   // Several of these struck a snapshot's end, when this was written.
   for (let seed = 223; seed <= 240; seed++) {
-    const plan = { ...quiet, ...often, clients: 2, remoteClients: 0, clockSkewMax: 0, repairs: false };
+    const plan = { ...quiet, ...often, clients: 2, remoteClients: 0, maxClockSkew: 0, repairs: false };
     const { failure } = await runCluster({ seed, plan: { ...plan, faults: ["misdirectedWrite"] } });
     expect(failure).toBeNull();
   }

@@ -9,16 +9,16 @@ const leaseSkew = (share: number): number => (share / 2) * 1_000_000;
 
 describe("a plan that is given in part", () => {
   it("can be given again as it was settled, as shrinking does", () => {
-    for (let clockSkewMax = 11_000; clockSkewMax <= 250_000; clockSkewMax += 100) {
-      const plan = planOf({ seed: 52, plan: { clockSkewMax, tuning: { leaseReads: true } } });
-      expect(planOf({ seed: 52, plan }).clockSkewMax).toBe(clockSkewMax);
+    for (let maxClockSkew = 11_000; maxClockSkew <= 250_000; maxClockSkew += 100) {
+      const plan = planOf({ seed: 52, plan: { maxClockSkew, tuning: { leaseReads: true } } });
+      expect(planOf({ seed: 52, plan }).maxClockSkew).toBe(maxClockSkew);
     }
   });
 
   it("gives every node a limit that it names, unless it asks for mixed options too", () => {
     expect(plans({}).some(({ mixed }) => mixed)).toBe(true);
-    expect(plans({ tuning: { appendBytesMax: 4_096 } }).some(({ mixed }) => mixed)).toBe(false);
-    expect(plans({ tuning: { appendBytesMax: 4_096 }, mixed: true }).every(({ mixed }) => mixed)).toBe(true);
+    expect(plans({ tuning: { maxAppendBytes: 4_096 } }).some(({ mixed }) => mixed)).toBe(false);
+    expect(plans({ tuning: { maxAppendBytes: 4_096 }, mixed: true }).every(({ mixed }) => mixed)).toBe(true);
   });
 
   it("leaves the rest as it was drawn, single options included", () => {
@@ -35,12 +35,12 @@ describe("a plan that is given in part", () => {
 
   it("has what was drawn give way: clocks to leases, leases to clocks, learners to spares, heartbeats to elections", () => {
     const { length } = seeds;
-    const clocksFit = ({ clockSkewMax, tuning }: ClusterPlan): boolean =>
-      tuning.leaseReads !== true || clockSkewMax <= leaseSkew(tuning.clockDriftMax ?? 0);
+    const clocksFit = ({ maxClockSkew, tuning }: ClusterPlan): boolean =>
+      tuning.leaseReads !== true || maxClockSkew <= leaseSkew(tuning.maxClockDrift ?? 0);
     for (const plan of [
       { tuning: { leaseReads: true } },
-      { clockSkewMax: 200_000 },
-      { clockSkewMax: 200_000, tuning: { leaseReads: true } },
+      { maxClockSkew: 200_000 },
+      { maxClockSkew: 200_000, tuning: { leaseReads: true } },
     ])
       expect(plans(plan).filter(clocksFit)).toHaveLength(length);
     expect(plans({ spares: 0 }).filter(({ learners }) => learners === 0)).toHaveLength(length);
@@ -58,7 +58,7 @@ describe("a plan that is given in part", () => {
     [{ tuning: { snapshots: 3 } }, /there is no snapshots in the tuning/],
     [{ faults: ["flood"], changes: ["mind"] }, /there is no fault flood; there is no change mind/],
     [{ spares: 1, learners: 2 }, /2 learners need as many spares, not 1/],
-    [{ clockSkewMax: 200_000, tuning: { leaseReads: true, clockDriftMax: 0.1 } }, /a clockSkewMax of 50000 at most, not 200000/],
+    [{ maxClockSkew: 200_000, tuning: { leaseReads: true, maxClockDrift: 0.1 } }, /a maxClockSkew of 50000 at most, not 200000/],
   ])("is refused where it makes no sense: %j", (plan, words) => {
     expect(() => planOf({ seed: 1, plan: plan as Partial<ClusterPlan> })).toThrow(words);
   });
@@ -89,7 +89,7 @@ describe("what is asked for", () => {
 
   it("leaves packets and clocks alone, if it is no faults", () => {
     for (const plan of [...plans({ faults: [] }), ...seeds.map((seed) => planOf({ seed, profile: "calm" }))])
-      expect(plan).toMatchObject({ lossPerMillion: 0, duplicatePerMillion: 0, clockSkewMax: 0 });
+      expect(plan).toMatchObject({ lossPerMillion: 0, duplicatePerMillion: 0, maxClockSkew: 0 });
     expect(planOf({ seed: 1, plan: { faults: [], lossPerMillion: 5 } }).lossPerMillion).toBe(5);
   });
 

@@ -14,7 +14,7 @@ export interface EntryChange {
 type Operation = readonly EntryChange[];
 
 /** Above this, the oldest go to disk on their own, as a journal commits in time. */
-const MAX_PENDING = 4096;
+const maxPending = 4096;
 
 function set(entries: Map<string, Entry>, change: EntryChange): void {
   if (change.entry === null) entries.delete(change.name);
@@ -38,7 +38,7 @@ export class DirectoryJournal {
   perform(operation: Operation): void {
     for (const change of operation) set(change.directory.cached, change);
     this.#pending.push(operation);
-    if (this.#pending.length > MAX_PENDING) this.#commit(new Set(this.#pending.slice(0, MAX_PENDING / 2)));
+    if (this.#pending.length > maxPending) this.#commit(new Set(this.#pending.slice(0, maxPending / 2)));
   }
 
   /** The operations that `directory` has pending now; a flush that starts now covers those. */

@@ -5,7 +5,7 @@ import type { DirectoryNode, FileNode } from "./nodes.js";
 import { systemError } from "./system-error.js";
 
 /** The name of the file that a lock leaves in its directory. */
-const LOCK_FILE_NAME = "lock";
+const lockFileName = "lock";
 
 /**
  * A claim to a directory on a simulated disk. Who holds it is known without files; the lock file is there for those who look at the
@@ -27,7 +27,7 @@ export class DiskLock implements FileLock {
     this.#path = path;
     this.#owner = owner;
     access.disk.locks.set(directory, owner);
-    if (!directory.cached.has(LOCK_FILE_NAME)) this.#writeFile();
+    if (!directory.cached.has(lockFileName)) this.#writeFile();
   }
 
   confirm(): Promise<void> {
@@ -48,13 +48,13 @@ export class DiskLock implements FileLock {
     await this.#access.run("lock", this.#path, () => {
       const { disk } = this.#access;
       disk.locks.delete(this.#directory);
-      if (this.#file === null || this.#directory.cached.get(LOCK_FILE_NAME) !== this.#file) return;
-      disk.namespace.journal.perform([{ directory: this.#directory, name: LOCK_FILE_NAME, entry: null }]);
+      if (this.#file === null || this.#directory.cached.get(lockFileName) !== this.#file) return;
+      disk.namespace.journal.perform([{ directory: this.#directory, name: lockFileName, entry: null }]);
     });
   }
 
   #writeFile(): void {
-    this.#file = this.#access.disk.namespace.createFile(this.#directory, LOCK_FILE_NAME);
+    this.#file = this.#access.disk.namespace.createFile(this.#directory, lockFileName);
     const bytes = new TextEncoder().encode(`process ${this.#owner.pid} (${this.#owner.name})\n`);
     this.#file.change({ kind: "write", position: 0, bytes });
   }

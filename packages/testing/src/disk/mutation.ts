@@ -1,7 +1,7 @@
 import type { SparseBytes } from "./sparse-bytes.js";
 
 /** The unit that a disk writes whole or not at all, in bytes. */
-export const SECTOR_BYTES = 512;
+export const sectorBytes = 512;
 
 /** A change of a file that is in the page cache and not yet on the disk. */
 export type Mutation =
@@ -16,17 +16,17 @@ export function applyMutation(target: SparseBytes, mutation: Mutation): void {
 
 /** The first sector that a write touches. */
 export function firstSector(position: number): number {
-  return Math.floor(position / SECTOR_BYTES);
+  return Math.floor(position / sectorBytes);
 }
 
 /** One past the last sector that a write touches. */
 export function endSector(position: number, length: number): number {
-  return length === 0 ? firstSector(position) : Math.ceil((position + length) / SECTOR_BYTES);
+  return length === 0 ? firstSector(position) : Math.ceil((position + length) / sectorBytes);
 }
 
 /** Writes that part of a change which lies in one sector, without growing the file's size beyond what it needs. */
 export function applySector(target: SparseBytes, position: number, bytes: Uint8Array, sector: number): void {
-  const from = Math.max(position, sector * SECTOR_BYTES);
-  const to = Math.min(position + bytes.length, (sector + 1) * SECTOR_BYTES);
+  const from = Math.max(position, sector * sectorBytes);
+  const to = Math.min(position + bytes.length, (sector + 1) * sectorBytes);
   if (from < to) target.write(bytes.subarray(from - position, to - position), from);
 }

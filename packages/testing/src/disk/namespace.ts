@@ -6,7 +6,7 @@ import { systemError } from "./system-error.js";
 
 /** Few paths are asked for again and again, and a name that was looked up before has its hash already. */
 const splitPaths = new Map<string, readonly string[]>();
-const SPLIT_PATHS_MAX = 4096;
+const maxSplitPaths = 4096;
 
 /** The components of `path`, with `.` and `..` resolved. A relative path starts at the root. */
 export function splitPath(path: string): readonly string[] {
@@ -18,7 +18,7 @@ export function splitPath(path: string): readonly string[] {
     if (part === "..") parts.pop();
     else parts.push(part);
   }
-  if (splitPaths.size === SPLIT_PATHS_MAX) splitPaths.clear();
+  if (splitPaths.size === maxSplitPaths) splitPaths.clear();
   splitPaths.set(path, parts);
   return parts;
 }

@@ -4,8 +4,8 @@ import { SparseBytes } from "./sparse-bytes.js";
 import { type SurvivalMode, settleFile, tearWrite } from "./survival.js";
 
 /** Above this many changes or bytes, the page cache writes the oldest back on its own, as a kernel does. */
-const MAX_PENDING_CHANGES = 4096;
-const MAX_PENDING_BYTES = 16 * 1024 * 1024;
+const maxPendingChanges = 4096;
+const maxPendingBytes = 16 * 1024 * 1024;
 
 /** A file: what the page cache shows, what the disk has, and the changes between them in order. */
 export class FileNode {
@@ -36,7 +36,7 @@ export class FileNode {
     applyMutation(this.cached, mutation);
     this.#pending.push(mutation);
     if (mutation.kind === "write") this.#pendingBytes += mutation.bytes.length;
-    if (this.#pending.length > MAX_PENDING_CHANGES || this.#pendingBytes > MAX_PENDING_BYTES) {
+    if (this.#pending.length > maxPendingChanges || this.#pendingBytes > maxPendingBytes) {
       this.flush(this.#settled + Math.ceil(this.#pending.length / 2));
     }
   }

@@ -35,7 +35,7 @@ export const diskDefaults: DiskConfig = {
   maxOpenFiles: 1024,
 };
 
-const LONGEST_MS = 3_600_000;
+const longestMs = 3_600_000;
 
 /** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
 export function resolveDiskOptions(options: DiskOptions, base: DiskConfig = diskDefaults): DiskConfig {
@@ -50,8 +50,8 @@ export function resolveDiskOptions(options: DiskOptions, base: DiskConfig = disk
   const problems = new OptionProblems("disk options");
   problems.names(options, Object.keys(config));
   for (const name of ["readLatency", "writeLatency", "syncLatency", "metadataLatency"] as const) {
-    problems.number(`${name}.minMs`, config[name].minMs, 0, LONGEST_MS);
-    problems.number(`${name}.meanMs`, config[name].meanMs, 0, LONGEST_MS);
+    problems.number(`${name}.minMs`, config[name].minMs, 0, longestMs);
+    problems.number(`${name}.meanMs`, config[name].meanMs, 0, longestMs);
   }
   problems.integer("capacityBytes", config.capacityBytes, 0, Number.MAX_SAFE_INTEGER);
   problems.integer("maxOpenFiles", config.maxOpenFiles, 1, 2 ** 31);

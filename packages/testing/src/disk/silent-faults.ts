@@ -25,7 +25,7 @@ interface Plan {
 }
 
 /** Where a misdirected write lands is a multiple of this, in bytes: disks go wrong by whole sectors. */
-const SECTOR_BYTES = 512;
+const sectorBytes = 512;
 
 /** The silent faults that a disk has in store. Only checksums find them. */
 export class SilentFaults {
@@ -56,9 +56,9 @@ export class SilentFaults {
   /** Where a write to `path` really goes. @param size - of the file, before the write. */
   positionFor(path: string, position: number, size: number): number {
     if (!this.#strikes("misdirect", path)) return position;
-    const sectors = Math.floor(size / SECTOR_BYTES) + 1;
-    const elsewhere = this.#random.below(sectors) * SECTOR_BYTES;
-    return elsewhere === position ? position + SECTOR_BYTES : elsewhere;
+    const sectors = Math.floor(size / sectorBytes) + 1;
+    const elsewhere = this.#random.below(sectors) * sectorBytes;
+    return elsewhere === position ? position + sectorBytes : elsewhere;
   }
 
   #strikes(kind: SilentFaultKind, path: string): boolean {

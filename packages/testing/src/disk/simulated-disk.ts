@@ -32,7 +32,7 @@ interface InFlight {
   readonly execute: Execute;
 }
 
-const OPERATIONS: readonly DiskOperation[] = [
+const operations: readonly DiskOperation[] = [
   "open",
   "read",
   "write",
@@ -47,9 +47,9 @@ const OPERATIONS: readonly DiskOperation[] = [
   "syncDirectory",
   "lock",
 ];
-const KINDS: ReadonlyMap<DiskOperation, EventKind> = new Map(OPERATIONS.map((name) => [name, eventKind(`disk:${name}`)]));
-const FALLBACK_KIND = eventKind("disk");
-const SYNCING: ReadonlySet<DiskOperation> = new Set<DiskOperation>(["sync", "syncDirectory"]);
+const kinds: ReadonlyMap<DiskOperation, EventKind> = new Map(operations.map((name) => [name, eventKind(`disk:${name}`)]));
+const fallbackKind = eventKind("disk");
+const syncing: ReadonlySet<DiskOperation> = new Set<DiskOperation>(["sync", "syncDirectory"]);
 
 /**
  * The disk of one machine. It outlives the processes that use it: after a crash it holds what was synced, and of the rest what the
@@ -243,7 +243,7 @@ export class SimulatedDisk {
   submit(operation: DiskOperation, path: string, durable: boolean, lifetime: Lifetime, execute: Execute): void {
     const entry: InFlight = { lifetime, execute };
     this.#inFlight.add(entry);
-    this.#complete(entry, this.#delayUs(operation, durable), KINDS.get(operation) ?? FALLBACK_KIND, path);
+    this.#complete(entry, this.#delayUs(operation, durable), kinds.get(operation) ?? fallbackKind, path);
   }
 
   /** @internal The process is gone, the machine lives on: the page cache stays. Operations in flight happen or not. */
@@ -288,7 +288,7 @@ export class SimulatedDisk {
   }
 
   #latencyOf(operation: DiskOperation, durable: boolean): Latency {
-    if (durable || SYNCING.has(operation)) return this.#config.syncLatency;
+    if (durable || syncing.has(operation)) return this.#config.syncLatency;
     if (operation === "read") return this.#config.readLatency;
     return operation === "write" ? this.#config.writeLatency : this.#config.metadataLatency;
   }

@@ -1,15 +1,15 @@
 import { Slab } from "../slab.js";
 
 /** The unit in which a page cache writes back, in bytes. */
-export const PAGE_BYTES = 4096;
+export const pageBytes = 4096;
 
-const ZEROS = new Uint8Array(PAGE_BYTES);
+const zeros = new Uint8Array(pageBytes);
 /** The least that is kept of a page. */
-const HEAD_BYTES_MIN = 512;
-const heads = new Slab(4 * PAGE_BYTES);
+const minHeadBytes = 512;
+const heads = new Slab(4 * pageBytes);
 
 /** Where a search looks at a page and the beginning of the next; kept, because searches are many. */
-let searched = new Uint8Array(2 * PAGE_BYTES);
+let searched = new Uint8Array(2 * pageBytes);
 
 /** What must stand before a pattern, with `gap` bytes of any kind between the two: a checksum, say. */
 export interface Lead {
@@ -30,10 +30,10 @@ export class SparseBytes {
     let done = 0;
     while (done < bytes.length) {
       const at = position + done;
-      const offset = at % PAGE_BYTES;
-      const length = Math.min(PAGE_BYTES - offset, bytes.length - done);
+      const offset = at % pageBytes;
+      const length = Math.min(pageBytes - offset, bytes.length - done);
       const part = length === bytes.length ? bytes : bytes.subarray(done, done + length);
-      this.#writePage((at - offset) / PAGE_BYTES, part, offset);
+      this.#writePage((at - offset) / pageBytes, part, offset);
       done += length;
     }
     this.size = Math.max(this.size, position + bytes.length);
@@ -46,9 +46,9 @@ export class SparseBytes {
     let done = 0;
     while (done < total) {
       const at = position + done;
-      const offset = at % PAGE_BYTES;
-      const length = Math.min(PAGE_BYTES - offset, total - done);
-      const page = this.#pages.get((at - offset) / PAGE_BYTES);
+      const offset = at % pageBytes;
+      const length = Math.min(pageBytes - offset, total - done);
+      const page = this.#pages.get((at - offset) / pageBytes);
       // Once for all gaps: a file that is filled ahead has hundreds.
       if (!isRestZero && (page?.length ?? 0) < offset + length) {
         into.fill(0, done, total);
@@ -63,9 +63,9 @@ export class SparseBytes {
   /** Cuts the file, or extends it with zeros. What was cut is gone: extending again gives zeros. */
   resize(size: number): void {
     if (size < this.size) {
-      const keep = Math.ceil(size / PAGE_BYTES);
+      const keep = Math.ceil(size / pageBytes);
       for (const index of [...this.#pages.keys()]) if (index >= keep) this.#pages.delete(index);
-      if (size % PAGE_BYTES !== 0) this.#pages.get(keep - 1)?.fill(0, size % PAGE_BYTES);
+      if (size % pageBytes !== 0) this.#pages.get(keep - 1)?.fill(0, size % pageBytes);
     }
     this.size = size;
   }
@@ -80,10 +80,10 @@ export class SparseBytes {
   /** Whether `pattern` stands somewhere in it. Looks where it was written last, then from the end on. */
   holds(pattern: Uint8Array, lead?: Lead): boolean {
     if (this.#latestHolds(pattern, lead)) return true;
-    const windowBytes = PAGE_BYTES + Math.max(0, pattern.length - 1);
+    const windowBytes = pageBytes + Math.max(0, pattern.length - 1);
     if (searched.length < windowBytes) searched = new Uint8Array(windowBytes);
     const isAt = (index: number): boolean => {
-      const length = this.read(searched.subarray(0, windowBytes), index * PAGE_BYTES);
+      const length = this.read(searched.subarray(0, windowBytes), index * pageBytes);
       return this.#isIn(Buffer.from(searched.buffer, 0, length), index, pattern, lead);
     };
     // What ends in a page may begin in the one before it.
@@ -104,7 +104,7 @@ export class SparseBytes {
   #latestHolds(pattern: Uint8Array, lead?: Lead): boolean {
     const page = this.#pages.get(this.#latest);
     if (page === undefined) return false;
-    const length = Math.min(page.length, this.size - this.#latest * PAGE_BYTES);
+    const length = Math.min(page.length, this.size - this.#latest * pageBytes);
     return this.#isIn(Buffer.from(page.buffer, page.byteOffset, length), this.#latest, pattern, lead);
   }
 
@@ -113,7 +113,7 @@ export class SparseBytes {
     if (lead === undefined) return window.includes(pattern as Buffer);
     const found = new Uint8Array(lead.bytes.length);
     for (let at = window.indexOf(pattern); at >= 0 && at < window.length; at = window.indexOf(pattern, at + 1)) {
-      const position = index * PAGE_BYTES + at - lead.gap - found.length;
+      const position = index * pageBytes + at - lead.gap - found.length;
       if (position < 0) continue;
       this.read(found, position);
       if (Buffer.compare(found, lead.bytes) === 0) return true;
@@ -126,7 +126,7 @@ export class SparseBytes {
     if (page === undefined && isZero(bytes)) return;
     const end = offset + bytes.length;
     if (page === undefined || page.length < end) {
-      page = copyOf(page, Math.min(PAGE_BYTES, Math.max(HEAD_BYTES_MIN, 2 * end)));
+      page = copyOf(page, Math.min(pageBytes, Math.max(minHeadBytes, 2 * end)));
       this.#pages.set(index, page);
     }
     page.set(bytes, offset);
@@ -142,5 +142,5 @@ function copyOf(head: Uint8Array | undefined, length: number): Uint8Array {
 
 /** Whether there is nothing but zeros in at most a page of bytes: files are filled with them ahead of what is written. */
 function isZero(bytes: Uint8Array): boolean {
-  return bytes[0] === 0 && bytes[bytes.length - 1] === 0 && Buffer.compare(bytes, ZEROS.subarray(0, bytes.length)) === 0;
+  return bytes[0] === 0 && bytes[bytes.length - 1] === 0 && Buffer.compare(bytes, zeros.subarray(0, bytes.length)) === 0;
 }

@@ -1,6 +1,6 @@
 import type { SeededRandom } from "../random/seeded-random.js";
-import { applyMutation, applySector, endSector, firstSector, type Mutation, SECTOR_BYTES } from "./mutation.js";
-import { PAGE_BYTES, type SparseBytes } from "./sparse-bytes.js";
+import { applyMutation, applySector, endSector, firstSector, type Mutation, sectorBytes } from "./mutation.js";
+import { pageBytes, type SparseBytes } from "./sparse-bytes.js";
 
 /**
  * How unsynced changes fare when the power fails. `prefix`: the first few survive, the next may be torn, as on a file system with an
@@ -104,7 +104,7 @@ function chooseVersions(
   const pages = new Map<number, "new" | "old" | "mixed">();
   const versions = new Map<number, number>();
   for (const [sector, indexes] of touches) {
-    const page = Math.floor((sector * SECTOR_BYTES) / PAGE_BYTES);
+    const page = Math.floor((sector * sectorBytes) / pageBytes);
     const fate = pages.get(page) ?? random.pick(["new", "old", "mixed"] as const);
     pages.set(page, fate);
     const [low, high] = versionRange(cuts, sector, kept, pending.length);

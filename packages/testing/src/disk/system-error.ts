@@ -1,4 +1,4 @@
-const WORDS: Readonly<Record<string, string>> = {
+const words: Readonly<Record<string, string>> = {
   EBADF: "bad file descriptor",
   EEXIST: "file already exists",
   EINVAL: "invalid argument",
@@ -21,6 +21,6 @@ export interface SystemError extends Error {
 
 /** Makes an error in the shape of Node's system errors. @param note - added to the message. */
 export function systemError(code: string, syscall: string, path: string, note = ""): SystemError {
-  const message = `${code}: ${WORDS[code] ?? "simulated failure"}, ${syscall} '${path}'${note === "" ? "" : `: ${note}`}`;
+  const message = `${code}: ${words[code] ?? "simulated failure"}, ${syscall} '${path}'${note === "" ? "" : `: ${note}`}`;
   return Object.assign(new Error(message), { code, syscall, path });
 }

@@ -2,7 +2,7 @@ import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 
 /** Callbacks in one `advance` after which it is taken for endless. */
-const MAX_CALLBACKS = 1_000_000;
+const maxCallbacks = 1_000_000;
 
 interface Entry extends Timer {
   readonly due: number;
@@ -66,8 +66,8 @@ class ManualTimeSource implements ManualTime {
 
   #run(until: number): void {
     for (let callbacks = 0; ; callbacks += 1) {
-      if (callbacks > MAX_CALLBACKS) {
-        throw new TestingError("OCTOPII_TESTING_STANDSTILL", `${MAX_CALLBACKS} callbacks ran in one advance; something re-arms itself.`);
+      if (callbacks > maxCallbacks) {
+        throw new TestingError("OCTOPII_TESTING_STANDSTILL", `${maxCallbacks} callbacks ran in one advance; something re-arms itself.`);
       }
       const first = this.#timers[0];
       if (first !== undefined && (first.due <= this.#now || (this.#turns.length === 0 && first.due <= until))) {

@@ -7,7 +7,7 @@ export interface Address {
 }
 
 /** Hosts that mean whoever says them. */
-const OWN_HOSTS: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
+const ownHosts: ReadonlySet<string> = new Set(["localhost", "127.0.0.1", "0.0.0.0", "::1", "::"]);
 
 /** @throws {TestingError} `OCTOPII_TESTING_ADDRESS_INVALID`. */
 export function parseAddress(text: string, ownHost: string): Address {
@@ -17,7 +17,7 @@ export function parseAddress(text: string, ownHost: string): Address {
   if (host === undefined || port > 65_535) {
     throw new TestingError("OCTOPII_TESTING_ADDRESS_INVALID", `"${text}" is no address; write host:port, with an IPv6 host in brackets.`);
   }
-  return { host: OWN_HOSTS.has(host) ? ownHost : host, port };
+  return { host: ownHosts.has(host) ? ownHost : host, port };
 }
 
 /** The other way round. */

@@ -1,5 +1,5 @@
 /** The code of a stream that was refused because nobody listens for streams. */
-export const STREAM_REFUSED = 0xffff_ffff;
+export const streamRefused = 0xffff_ffff;
 
 /** @throws RangeError unless `code` fits the port: an integer from 0 to 2^32-1. */
 export function checkCode(code: number): void {

@@ -1,15 +1,15 @@
 import type { Connection, ConnectOptions, IdentityRefusal, Timer } from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { formatAddress, parseAddress } from "./address.js";
-import { ANSWER_ATTEMPTS, afterAttempts, type Hello, judge } from "./hello.js";
+import { afterAttempts, answerAttempts, type Hello, judge } from "./hello.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryTransportConfig } from "./options.js";
 import type { TransportCore } from "./transport-core.js";
 
 /** Who gets no answer says hello again after this time, then after twice as long, and so on. As in RFC 9002 §6.2. */
-const FIRST_RETRY_MS = 250;
+const firstRetryMs = 250;
 /** What fits into the system's timers. */
-const LONGEST_WAIT_MS = 2 ** 31 - 1;
+const longestWaitMs = 2 ** 31 - 1;
 
 /** One attempt to connect. */
 export class Dial {
@@ -59,11 +59,11 @@ export class Dial {
       return;
     }
     this.#signal?.addEventListener("abort", this.#onAbort);
-    this.#deadline = this.#core.station.scheduler.setTimer(Math.min(timeoutMs, LONGEST_WAIT_MS), () => {
+    this.#deadline = this.#core.station.scheduler.setTimer(Math.min(timeoutMs, longestWaitMs), () => {
       const message = `Nobody answered at ${this.#address} within ${timeoutMs} ms; check the address and that the peer runs.`;
       this.fail(new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }));
     });
-    this.#sayHello(FIRST_RETRY_MS);
+    this.#sayHello(firstRetryMs);
   }
 
   #sayHello(retryMs: number): void {
@@ -101,7 +101,7 @@ export class Dial {
     const { network, station } = this.#core;
     const arrive = (): void =>
       server.station.enter(() => server.receive([{ kind: "close", code: 0, reason: "The attempt to connect was given up." }]));
-    network.wire.send(station, this.#peerHost, arrive, afterAttempts(ANSWER_ATTEMPTS));
+    network.wire.send(station, this.#peerHost, arrive, afterAttempts(answerAttempts));
   }
 
   /** @param by - who did not accept the other's identity; null if it was something else. */

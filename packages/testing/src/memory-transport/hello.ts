@@ -5,7 +5,7 @@ import type { MemoryTransportConfig } from "./options.js";
 import type { Station } from "./station.js";
 
 /** An answer that gets lost is sent again so often; the caller also asks again. */
-export const ANSWER_ATTEMPTS = 8;
+export const answerAttempts = 8;
 
 /** What the caller of `connect` says first. */
 export interface Hello {
@@ -39,4 +39,4 @@ export function afterAttempts(attempts: number): () => boolean {
 }
 
 /** How a connection ends when its transport is closed. */
-export const TRANSPORT_CLOSED: Pick<ConnectionClose, "code" | "reason"> = { code: 0, reason: "The transport was closed." };
+export const transportClosed: Pick<ConnectionClose, "code" | "reason"> = { code: 0, reason: "The transport was closed." };

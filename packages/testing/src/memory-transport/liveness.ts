@@ -1,7 +1,7 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 
 /** How often within the idle timeout the peer's silence is looked at. */
-const CHECKS = 4;
+const checks = 4;
 
 /** Notices when a peer has fallen silent, and asks for a sign of life before that. Counts checks, so it needs no clock. */
 export class Liveness {
@@ -15,7 +15,7 @@ export class Liveness {
 
   constructor(scheduler: Scheduler, idleTimeoutMs: number, ask: () => void, giveUp: () => void) {
     this.#scheduler = scheduler;
-    this.#intervalMs = idleTimeoutMs / CHECKS;
+    this.#intervalMs = idleTimeoutMs / checks;
     this.#ask = ask;
     this.#giveUp = giveUp;
   }
@@ -37,7 +37,7 @@ export class Liveness {
   #check(): void {
     this.#silentChecks = this.#heard ? 0 : this.#silentChecks + 1;
     this.#heard = false;
-    if (this.#silentChecks >= CHECKS) {
+    if (this.#silentChecks >= checks) {
       this.#timer = null;
       this.#giveUp();
       return;

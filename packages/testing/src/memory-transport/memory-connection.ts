@@ -11,9 +11,9 @@ import type { Station, Wire } from "./station.js";
 import { StreamTable } from "./stream-table.js";
 
 /** A closing notice that gets lost is sent again so often; then the peer finds out by the silence. */
-const CLOSE_ATTEMPTS = 8;
+const closeAttempts = 8;
 /** The most characters of a close reason that travel, as a QUIC packet has little room for more. */
-const MAX_REASON = 1024;
+const maxReason = 1024;
 
 /** What a connection is made of. */
 export interface ConnectionParts {
@@ -88,7 +88,7 @@ export class MemoryConnection implements Connection {
   close(code: number, reason: string): void {
     checkCode(code);
     if (this.#isClosed) return;
-    const words = reason.slice(0, MAX_REASON);
+    const words = reason.slice(0, maxReason);
     this.sendClose(code, words);
     this.#finish({ by: "local", code, reason: words }, false);
   }
@@ -142,7 +142,7 @@ export class MemoryConnection implements Connection {
     let attempts = 0;
     this.#transmit([{ kind: "close", code, reason }], () => {
       attempts += 1;
-      return attempts > CLOSE_ATTEMPTS;
+      return attempts > closeAttempts;
     });
   }
 
@@ -297,10 +297,10 @@ export class MemoryConnection implements Connection {
 }
 
 /** About what a frame takes besides the bytes of a stream. */
-const FRAME_BYTES = 24;
+const frameBytes = 24;
 
 function sizeOf(packet: readonly Frame[]): number {
   let bytes = 0;
-  for (const frame of packet) bytes += FRAME_BYTES + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
+  for (const frame of packet) bytes += frameBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
   return bytes;
 }

@@ -1,5 +1,5 @@
 import type { Connection, Listener } from "@octopii/interfaces";
-import { ANSWER_ATTEMPTS, afterAttempts, type Hello, judge } from "./hello.js";
+import { afterAttempts, answerAttempts, type Hello, judge } from "./hello.js";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { Station } from "./station.js";
 import type { TransportCore } from "./transport-core.js";
@@ -55,7 +55,7 @@ export class MemoryListener implements Listener {
   #refuse(hello: Hello, reason: string, isIdentity: boolean): void {
     const { station, network } = this.#core;
     const arrive = (): void => hello.station.enter(() => hello.onRefused(reason, isIdentity));
-    network.wire.send(station, hello.station.host, arrive, afterAttempts(ANSWER_ATTEMPTS));
+    network.wire.send(station, hello.station.host, arrive, afterAttempts(answerAttempts));
   }
 
   #confirm(connection: MemoryConnection): void {

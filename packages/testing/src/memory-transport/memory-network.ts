@@ -3,8 +3,8 @@ import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryListener } from "./memory-listener.js";
 import type { Station, Wire } from "./station.js";
 
-const FIRST_FREE_PORT = 49_152;
-const LAST_PORT = 65_535;
+const firstFreePort = 49_152;
+const lastPort = 65_535;
 
 /** Where the transports of one process, or of one simulated world, find each other. */
 export class MemoryNetwork {
@@ -13,7 +13,7 @@ export class MemoryNetwork {
   readonly #stationOf: (host: string) => Station;
   readonly #listeners = new Map<string, MemoryListener>();
   readonly #connections = new Set<MemoryConnection>();
-  #nextPort = FIRST_FREE_PORT;
+  #nextPort = firstFreePort;
   #isCut = false;
 
   /** Use {@link createMemoryNetwork}, or `world.process(name).transport`. */
@@ -45,9 +45,9 @@ export class MemoryNetwork {
 
   /** @internal A port of `host` that nobody listens on; 0 if there is none. */
   freePort(host: string): number {
-    for (let tried = FIRST_FREE_PORT; tried <= LAST_PORT; tried += 1) {
+    for (let tried = firstFreePort; tried <= lastPort; tried += 1) {
       const port = this.#nextPort;
-      this.#nextPort = port === LAST_PORT ? FIRST_FREE_PORT : port + 1;
+      this.#nextPort = port === lastPort ? firstFreePort : port + 1;
       if (this.listenerAt(`${host}:${port}`) === null) return port;
     }
     return 0;

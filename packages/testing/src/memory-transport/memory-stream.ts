@@ -1,12 +1,12 @@
 import type { Stream, StreamClose } from "@octopii/interfaces";
-import { checkCode, STREAM_REFUSED } from "./codes.js";
+import { checkCode, streamRefused } from "./codes.js";
 import type { Frame, StreamFrame, StreamOpening } from "./frames.js";
 import type { ConnectionLimits } from "./options.js";
 import { ReceiveSide } from "./receive-side.js";
 import { SendSide } from "./send-side.js";
 
 /** The most that one stream puts into a packet before the next one has its turn, in bytes. */
-const QUANTUM_BYTES = 16 * 1024;
+const quantumBytes = 16 * 1024;
 
 /** What a stream needs of its connection. */
 export interface StreamSession {
@@ -134,7 +134,7 @@ export class MemoryStream implements Stream {
     const reset = this.#resetDue;
     this.#resetDue = null;
     const announces = this.#nextSequence === 0 && this.local;
-    const wanted = reset === null ? Math.min(allowance, QUANTUM_BYTES) : 0;
+    const wanted = reset === null ? Math.min(allowance, quantumBytes) : 0;
     const bytes = wanted > 0 && this.#send.sendable > 0 ? this.#send.take(wanted) : null;
     const end = this.#send.endDue;
     if (bytes === null && !end && reset === null && !announces) return null;
@@ -204,8 +204,8 @@ export class MemoryStream implements Stream {
   }
 
   #refuse(): void {
-    this.reset(STREAM_REFUSED);
-    this.stop(STREAM_REFUSED);
+    this.reset(streamRefused);
+    this.stop(streamRefused);
   }
 
   #apply(frame: StreamFrame): void {

@@ -2,7 +2,7 @@ import type { Connection, ConnectOptions, Listener, ListenOptions, Transport } f
 import { TestingError } from "../errors.js";
 import { formatAddress, parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
-import { TRANSPORT_CLOSED } from "./hello.js";
+import { transportClosed } from "./hello.js";
 import { MemoryListener } from "./memory-listener.js";
 import type { MemoryNetwork } from "./memory-network.js";
 import { type MemoryTransportOptions, resolveMemoryTransportOptions } from "./options.js";
@@ -66,7 +66,7 @@ class MemoryTransport implements Transport {
     for (const dial of this.#dials) dial.fail(error);
     for (const listener of listeners) await listener.close();
     const open = [...connections];
-    for (const connection of open) connection.close(TRANSPORT_CLOSED.code, TRANSPORT_CLOSED.reason);
+    for (const connection of open) connection.close(transportClosed.code, transportClosed.reason);
     await Promise.all(open.map((connection) => connection.closed));
   }
 

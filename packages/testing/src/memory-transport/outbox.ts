@@ -2,9 +2,9 @@ import type { Frame } from "./frames.js";
 import type { MemoryStream } from "./memory-stream.js";
 
 /** The most bytes of streams that travel together, and so get lost together. */
-const PACKET_BYTES = 64 * 1024;
+const packetBytes = 64 * 1024;
 /** The most frames that travel together. */
-const PACKET_FRAMES = 256;
+const packetFrames = 256;
 
 /** What one end of a connection has to send: frames that are ready, and streams that have more, each in its turn. */
 export class Outbox {
@@ -40,12 +40,12 @@ export class Outbox {
 
   /** The next packet; null when nothing may leave. */
   nextPacket(): Frame[] | null {
-    const packet = this.#ready.splice(0, PACKET_FRAMES);
+    const packet = this.#ready.splice(0, packetFrames);
     let bytes = 0;
     let idle = 0;
-    while (bytes < PACKET_BYTES && packet.length < PACKET_FRAMES && idle < this.#senders.length) {
+    while (bytes < packetBytes && packet.length < packetFrames && idle < this.#senders.length) {
       const stream = this.#senders.shift() as MemoryStream;
-      const frame = stream.nextFrame(Math.min(this.#limit - this.bytesSent, PACKET_BYTES - bytes));
+      const frame = stream.nextFrame(Math.min(this.#limit - this.bytesSent, packetBytes - bytes));
       if (stream.wantsToSend) this.#senders.push(stream);
       else stream.queued = false;
       if (frame === null) {

@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 
 /** The weight of a new sample, as in RFC 9002 §5.3. */
-const GAIN = 1 / 8;
+const gain = 1 / 8;
 
 /** Measures how long the peer takes to answer. */
 export class RoundTrip {
@@ -22,6 +22,6 @@ export class RoundTrip {
   answered(sentAt: number | null): void {
     if (this.#clock === null || sentAt === null) return;
     const sample = Math.max(0, this.#clock.now() - sentAt);
-    this.smoothedMs = this.smoothedMs === null ? sample : this.smoothedMs + (sample - this.smoothedMs) * GAIN;
+    this.smoothedMs = this.smoothedMs === null ? sample : this.smoothedMs + (sample - this.smoothedMs) * gain;
   }
 }

@@ -4,8 +4,8 @@ import { TestingError } from "../errors.js";
 import { Slab } from "../slab.js";
 
 /** Writes that were taken although earlier ones gave false may add up to so many send buffers. */
-const MAX_OVERRUN_BUFFERS = 16;
-const SLAB_BYTES = 4096;
+const maxOverrunBuffers = 16;
+const slabBytes = 4096;
 
 /**
  * `open`, then `ending` once the owner ended it, `sent` when the peer was told, `finished` when the peer has it all; or cut short by us
@@ -29,7 +29,7 @@ export class SendSide {
   readonly #queue: Uint8Array[] = [];
   #headOffset = 0;
   /** One for each stream: where in its buffer a reader finds a chunk must not depend on other worlds. */
-  readonly #slab = new Slab(SLAB_BYTES);
+  readonly #slab = new Slab(slabBytes);
 
   constructor(exists: boolean, windowBytes: number, bufferBytes: number) {
     this.state = exists ? "open" : "finished";
@@ -119,7 +119,7 @@ export class SendSide {
 
   #countOverrun(bytes: number): void {
     this.#overrun += bytes;
-    if (this.#overrun <= this.#bufferBytes * MAX_OVERRUN_BUFFERS) return;
+    if (this.#overrun <= this.#bufferBytes * maxOverrunBuffers) return;
     throw new TestingError(
       "OCTOPII_TESTING_STREAM_OVERRUN",
       `${this.buffered} bytes wait on this stream, which holds ${this.#bufferBytes}; stop writing when write gives false, go on at onDrain.`,

@@ -4,7 +4,7 @@ import type { Lifetime } from "../world/lifetime.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
 /** The most that one datagram carries, in bytes: what UDP over IPv4 can. */
-export const MAX_DATAGRAM_BYTES = 65_507;
+export const maxDatagramBytes = 65_507;
 
 /** Finds the socket that a host has open now. */
 export type SocketLookup = (host: string) => DatagramSocket | null;
@@ -30,8 +30,8 @@ export class DatagramSocket {
 
   /** Sends `bytes`, which are captured at the call, to whoever runs at the host `to` when they arrive. @throws RangeError if too long. */
   send(to: string, bytes: Uint8Array): void {
-    if (bytes.length > MAX_DATAGRAM_BYTES) {
-      throw new RangeError(`a datagram carries at most ${MAX_DATAGRAM_BYTES} bytes, not ${bytes.length}`);
+    if (bytes.length > maxDatagramBytes) {
+      throw new RangeError(`a datagram carries at most ${maxDatagramBytes} bytes, not ${bytes.length}`);
     }
     if (!this.#lifetime.alive) return;
     const copy = new Uint8Array(bytes);

@@ -2,7 +2,7 @@ import type { SeededRandom } from "../random/seeded-random.js";
 import { Lifetime } from "../world/lifetime.js";
 import type { LinkConfig } from "./options.js";
 
-const MILLION = 1_000_000;
+const million = 1_000_000;
 
 /** One direction between two hosts. Each sort of fault draws from its own numbers, so that removing one leaves the others as they were. */
 export class Link {
@@ -43,11 +43,11 @@ export class Link {
   }
 
   drawLoss(): boolean {
-    return this.#losses.chance(this.config.lossPerMillion, MILLION);
+    return this.#losses.chance(this.config.lossPerMillion, million);
   }
 
   drawDuplicate(): boolean {
-    return this.#duplicates.chance(this.config.duplicatePerMillion, MILLION);
+    return this.#duplicates.chance(this.config.duplicatePerMillion, million);
   }
 
   #delayUs(random: SeededRandom): number {

@@ -19,9 +19,9 @@ interface Rule extends NetworkFault {
 }
 
 /** A clogged link drops what comes after this many messages, as a full queue does. */
-const MAX_HELD = 4096;
+const maxHeld = 4096;
 
-const ARRIVAL = eventKind("net:arrival");
+const arrival = eventKind("net:arrival");
 
 /**
  * The network between the hosts of a world. Messages take time, get lost, come twice, overtake each other; partitions also cut what is
@@ -178,13 +178,13 @@ export class SimulatedNetwork {
 
   #depart(link: Link, delayUs: number, arrive: () => void, lost: (() => void) | null): void {
     if (link.cuts > 0) return this.#drop(link, lost);
-    this.#loop.post(delayUs, link.arrivals, ARRIVAL, link.from, () => this.#land(link, arrive, lost));
+    this.#loop.post(delayUs, link.arrivals, arrival, link.from, () => this.#land(link, arrive, lost));
   }
 
   #land(link: Link, arrive: () => void, lost: (() => void) | null): void {
     if (link.cuts > 0) return this.#drop(link, lost);
     if (link.clogs > 0) {
-      if (link.held.length >= MAX_HELD) return this.#drop(link, lost);
+      if (link.held.length >= maxHeld) return this.#drop(link, lost);
       link.held.push(() => this.#depart(link, link.drawExtraDelayUs(), arrive, lost));
       return;
     }

@@ -6,10 +6,10 @@ import type { Link } from "./link.js";
 import type { SimulatedNetwork } from "./simulated-network.js";
 
 /** The first wait before a lost packet is sent again is at least this, as in TCP (RFC 9293 asks for far more, kernels do with less). */
-const MIN_RETRY_MS = 10;
-const MAX_RETRY_MS = 2_000;
+const minRetryMs = 10;
+const maxRetryMs = 2_000;
 
-const RETRANSMIT = eventKind("net:retransmit");
+const retransmit = eventKind("net:retransmit");
 
 interface Packet {
   readonly link: Link;
@@ -39,7 +39,7 @@ export class SimulatedWire implements Wire {
   send(from: Station, toHost: string, arrive: () => void, abandoned: () => boolean, bytes: number = 0): void {
     const link = this.#network.link(from.host, toHost);
     const { minDelayMs, meanDelayMs } = link.config;
-    const retryMs = Math.min(MAX_RETRY_MS, Math.max(MIN_RETRY_MS, 4 * (minDelayMs + meanDelayMs)));
+    const retryMs = Math.min(maxRetryMs, Math.max(minRetryMs, 4 * (minDelayMs + meanDelayMs)));
     this.#attempt({ link, sender: this.#lifetimeOf(from), arrive, abandoned, bytes, delivered: false, retryMs });
   }
 
@@ -56,7 +56,7 @@ export class SimulatedWire implements Wire {
   #retryLater(packet: Packet): void {
     if (packet.delivered || !packet.sender.alive) return;
     const delayUs = Math.round(packet.retryMs * 1000);
-    packet.retryMs = Math.min(MAX_RETRY_MS, packet.retryMs * 2);
-    this.#loop.post(delayUs, packet.sender, RETRANSMIT, packet.link.to, () => this.#attempt(packet));
+    packet.retryMs = Math.min(maxRetryMs, packet.retryMs * 2);
+    this.#loop.post(delayUs, packet.sender, retransmit, packet.link.to, () => this.#attempt(packet));
   }
 }

@@ -4,7 +4,7 @@ export type Seed = number | string;
 /** 128 bits that name one stream of random numbers. */
 export type RandomKey = readonly [number, number, number, number];
 
-const MULTIPLIERS = [0x9e3779b1, 0x85ebca6b, 0xc2b2ae35, 0x27d4eb2f] as const;
+const multipliers = [0x9e3779b1, 0x85ebca6b, 0xc2b2ae35, 0x27d4eb2f] as const;
 
 /** The finishing steps of splitmix32: every bit of the input reaches every bit of the output. */
 function finish(word: number): number {
@@ -25,10 +25,10 @@ function absorb(word: number, text: string, multiplier: number): number {
 
 /** The key of the stream `name` under `parent`. Depends on nothing else, so forks never disturb each other. */
 export function deriveKey(parent: RandomKey, name: string): RandomKey {
-  const a = absorb(parent[0], name, MULTIPLIERS[0]);
-  const b = absorb(parent[1] ^ a, name, MULTIPLIERS[1]);
-  const c = absorb(parent[2] ^ b, name, MULTIPLIERS[2]);
-  const d = absorb(parent[3] ^ c, name, MULTIPLIERS[3]);
+  const a = absorb(parent[0], name, multipliers[0]);
+  const b = absorb(parent[1] ^ a, name, multipliers[1]);
+  const c = absorb(parent[2] ^ b, name, multipliers[2]);
+  const d = absorb(parent[3] ^ c, name, multipliers[3]);
   return [finish(a ^ d), b, c, d];
 }
 
@@ -39,5 +39,5 @@ export function seedKey(seed: Seed): RandomKey {
 
 /** 32 bits of `text`, the same in every process and on every machine. */
 export function hashText(text: string): number {
-  return absorb(0x6f637431, text, MULTIPLIERS[1]);
+  return absorb(0x6f637431, text, multipliers[1]);
 }

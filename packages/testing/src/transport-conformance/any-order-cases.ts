@@ -7,7 +7,7 @@ import { StreamProbe } from "./stream-probe.js";
 const rounds = 12;
 const stepsPerRound = 400;
 /** More than that at once are given up, the oldest first, so that a transport of low limits has room. */
-const streamsMax = 40;
+const maxStreams = 40;
 
 /** Numbers below a bound, the same in every run (xorshift32). */
 function dice(seed: number): (bound: number) => number {
@@ -58,7 +58,7 @@ async function anyOrder(lab: Lab): Promise<void> {
       if (choice === 0) take((ends[roll(2)] as Connection).openStream("any", { unidirectional: roll(2) === 0 }));
       else if (choice === 1) await lab.pause(roll(3) / 2);
       else if (probe !== undefined) meddle(probe.stream, roll);
-      for (const { stream } of current.splice(0, Math.max(0, current.length - streamsMax))) {
+      for (const { stream } of current.splice(0, Math.max(0, current.length - maxStreams))) {
         stream.reset(1);
         stream.stop(1);
       }

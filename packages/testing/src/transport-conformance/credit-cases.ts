@@ -4,7 +4,7 @@ import type { CaseTable } from "./case-table.js";
 import type { Lab, Pair } from "./lab.js";
 import { StreamProbe } from "./stream-probe.js";
 
-const PIECE = 16 * 1024;
+const piece = 16 * 1024;
 
 /** How the streams of a crowd come to their end: each way has to make room for others. */
 const endings: readonly ((opener: Stream, index: number) => void)[] = [
@@ -59,11 +59,11 @@ async function streamsWithoutEnd(lab: Lab): Promise<void> {
 
 /** Sends `bytes` on each of many streams, of which the reader does with them what `reader` says, until all windows were used up. */
 async function sendBeyondWindows(lab: Lab, pair: Pair, title: string, reader: (stream: StreamProbe) => void): Promise<void> {
-  const bytes = 8 * PIECE;
+  const bytes = 8 * piece;
   for (let sent = 0; sent < lab.config.connectionBytes; sent += bytes) {
     const opener = new StreamProbe(pair.client.openStream("beyond", { unidirectional: true }));
     const acceptor = await lab.within(pair.serverStreams.next(), `onStream after ${sent} bytes that were ${title}`);
-    const given = opener.send(new Uint8Array(bytes), PIECE).catch(() => undefined);
+    const given = opener.send(new Uint8Array(bytes), piece).catch(() => undefined);
     reader(acceptor);
     await lab.within(given, `room to write after ${sent} bytes that were ${title}`);
     if (opener.closes === 0) opener.stream.end();
@@ -78,7 +78,7 @@ async function bytesWithoutEnd(lab: Lab): Promise<void> {
 async function discardedWithoutEnd(lab: Lab): Promise<void> {
   const pair = await lab.pair();
   await sendBeyondWindows(lab, pair, "given up while they came", (acceptor) => acceptor.stream.stop(1));
-  const room = 4 * PIECE;
+  const room = 4 * piece;
   for (let sent = 0; sent < lab.config.connectionBytes; sent += room) {
     const opener = new StreamProbe(pair.client.openStream("left", { unidirectional: true }));
     const acceptor = await lab.within(pair.serverStreams.next(), `onStream after ${sent} bytes that nobody read`);

@@ -5,7 +5,7 @@ import type { CaseTable } from "./case-table.js";
 import { type Lab, watchStreams } from "./lab.js";
 import { StreamProbe } from "./stream-probe.js";
 
-const ORDINARY = { error: null };
+const ordinary = { error: null };
 
 async function ordered(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(await lab.pair());
@@ -46,8 +46,8 @@ async function halfClose(lab: Lab): Promise<void> {
   acceptor.stream.end();
   await lab.within(opener.finished, "the end of the answer");
   assert.equal(opener.text(), "answer");
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ORDINARY);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ORDINARY);
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ordinary);
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ordinary);
 }
 
 async function unidirectional(lab: Lab): Promise<void> {
@@ -56,8 +56,8 @@ async function unidirectional(lab: Lab): Promise<void> {
   assert.equal(opener.stream.read(), null);
   opener.say("one way");
   opener.stream.end();
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ORDINARY);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ORDINARY);
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), ordinary);
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), ordinary);
   assert.equal(acceptor.text(), "one way");
 }
 

@@ -1,16 +1,16 @@
 import type { Lifetime } from "./lifetime.js";
 import type { SimulatedEvent } from "./simulated-event.js";
 
-const INITIAL_CAPACITY = 256;
-const COMPACTION_MINIMUM = 1024;
+const initialCapacity = 256;
+const compactionMinimum = 1024;
 
 /**
  * A binary heap of events, ordered by time and then by rank. Keys lie in typed arrays beside the events, because reading a double
  * from an object's field allocates.
  */
 export class EventHeap {
-  #times = new Float64Array(INITIAL_CAPACITY);
-  #ranks = new Float64Array(INITIAL_CAPACITY);
+  #times = new Float64Array(initialCapacity);
+  #ranks = new Float64Array(initialCapacity);
   readonly #events: SimulatedEvent[] = [];
   #cancelled = 0;
 
@@ -59,7 +59,7 @@ export class EventHeap {
   /** Counts an event that was cancelled where it lies; sweeps when most are, so that re-armed timers do not pile up. */
   noteCancelled(): void {
     this.#cancelled += 1;
-    if (this.#cancelled > COMPACTION_MINIMUM && this.#cancelled * 2 > this.#events.length) this.#compact(null);
+    if (this.#cancelled > compactionMinimum && this.#cancelled * 2 > this.#events.length) this.#compact(null);
   }
 
   /** Takes the events of one life out, each with its time. */

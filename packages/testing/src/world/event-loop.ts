@@ -4,7 +4,7 @@ import type { Lifetime } from "./lifetime.js";
 import { type EventKind, SimulatedEvent } from "./simulated-event.js";
 import type { Trace } from "./trace.js";
 
-const RANKS_PER_PHASE = 2 ** 32;
+const ranksPerPhase = 2 ** 32;
 
 /** Why the loop stopped for good. */
 export interface EventFailure {
@@ -118,12 +118,12 @@ export class EventLoop {
       const turnsRunning = this.#phase % 2 === 1;
       phase = event.isTurn ? this.#phase + (turnsRunning ? 2 : 1) : this.#phase + (turnsRunning ? 1 : 0);
     }
-    this.#heap.push(this.now + Math.max(0, delayUs), phase * RANKS_PER_PHASE + this.#order.uint32(), event);
+    this.#heap.push(this.now + Math.max(0, delayUs), phase * ranksPerPhase + this.#order.uint32(), event);
   }
 
   #enter(time: number, rank: number, event: SimulatedEvent): void {
     this.advanceTo(time);
-    this.#phase = Math.floor(rank / RANKS_PER_PHASE);
+    this.#phase = Math.floor(rank / ranksPerPhase);
     this.#eventsAtInstant += 1;
     if (this.#eventsAtInstant <= this.#maxEventsPerInstant) return;
     const words = `time stands still: ${this.#eventsAtInstant} events in one instant; something re-arms itself without a delay`;

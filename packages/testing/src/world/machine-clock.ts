@@ -1,7 +1,7 @@
 import type { Clock } from "@octopii/interfaces";
 import type { EventLoop } from "./event-loop.js";
 
-const PER_MILLION = 1_000_000;
+const perMillion = 1_000_000;
 
 /**
  * The clock chip of one machine. It may run fast or slow against the world, and its wall time may be stepped; its monotonic time
@@ -61,7 +61,7 @@ export class MachineClock {
     }
     this.#anchorMs = this.elapsed();
     this.#anchorUs = this.#loop.now;
-    this.#rate = 1 + partsPerMillion / PER_MILLION;
+    this.#rate = 1 + partsPerMillion / perMillion;
   }
 
   /** Steps the wall time by `milliseconds`, either way. Monotonic time does not notice. */

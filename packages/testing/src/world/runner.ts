@@ -19,7 +19,7 @@ export interface RunGoal {
 export type RunEnd = "reached" | "quiet" | "events";
 
 /** So many events pass between two turns of the real loop, so that signals, messages and reports get through. */
-const EVENTS_PER_MACROTASK = 4096;
+const eventsPerMacrotask = 4096;
 
 /**
  * Drives the virtual loop from the real one. Between two events all promise jobs run: by V8's own checkpoint where that can be called,
@@ -66,7 +66,7 @@ export class Runner {
   #batch(goal: RunGoal, lastEvent: number): RunEnd | null {
     const loop = this.#loop;
     const drain = this.#mode === "auto" ? microtaskDrain() : null;
-    const batchEnd = loop.executed + (drain === null ? 1 : EVENTS_PER_MACROTASK);
+    const batchEnd = loop.executed + (drain === null ? 1 : eventsPerMacrotask);
     for (;;) {
       this.#throwFailure();
       if (goal.reached()) return "reached";

@@ -25,9 +25,9 @@ export interface RunOptions {
   readonly withinMs?: number;
 }
 
-const DEFAULT_MAX_EVENTS = 10_000_000;
-const DEFAULT_WITHIN_MS = 3_600_000;
-const WORLD = "world";
+const defaultMaxEvents = 10_000_000;
+const defaultWithinMs = 3_600_000;
+const world = "world";
 
 /**
  * A world in which only the seed decides: time, chance, disks and the network, and any number of processes that see nothing else.
@@ -51,7 +51,7 @@ export class World {
   /** Use {@link createSimulation}. */
   constructor(options: SimulationOptions) {
     const config = resolveSimulationOptions(options);
-    const lifetime = new Lifetime(WORLD, 0);
+    const lifetime = new Lifetime(world, 0);
     this.seed = String(options.seed);
     this.#options = options;
     this.#startWallTime = config.startWallTime;
@@ -147,7 +147,7 @@ export class World {
    */
   async runUntil(goal: number | (() => boolean), options: RunOptions = {}): Promise<void> {
     if (typeof goal === "number") return this.#runToTime(goal, options);
-    const { maxEvents = DEFAULT_MAX_EVENTS, withinMs = DEFAULT_WITHIN_MS } = options;
+    const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
     const end = await this.#runner.run({ reached: goal, limitUs, maxEvents });
     if (end === "reached") return;
@@ -170,7 +170,7 @@ export class World {
 
   /** Runs until nothing is left to happen. For worlds without periodic timers. @throws as {@link World.runUntil}. */
   async runUntilQuiet(options: RunOptions = {}): Promise<void> {
-    const { maxEvents = DEFAULT_MAX_EVENTS, withinMs = DEFAULT_WITHIN_MS } = options;
+    const { maxEvents = defaultMaxEvents, withinMs = defaultWithinMs } = options;
     const limitUs = this.#loop.now + Math.ceil(withinMs * 1000);
     const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
     if (end === "events") throw this.#limitError(`${maxEvents} events ran`);
@@ -180,7 +180,7 @@ export class World {
   async #runToTime(timeMs: number, options: RunOptions): Promise<void> {
     if (!Number.isFinite(timeMs)) throw new RangeError(`a run ends at a finite time, not ${timeMs}`);
     const limitUs = Math.round(timeMs * 1000);
-    const { maxEvents = DEFAULT_MAX_EVENTS } = options;
+    const { maxEvents = defaultMaxEvents } = options;
     const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
     if (end === "events") throw this.#limitError(`${maxEvents} events ran`);
     this.#loop.advanceTo(limitUs);
@@ -193,7 +193,7 @@ export class World {
   }
 
   #addMachine(name: string, options: ProcessOptions): Machine {
-    if (!/^[A-Za-z0-9._-]{1,64}$/.test(name) || name === WORLD) {
+    if (!/^[A-Za-z0-9._-]{1,64}$/.test(name) || name === world) {
       throw new RangeError(`a machine's name is 1 to 64 letters, digits, dots, dashes or underscores, and not "world": ${name}`);
     }
     const disk = { ...this.#options.disk, ...options.disk };

@@ -1,25 +1,25 @@
 import { expect, test } from "vitest";
-import { PAGE_BYTES, SparseBytes } from "../../src/disk/sparse-bytes.js";
+import { pageBytes, SparseBytes } from "../../src/disk/sparse-bytes.js";
 import { createRandom } from "../../src/index.js";
 
 test("sparse bytes read and hold what a plain array does, through writes, cuts and copies", () => {
   const random = createRandom(1);
-  const plain = Buffer.alloc(6 * PAGE_BYTES);
+  const plain = Buffer.alloc(6 * pageBytes);
   let sparse = new SparseBytes();
   for (let step = 0; step < 500; step++) {
-    const bytes = random.bytes(random.pick([8, 300, PAGE_BYTES + 1]));
-    const position = random.below(4 * PAGE_BYTES);
+    const bytes = random.bytes(random.pick([8, 300, pageBytes + 1]));
+    const position = random.below(4 * pageBytes);
     sparse.write(bytes, position);
     plain.set(bytes, position);
     if (random.chance(1, 2)) {
-      sparse.resize(random.below(5 * PAGE_BYTES));
+      sparse.resize(random.below(5 * pageBytes));
       plain.fill(0, sparse.size);
     }
     const expected = plain.subarray(0, sparse.size);
     expect(sparse.holds(bytes)).toBe(expected.includes(Buffer.from(bytes)));
     if (random.chance(1, 5)) sparse = sparse.clone();
-    const from = random.below(2 * PAGE_BYTES);
-    const into = Buffer.alloc(random.below(4 * PAGE_BYTES), 0xaa);
+    const from = random.below(2 * pageBytes);
+    const into = Buffer.alloc(random.below(4 * pageBytes), 0xaa);
     expect(into.subarray(0, sparse.read(into, from)).equals(expected.subarray(from, from + into.length))).toBe(true);
   }
 });

@@ -40,7 +40,7 @@ function watch(closed: Promise<ConnectionClose>): () => ConnectionClose | null {
   return () => seen;
 }
 
-const NUMBERS = Array.from({ length: 200 }, (_, index) => index);
+const numbers = Array.from({ length: 200 }, (_, index) => index);
 
 describe("streams over a bad network", () => {
   test("arrive complete and in order whatever is lost, doubled and overtaken", async () => {
@@ -48,12 +48,12 @@ describe("streams over a bad network", () => {
       const network = { minDelayMs: 1, meanDelayMs: 20, lossPerMillion: 300_000, duplicatePerMillion: 300_000 };
       const { world, client, received } = await connect({ seed, network, transport: { idleTimeoutMs: 60_000 } });
       const stream = client.openStream("numbers");
-      for (const number of NUMBERS) {
+      for (const number of numbers) {
         stream.write(new Uint8Array([number]));
         await world.runFor(1);
       }
-      await world.runUntil(() => received.length === NUMBERS.length, { withinMs: 60_000 });
-      expect(received).toEqual(NUMBERS);
+      await world.runUntil(() => received.length === numbers.length, { withinMs: 60_000 });
+      expect(received).toEqual(numbers);
     }
   });
 

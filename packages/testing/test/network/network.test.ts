@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type LinkOptions, MAX_DATAGRAM_BYTES, type World } from "../../src/index.js";
+import { createSimulation, type LinkOptions, maxDatagramBytes, type World } from "../../src/index.js";
 
 /** Three machines; whatever one gets is noted with its time. */
 function lab(seed: number | string, network: LinkOptions = {}) {
@@ -25,7 +25,7 @@ async function heard(part: ReturnType<typeof lab>): Promise<string[]> {
   return part.routes().sort();
 }
 
-const ALL = ["ab", "ac", "ba", "bc", "ca", "cb"];
+const all = ["ab", "ac", "ba", "bc", "ca", "cb"];
 
 describe("links", () => {
   test("take their time, and messages overtake each other", async () => {
@@ -93,7 +93,7 @@ describe("links", () => {
     bytes.fill(9);
     await world.runFor(100);
     expect(arrived).toEqual([new Uint8Array([1, 2, 3]), new Uint8Array([1, 2, 3])]);
-    expect(() => world.process("a").datagrams.send("b", new Uint8Array(MAX_DATAGRAM_BYTES + 1))).toThrow(RangeError);
+    expect(() => world.process("a").datagrams.send("b", new Uint8Array(maxDatagramBytes + 1))).toThrow(RangeError);
     world.process("a").datagrams.send("nobody", bytes);
     await world.runFor(100);
   });
@@ -107,7 +107,7 @@ describe("partitions", () => {
     expect(await heard(part)).toEqual(["bc", "cb"]);
     partition.heal();
     partition.heal();
-    expect(await heard(part)).toEqual(ALL);
+    expect(await heard(part)).toEqual(all);
   });
 
   test("leave hosts in no group alone", async () => {
@@ -129,7 +129,7 @@ describe("partitions", () => {
     expect(await heard(part)).toEqual(["ab", "ac", "ba", "ca", "cb"]);
     part.world.network.isolate("c");
     part.world.network.heal();
-    expect(await heard(part)).toEqual(ALL);
+    expect(await heard(part)).toEqual(all);
   });
 
   test("hold for hosts that come later, and never cut a host off from itself", async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, MAX_DATAGRAM_BYTES, type NetworkFault, type SimulatedNetwork, type World } from "../../src/index.js";
+import { createSimulation, maxDatagramBytes, type NetworkFault, type SimulatedNetwork, type World } from "../../src/index.js";
 
 const hosts = ["a", "b", "c", "d", "e"];
 
@@ -31,7 +31,7 @@ test("a path that is too narrow loses what is large, and only that", async () =>
   const world = createSimulation({ seed: 2, network: { maxPacketBytes: 1_200 } });
   const got: number[] = [];
   world.process("b").datagrams.onDatagram = (bytes) => got.push(bytes.length);
-  for (const bytes of [1, 1_200, 1_201, MAX_DATAGRAM_BYTES]) world.process("a").datagrams.send("b", new Uint8Array(bytes));
+  for (const bytes of [1, 1_200, 1_201, maxDatagramBytes]) world.process("a").datagrams.send("b", new Uint8Array(bytes));
   await world.runFor(1_000);
   expect(got.sort((x, y) => x - y)).toEqual([1, 1_200]);
   expect(world.network.counts).toMatchObject({ lost: 2, tooLarge: 2 });

@@ -15,7 +15,7 @@ describe("SeededRandom", () => {
   });
 
   test("its numbers never change from one release to the next", () => {
-    expect(draw(42, 4)).toEqual(GOLDEN);
+    expect(draw(42, 4)).toEqual(golden);
   });
 
   test("a fork depends on seed and name alone", () => {
@@ -85,4 +85,4 @@ describe("SeededRandom", () => {
 });
 
 /** Changing these changes what every recorded seed means: not in a patch release. */
-const GOLDEN = [3876493204, 2853020710, 529830747, 255085384];
+const golden = [3876493204, 2853020710, 529830747, 255085384];

@@ -14,7 +14,7 @@ export interface ScenarioOptions {
   readonly traceSink?: (record: TraceRecord) => void;
 }
 
-const NAMES = ["a", "b", "c"];
+const names = ["a", "b", "c"];
 
 function echo(stream: Stream): void {
   stream.onReadable = () => {
@@ -73,7 +73,7 @@ async function live(process: SimulatedProcess): Promise<void> {
   };
   await process.transport.listen({ address: `${process.name}:1`, onConnection });
   void writeLog(process);
-  for (const peer of NAMES) {
+  for (const peer of names) {
     if (peer === process.name) continue;
     process.datagrams.send(peer, process.random.bytes(30));
     void talk(process, peer);
@@ -84,7 +84,7 @@ function plague(world: World): void {
   const random = world.random.fork("plague");
   const scheduler = world.scheduler();
   const strike = (): void => {
-    const victim = world.process(random.pick(NAMES));
+    const victim = world.process(random.pick(names));
     const fault = random.pick(["crash", "kill", "pause", "isolate", "clog", "stall"] as const);
     if (fault === "crash") victim.crash();
     if (fault === "kill") victim.kill();
@@ -109,7 +109,7 @@ export async function runScenario(seed: number | string, options: ScenarioOption
     network: { minDelayMs: 0.5, meanDelayMs: 1, lossPerMillion: 20_000, duplicatePerMillion: 20_000 },
     transport: { idleTimeoutMs: 400 },
   });
-  for (const name of NAMES) world.process(name);
+  for (const name of names) world.process(name);
   for (const process of world.processes()) void live(process);
   plague(world);
   await world.runFor(2_000);

@@ -21,10 +21,10 @@ const near = { host: "127.0.0.1", port: 1 };
 const far = { host: "127.0.0.2", port: 2 };
 const received = { from: far, to: near };
 
-const receiveUdpPayloadBytesMax = 65_527;
+const maxReceiveUdpPayloadBytes = 65_527;
 /** Streams are counted by our own credit, which is never lost; the engine's limit only has to be out of the way. */
-const engineStreamsMax = 2 ** 30 - 1;
-const reasonCharsMax = 1_024;
+const maxEngineStreams = 2 ** 30 - 1;
+const maxReasonChars = 1_024;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -32,7 +32,7 @@ const decoder = new TextDecoder();
 function errorOf(error: ConnectionError | null): EngineError | null {
   if (error === null) return null;
   // The binding gives the reason as a plain array of numbers or as bytes, depending on its version.
-  const reason = decoder.decode(Uint8Array.from(error.reason)).slice(0, reasonCharsMax);
+  const reason = decoder.decode(Uint8Array.from(error.reason)).slice(0, maxReasonChars);
   return { application: error.isApp, code: error.errorCode, reason };
 }
 
@@ -177,7 +177,7 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   );
   config.setApplicationProtos([settings.applicationProtocol]);
   config.setMaxIdleTimeout(settings.idleTimeoutMs);
-  config.setMaxRecvUdpPayloadSize(receiveUdpPayloadBytesMax);
+  config.setMaxRecvUdpPayloadSize(maxReceiveUdpPayloadBytes);
   config.setMaxSendUdpPayloadSize(settings.udpPayloadBytes);
   config.setInitialMaxData(settings.connectionWindowBytes);
   config.setInitialMaxStreamDataBidiLocal(settings.streamWindowBytes);
@@ -185,8 +185,8 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamDataUni(settings.streamWindowBytes);
   config.setMaxStreamWindow(settings.streamWindowBytes);
   config.setMaxConnectionWindow(settings.connectionWindowBytes);
-  config.setInitialMaxStreamsBidi(engineStreamsMax);
-  config.setInitialMaxStreamsUni(engineStreamsMax);
+  config.setInitialMaxStreamsBidi(maxEngineStreams);
+  config.setInitialMaxStreamsUni(maxEngineStreams);
   config.setDisableActiveMigration(true);
   config.setCcAlgorithmName(settings.congestionControl);
   // The binding hides the times that pacing computes, so that nobody can keep to them. But without it quiche 0.18 dates packets back, by

@@ -4,7 +4,7 @@ import { isIP } from "node:net";
 import type { ResolvedHost, UdpSocket, UdpSocketOptions, UdpSockets } from "../ports.js";
 
 /** Datagrams on their way into the kernel at one time; more than its send buffer holds at the default sizes. */
-const buffersMax = 1_024;
+const maxBuffers = 1_024;
 /** How long closing waits for what the kernel has not taken yet, and how often it looks. */
 const closeWaitMs = 200;
 const closeLookMs = 5;
@@ -45,7 +45,7 @@ class NodeUdpSocket implements UdpSocket {
       const reclaimed = this.#free.pop();
       if (reclaimed !== undefined) return reclaimed;
     }
-    if (this.#buffers >= buffersMax) return null;
+    if (this.#buffers >= maxBuffers) return null;
     this.#buffers += 1;
     return new Uint8Array(this.#datagramBytes);
   }

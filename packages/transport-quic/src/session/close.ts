@@ -1,5 +1,5 @@
 import type { ConnectionClose, IdentityRefusal } from "@octopii/interfaces";
-import { applicationCodeMax, describeTransportCode, isIdentityAlert, quicCodes } from "../codes.js";
+import { describeTransportCode, isIdentityAlert, maxApplicationCode, quicCodes } from "../codes.js";
 import { QuicTransportError } from "../errors.js";
 import type { EngineConnection, EngineError } from "../ports.js";
 
@@ -17,7 +17,7 @@ export function engineClose(engine: EngineConnection): ConnectionClose {
   if (peer !== null) {
     if (refusesIdentity(peer)) return { by: "error", code: quicCodes.refused, reason: describeTransportCode(peer.code) };
     if (!peer.application) return { by: "error", code: peer.code, reason: `the peer reported ${described(peer)}` };
-    const deliberate = peer.code <= applicationCodeMax || peer.code === quicCodes.transportClosed;
+    const deliberate = peer.code <= maxApplicationCode || peer.code === quicCodes.transportClosed;
     return { by: deliberate ? "remote" : "error", code: peer.code, reason: peer.reason };
   }
   if (engine.isTimedOut()) return { by: "timeout", code: quicCodes.idleTimeout, reason: "the peer fell silent" };
@@ -45,7 +45,7 @@ export function dialError(address: string, close: ConnectionClose): QuicTranspor
     const message = `${address} fell silent during the handshake; check that an Octopii node listens there.`;
     return new QuicTransportError("OCTOPII_QUIC_CONNECT_TIMEOUT", message, { details });
   }
-  if (close.by === "error" && code <= applicationCodeMax) {
+  if (close.by === "error" && code <= maxApplicationCode) {
     const message = `The handshake with ${address} failed: ${reason}.`;
     return new QuicTransportError("OCTOPII_QUIC_HANDSHAKE_FAILED", message, { details });
   }
@@ -53,15 +53,15 @@ export function dialError(address: string, close: ConnectionClose): QuicTranspor
   return new QuicTransportError("OCTOPII_QUIC_CONNECTION_CLOSED", message, { details });
 }
 
-const reasonBytesMax = 512;
+const maxReasonBytes = 512;
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
 /** At most 512 bytes of a reason, so that it fits one packet, cut between characters. */
 export function shortReason(reason: string): string {
   const bytes = encoder.encode(reason);
-  if (bytes.length <= reasonBytesMax) return reason;
-  let end = reasonBytesMax;
+  if (bytes.length <= maxReasonBytes) return reason;
+  let end = maxReasonBytes;
   while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   return decoder.decode(bytes.subarray(0, end));
 }

@@ -12,8 +12,8 @@ interface Entry extends ClosedConnection {
 }
 
 /** RFC 9000 section 10.2 wants three probe timeouts; this is that for a round trip of 300 ms, and plenty on shorter ways. */
-const keepMsMin = 3_000;
-const entriesMax = 256;
+const minKeepMs = 3_000;
+const maxEntries = 256;
 
 /**
  * Connections that are over, for as long as packets for them may still arrive. Where the word of their end was lost, it is repeated, to
@@ -25,12 +25,12 @@ export class ClosedConnections {
 
   /** @param idleTimeoutMs - peers probe three times in it: whoever missed the word asks at the latest then, and must get an answer. */
   constructor(idleTimeoutMs: number) {
-    this.#keepMs = Math.max(keepMsMin, idleTimeoutMs / 2);
+    this.#keepMs = Math.max(minKeepMs, idleTimeoutMs / 2);
   }
 
   add(key: number, connection: ClosedConnection, now: number): void {
     for (const [oldest, { until }] of this.#entries) {
-      if (until > now && this.#entries.size < entriesMax) break;
+      if (until > now && this.#entries.size < maxEntries) break;
       this.#entries.delete(oldest);
     }
     this.#entries.set(key, { ...connection, until: now + this.#keepMs, received: 0 });

@@ -25,7 +25,7 @@ export interface StreamsHost {
 }
 
 /** Rounds of "give the engine bytes, call those who have room again" in one turn. More go on in the next. */
-const roundsMax = 8;
+const maxRounds = 8;
 
 /** The streams of one connection: between the engine, which carries their bytes, and their owners, who are called from here. */
 export class ConnectionStreams implements StreamHost, ReceiverHost {
@@ -98,7 +98,7 @@ export class ConnectionStreams implements StreamHost, ReceiverHost {
 
   /** Hands the engine what owners have written, and calls those who have room again. @returns whether nothing is left to do. */
   flush(): boolean {
-    for (let round = 0; round < roundsMax; round += 1) {
+    for (let round = 0; round < maxRounds; round += 1) {
       this.#callRechecks();
       if (!this.#host.isClosing) this.#sender.flush();
       const drained = this.#sender.takeDrained();

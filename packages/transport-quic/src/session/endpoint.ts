@@ -7,9 +7,9 @@ import {
   connectionIdBytes,
   connectionKey,
   destinationKey,
-  initialDatagramBytesMin,
   isLongHeader,
   type LongHeader,
+  minInitialDatagramBytes,
   parseLongHeader,
   quicVersion,
   versionNegotiation,
@@ -43,14 +43,14 @@ export interface DialHandler {
 }
 
 /** Answers to packets of unknown connections in a second: they are a help to honest peers, not a service to others. */
-const resetsPerSecondMax = 100;
+const maxResetsPerSecond = 100;
 
 /**
  * When the word that a connection is closed is repeated unasked: a peer that has nothing to say would otherwise miss a lost one until its
  * next probe. Not more often than by answers to packets (RFC 9000 section 10.2.1).
  */
 const repeatsAfterMs = [50, 250, 1_000];
-const repeatsMax = 1_024;
+const maxRepeats = 1_024;
 
 /** One UDP socket with all connections on it, dialed and accepted. It routes datagrams and gives every connection its turn. */
 export class Endpoint implements ConnectionHost {
@@ -222,7 +222,7 @@ export class Endpoint implements ConnectionHost {
   }
 
   #repeatLastWord(key: number, delayMs: number): void {
-    if (this.#repeats.size >= repeatsMax || this.#closing !== null) return;
+    if (this.#repeats.size >= maxRepeats || this.#closing !== null) return;
     const timer = this.scheduler.setTimer(delayMs, () => {
       this.#repeats.delete(timer);
       const word = this.#past.lastWord(key);
@@ -280,7 +280,7 @@ export class Endpoint implements ConnectionHost {
   }
 
   #receiveLong(datagram: Uint8Array, host: string, port: number): void {
-    if (this.#onConnection === null || datagram.length < initialDatagramBytesMin) return;
+    if (this.#onConnection === null || datagram.length < minInitialDatagramBytes) return;
     const header = parseLongHeader(datagram);
     if (header === null) return;
     if (header.version !== quicVersion) {
@@ -365,7 +365,7 @@ export class Endpoint implements ConnectionHost {
       this.#resetsSent = 0;
     }
     this.#resetsSent += 1;
-    return this.#resetsSent <= resetsPerSecondMax;
+    return this.#resetsSent <= maxResetsPerSecond;
   }
 
   #send(datagram: Uint8Array, host: string, port: number): void {

@@ -2,7 +2,7 @@ import type { EngineConnection, UdpSocket } from "../ports.js";
 import { isLongHeader } from "../wire/packet.js";
 
 /** Datagrams of one connection in one turn, so that acknowledgements are heard between bursts. */
-const burstDatagramsMax = 128;
+const maxBurstDatagrams = 128;
 
 /** Carries a connection's packets from the engine to the socket. */
 export class PacketSender {
@@ -20,7 +20,7 @@ export class PacketSender {
 
   /** Sends a burst of what the engine has. @returns whether it may have more. */
   sendBurst(): boolean {
-    for (let sent = 0; sent < burstDatagramsMax; sent += 1) {
+    for (let sent = 0; sent < maxBurstDatagrams; sent += 1) {
       const buffer = this.#socket.take();
       if (buffer === null) return true;
       const length = this.#engine.send(buffer);
@@ -53,7 +53,7 @@ export class PacketSender {
    */
   sendLast(datagramBytes: number): Uint8Array | null {
     let last: Uint8Array | null = null;
-    for (let sent = 0; sent < burstDatagramsMax; sent += 1) {
+    for (let sent = 0; sent < maxBurstDatagrams; sent += 1) {
       const taken = this.#socket.take();
       const buffer = taken ?? new Uint8Array(datagramBytes);
       const length = this.#engine.send(buffer);

@@ -8,7 +8,7 @@ import type {
   Scheduler,
   Stream,
 } from "@octopii/interfaces";
-import { applicationCodeMax, checkApplicationCode, quicCodes } from "../codes.js";
+import { checkApplicationCode, maxApplicationCode, quicCodes } from "../codes.js";
 import { QuicTransportError } from "../errors.js";
 import type { QuicTransportConfig } from "../options.js";
 import type { EngineConnection } from "../ports.js";
@@ -182,7 +182,7 @@ export class QuicConnection implements Connection, StreamsHost {
       this.#host.refusals.tell(this.remoteAddress, close.reason);
     }
     // By a code of its application: the peer had accepted us, and only the word of that is missing, which may be lost.
-    if (this.#state === "confirming" && close.by === "remote" && close.code <= applicationCodeMax) this.#open();
+    if (this.#state === "confirming" && close.by === "remote" && close.code <= maxApplicationCode) this.#open();
     this.#ended(close);
   }
 

@@ -2,7 +2,7 @@ import { allocateShared } from "../adapters/shared-chunk.js";
 
 const chunkBytes = 64 * 1024;
 /** A read gets at least this much room, so that a burst comes out in few pieces. */
-const roomBytesMin = 16 * 1024;
+const minRoomBytes = 16 * 1024;
 /** Below this a piece is copied, lest a few bytes that somebody keeps hold on to a whole chunk. */
 const copyBelowBytes = 2 * 1024;
 
@@ -13,7 +13,7 @@ export class ReceiveBuffer {
 
   /** Room for the next read, at least 16 KiB. Its content is kept only by {@link take}. */
   room(): Uint8Array {
-    if (this.#chunk.length - this.#used < roomBytesMin) {
+    if (this.#chunk.length - this.#used < minRoomBytes) {
       this.#chunk = allocateShared(chunkBytes);
       this.#used = 0;
     }

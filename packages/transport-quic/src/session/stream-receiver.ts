@@ -1,7 +1,7 @@
 import { quicCodes } from "../codes.js";
 import { type EngineConnection, engineNone } from "../ports.js";
 import { ControlDecoder, type ControlMessage } from "../wire/control.js";
-import { cutMark, decodePreamble, endMark, preambleBytesMax } from "../wire/preamble.js";
+import { cutMark, decodePreamble, endMark, maxPreambleBytes } from "../wire/preamble.js";
 import type { QuicStream } from "./quic-stream.js";
 import { ReceiveBuffer } from "./receive-buffer.js";
 import type { StreamTable } from "./stream-table.js";
@@ -22,7 +22,7 @@ export interface ReceiverHost {
 }
 
 /** Up to this many streams are asked one by one whether they can be read; listing those that can costs the engine as much as this. */
-const pollMax = 64;
+const maxPoll = 64;
 /** Room for a preamble with the small message that often follows it. */
 const firstReadBytes = 2 * 1024;
 
@@ -68,7 +68,7 @@ export class StreamReceiver {
   process(): void {
     if (!this.#engine.isReadable()) return;
     this.processControl();
-    if (this.#table.size <= pollMax) this.#poll();
+    if (this.#table.size <= maxPoll) this.#poll();
     // What is readable still is either left unread by its owner or a stream that overtook those before it.
     if (this.#host.takesStreams && this.#engine.isReadable()) this.#scan();
   }
@@ -175,7 +175,7 @@ export class StreamReceiver {
     }
     const fresh = firstRead.subarray(0, finished ? length - 1 : length);
     const bytes = before.length === 0 ? fresh : concatenate(before, fresh);
-    const result = decodePreamble(bytes.subarray(0, preambleBytesMax));
+    const result = decodePreamble(bytes.subarray(0, maxPreambleBytes));
     if (result.kind === "invalid") this.#host.violate(result.problem);
     else if (result.kind === "complete") {
       stream.accept(result.protocol, bytes.length > result.length ? bytes.slice(result.length) : null, finished);

@@ -14,7 +14,7 @@ const scratch = new Uint8Array(quantumBytes);
  * What may wait on the control stream: more than the cuts of all streams that can be open at one time with the default limits. A peer that
  * does not read it would otherwise have us keep a message for each stream that it opens in vain.
  */
-const controlBytesMax = 1024 * 1024;
+const maxControlBytes = 1024 * 1024;
 
 /** A direction that its owner gave up, for the next flush. */
 interface Cut {
@@ -160,6 +160,6 @@ export class StreamSender {
       queue.consume(taken);
       if (taken < bytes.length) break;
     }
-    if (queue.bytes > controlBytesMax) this.#violate("the peer does not read the control stream");
+    if (queue.bytes > maxControlBytes) this.#violate("the peer does not read the control stream");
   }
 }

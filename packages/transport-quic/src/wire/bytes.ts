@@ -21,7 +21,7 @@ export function writeVarint(out: Uint8Array, offset: number, value: number): num
 }
 
 /** The largest encoding of a variable-length integer. */
-export const varintBytesMax = 8;
+export const maxVarintBytes = 8;
 
 /** A place in bytes that are being read. Every read past the end sets `failed` and gives 0 or nothing, so that one check is enough. */
 export class Reader {

@@ -1,4 +1,4 @@
-import { Reader, varintBytesMax, writeVarint } from "./bytes.js";
+import { maxVarintBytes, Reader, writeVarint } from "./bytes.js";
 
 /**
  * The control stream: the first unidirectional stream of each side. It starts with a version byte and carries messages of a type byte
@@ -18,10 +18,10 @@ export type ControlMessage =
 const creditType = 1;
 const stopType = 2;
 const resetType = 3;
-const messageBytesMax = 1 + 2 * varintBytesMax;
+const maxMessageBytes = 1 + 2 * maxVarintBytes;
 
 function encode(type: number, first: number, second: number): Uint8Array {
-  const out = new Uint8Array(messageBytesMax);
+  const out = new Uint8Array(maxMessageBytes);
   out[0] = type;
   return out.subarray(0, writeVarint(out, writeVarint(out, 1, first), second));
 }
@@ -60,7 +60,7 @@ export class ControlDecoder {
       if (type < creditType || type > resetType) return `the control stream carries a message of unknown type ${type}`;
       const [first, second] = [reader.varint(), reader.varint()];
       if (reader.failed) {
-        if (all.length - start >= messageBytesMax) return "the control stream carries a number beyond 2^53";
+        if (all.length - start >= maxMessageBytes) return "the control stream carries a number beyond 2^53";
         break;
       }
       start = reader.offset;

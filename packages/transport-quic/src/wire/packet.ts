@@ -8,8 +8,8 @@ export const connectionIdBytes = 12;
 /** QUIC version 1. */
 export const quicVersion = 1;
 /** The least size of a datagram that opens a connection (RFC 9000 section 14.1). Smaller ones get no answer: no amplification. */
-export const initialDatagramBytesMin = 1_200;
-const connectionIdBytesMax = 20;
+export const minInitialDatagramBytes = 1_200;
+const maxConnectionIdBytes = 20;
 
 /** What the header of a long packet shows without any key (RFC 8999 and RFC 9000 section 17.2). */
 export interface LongHeader {
@@ -52,7 +52,7 @@ export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
   const version = reader.unsigned(4);
   const destinationId = reader.view(reader.byte());
   const sourceId = reader.view(reader.byte());
-  if (reader.failed || destinationId.length > connectionIdBytesMax || sourceId.length > connectionIdBytesMax) return null;
+  if (reader.failed || destinationId.length > maxConnectionIdBytes || sourceId.length > maxConnectionIdBytes) return null;
   const type = longTypes[(first >>> 4) & 3] ?? "initial";
   if (version !== quicVersion || type !== "initial") return { version, type, destinationId, sourceId, token: nothing };
   const token = reader.view(reader.varint());

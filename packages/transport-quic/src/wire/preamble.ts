@@ -1,9 +1,9 @@
 /** The version of the preamble, and of the mark at the end. */
 const preambleVersion = 1;
 /** The longest protocol name. */
-const protocolNameBytesMax = 64;
+const maxProtocolNameBytes = 64;
 /** The longest preamble. */
-export const preambleBytesMax: number = 2 + protocolNameBytesMax;
+export const maxPreambleBytes: number = 2 + maxProtocolNameBytes;
 
 const printableAscii = /^[\x20-\x7e]{1,64}$/;
 
@@ -30,7 +30,7 @@ function isProtocolName(protocol: string): boolean {
 export function encodePreamble(protocol: string): Uint8Array {
   if (!isProtocolName(protocol)) {
     throw new RangeError(
-      `A protocol name must be 1 to ${protocolNameBytesMax} printable ASCII characters, not '${protocol.slice(0, 100)}'.`,
+      `A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${protocol.slice(0, 100)}'.`,
     );
   }
   const out = new Uint8Array(2 + protocol.length);
@@ -49,7 +49,7 @@ export type PreambleResult =
 const partial: PreambleResult = { kind: "partial" };
 /** Names repeat: one string for each, rather than one for each stream. Bounded, because the peer chooses them. */
 const knownNames = new Map<string, string>();
-const knownNamesMax = 64;
+const maxKnownNames = 64;
 
 /** Reads a preamble from the start of `bytes`. */
 export function decodePreamble(bytes: Uint8Array): PreambleResult {
@@ -59,10 +59,10 @@ export function decodePreamble(bytes: Uint8Array): PreambleResult {
     return { kind: "invalid", problem: `a stream starts with preamble version ${version}, and this side knows only ${preambleVersion}` };
   }
   if (length === undefined) return partial;
-  if (length === 0 || length > protocolNameBytesMax) {
+  if (length === 0 || length > maxProtocolNameBytes) {
     return {
       kind: "invalid",
-      problem: `a stream declares a protocol name of ${length} bytes, and 1 to ${protocolNameBytesMax} are allowed`,
+      problem: `a stream declares a protocol name of ${length} bytes, and 1 to ${maxProtocolNameBytes} are allowed`,
     };
   }
   if (bytes.length < 2 + length) return partial;
@@ -70,6 +70,6 @@ export function decodePreamble(bytes: Uint8Array): PreambleResult {
   const known = knownNames.get(name);
   if (known !== undefined) return { kind: "complete", protocol: known, length: 2 + length };
   if (!isProtocolName(name)) return { kind: "invalid", problem: "a stream's protocol name is not printable ASCII" };
-  if (knownNames.size < knownNamesMax) knownNames.set(name, name);
+  if (knownNames.size < maxKnownNames) knownNames.set(name, name);
   return { kind: "complete", protocol: name, length: 2 + length };
 }

@@ -5,7 +5,7 @@ import { Reader } from "./bytes.js";
 const tokenVersion = 1;
 const expiryBytes = 6;
 const macBytes = 32;
-const connectionIdBytesMax = 20;
+const maxConnectionIdBytes = 20;
 
 /** Whom a token is made for. */
 export interface TokenBinding {
@@ -54,7 +54,7 @@ export class RetryTokens {
     const version = reader.byte();
     const expiry = reader.unsigned(expiryBytes);
     const length = reader.byte();
-    if (version !== tokenVersion || length > connectionIdBytesMax) return null;
+    if (version !== tokenVersion || length > maxConnectionIdBytes) return null;
     const originalId = reader.view(length);
     const body = token.subarray(0, reader.offset);
     const mac = reader.view(macBytes);

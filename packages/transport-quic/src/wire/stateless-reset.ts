@@ -2,8 +2,8 @@ import { createHmac, hkdfSync } from "node:crypto";
 
 const resetTokenBytes = 16;
 /** A reset must not be told from an ordinary packet by its size (RFC 9000 section 10.3). */
-const resetBytesMin = 21;
-const resetBytesMax = 43;
+const minResetBytes = 21;
+const maxResetBytes = 43;
 
 /**
  * Makes stateless resets (RFC 9000 section 10.3): after a restart a server tells a peer that still talks to the old process that its
@@ -42,8 +42,8 @@ export class StatelessResets {
    * @param filler - at least 43 random bytes; they are overwritten and returned in part.
    */
   packet(connectionId: Uint8Array, received: number, filler: Uint8Array): Uint8Array | null {
-    if (received <= resetBytesMin) return null;
-    const out = filler.subarray(0, Math.min(received - 1, resetBytesMax));
+    if (received <= minResetBytes) return null;
+    const out = filler.subarray(0, Math.min(received - 1, maxResetBytes));
     out[0] = 0x40 | ((out[0] ?? 0) & 0x3f);
     out.set(this.token(connectionId), out.length - resetTokenBytes);
     return out;
@@ -51,4 +51,4 @@ export class StatelessResets {
 }
 
 /** How many random bytes {@link StatelessResets.packet} wants. */
-export const resetFillerBytes: number = resetBytesMax;
+export const resetFillerBytes: number = maxResetBytes;

@@ -9,12 +9,12 @@ import {
   engineNone,
   type QuicEngine,
 } from "../../src/ports.js";
-import { initialDatagramBytesMin, isLongHeader, parseLongHeader } from "../../src/wire/packet.js";
+import { isLongHeader, minInitialDatagramBytes, parseLongHeader } from "../../src/wire/packet.js";
 import { type FakeFrame, readBody, writeBody, writeInitial, writeRetry, writeShort } from "./fake-packet.js";
 
 const chunkBytes = 1_000;
 /** Packets that may wait for their acknowledgement. */
-const underWayMax = 64;
+const maxInProgress = 64;
 const repeatAfterMs = 100;
 const nothing = new Uint8Array(0);
 
@@ -128,7 +128,7 @@ class FakeConnection implements EngineConnection {
       this.#closeSent = true;
       return this.#write(out, null, { type: "close", ...this.#closing });
     }
-    const frame = this.#sent < underWayMax ? this.#waiting[this.#sent] : undefined;
+    const frame = this.#sent < maxInProgress ? this.#waiting[this.#sent] : undefined;
     if (frame !== undefined) {
       this.#sent += 1;
       this.#sentAt = this.#clock.now();
@@ -142,7 +142,7 @@ class FakeConnection implements EngineConnection {
     const isInitial = !this.#accepted && !this.isEstablished();
     const header = isInitial ? writeInitial(out, this.#peerId, this.#ownId, this.#token) : writeShort(out, this.#peerId);
     const end = writeBody(out, header, { sequence, acknowledged: this.#expected, frame });
-    const length = isInitial ? Math.max(end, initialDatagramBytesMin) : end;
+    const length = isInitial ? Math.max(end, minInitialDatagramBytes) : end;
     this.#bytesSent += length;
     return length;
   }
@@ -225,7 +225,7 @@ class FakeConnection implements EngineConnection {
   }
 
   streamCapacity(id: number): number {
-    const room = Math.max(0, underWayMax - this.#waiting.length) * chunkBytes;
+    const room = Math.max(0, maxInProgress - this.#waiting.length) * chunkBytes;
     const stream = this.#stream(id);
     return Math.min(room, stream.sendLimit - stream.sent);
   }

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Reader, varintBytesMax, writeVarint } from "../../src/wire/bytes.js";
+import { maxVarintBytes, Reader, writeVarint } from "../../src/wire/bytes.js";
 import { ControlDecoder, type ControlMessage, controlVersion, encodeControl } from "../../src/wire/control.js";
 import {
   connectionIdBytes,
@@ -21,7 +21,7 @@ describe("variable-length integers", () => {
   it("come back as they went", () => {
     fc.assert(
       fc.property(safeInteger, (value) => {
-        const out = new Uint8Array(varintBytesMax);
+        const out = new Uint8Array(maxVarintBytes);
         const reader = new Reader(out.subarray(0, writeVarint(out, 0, value)));
         expect(reader.varint()).toBe(value);
         expect(reader.failed).toBe(false);
@@ -31,7 +31,7 @@ describe("variable-length integers", () => {
 
   it("have the encodings of RFC 9000 appendix A.1", () => {
     const encoded = (value: number) => {
-      const out = new Uint8Array(varintBytesMax);
+      const out = new Uint8Array(maxVarintBytes);
       return Buffer.from(out.subarray(0, writeVarint(out, 0, value))).toString("hex");
     };
     expect(encoded(37)).toBe("25");

@@ -1,6 +1,6 @@
 /** The room for frames in one write: a few records of TLS, so that the cost of a write is shared. */
 const writeBufferBytes: number = 128 * 1024;
-const keptMax = 32;
+const maxKept = 32;
 
 /** Buffers to build writes in, shared by all sockets: an idle socket holds none. */
 export class BufferPool {
@@ -11,6 +11,6 @@ export class BufferPool {
   }
 
   giveBack(buffer: Uint8Array): void {
-    if (this.#free.length < keptMax) this.#free.push(buffer);
+    if (this.#free.length < maxKept) this.#free.push(buffer);
   }
 }

@@ -7,12 +7,12 @@ import type { BufferPool } from "./buffer-pool.js";
 import { describeFailure, describeProblem } from "./tls-problems.js";
 
 /** Writes on their way at one time: one that the system takes, and some that wait behind it. */
-const writesMax = 4;
+const maxWrites = 4;
 /** Up to here a write is copied out of its shared buffer, which is then free at once. */
 const copyBelowBytes = 4 * 1024;
 /** Up to here byte by byte. */
-const byHandMax = 256;
-const chainMax = 10;
+const maxByHand = 256;
+const maxChain = 10;
 
 /** What a socket is made with. */
 export interface SocketParts {
@@ -76,7 +76,7 @@ export class NodeTlsSocket implements TlsSocket {
     const chain: Uint8Array[] = [];
     // Not `getPeerX509Certificate`: of a client's socket it gives another certificate each time that it is asked (Node.js 20).
     let certificate: Partial<DetailedPeerCertificate> | undefined = this.#tls?.getPeerCertificate(true);
-    while (certificate?.raw !== undefined && chain.length < chainMax) {
+    while (certificate?.raw !== undefined && chain.length < maxChain) {
       chain.push(new Uint8Array(certificate.raw));
       // The last one's issuer is itself.
       certificate = certificate.issuerCertificate === certificate ? undefined : certificate.issuerCertificate;
@@ -85,7 +85,7 @@ export class NodeTlsSocket implements TlsSocket {
   }
 
   take(): Uint8Array | null {
-    if (this.#writes < writesMax) return this.#parts.pool.take();
+    if (this.#writes < maxWrites) return this.#parts.pool.take();
     this.#wantsDrain = true;
     return null;
   }
@@ -115,7 +115,7 @@ export class NodeTlsSocket implements TlsSocket {
 
   readonly #written = (): void => {
     this.#writes -= 1;
-    if (!this.#wantsDrain || this.#writes > writesMax / 2) return;
+    if (!this.#wantsDrain || this.#writes > maxWrites / 2) return;
     this.#wantsDrain = false;
     this.onDrain?.();
   };
@@ -140,7 +140,7 @@ export class NodeTlsSocket implements TlsSocket {
 function copyOf(buffer: Uint8Array, length: number): Uint8Array {
   const copy = Buffer.allocUnsafe(length);
   // A view costs more than to copy what a small message has.
-  if (length > byHandMax) copy.set(buffer.subarray(0, length));
+  if (length > maxByHand) copy.set(buffer.subarray(0, length));
   else for (let i = 0; i < length; i += 1) copy[i] = buffer[i] ?? 0;
   return copy;
 }

@@ -1,8 +1,8 @@
 import type { ConnectionClose, IdentityRefusal } from "@octopii/interfaces";
-import { applicationCodeMax, tcpCodes } from "../codes.js";
+import { maxApplicationCode, tcpCodes } from "../codes.js";
 import { TcpTransportError, type TcpTransportErrorCode } from "../errors.js";
 import type { TlsFailure } from "../ports.js";
-import { reasonBytesMax } from "../wire/frame.js";
+import { maxReasonBytes } from "../wire/frame.js";
 
 /** Why a connection ended whose socket went without a word on the frames. */
 export function lostClose(failure: TlsFailure | null): ConnectionClose {
@@ -13,7 +13,7 @@ export function lostClose(failure: TlsFailure | null): ConnectionClose {
 
 /** What the peer's close frame says: an application's code, or one of ours. */
 export function remoteClose(code: number, reason: string): ConnectionClose {
-  const deliberate = code <= applicationCodeMax || code === tcpCodes.transportClosed;
+  const deliberate = code <= maxApplicationCode || code === tcpCodes.transportClosed;
   return { by: deliberate ? "remote" : "error", code, reason };
 }
 
@@ -58,8 +58,8 @@ const decoder = new TextDecoder();
 /** At most 512 bytes of a reason, so that it fits its frame, cut between characters. */
 export function shortReason(reason: string): string {
   const bytes = encoder.encode(reason);
-  if (bytes.length <= reasonBytesMax) return reason;
-  let end = reasonBytesMax;
+  if (bytes.length <= maxReasonBytes) return reason;
+  let end = maxReasonBytes;
   while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
   return decoder.decode(bytes.subarray(0, end));
 }

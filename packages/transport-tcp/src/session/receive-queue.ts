@@ -2,11 +2,11 @@
  * What a piece may hold beyond twice its own size: about what a stream costs by itself. A piece of more memory is copied, lest what nobody reads
  * hold on to whole records of TLS, whose other bytes are long gone. The piece of a record that is full of one stream never is.
  */
-const spareBytesMax = 1024;
+const maxSpareBytes = 1024;
 /** Pieces below this are gathered. */
 const smallBytes = 2 * 1024;
 /** Small pieces that nobody reads are gathered up to this: each by itself would cost some two hundred bytes more than it has. */
-const gatherBytesMax = 32 * 1024;
+const maxGatherBytes = 32 * 1024;
 
 /** What came on a stream and was not read yet, and how much more the peer may send. */
 export class ReceiveQueue {
@@ -53,10 +53,10 @@ export class ReceiveQueue {
     const last = this.#chunks.length - 1;
     const before = this.#chunks[last] ?? tail;
     const length = before.length + bytes.length;
-    if (length > gatherBytesMax) return false;
+    if (length > maxGatherBytes) return false;
     let room = tail;
     if (length > tail.length) {
-      room = new Uint8Array(Math.min(gatherBytesMax, 2 * length));
+      room = new Uint8Array(Math.min(maxGatherBytes, 2 * length));
       room.set(before);
       this.#tail = room;
     }
@@ -103,5 +103,5 @@ export class ReceiveQueue {
 /** The same bytes, in memory of their own if they are a small part of theirs. */
 function withoutWaste(bytes: Uint8Array): Uint8Array {
   // Not `slice`, which of a Buffer gives a view of the same memory.
-  return bytes.buffer.byteLength > 2 * bytes.length + spareBytesMax ? new Uint8Array(bytes) : bytes;
+  return bytes.buffer.byteLength > 2 * bytes.length + maxSpareBytes ? new Uint8Array(bytes) : bytes;
 }

@@ -3,7 +3,7 @@ import type { Clock, Logger } from "@octopii/interfaces";
 /** A peer that is refused dials again and again, for as long as nobody mends it. */
 const repeatAfterMs = 10 * 60 * 1000;
 /** Peers and reasons that are remembered; the words may be the peer's, so they must not gather without end. */
-const toldMax = 64;
+const maxTold = 64;
 
 /**
  * Tells of peers that were refused: whoever dialed hears it from the dial's error, but of a peer that called, nobody else would tell. Each
@@ -32,7 +32,7 @@ export class RefusalLog {
   #remember(key: string, now: number): void {
     this.#told.delete(key);
     for (const oldest of this.#told.keys()) {
-      if (this.#told.size < toldMax) break;
+      if (this.#told.size < maxTold) break;
       this.#told.delete(oldest);
     }
     this.#told.set(key, now);

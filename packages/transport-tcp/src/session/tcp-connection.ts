@@ -49,7 +49,7 @@ type State = "handshake" | "confirming" | "open" | "closing" | "closed";
 /** How long a closed connection waits for the peer to end its side, so that the last frames are not lost with the socket. */
 const lingerMs = 1_000;
 /** Small frames that may wait for a peer that does not read. An honest one never lets them grow so far: what causes them is bounded. */
-const controlBytesMax = 4 * 1024 * 1024;
+const maxControlBytes = 4 * 1024 * 1024;
 const nobody: PeerIdentity = { name: "", cluster: null, nodeId: null };
 
 /** One connection: the life of its socket, from the handshake to the last frame. */
@@ -201,7 +201,7 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     const isPrompt = (this.accepted || this.#state === "open") && this.#turns.claim();
     const problem = this.#reader.push(bytes);
     if (problem !== null) this.#violation(problem);
-    if (this.#sender.controlBytes > controlBytesMax) this.#violation("the peer sends and does not read");
+    if (this.#sender.controlBytes > maxControlBytes) this.#violation("the peer sends and does not read");
     // Nobody has us wait for a turn, so this is one: what owners answer leaves at once.
     if (isPrompt) this.#turns.run();
   }

@@ -15,7 +15,7 @@ export interface TurnHost {
 }
 
 /** Rounds of "tell the owners, send what they wrote" in one turn. More go on in the next. */
-const roundsMax = 8;
+const maxRounds = 8;
 
 /** Gathers what is to be done on a connection into turns of the event loop. */
 export class Turns {
@@ -62,7 +62,7 @@ export class Turns {
 
   #rounds(): boolean {
     const host = this.#host;
-    for (let round = 0; round < roundsMax; round += 1) {
+    for (let round = 0; round < maxRounds; round += 1) {
       if (host.isOver) return true;
       host.tell();
       this.#again = false;

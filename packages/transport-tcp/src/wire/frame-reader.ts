@@ -1,10 +1,10 @@
 import {
-  controlPayloadBytesMax,
   frameHeaderBytes,
   frameTypes,
   type Hello,
   helloVersion,
   isProtocolName,
+  maxControlPayloadBytes,
   readUnsigned32,
   readUnsigned48,
 } from "./frame.js";
@@ -50,7 +50,7 @@ const fixedLengths: Readonly<Record<number, number>> = {
  */
 export class FrameReader {
   readonly #handler: FrameHandler;
-  readonly #kept: Uint8Array = new Uint8Array(frameHeaderBytes + controlPayloadBytesMax);
+  readonly #kept: Uint8Array = new Uint8Array(frameHeaderBytes + maxControlPayloadBytes);
   #keptBytes = 0;
   #dataId = 0;
   #dataLeft = 0;
@@ -184,6 +184,6 @@ function checkLength(type: number, length: number): string | null {
   const fixed = fixedLengths[type];
   if (fixed !== undefined) return length === fixed ? null : `a frame of type ${type} declares ${length} bytes, and ${fixed} are due`;
   const min = type === frameTypes.close ? 6 : 1;
-  if (length >= min && length <= controlPayloadBytesMax) return null;
-  return `a frame of type ${type} declares ${length} bytes, and ${min} to ${controlPayloadBytesMax} are allowed`;
+  if (length >= min && length <= maxControlPayloadBytes) return null;
+  return `a frame of type ${type} declares ${length} bytes, and ${min} to ${maxControlPayloadBytes} are allowed`;
 }

@@ -34,11 +34,11 @@ export const frameTypes = {
 /** The version in the hello: of everything here that the application protocol's name does not already settle. */
 export const helloVersion = 1;
 /** The longest payload of any frame but a data frame: a declared length beyond it is refused before anything is kept. */
-export const controlPayloadBytesMax = 1_024;
+export const maxControlPayloadBytes = 1_024;
 /** The longest name of a protocol. */
-const protocolNameBytesMax = 64;
+const maxProtocolNameBytes = 64;
 /** The longest reason in a close frame. */
-export const reasonBytesMax = 512;
+export const maxReasonBytes = 512;
 
 const codeBytes = 6;
 const tokenBytes = 8;
@@ -135,9 +135,9 @@ export const encodePing = (token: Uint8Array): Uint8Array => encodeProbe(frameTy
 /** @param token - the ping's. */
 export const encodePong = (token: Uint8Array): Uint8Array => encodeProbe(frameTypes.pong, token);
 
-/** @param reason - of at most {@link reasonBytesMax} bytes in UTF-8. */
+/** @param reason - of at most {@link maxReasonBytes} bytes in UTF-8. */
 export function encodeClose(code: number, reason: string): Uint8Array {
-  const words = encoder.encode(reason).subarray(0, reasonBytesMax);
+  const words = encoder.encode(reason).subarray(0, maxReasonBytes);
   const out = frame(frameTypes.close, 0, codeBytes + words.length);
   writeUnsigned48(out, frameHeaderBytes, code);
   out.set(words, frameHeaderBytes + codeBytes);
@@ -153,5 +153,5 @@ export const isProtocolName = (name: string): boolean => printableAscii.test(nam
 export function checkProtocolName(protocol: string): void {
   if (isProtocolName(protocol)) return;
   const shown = String(protocol).slice(0, 100);
-  throw new RangeError(`A protocol name must be 1 to ${protocolNameBytesMax} printable ASCII characters, not '${shown}'.`);
+  throw new RangeError(`A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${shown}'.`);
 }

@@ -25,7 +25,7 @@ interface Machine {
 }
 
 const bufferBytes = 128 * 1024;
-const writesMax = 4;
+const maxWrites = 4;
 const firstFreePort = 49_152;
 const resetFailure: TlsFailure = { refused: false, code: "ECONNRESET", message: "the connection was reset", cause: new Error("reset") };
 const refusedFailure: TlsFailure = { refused: false, code: "ECONNREFUSED", message: "nobody listens", cause: new Error("refused") };
@@ -121,7 +121,7 @@ class SimulatedTlsSocket implements TlsSocket {
   }
 
   take(): Uint8Array | null {
-    if (this.#writes < writesMax) return freeBuffers.pop() ?? new Uint8Array(bufferBytes);
+    if (this.#writes < maxWrites) return freeBuffers.pop() ?? new Uint8Array(bufferBytes);
     this.#wantsDrain = true;
     return null;
   }

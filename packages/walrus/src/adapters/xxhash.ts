@@ -35,9 +35,9 @@ declare const WebAssembly: {
   instantiate(code: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }>;
 };
 
-const PAGE_BYTES = 64 * 1024;
+const pageBytes = 64 * 1024;
 /** The length of a running hash's state; the memory begins with room for one. */
-export const STATE_BYTES = 88;
+export const stateBytes = 88;
 
 /**
  * The compiled code that xxhash-wasm carries, with a memory of our own filling. The package's JavaScript copies each input and hides the
@@ -62,17 +62,17 @@ async function openCompiled(code: Uint8Array, memoryBytes: number): Promise<Xxha
   const { instance } = await WebAssembly.instantiate(code);
   const { mem, xxh64, init64, update64, digest64 } = instance.exports as CompiledXxhash;
   // Once only: to grow takes the bytes away from all arrays that were made before.
-  mem.grow(Math.max(0, Math.ceil((memoryBytes - mem.buffer.byteLength) / PAGE_BYTES)));
+  mem.grow(Math.max(0, Math.ceil((memoryBytes - mem.buffer.byteLength) / pageBytes)));
   const memory = new Uint8Array(mem.buffer);
   const start = (seed: bigint): RunningXxhash => {
-    memory.fill(0, 0, STATE_BYTES);
+    memory.fill(0, 0, stateBytes);
     init64(0, seed);
-    const state = memory.slice(0, STATE_BYTES);
+    const state = memory.slice(0, stateBytes);
     return {
       update(at, length) {
         memory.set(state);
         update64(0, at, length);
-        state.set(memory.subarray(0, STATE_BYTES));
+        state.set(memory.subarray(0, stateBytes));
       },
       digest() {
         memory.set(state);

@@ -1,5 +1,5 @@
 import { WalrusError } from "../errors.js";
-import { MAX_CURSOR_NAME_BYTES } from "../format/format.js";
+import { maxCursorNameBytes } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
@@ -10,7 +10,7 @@ import type { DiskBudget } from "../write/disk-budget.js";
 import type { Intake } from "../write/intake.js";
 import { type CursorHost, LogCursor, type Take } from "./log-cursor.js";
 
-const PERSIST_EVERY = 1000;
+const defaultPersistEvery = 1000;
 
 /** What the cursors of a log work with. */
 export interface CursorBookParts {
@@ -51,7 +51,7 @@ export class CursorBook {
     };
   }
 
-  open(topic: string, name: string, { mode = "strictly-at-once", persistEvery = PERSIST_EVERY }: CursorOptions): LogCursor {
+  open(topic: string, name: string, { mode = "strictly-at-once", persistEvery = defaultPersistEvery }: CursorOptions): LogCursor {
     checkName(name);
     if (mode !== "strictly-at-once" && mode !== "at-least-once") throw new TypeError(`mode must be strictly-at-once or at-least-once.`);
     if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
@@ -223,7 +223,7 @@ function checkName(name: string): void {
   if (typeof name !== "string" || name === "" || /\p{Surrogate}/u.test(name))
     throw new TypeError("A cursor's name must be a well-formed string of at least one character.");
   const bytes = new TextEncoder().encode(name).length;
-  if (bytes <= MAX_CURSOR_NAME_BYTES) return;
-  const message = `A cursor's name of ${bytes} bytes is too long; ${MAX_CURSOR_NAME_BYTES} are allowed.`;
+  if (bytes <= maxCursorNameBytes) return;
+  const message = `A cursor's name of ${bytes} bytes is too long; ${maxCursorNameBytes} are allowed.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
 }

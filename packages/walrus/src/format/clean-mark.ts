@@ -1,5 +1,5 @@
 import { getUint64, setUint64 } from "./bytes.js";
-import { LOG_ID_BYTES, MARK_MAGIC } from "./format.js";
+import { logIdBytes, markMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 import { checkMarkBytes, encodeMark } from "./mark.js";
 
@@ -8,7 +8,7 @@ import { checkMarkBytes, encodeMark } from "./mark.js";
  * there, the log must end exactly as it says.
  */
 
-const REMEDY = "Nothing was changed; restore the directory from a backup, or remove this file to have the log checked as after a crash.";
+const remedy = "Nothing was changed; restore the directory from a backup, or remove this file to have the log checked as after a crash.";
 
 /** How a log ended when it was closed. */
 export interface CleanMark {
@@ -21,7 +21,7 @@ export interface CleanMark {
 }
 
 export function encodeCleanMark(mark: CleanMark, hasher: Hasher): Uint8Array {
-  return encodeMark(MARK_MAGIC, hasher, (bytes, view) => {
+  return encodeMark(markMagic, hasher, (bytes, view) => {
     bytes.set(mark.logId, 16);
     setUint64(view, 32, mark.segment);
     setUint64(view, 40, mark.end);
@@ -31,9 +31,9 @@ export function encodeCleanMark(mark: CleanMark, hasher: Hasher): Uint8Array {
 
 /** @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION` */
 export function decodeCleanMark(file: string, bytes: Uint8Array, hasher: Hasher): CleanMark {
-  const view = checkMarkBytes(file, bytes, MARK_MAGIC, hasher, "the mark of a clean close", REMEDY);
+  const view = checkMarkBytes(file, bytes, markMagic, hasher, "the mark of a clean close", remedy);
   return {
-    logId: bytes.slice(16, 16 + LOG_ID_BYTES),
+    logId: bytes.slice(16, 16 + logIdBytes),
     segment: getUint64(view, 32),
     end: getUint64(view, 40),
     last: view.getBigUint64(48, true),

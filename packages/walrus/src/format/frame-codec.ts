@@ -1,5 +1,5 @@
 import { setUint64 } from "./bytes.js";
-import { FRAME_HEADER_BYTES, FRAME_MAGIC, FrameKind } from "./format.js";
+import { FrameKind, frameHeaderBytes, frameMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
 /*
@@ -8,7 +8,7 @@ import type { Hasher } from "./hasher.js";
  * offset in the file.
  */
 
-const CHECKSUM_AT = 40;
+const checksumAt = 40;
 
 /** What a frame's header says. */
 export interface FrameHeader {
@@ -34,7 +34,7 @@ export function writeFrameHeader(
   seed: bigint,
   hasher: Hasher,
 ): bigint {
-  view.setUint32(0, FRAME_MAGIC, true);
+  view.setUint32(0, frameMagic, true);
   view.setUint32(4, header.kind, true);
   view.setUint32(8, header.count, true);
   view.setUint32(12, header.bodyBytes, true);
@@ -42,9 +42,9 @@ export function writeFrameHeader(
   view.setUint32(20, 0, true);
   view.setBigUint64(24, header.previous, true);
   view.setBigUint64(32, header.digest, true);
-  setUint64(view, CHECKSUM_AT, position);
-  const checksum = hasher.hash(bytes.subarray(0, FRAME_HEADER_BYTES), seed);
-  view.setBigUint64(CHECKSUM_AT, checksum, true);
+  setUint64(view, checksumAt, position);
+  const checksum = hasher.hash(bytes.subarray(0, frameHeaderBytes), seed);
+  view.setBigUint64(checksumAt, checksum, true);
   return checksum;
 }
 
@@ -57,11 +57,11 @@ export function readFrameHeader(
   seed: bigint,
   hasher: Hasher,
 ): FrameHeader | null {
-  if (view.getUint32(at, true) !== FRAME_MAGIC) return null;
-  const checksum = view.getBigUint64(at + CHECKSUM_AT, true);
-  setUint64(view, at + CHECKSUM_AT, position);
-  const actual = hasher.hash(bytes.subarray(at, at + FRAME_HEADER_BYTES), seed);
-  view.setBigUint64(at + CHECKSUM_AT, checksum, true);
+  if (view.getUint32(at, true) !== frameMagic) return null;
+  const checksum = view.getBigUint64(at + checksumAt, true);
+  setUint64(view, at + checksumAt, position);
+  const actual = hasher.hash(bytes.subarray(at, at + frameHeaderBytes), seed);
+  view.setBigUint64(at + checksumAt, checksum, true);
   if (actual !== checksum) return null;
   return {
     kind: view.getUint32(at + 4, true),

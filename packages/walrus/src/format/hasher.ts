@@ -1,15 +1,15 @@
-import { openXxhash, type RunningXxhash, STATE_BYTES, type Xxhash } from "../adapters/xxhash.js";
+import { openXxhash, type RunningXxhash, stateBytes, type Xxhash } from "../adapters/xxhash.js";
 import { viewOf } from "./bytes.js";
 
 /** Input goes through the memory in slices of this size: they stay in the processor's cache between copying and hashing. */
-const SLICE_BYTES = 256 * 1024;
-const SLICE_AT = Math.ceil(STATE_BYTES / 64) * 64;
+const sliceBytes = 256 * 1024;
+const sliceAt = Math.ceil(stateBytes / 64) * 64;
 /** Where the bench begins in the memory. */
-export const BENCH_AT: number = SLICE_AT + SLICE_BYTES;
+export const benchAt: number = sliceAt + sliceBytes;
 /** How many bytes of records can be on the bench at a time. */
-export const BENCH_BYTES: number = 256 * 1024;
+export const benchBytes: number = 256 * 1024;
 /** The memory that a hasher works on. */
-export const HASHER_BYTES: number = BENCH_AT + BENCH_BYTES;
+export const hasherBytes: number = benchAt + benchBytes;
 
 /**
  * xxHash64 with a seed. It works on a memory of its own, of fixed size: the state of a running hash, a slice of input, and the bench, where
@@ -18,7 +18,7 @@ export const HASHER_BYTES: number = BENCH_AT + BENCH_BYTES;
 export class Hasher {
   readonly #xxhash: Xxhash;
   readonly #bench: Uint8Array;
-  /** All of the memory; the bench begins at `BENCH_AT`. */
+  /** All of the memory; the bench begins at `benchAt`. */
   readonly view: DataView;
   /** The hash of a part of the memory: of its 64 bits as a signed or an unsigned number. */
   readonly hashAt: Xxhash["hash"];
@@ -28,7 +28,7 @@ export class Hasher {
     this.#xxhash = xxhash;
     this.hashAt = xxhash.hash;
     this.view = viewOf(xxhash.memory);
-    this.#bench = xxhash.memory.subarray(BENCH_AT, BENCH_AT + BENCH_BYTES);
+    this.#bench = xxhash.memory.subarray(benchAt, benchAt + benchBytes);
   }
 
   /** How often the bench was filled: who finds it changed must fill it anew. */
@@ -38,9 +38,9 @@ export class Hasher {
 
   /** The hash of `bytes`. */
   hash(bytes: Uint8Array, seed: bigint): bigint {
-    if (bytes.length > SLICE_BYTES) return this.start(seed).update(bytes).digest();
-    this.#xxhash.memory.set(bytes, SLICE_AT);
-    return BigInt.asUintN(64, this.hashAt(SLICE_AT, bytes.length, seed));
+    if (bytes.length > sliceBytes) return this.start(seed).update(bytes).digest();
+    this.#xxhash.memory.set(bytes, sliceAt);
+    return BigInt.asUintN(64, this.hashAt(sliceAt, bytes.length, seed));
   }
 
   /** A hash over bytes that come in several pieces. */
@@ -48,7 +48,7 @@ export class Hasher {
     return new HashStream(this.#xxhash, seed);
   }
 
-  /** Copies bytes, `BENCH_BYTES` at most, onto the bench. Gives the number of this filling. */
+  /** Copies bytes, `benchBytes` at most, onto the bench. Gives the number of this filling. */
   fill(bytes: Uint8Array): number {
     this.#bench.set(bytes);
     return ++this.#fillings;
@@ -66,10 +66,10 @@ export class HashStream {
   }
 
   update(bytes: Uint8Array): this {
-    for (let at = 0; at < bytes.length; at += SLICE_BYTES) {
-      const slice = bytes.subarray(at, at + SLICE_BYTES);
-      this.#memory.set(slice, SLICE_AT);
-      this.#running.update(SLICE_AT, slice.length);
+    for (let at = 0; at < bytes.length; at += sliceBytes) {
+      const slice = bytes.subarray(at, at + sliceBytes);
+      this.#memory.set(slice, sliceAt);
+      this.#running.update(sliceAt, slice.length);
     }
     return this;
   }
@@ -83,6 +83,6 @@ let shared: Promise<Hasher> | null = null;
 
 /** The hash function; compiled once per process, which takes about two milliseconds. Between two calls it keeps nothing that matters. */
 export function openHasher(): Promise<Hasher> {
-  shared ??= openXxhash(HASHER_BYTES).then((xxhash) => new Hasher(xxhash));
+  shared ??= openXxhash(hasherBytes).then((xxhash) => new Hasher(xxhash));
   return shared;
 }

@@ -1,22 +1,22 @@
 import { corrupt, unsupported } from "../errors.js";
 import { startsWith, viewOf } from "./bytes.js";
-import { FORMAT_VERSION, MARK_BYTES } from "./format.js";
+import { formatVersion, markBytes } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
 /*
  * A mark: magic (8), u16 format version, 6 zero bytes, 40 bytes of its own, u64 checksum of the 56 bytes before it with seed 0.
  */
 
-const CHECKSUM_AT = 56;
+const checksumAt = 56;
 
 /** @param fill - writes the mark's own bytes, from 16 on. */
 export function encodeMark(magic: Uint8Array, hasher: Hasher, fill: (bytes: Uint8Array, view: DataView) => void): Uint8Array {
-  const bytes = new Uint8Array(MARK_BYTES);
+  const bytes = new Uint8Array(markBytes);
   const view = viewOf(bytes);
   bytes.set(magic);
-  view.setUint16(8, FORMAT_VERSION, true);
+  view.setUint16(8, formatVersion, true);
   fill(bytes, view);
-  view.setBigUint64(CHECKSUM_AT, hasher.hash(bytes.subarray(0, CHECKSUM_AT), 0n), true);
+  view.setBigUint64(checksumAt, hasher.hash(bytes.subarray(0, checksumAt), 0n), true);
   return bytes;
 }
 
@@ -26,10 +26,10 @@ export function encodeMark(magic: Uint8Array, hasher: Hasher, fill: (bytes: Uint
  */
 export function checkMarkBytes(file: string, bytes: Uint8Array, magic: Uint8Array, hasher: Hasher, what: string, remedy: string): DataView {
   const view = viewOf(bytes);
-  const whole = bytes.length === MARK_BYTES && startsWith(bytes, magic);
-  if (!whole || hasher.hash(bytes.subarray(0, CHECKSUM_AT), 0n) !== view.getBigUint64(CHECKSUM_AT, true))
+  const whole = bytes.length === markBytes && startsWith(bytes, magic);
+  if (!whole || hasher.hash(bytes.subarray(0, checksumAt), 0n) !== view.getBigUint64(checksumAt, true))
     throw corrupt(file, 0, `${what} is damaged`, remedy);
   const version = view.getUint16(8, true);
-  if (version !== FORMAT_VERSION) throw unsupported(file, `format version ${version}`);
+  if (version !== formatVersion) throw unsupported(file, `format version ${version}`);
   return view;
 }

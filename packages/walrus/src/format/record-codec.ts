@@ -1,5 +1,5 @@
 import { getUint64, setUint64 } from "./bytes.js";
-import { MAX_CURSOR_NAME_BYTES, RECORD_HEADER_BYTES, RecordType, TOPIC_PAYLOAD_PREFIX_BYTES } from "./format.js";
+import { maxCursorNameBytes, RecordType, recordHeaderBytes, topicPayloadPrefixBytes } from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
 /*
@@ -7,7 +7,7 @@ import type { Hasher, HashStream } from "./hasher.js";
  * the record's offset in the file, and its seed comes from the log and the segment: bytes that end up elsewhere do not pass for valid.
  */
 
-export const CHECKSUM_AT = 16;
+export const checksumAt = 16;
 
 /** Where a topic stands, as a topic record says. */
 export interface TopicDeclaration {
@@ -72,34 +72,34 @@ export function checksumOutside(
   hasher: Hasher,
 ): bigint {
   checkOutside(outside, view, at);
-  setUint64(view, at + CHECKSUM_AT, position);
+  setUint64(view, at + checksumAt, position);
   return hasher
     .start(seed)
-    .update(bytes.subarray(at, at + RECORD_HEADER_BYTES))
+    .update(bytes.subarray(at, at + recordHeaderBytes))
     .update(outside)
     .digest();
 }
 
 /** The checksum that the record at `at` carries. */
 export function storedChecksum(view: DataView, at: number): bigint {
-  return view.getBigUint64(at + CHECKSUM_AT, true);
+  return view.getBigUint64(at + checksumAt, true);
 }
 
 /** Whether the record at `at`, which is whole in `bytes`, has the checksum of its bytes at `position` in the file. Leaves `bytes` as they were. */
 export function verifyRecord(bytes: Uint8Array, view: DataView, at: number, position: number, seed: bigint, hasher: Hasher): boolean {
   const stored = storedChecksum(view, at);
-  setUint64(view, at + CHECKSUM_AT, position);
-  const actual = hasher.hash(bytes.subarray(at, at + RECORD_HEADER_BYTES + recordLength(view, at)), seed);
-  view.setBigUint64(at + CHECKSUM_AT, stored, true);
+  setUint64(view, at + checksumAt, position);
+  const actual = hasher.hash(bytes.subarray(at, at + recordHeaderBytes + recordLength(view, at)), seed);
+  view.setBigUint64(at + checksumAt, stored, true);
   return actual === stored;
 }
 
 /** Begins the checksum of a record that is too long to be held whole: the payload follows by `update`. Leaves `bytes` as they were. */
 export function startVerifying(bytes: Uint8Array, view: DataView, at: number, position: number, seed: bigint, hasher: Hasher): HashStream {
   const stored = storedChecksum(view, at);
-  setUint64(view, at + CHECKSUM_AT, position);
-  const stream = hasher.start(seed).update(bytes.subarray(at, at + RECORD_HEADER_BYTES));
-  view.setBigUint64(at + CHECKSUM_AT, stored, true);
+  setUint64(view, at + checksumAt, position);
+  const stream = hasher.start(seed).update(bytes.subarray(at, at + recordHeaderBytes));
+  view.setBigUint64(at + checksumAt, stored, true);
   return stream;
 }
 
@@ -108,9 +108,9 @@ const encoder = new TextEncoder();
 /** The payload of a topic record. */
 export function encodeTopicPayload(name: string, next: number): Uint8Array {
   const encoded = encoder.encode(name);
-  const payload = new Uint8Array(TOPIC_PAYLOAD_PREFIX_BYTES + encoded.length);
+  const payload = new Uint8Array(topicPayloadPrefixBytes + encoded.length);
   setUint64(new DataView(payload.buffer), 0, next);
-  payload.set(encoded, TOPIC_PAYLOAD_PREFIX_BYTES);
+  payload.set(encoded, topicPayloadPrefixBytes);
   return payload;
 }
 
@@ -119,13 +119,13 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** What the topic record at `at`, which is whole in `bytes`, declares; null if it makes no sense. */
 export function decodeTopicRecord(bytes: Uint8Array, view: DataView, at: number): TopicDeclaration | null {
   const length = recordLength(view, at);
-  if (recordType(view, at) !== RecordType.topic || length <= TOPIC_PAYLOAD_PREFIX_BYTES) return null;
-  const payloadAt = at + RECORD_HEADER_BYTES;
+  if (recordType(view, at) !== RecordType.topic || length <= topicPayloadPrefixBytes) return null;
+  const payloadAt = at + recordHeaderBytes;
   const first = recordIndex(view, at);
   const next = getUint64(view, payloadAt);
   if (!Number.isSafeInteger(first) || !Number.isSafeInteger(next) || first < 1 || next < first) return null;
   try {
-    const name = decoder.decode(bytes.subarray(payloadAt + TOPIC_PAYLOAD_PREFIX_BYTES, payloadAt + length));
+    const name = decoder.decode(bytes.subarray(payloadAt + topicPayloadPrefixBytes, payloadAt + length));
     return { id: recordTopic(view, at), name, first, next };
   } catch {
     return null;
@@ -141,9 +141,9 @@ export function encodeCursorName(name: string): Uint8Array {
 export function decodeCursorRecord(bytes: Uint8Array, view: DataView, at: number): CursorRecord | null {
   const length = recordLength(view, at);
   const position = recordIndex(view, at);
-  if (length === 0 || length > MAX_CURSOR_NAME_BYTES || !Number.isSafeInteger(position) || position < 1) return null;
+  if (length === 0 || length > maxCursorNameBytes || !Number.isSafeInteger(position) || position < 1) return null;
   try {
-    const name = decoder.decode(bytes.subarray(at + RECORD_HEADER_BYTES, at + RECORD_HEADER_BYTES + length));
+    const name = decoder.decode(bytes.subarray(at + recordHeaderBytes, at + recordHeaderBytes + length));
     return { topic: recordTopic(view, at), name, position };
   } catch {
     return null;

@@ -1,8 +1,8 @@
 import { viewOf } from "./bytes.js";
-import { BENCH_AT, BENCH_BYTES, type Hasher } from "./hasher.js";
-import { CHECKSUM_AT, verifyRecord } from "./record-codec.js";
+import { benchAt, benchBytes, type Hasher } from "./hasher.js";
+import { checksumAt, verifyRecord } from "./record-codec.js";
 
-const NO_BYTES = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 
 /**
  * The checksums of records that stand in one array: the array goes through the hasher's bench in long pieces, so that a record costs
@@ -13,7 +13,7 @@ export class RecordHasher {
   readonly #hasher: Hasher;
   readonly #view: DataView;
   readonly #hash: Hasher["hashAt"];
-  #bytes: Uint8Array = NO_BYTES;
+  #bytes: Uint8Array = noBytes;
   #limit = 0;
   /** What of the array is on the bench, and since which filling. */
   #start = 0;
@@ -39,17 +39,17 @@ export class RecordHasher {
   checksum(at: number, end: number, position: number): bigint {
     const address = this.#place(at, end);
     // Offsets in a segment have 32 bits.
-    this.#view.setUint32(address + CHECKSUM_AT, position, true);
-    this.#view.setUint32(address + CHECKSUM_AT + 4, 0, true);
+    this.#view.setUint32(address + checksumAt, position, true);
+    this.#view.setUint32(address + checksumAt + 4, 0, true);
     return this.#hash(address, end - at, this.seed);
   }
 
   /** Whether the record `[at, end)` has the checksum of its bytes at `position` in its file. */
   verify(at: number, end: number, position: number): boolean {
-    if (end - at > BENCH_BYTES) return verifyRecord(this.#bytes, viewOf(this.#bytes), at, position, this.seed, this.#hasher);
+    if (end - at > benchBytes) return verifyRecord(this.#bytes, viewOf(this.#bytes), at, position, this.seed, this.#hasher);
     const view = this.#view;
     const address = this.#place(at, end);
-    const field = address + CHECKSUM_AT;
+    const field = address + checksumAt;
     const low = view.getInt32(field, true);
     const high = view.getInt32(field + 4, true);
     view.setUint32(field, position, true);
@@ -66,10 +66,10 @@ export class RecordHasher {
     if (end > this.#end || at < this.#start || this.#filling !== this.#hasher.fillings) {
       // Whoever goes backwards needs next what stands before the record.
       const goesBack = at < this.#start && this.#filling === this.#hasher.fillings;
-      this.#start = goesBack ? Math.max(0, end - BENCH_BYTES) : at;
-      this.#end = Math.max(end, Math.min(this.#limit, this.#start + BENCH_BYTES));
+      this.#start = goesBack ? Math.max(0, end - benchBytes) : at;
+      this.#end = Math.max(end, Math.min(this.#limit, this.#start + benchBytes));
       this.#filling = this.#hasher.fill(this.#bytes.subarray(this.#start, this.#end));
     }
-    return BENCH_AT + at - this.#start;
+    return benchAt + at - this.#start;
   }
 }

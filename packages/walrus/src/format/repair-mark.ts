@@ -1,8 +1,8 @@
-import { LOG_ID_BYTES, REPAIR_MAGIC } from "./format.js";
+import { logIdBytes, repairMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 import { checkMarkBytes, encodeMark } from "./mark.js";
 
-const REMEDY = "Nothing was changed; restore it from a backup, or have the log repaired, which then gets a new id.";
+const remedy = "Nothing was changed; restore it from a backup, or have the log repaired, which then gets a new id.";
 
 /**
  * The mark of a repair that lost something. It has of its own: log id (16), new id (16). From then on the log goes by the new one, so that
@@ -15,7 +15,7 @@ export interface RepairMark {
 }
 
 export function encodeRepairMark({ logId, newId }: RepairMark, hasher: Hasher): Uint8Array {
-  return encodeMark(REPAIR_MAGIC, hasher, (bytes) => {
+  return encodeMark(repairMagic, hasher, (bytes) => {
     bytes.set(logId, 16);
     bytes.set(newId, 32);
   });
@@ -23,6 +23,6 @@ export function encodeRepairMark({ logId, newId }: RepairMark, hasher: Hasher): 
 
 /** @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION` */
 export function decodeRepairMark(file: string, bytes: Uint8Array, hasher: Hasher): RepairMark {
-  checkMarkBytes(file, bytes, REPAIR_MAGIC, hasher, "the mark of a repair", REMEDY);
-  return { logId: bytes.slice(16, 16 + LOG_ID_BYTES), newId: bytes.slice(32, 32 + LOG_ID_BYTES) };
+  checkMarkBytes(file, bytes, repairMagic, hasher, "the mark of a repair", remedy);
+  return { logId: bytes.slice(16, 16 + logIdBytes), newId: bytes.slice(32, 32 + logIdBytes) };
 }

@@ -1,6 +1,6 @@
 import { corrupt, unsupported } from "../errors.js";
 import { getUint64, setUint64, startsWith, viewOf } from "./bytes.js";
-import { FORMAT_VERSION, LOG_ID_BYTES, SEGMENT_HEADER_BYTES, SEGMENT_MAGIC } from "./format.js";
+import { formatVersion, logIdBytes, segmentHeaderBytes, segmentMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
 /*
@@ -9,9 +9,9 @@ import type { Hasher } from "./hasher.js";
  * version, length and checksum, so that damage can always be told from a newer format.
  */
 
-const CHECKSUM_AT = 56;
-const LOG_ID_AT = 24;
-const PREVIOUS_AT = 40;
+const checksumAt = 56;
+const logIdAt = 24;
+const previousAt = 40;
 
 /** What a segment's header says. */
 export interface SegmentHeader {
@@ -24,15 +24,15 @@ export interface SegmentHeader {
 
 /** The bytes of a header, and its checksum. */
 export function encodeSegmentHeader(header: SegmentHeader, hasher: Hasher): { bytes: Uint8Array; checksum: bigint } {
-  const bytes = new Uint8Array(SEGMENT_HEADER_BYTES);
+  const bytes = new Uint8Array(segmentHeaderBytes);
   const view = viewOf(bytes);
-  bytes.set(SEGMENT_MAGIC);
-  view.setUint16(8, FORMAT_VERSION, true);
+  bytes.set(segmentMagic);
+  view.setUint16(8, formatVersion, true);
   setUint64(view, 16, header.number);
-  bytes.set(header.logId, LOG_ID_AT);
-  view.setBigUint64(PREVIOUS_AT, header.previous, true);
-  const checksum = hasher.hash(bytes.subarray(0, CHECKSUM_AT), 0n);
-  view.setBigUint64(CHECKSUM_AT, checksum, true);
+  bytes.set(header.logId, logIdAt);
+  view.setBigUint64(previousAt, header.previous, true);
+  const checksum = hasher.hash(bytes.subarray(0, checksumAt), 0n);
+  view.setBigUint64(checksumAt, checksum, true);
   return { bytes, checksum };
 }
 
@@ -41,32 +41,32 @@ export function encodeSegmentHeader(header: SegmentHeader, hasher: Hasher): { by
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
 export function decodeSegmentHeader(file: string, bytes: Uint8Array, hasher: Hasher): SegmentHeader & { readonly checksum: bigint } {
-  if (bytes.length < SEGMENT_HEADER_BYTES) {
-    throw corrupt(file, 0, `its header is cut short: ${bytes.length} of ${SEGMENT_HEADER_BYTES} bytes are there`);
+  if (bytes.length < segmentHeaderBytes) {
+    throw corrupt(file, 0, `its header is cut short: ${bytes.length} of ${segmentHeaderBytes} bytes are there`);
   }
-  if (!startsWith(bytes, SEGMENT_MAGIC)) throw corrupt(file, 0, "it does not begin with the mark of a segment");
+  if (!startsWith(bytes, segmentMagic)) throw corrupt(file, 0, "it does not begin with the mark of a segment");
   const view = viewOf(bytes);
-  const checksum = view.getBigUint64(CHECKSUM_AT, true);
-  if (hasher.hash(bytes.subarray(0, CHECKSUM_AT), 0n) !== checksum) throw corrupt(file, 0, "the checksum of its header does not match");
+  const checksum = view.getBigUint64(checksumAt, true);
+  if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum) throw corrupt(file, 0, "the checksum of its header does not match");
   const version = view.getUint16(8, true);
-  if (version !== FORMAT_VERSION) throw unsupported(file, `format version ${version}`);
+  if (version !== formatVersion) throw unsupported(file, `format version ${version}`);
   const features = view.getUint32(12, true);
   if (features !== 0) throw unsupported(file, `features 0x${features.toString(16)}`);
   return {
     number: getUint64(view, 16),
-    logId: bytes.slice(LOG_ID_AT, LOG_ID_AT + LOG_ID_BYTES),
-    previous: view.getBigUint64(PREVIOUS_AT, true),
+    logId: bytes.slice(logIdAt, logIdAt + logIdBytes),
+    previous: view.getBigUint64(previousAt, true),
     checksum,
   };
 }
 
 /** What {@link segmentSeed} hashes; kept, because every read asks for a seed. */
-const seedInput = new Uint8Array(LOG_ID_BYTES + 8);
+const seedInput = new Uint8Array(logIdBytes + 8);
 const seedInputView = viewOf(seedInput);
 
 /** The seed of all checksums in a segment: the hash of the log's id and the segment's number. */
 export function segmentSeed(logId: Uint8Array, number: number, hasher: Hasher): bigint {
   seedInput.set(logId);
-  setUint64(seedInputView, LOG_ID_BYTES, number);
+  setUint64(seedInputView, logIdBytes, number);
   return hasher.hash(seedInput, 0n);
 }

@@ -1,6 +1,6 @@
 import { asWalrusError, corrupt } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
-import { RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.js";
 import { decodePlaces } from "../format/segment-footer.js";
@@ -8,9 +8,9 @@ import { readExactly } from "../recovery/read-exactly.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { SegmentFiles } from "./segment-files.js";
 
-const BYTES_PER_ENTRY = 8;
+const bytesPerEntry = 8;
 /** What a table takes besides: its objects and its place among the others. With one entry of each topic in a segment that is nearly all. */
-const BYTES_PER_TABLE = 300;
+const bytesPerTable = 300;
 
 /** Where the entries of sealed segments are: read from the segments when somebody asks, and kept as far as there is room. */
 export class IndexCache {
@@ -64,7 +64,7 @@ export class IndexCache {
   async #read(table: EntryTable): Promise<Uint32Array> {
     const { segment, recordAt, first, count } = table;
     const path = this.#files.path(segment);
-    const bytes = new Uint8Array(RECORD_HEADER_BYTES + count * BYTES_PER_ENTRY);
+    const bytes = new Uint8Array(recordHeaderBytes + count * bytesPerEntry);
     try {
       await readExactly(await this.#files.acquire(segment), bytes, recordAt, path);
     } catch (error) {
@@ -74,12 +74,12 @@ export class IndexCache {
     }
     const view = viewOf(bytes);
     const isOurs =
-      recordLength(view, 0) === count * BYTES_PER_ENTRY &&
+      recordLength(view, 0) === count * bytesPerEntry &&
       verifyRecord(bytes, view, 0, recordAt, this.#seed(segment), this.#hasher) &&
       recordType(view, 0) === RecordType.run &&
       recordIndex(view, 0) === first;
-    if (!isOurs) throw corrupt(path, recordAt, `the index of entries ${first} to ${first + count - 1} of a topic is damaged`, INDEX_REMEDY);
-    const places = decodePlaces(bytes.subarray(RECORD_HEADER_BYTES));
+    if (!isOurs) throw corrupt(path, recordAt, `the index of entries ${first} to ${first + count - 1} of a topic is damaged`, indexRemedy);
+    const places = decodePlaces(bytes.subarray(recordHeaderBytes));
     table.places = places;
     this.hold([table]);
     return places;
@@ -95,6 +95,6 @@ export class IndexCache {
   }
 }
 
-const bytesOf = ({ count }: EntryTable): number => BYTES_PER_TABLE + count * BYTES_PER_ENTRY;
+const bytesOf = ({ count }: EntryTable): number => bytesPerTable + count * bytesPerEntry;
 
-const INDEX_REMEDY = "Nothing was changed; close the log and repair it, which makes the index anew.";
+const indexRemedy = "Nothing was changed; close the log and repair it, which makes the index anew.";

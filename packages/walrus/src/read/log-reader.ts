@@ -1,6 +1,6 @@
 import { asWalrusError, corrupt, WalrusError } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
-import { RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordTopic, recordType } from "../format/record-codec.js";
 import { RecordHasher } from "../format/record-hasher.js";
@@ -23,7 +23,7 @@ function limit(name: string, value: number | undefined, fallback: number): numbe
 }
 
 /** Spans that are read while the bytes of one are checked: with only one of them every fifth part of the time went by in waiting. */
-const SPANS_AHEAD = 2;
+const spansAhead = 2;
 
 /** What a read may return, and in which direction. */
 interface Wanted {
@@ -86,10 +86,10 @@ export class LogReader {
     const entries: Entry[] = [];
     try {
       const { spans } = await this.#plan(pieces, wanted);
-      const ahead = spans.slice(0, SPANS_AHEAD).map((span) => this.#load(span));
+      const ahead = spans.slice(0, spansAhead).map((span) => this.#load(span));
       for (const [at, span] of spans.entries()) {
-        const bytes = (await ahead.shift()) ?? NOTHING;
-        const next = spans[at + SPANS_AHEAD];
+        const bytes = (await ahead.shift()) ?? nothing;
+        const next = spans[at + spansAhead];
         if (next !== undefined) ahead.push(this.#load(next));
         this.#decode(span, bytes, wanted, entries);
       }
@@ -145,7 +145,7 @@ export class LogReader {
       const index = firstIndex + number * step;
       const offset = places[(step === 1 ? number : count - 1 - number) * 2] ?? 0;
       const at = offset - start;
-      const payloadAt = at + RECORD_HEADER_BYTES;
+      const payloadAt = at + recordHeaderBytes;
       const end = payloadAt + recordLength(view, at);
       if (end > bytes.length || !hasher.verify(at, end, offset))
         throw corrupt(this.#files.path(segment), offset, `the checksum of entry ${index} does not match`);
@@ -156,7 +156,7 @@ export class LogReader {
   }
 }
 
-const NOTHING = new Uint8Array(0);
+const nothing = new Uint8Array(0);
 
 function isEntry(view: DataView, at: number, topic: number, index: number): boolean {
   const type = recordType(view, at);

@@ -2,7 +2,7 @@ import type { File, FileSystem } from "@octopii/interfaces";
 import { segmentName } from "../format/format.js";
 
 /** Segments that are kept open for reading while nobody reads them. */
-const IDLE_FILES = 16;
+const idleFiles = 16;
 
 interface HeldSegment {
   /** Null until somebody reads. */
@@ -83,7 +83,7 @@ export class SegmentFiles {
 
   #closeSurplus(): void {
     for (const [number, segment] of this.#held) {
-      if (this.#held.size <= IDLE_FILES) return;
+      if (this.#held.size <= idleFiles) return;
       if (segment.holders > 0 || segment.onIdle !== null) continue;
       this.#held.delete(number);
       void closeQuietly(segment);

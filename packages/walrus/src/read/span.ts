@@ -1,9 +1,9 @@
-import { RECORD_HEADER_BYTES } from "../format/format.js";
+import { recordHeaderBytes } from "../format/format.js";
 
 /** Bytes of other topics between two records that are read over rather than around. */
-const GAP_BYTES = 16 * 1024;
+const gapBytes = 16 * 1024;
 /** One read of the file covers no more than this, unless a single record is longer. */
-const SPAN_BYTES = 1024 * 1024;
+const spanBytes = 1024 * 1024;
 
 /** Neighbouring records of one topic that are read in one go. */
 export interface Span {
@@ -60,7 +60,7 @@ export class SpanPlan {
         const offset = places[slot * 2] ?? 0;
         const length = places[slot * 2 + 1] ?? 0;
         const isTooMuch = this.#entries >= this.#maxEntries || (this.#entries > 0 && this.#bytes + length > this.#maxBytes);
-        const after = offset + RECORD_HEADER_BYTES + length;
+        const after = offset + recordHeaderBytes + length;
         if (isTooMuch || (slot !== first && !fits(start, end, offset, after))) break;
         this.#entries++;
         this.#bytes += length;
@@ -90,6 +90,6 @@ function spanOf(
 
 /** Whether a record stands so close to a span that one read covers both. */
 function fits(start: number, end: number, offset: number, after: number): boolean {
-  if (offset - end > GAP_BYTES || start - after > GAP_BYTES) return false;
-  return Math.max(after, end) - Math.min(offset, start) <= SPAN_BYTES;
+  if (offset - end > gapBytes || start - after > gapBytes) return false;
+  return Math.max(after, end) - Math.min(offset, start) <= spanBytes;
 }

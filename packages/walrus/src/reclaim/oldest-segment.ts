@@ -1,9 +1,9 @@
-import { FRAME_HEADER_BYTES } from "../format/format.js";
+import { frameHeaderBytes } from "../format/format.js";
 import type { Segment, SegmentTable } from "../state/segment-table.js";
-import { STEP_BYTES } from "./rewriter.js";
+import { stepBytes } from "./rewriter.js";
 
 /** The share of a segment that may be live if the rest is to be had for moving it: that costs little beside what it gives. */
-const LIVE_RATIO = 1 / 8;
+const liveRatio = 1 / 8;
 
 /**
  * Whether moving the little that is live in the oldest segment gives disk back, though the log as a whole has next to no dead bytes: heads and
@@ -20,10 +20,10 @@ export function isOldestWorthMoving(segments: SegmentTable, segmentBytes: number
 }
 
 function isNearlyDead({ bytes, liveBytes }: Segment): boolean {
-  return liveBytes <= bytes * LIVE_RATIO;
+  return liveBytes <= bytes * liveRatio;
 }
 
 /** What the live entries of a segment take when they are moved, with their frames. */
 function movedBytes({ liveBytes }: Segment): number {
-  return liveBytes + (1 + Math.ceil(liveBytes / STEP_BYTES)) * FRAME_HEADER_BYTES;
+  return liveBytes + (1 + Math.ceil(liveBytes / stepBytes)) * frameHeaderBytes;
 }

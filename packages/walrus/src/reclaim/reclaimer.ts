@@ -9,9 +9,9 @@ import type { Rewriter } from "./rewriter.js";
 import { SegmentRemover, type SegmentRemoverParts } from "./segment-remover.js";
 
 /** The share of dead bytes, of whatever kind, that is moved for as soon as an append waits for room: in a short log any whole segment. */
-const DEAD_RATIO_WHEN_WAITED_FOR = 1 / 8;
+const deadRatioWhenWaitedFor = 1 / 8;
 /** How far the places of cursors may take the log over its limit. Less would cost more: the whole log is gone through to give them back. */
-const OVER_RATIO = 1 / 16;
+const overRatio = 1 / 16;
 
 /** What the reclaimer works with. */
 export interface ReclaimerParts extends SegmentRemoverParts {
@@ -91,11 +91,11 @@ export class Reclaimer {
     const { lackingBytes } = budget;
     // Whoever waits may wait for ever if this is not done. But what stands between the entries of a queue goes with them, soon and for nothing.
     if (lackingBytes > 0 && deadBytes >= lackingBytes) {
-      if (deadBytes > bytes * DEAD_RATIO_WHEN_WAITED_FOR || state.segments.freedBytes >= segmentBytes) return true;
+      if (deadBytes > bytes * deadRatioWhenWaitedFor || state.segments.freedBytes >= segmentBytes) return true;
     }
     if (!hasOlder(state)) return false;
     const overBytes = bytes - (maxDiskBytes ?? Number.POSITIVE_INFINITY);
-    if (Math.min(overBytes, deadBytes) > Math.max(segmentBytes, bytes * OVER_RATIO)) return true;
+    if (Math.min(overBytes, deadBytes) > Math.max(segmentBytes, bytes * overRatio)) return true;
     return deadBytes > Math.max(2 * segmentBytes, bytes * rewriteAtDeadRatio);
   }
 

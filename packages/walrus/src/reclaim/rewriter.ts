@@ -1,12 +1,12 @@
-import { FRAME_HEADER_BYTES, RECORD_HEADER_BYTES } from "../format/format.js";
+import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { Intake, MovedEntry } from "../write/intake.js";
 
 /** How much is read and written at a time, over all topics, so that appends are hardly held up. */
-export const STEP_BYTES: number = 1024 * 1024;
-const STEP_ENTRIES = 4096;
+export const stepBytes: number = 1024 * 1024;
+const stepEntries = 4096;
 
 /** Writes entries once more at the end of the log, so that an old segment is not kept for their sake. */
 export class Rewriter {
@@ -42,7 +42,7 @@ export class Rewriter {
         if (run === undefined) continue;
         if (this.#isStopping()) break;
         moved += await this.#gather(topic, run.first, run.next, step);
-        if (step.bytes < STEP_BYTES) continue;
+        if (step.bytes < stepBytes) continue;
         await this.#finish(step);
         step = new Step();
       }
@@ -57,7 +57,7 @@ export class Rewriter {
     const { cuts } = this.#intake;
     // What was taken and is not applied yet may remove what would be read now.
     if (cuts.lowest(topic.name) <= first || (this.#intake.bounds(topic.name)?.first ?? 0) > first) return 0;
-    const limits = { maxEntries: Math.min(next - first, STEP_ENTRIES), maxBytes: STEP_BYTES };
+    const limits = { maxEntries: Math.min(next - first, stepEntries), maxBytes: stepBytes };
     const cut = cuts.watch(topic.name);
     try {
       const entries = (await this.#reader.read(topic.name, first, limits)).filter(({ index }) => index < cut.lowest);
@@ -76,7 +76,7 @@ export class Rewriter {
     await Promise.all(waits);
     // Their frame comes again with them, whenever they are moved: a log that took it for waste might rewrite itself for ever.
     const { segments } = this.#state;
-    segments.countFramework(segments.last, FRAME_HEADER_BYTES);
+    segments.countFramework(segments.last, frameHeaderBytes);
   }
 }
 
@@ -89,6 +89,6 @@ class Step {
     // Others may have the disk fail before this step waits for it.
     done.catch(() => undefined);
     this.waits.push(done);
-    for (const { payload } of entries) this.bytes += RECORD_HEADER_BYTES + payload.length;
+    for (const { payload } of entries) this.bytes += recordHeaderBytes + payload.length;
   }
 }

@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { ioFailed, type WalrusError } from "../errors.js";
-import { segmentName, TEMPORARY_SUFFIX } from "../format/format.js";
+import { segmentName, temporarySuffix } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
 import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
@@ -53,13 +53,13 @@ export class SegmentRemover {
     const { config, fileSystem, files } = this.#parts;
     const path = files.path(number);
     try {
-      await fileSystem.rename(path, path + TEMPORARY_SUFFIX);
+      await fileSystem.rename(path, path + temporarySuffix);
     } catch (error) {
       // An earlier try may have had its effect, though an error was all that was heard of it.
       const isGone = codeOf(error) === "ENOENT";
-      if (!isGone || !(await fileSystem.readDirectory(config.directory)).includes(segmentName(number) + TEMPORARY_SUFFIX)) throw error;
+      if (!isGone || !(await fileSystem.readDirectory(config.directory)).includes(segmentName(number) + temporarySuffix)) throw error;
     }
-    return path + TEMPORARY_SUFFIX;
+    return path + temporarySuffix;
   }
 
   /** Nobody counts its bytes any more, so no other segment goes before it: the log would take more and more disk unseen. */

@@ -1,4 +1,4 @@
-import { isTemporaryName, MARK_NAME, REPAIR_MARK_NAME, segmentNumber } from "../format/format.js";
+import { isTemporaryName, markName, repairMarkName, segmentNumber } from "../format/format.js";
 
 /** The names in a log's directory that matter. */
 export interface DirectoryContents {
@@ -16,7 +16,7 @@ export function sortNames(names: readonly string[]): DirectoryContents {
   return {
     segments: segments.sort((a, b) => a - b),
     temporaries: names.filter(isTemporaryName),
-    marked: names.includes(MARK_NAME),
-    repaired: names.includes(REPAIR_MARK_NAME),
+    marked: names.includes(markName),
+    repaired: names.includes(repairMarkName),
   };
 }

@@ -1,12 +1,5 @@
 import { viewOf } from "../format/bytes.js";
-import {
-  FIRST_FOOTER_TYPE,
-  FRAME_HEADER_BYTES,
-  FRAME_MAGIC_FIRST_BYTE,
-  FrameKind,
-  RECORD_HEADER_BYTES,
-  RecordType,
-} from "../format/format.js";
+import { FrameKind, firstFooterType, frameHeaderBytes, frameMagicFirstByte, RecordType, recordHeaderBytes } from "../format/format.js";
 import { type FrameHeader, isFrameKind, readFrameHeader } from "../format/frame-codec.js";
 import type { Hasher, HashStream } from "../format/hasher.js";
 import {
@@ -25,9 +18,9 @@ import type { FrameRecords } from "../write/frame-records.js";
 import type { ScanWindow } from "./scan-window.js";
 
 /** Records up to this length are checked in the window; longer ones piece by piece. */
-const WHOLE_UP_TO_BYTES = 64 * 1024;
+const wholeUpToBytes = 64 * 1024;
 
-const MISMATCH = "the checksum of a record does not match";
+const mismatch = "the checksum of a record does not match";
 
 /** What stands at one place of a segment. */
 export type ScannedFrame =
@@ -69,8 +62,8 @@ export class FrameScanner {
     const header = await this.headerAt(offset);
     if (header === null) return torn(offset, "there is no valid frame");
     if (!isFrameKind(header.kind)) return impossible(offset, `a frame of unknown kind ${header.kind}`);
-    if (header.count * RECORD_HEADER_BYTES > header.bodyBytes) return impossible(offset, "a frame with more records than fit in it");
-    const start = offset + FRAME_HEADER_BYTES;
+    if (header.count * recordHeaderBytes > header.bodyBytes) return impossible(offset, "a frame with more records than fit in it");
+    const start = offset + frameHeaderBytes;
     const end = start + header.bodyBytes;
     if (end > this.#window.size) return torn(offset, `a frame of ${header.bodyBytes} bytes that does not end within the file`);
     const failure = await this.#readBody(start, end, header, records);
@@ -83,13 +76,13 @@ export class FrameScanner {
     const window = this.#window;
     let at = start;
     for (let record = 0; record < header.count; record++) {
-      if (at + RECORD_HEADER_BYTES > end) return torn(at, "a record beyond the end of its frame");
-      if (!window.has(at, RECORD_HEADER_BYTES)) await window.load(at);
-      if (!window.has(at, RECORD_HEADER_BYTES)) return torn(at, "the file ends within a record");
+      if (at + recordHeaderBytes > end) return torn(at, "a record beyond the end of its frame");
+      if (!window.has(at, recordHeaderBytes)) await window.load(at);
+      if (!window.has(at, recordHeaderBytes)) return torn(at, "the file ends within a record");
       const length = recordLength(window.view, window.at(at));
-      const next = at + RECORD_HEADER_BYTES + length;
+      const next = at + recordHeaderBytes + length;
       if (next > end) return torn(at, "a record beyond the end of its frame");
-      if (length > WHOLE_UP_TO_BYTES) {
+      if (length > wholeUpToBytes) {
         const failure = await this.#readLong(at, length, header.kind, records);
         if (failure !== null) return failure;
       } else {
@@ -106,10 +99,10 @@ export class FrameScanner {
   #readShort(offset: number, length: number, kind: number, records: FrameRecords): ScannedFrame | null {
     const { bytes, view } = this.#window;
     const at = this.#window.at(offset);
-    if (!this.#verify(at, at + RECORD_HEADER_BYTES + length, offset)) return torn(offset, MISMATCH);
+    if (!this.#verify(at, at + recordHeaderBytes + length, offset)) return torn(offset, mismatch);
     this.#checksums.add(storedChecksum(view, at));
     const type = recordType(view, at);
-    if (kind === FrameKind.seal) return type >= FIRST_FOOTER_TYPE ? null : impossible(offset, `a record of type ${type} in a seal`);
+    if (kind === FrameKind.seal) return type >= firstFooterType ? null : impossible(offset, `a record of type ${type} in a seal`);
     if (recordEncoding(view, at) !== 0) return impossible(offset, `a record in encoding ${recordEncoding(view, at)}, which is not known`);
     records.add(type, recordTopic(view, at), recordIndex(view, at), offset, length);
     if (type === RecordType.cursor || type === RecordType.dropCursor) {
@@ -145,9 +138,9 @@ export class FrameScanner {
     const topic = recordTopic(view, at);
     const index = recordIndex(view, at);
     const encoding = recordEncoding(view, at);
-    if ((await this.#digestLong(offset, length)) !== stored) return torn(offset, MISMATCH);
+    if ((await this.#digestLong(offset, length)) !== stored) return torn(offset, mismatch);
     this.#checksums.add(stored);
-    if (kind === FrameKind.seal && type >= FIRST_FOOTER_TYPE) return null;
+    if (kind === FrameKind.seal && type >= firstFooterType) return null;
     const isEntry = type === RecordType.append || type === RecordType.move;
     if (kind !== FrameKind.commit || !isEntry || encoding !== 0) return impossible(offset, `a record of type ${type} and ${length} bytes`);
     records.add(type, topic, index, offset, length);
@@ -157,8 +150,8 @@ export class FrameScanner {
   /** The frame header at `offset`; null if there is none that is valid. */
   async headerAt(offset: number): Promise<FrameHeader | null> {
     const window = this.#window;
-    if (!window.has(offset, FRAME_HEADER_BYTES)) await window.load(offset);
-    if (!window.has(offset, FRAME_HEADER_BYTES)) return null;
+    if (!window.has(offset, frameHeaderBytes)) await window.load(offset);
+    if (!window.has(offset, frameHeaderBytes)) return null;
     return readFrameHeader(window.bytes, window.view, window.at(offset), offset, this.#seed, this.#hasher);
   }
 
@@ -166,8 +159,8 @@ export class FrameScanner {
   async #digestLong(offset: number, length: number): Promise<bigint | null> {
     const window = this.#window;
     const stream = startVerifying(window.bytes, window.view, window.at(offset), offset, this.#seed, this.#hasher);
-    const end = offset + RECORD_HEADER_BYTES + length;
-    for (let at = offset + RECORD_HEADER_BYTES; at < end; ) {
+    const end = offset + recordHeaderBytes + length;
+    for (let at = offset + recordHeaderBytes; at < end; ) {
       const got = Math.min(await window.load(at), end - at);
       if (got === 0) return null;
       stream.update(window.bytes.subarray(0, got));
@@ -182,30 +175,30 @@ export class FrameScanner {
    */
   async find(from: number, durable = 0): Promise<number | null> {
     const window = this.#window;
-    for (let offset = from; offset + FRAME_HEADER_BYTES <= window.size; ) {
+    for (let offset = from; offset + frameHeaderBytes <= window.size; ) {
       const got = await window.load(offset);
-      if (got < FRAME_HEADER_BYTES) return null;
+      if (got < frameHeaderBytes) return null;
       // A Buffer searches many bytes at a time, and a log that is filled ahead ends in a MiB of zeros.
       const bytes = Buffer.from(window.bytes.buffer, window.bytes.byteOffset, window.bytes.length);
       for (let at = 0; ; at++) {
-        at = bytes.indexOf(FRAME_MAGIC_FIRST_BYTE, at);
-        if (at === -1 || at + FRAME_HEADER_BYTES > got) break;
+        at = bytes.indexOf(frameMagicFirstByte, at);
+        if (at === -1 || at + frameHeaderBytes > got) break;
         const header = readFrameHeader(window.bytes, window.view, at, offset + at, this.#seed, this.#hasher);
         if (header !== null && header.durable >= durable) return offset + at;
       }
-      offset += got - FRAME_HEADER_BYTES + 1;
+      offset += got - frameHeaderBytes + 1;
     }
     return null;
   }
 }
 
-const BATCH_CHECKSUMS = 1024;
+const batchChecksums = 1024;
 
 /** Hashes checksums, many at a time. */
 class ChecksumBatch {
   readonly #seed: bigint;
   readonly #hasher: Hasher;
-  readonly #bytes: Uint8Array = new Uint8Array(BATCH_CHECKSUMS * 8);
+  readonly #bytes: Uint8Array = new Uint8Array(batchChecksums * 8);
   readonly #view: DataView = viewOf(this.#bytes);
   #filled = 0;
   #stream: HashStream | null = null;
@@ -222,7 +215,7 @@ class ChecksumBatch {
 
   add(checksum: bigint): void {
     this.#view.setBigUint64(this.#filled * 8, checksum, true);
-    if (++this.#filled < BATCH_CHECKSUMS) return;
+    if (++this.#filled < batchChecksums) return;
     this.#stream ??= this.#hasher.start(this.#seed);
     this.#stream.update(this.#bytes);
     this.#filled = 0;

@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { toHex } from "../format/bytes.js";
-import { MARK_BYTES, REPAIR_MARK_NAME } from "../format/format.js";
+import { markBytes, repairMarkName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { decodeRepairMark } from "../format/repair-mark.js";
 import type { DirectoryContents } from "./directory-contents.js";
@@ -25,9 +25,9 @@ export async function readLogName(
 ): Promise<LogName> {
   const ownId = toHex(logId);
   if (!repaired) return { id: ownId, hasLost: false };
-  const path = `${directory}/${REPAIR_MARK_NAME}`;
+  const path = `${directory}/${repairMarkName}`;
   const mark = await withFile(fileSystem, path, async (file, size) => {
-    const bytes = new Uint8Array(Math.min(size, MARK_BYTES + 1));
+    const bytes = new Uint8Array(Math.min(size, markBytes + 1));
     await readExactly(file, bytes, 0, path);
     return decodeRepairMark(path, bytes, hasher);
   });

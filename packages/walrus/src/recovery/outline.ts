@@ -1,7 +1,7 @@
 import type { File } from "@octopii/interfaces";
 import { corrupt } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
-import { MAX_SEGMENT_BYTES, RECORD_HEADER_BYTES, RecordType, SEGMENT_HEADER_BYTES, TRAILER_BYTES } from "../format/format.js";
+import { maxSegmentBytes, RecordType, recordHeaderBytes, segmentHeaderBytes, trailerBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordLength, recordType, verifyRecord } from "../format/record-codec.js";
 import { decodeDirectory, decodeTrailer, type RunEntry, type Trailer } from "../format/segment-footer.js";
@@ -9,7 +9,7 @@ import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/
 import { readExactly } from "./read-exactly.js";
 
 /** The end of a segment that is read at once: enough for the directory of a few hundred runs. */
-const TAIL_BYTES = 16 * 1024;
+const tailBytes = 16 * 1024;
 
 /** What a sealed segment says of itself at its head and its end. */
 export interface SegmentOutline {
@@ -28,8 +28,8 @@ export async function readHeader(
   number: number,
   hasher: Hasher,
 ): Promise<SegmentHeader & { readonly checksum: bigint }> {
-  if (size > MAX_SEGMENT_BYTES) throw corrupt(path, MAX_SEGMENT_BYTES, `it is ${size} bytes long, more than any segment`);
-  const bytes = new Uint8Array(Math.min(size, SEGMENT_HEADER_BYTES));
+  if (size > maxSegmentBytes) throw corrupt(path, maxSegmentBytes, `it is ${size} bytes long, more than any segment`);
+  const bytes = new Uint8Array(Math.min(size, segmentHeaderBytes));
   await readExactly(file, bytes, 0, path);
   const header = decodeSegmentHeader(path, bytes, hasher);
   if (header.number !== number) throw corrupt(path, 16, `it is segment ${header.number} by its header, but ${number} by its name`);
@@ -40,16 +40,16 @@ export async function readHeader(
 export async function readOutline(path: string, file: File, size: number, number: number, hasher: Hasher): Promise<SegmentOutline> {
   const header = await readHeader(path, file, size, number, hasher);
   const seed = segmentSeed(header.logId, number, hasher);
-  const tail = new Uint8Array(Math.min(size - SEGMENT_HEADER_BYTES, TAIL_BYTES));
+  const tail = new Uint8Array(Math.min(size - segmentHeaderBytes, tailBytes));
   await readExactly(file, tail, size - tail.length, path);
-  const trailer = decodeTrailer(tail.subarray(Math.max(0, tail.length - TRAILER_BYTES)), seed, hasher);
-  const trailerAt = Math.max(SEGMENT_HEADER_BYTES, size - TRAILER_BYTES);
+  const trailer = decodeTrailer(tail.subarray(Math.max(0, tail.length - trailerBytes)), seed, hasher);
+  const trailerAt = Math.max(segmentHeaderBytes, size - trailerBytes);
   if (trailer === null) throw corrupt(path, trailerAt, "its end is not that of a sealed segment, though another one follows it");
   const { directoryAt } = trailer;
   const length = trailerAt - directoryAt;
-  if (directoryAt < SEGMENT_HEADER_BYTES || length < RECORD_HEADER_BYTES) throw corrupt(path, trailerAt, "its trailer makes no sense");
-  let record = tail.subarray(Math.max(0, tail.length - TRAILER_BYTES - length), tail.length - TRAILER_BYTES);
-  if (length + TRAILER_BYTES > tail.length) {
+  if (directoryAt < segmentHeaderBytes || length < recordHeaderBytes) throw corrupt(path, trailerAt, "its trailer makes no sense");
+  let record = tail.subarray(Math.max(0, tail.length - trailerBytes - length), tail.length - trailerBytes);
+  if (length + trailerBytes > tail.length) {
     record = new Uint8Array(length);
     await readExactly(file, record, directoryAt, path);
   }
@@ -58,8 +58,8 @@ export async function readOutline(path: string, file: File, size: number, number
 
 function directoryOf(path: string, record: Uint8Array, directoryAt: number, seed: bigint, hasher: Hasher): RunEntry[] {
   const view = viewOf(record);
-  const whole = recordLength(view, 0) === record.length - RECORD_HEADER_BYTES && verifyRecord(record, view, 0, directoryAt, seed, hasher);
-  const runs = whole && recordType(view, 0) === RecordType.directory ? decodeDirectory(record.subarray(RECORD_HEADER_BYTES)) : null;
+  const whole = recordLength(view, 0) === record.length - recordHeaderBytes && verifyRecord(record, view, 0, directoryAt, seed, hasher);
+  const runs = whole && recordType(view, 0) === RecordType.directory ? decodeDirectory(record.subarray(recordHeaderBytes)) : null;
   if (runs === null) throw corrupt(path, directoryAt, "its directory is damaged, though another segment follows it");
   return runs;
 }

@@ -1,8 +1,8 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { MARK_NAME, segmentNumber } from "../format/format.js";
+import { markName, segmentNumber } from "../format/format.js";
 
 /** Directories that were there before us are flushed as far as we may; these say that we may not. */
-const HARMLESS: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS", "ENOTSUP"]);
+const harmless: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS", "ENOTSUP"]);
 
 function codeOf(error: unknown): unknown {
   return error instanceof Error && "code" in error ? error.code : undefined;
@@ -30,7 +30,7 @@ async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
 /** Whether anything of a log is in the directory, were it only the mark of its close. False if there is no such directory. */
 export async function holdsLog(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {
-    return (await fileSystem.readDirectory(directory)).some((name) => segmentNumber(name) !== null || name === MARK_NAME);
+    return (await fileSystem.readDirectory(directory)).some((name) => segmentNumber(name) !== null || name === markName);
   } catch (error) {
     if (codeOf(error) === "ENOENT") return false;
     throw error;
@@ -58,7 +58,7 @@ export async function prepareDirectory(fileSystem: FileSystem, directory: string
       await fileSystem.syncDirectory(parent);
     } catch (error) {
       const code = codeOf(error);
-      if (code !== "ENOENT" && (changed.has(parent) || !HARMLESS.has(code))) throw error;
+      if (code !== "ENOENT" && (changed.has(parent) || !harmless.has(code))) throw error;
     }
   }
 }

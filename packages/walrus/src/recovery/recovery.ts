@@ -1,7 +1,7 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { asWalrusError, corrupt, missing } from "../errors.js";
 import { type CleanMark, decodeCleanMark } from "../format/clean-mark.js";
-import { MARK_BYTES, MARK_NAME, SEGMENT_HEADER_BYTES, segmentName } from "../format/format.js";
+import { markBytes, markName, segmentHeaderBytes, segmentName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { LogState } from "../state/log-state.js";
@@ -11,11 +11,11 @@ import type { DirectoryContents } from "./directory-contents.js";
 import { FrameScanner } from "./frame-scanner.js";
 import { readHeader, readOutline, type SegmentOutline } from "./outline.js";
 import { readExactly } from "./read-exactly.js";
-import { ScanWindow, WINDOW_BYTES } from "./scan-window.js";
+import { ScanWindow, windowBytes } from "./scan-window.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
 
 /** Sealed segments whose ends are read at the same time. */
-const OUTLINES_AT_ONCE = 8;
+const outlinesAtOnce = 8;
 
 /** What was found in a directory. Nothing in it has been changed yet. */
 export interface RecoveredLog {
@@ -57,9 +57,9 @@ export async function withFile<T>(fileSystem: FileSystem, path: string, use: (fi
 
 /** Reads the mark of a clean close. */
 export async function readMark(fileSystem: FileSystem, directory: string, hasher: Hasher): Promise<CleanMark> {
-  const path = `${directory}/${MARK_NAME}`;
+  const path = `${directory}/${markName}`;
   return withFile(fileSystem, path, async (file, size) => {
-    const bytes = new Uint8Array(Math.min(size, MARK_BYTES + 1));
+    const bytes = new Uint8Array(Math.min(size, markBytes + 1));
     await readExactly(file, bytes, 0, path);
     return decodeCleanMark(path, bytes, hasher);
   });
@@ -136,8 +136,8 @@ class Recovery {
 
   async #readOutlines(numbers: readonly number[]): Promise<SegmentOutline[]> {
     const outlines: SegmentOutline[] = [];
-    for (let at = 0; at < numbers.length; at += OUTLINES_AT_ONCE) {
-      const reads = numbers.slice(at, at + OUTLINES_AT_ONCE).map((number) => {
+    for (let at = 0; at < numbers.length; at += outlinesAtOnce) {
+      const reads = numbers.slice(at, at + outlinesAtOnce).map((number) => {
         const path = this.#path(number);
         return withFile(this.#fileSystem, path, (file, size) => readOutline(path, file, size, number, this.#hasher));
       });
@@ -160,8 +160,8 @@ class Recovery {
       checkFollows(path, header, before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal });
       addSealed(state, outlines);
       state.segments.add(number, size, 0);
-      const spare = size > WINDOW_BYTES ? new Uint8Array(WINDOW_BYTES) : null;
-      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, WINDOW_BYTES)), null, spare);
+      const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
+      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)), null, spare);
       const scanner = new FrameScanner(window, segmentSeed(header.logId, number, this.#hasher), this.#hasher);
       const scan = new SegmentScan(
         { path, number, headerChecksum: header.checksum, isLast: true, clean },
@@ -208,5 +208,5 @@ export function coverSealed(state: LogState, outlines: readonly SegmentOutline[]
 function headBytes(state: LogState): number {
   const builder = new FrameBuilder();
   state.writeCheckpoint(builder);
-  return SEGMENT_HEADER_BYTES + builder.byteLength;
+  return segmentHeaderBytes + builder.byteLength;
 }

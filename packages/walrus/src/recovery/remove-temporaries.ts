@@ -1,5 +1,5 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { segmentNumber, TEMPORARY_SUFFIX } from "../format/format.js";
+import { segmentNumber, temporarySuffix } from "../format/format.js";
 import type { DirectoryContents } from "./directory-contents.js";
 
 /**
@@ -14,7 +14,7 @@ export async function removeTemporaries(
   { segments, temporaries }: DirectoryContents,
 ): Promise<void> {
   for (const name of temporaries) {
-    const final = name.slice(0, -TEMPORARY_SUFFIX.length);
+    const final = name.slice(0, -temporarySuffix.length);
     if (segmentNumber(final) === (segments[0] ?? 0) - 1) {
       await fileSystem.rename(`${directory}/${name}`, `${directory}/${final}`);
       await fileSystem.rename(`${directory}/${final}`, `${directory}/${name}`);

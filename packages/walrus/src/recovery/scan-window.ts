@@ -2,10 +2,10 @@ import type { File } from "@octopii/interfaces";
 import { viewOf } from "../format/bytes.js";
 
 /** How much of a file is held at a time. */
-export const WINDOW_BYTES: number = 1024 * 1024;
+export const windowBytes: number = 1024 * 1024;
 
 /** What is left before bytes that are read ahead: for the beginning of a record, found at the end of the bytes before. */
-const HEAD_BYTES = 128 * 1024;
+const headBytes = 128 * 1024;
 
 /** A sliding view of a file that is read from front to back. */
 export class ScanWindow {
@@ -23,7 +23,7 @@ export class ScanWindow {
   #loads = 0;
 
   /**
-   * @param buffer - at least `WINDOW_BYTES` long, or as long as the file; used again for the next file. @param onRead - told how far it has read.
+   * @param buffer - at least `windowBytes` long, or as long as the file; used again for the next file. @param onRead - told how far it has read.
    * @param spare - as long as `buffer`: to read ahead, which takes {@link settled} before the file is closed.
    */
   constructor(
@@ -99,23 +99,23 @@ export class ScanWindow {
     const spare = this.#spare;
     if (ahead === null || spare === null) return null;
     this.#ahead = null;
-    const isNext = offset + kept === ahead.offset && kept <= HEAD_BYTES;
+    const isNext = offset + kept === ahead.offset && kept <= headBytes;
     const got = isNext ? await ahead.read : await ahead.read.catch(() => 0);
     if (!isNext) return null;
-    const from = HEAD_BYTES - kept;
+    const from = headBytes - kept;
     spare.set(this.#bytes.subarray(this.#bytes.length - kept), from);
     this.#spare = this.#buffer;
     this.#buffer = spare;
-    this.#bytes = spare.subarray(from, HEAD_BYTES + got);
+    this.#bytes = spare.subarray(from, headBytes + got);
     return kept + got;
   }
 
   #readAhead(): void {
     const spare = this.#spare;
     const offset = this.#end;
-    if (spare === null || offset >= this.size || spare.length <= HEAD_BYTES) return;
-    const wanted = Math.min(spare.length - HEAD_BYTES, this.size - offset);
-    const read = this.#file.read(spare.subarray(HEAD_BYTES, HEAD_BYTES + wanted), offset);
+    if (spare === null || offset >= this.size || spare.length <= headBytes) return;
+    const wanted = Math.min(spare.length - headBytes, this.size - offset);
+    const read = this.#file.read(spare.subarray(headBytes, headBytes + wanted), offset);
     // Whoever loads next hears of a failure.
     read.catch(() => undefined);
     this.#ahead = { offset, read };
@@ -135,12 +135,12 @@ export class ScanWindow {
   }
 }
 
-const ZEROS = Buffer.alloc(4096);
+const zeros = Buffer.alloc(4096);
 
 /** The length without the zeros at the end: a log that is filled ahead has a MiB of them, which are compared many at a time. */
 function lengthWithoutZeros(bytes: Uint8Array): number {
   let length = bytes.length;
-  while (length >= ZEROS.length && ZEROS.equals(bytes.subarray(length - ZEROS.length, length))) length -= ZEROS.length;
+  while (length >= zeros.length && zeros.equals(bytes.subarray(length - zeros.length, length))) length -= zeros.length;
   while (length > 0 && bytes[length - 1] === 0) length--;
   return length;
 }

@@ -1,5 +1,5 @@
 import { corrupt } from "../errors.js";
-import { FrameKind, SEGMENT_HEADER_BYTES, segmentName, TRAILER_BYTES } from "../format/format.js";
+import { FrameKind, segmentHeaderBytes, segmentName, trailerBytes } from "../format/format.js";
 import type { FrameHeader } from "../format/frame-codec.js";
 import type { Misfit } from "../state/log-state.js";
 import type { FrameRecords } from "../write/frame-records.js";
@@ -68,10 +68,10 @@ export class SegmentScan {
     const { path, number, isLast, headerChecksum } = this.#segment;
     let end: LogEnd = {
       segment: number,
-      end: SEGMENT_HEADER_BYTES,
+      end: segmentHeaderBytes,
       lastFrame: 0,
       previous: headerChecksum,
-      durable: SEGMENT_HEADER_BYTES,
+      durable: segmentHeaderBytes,
       sealed: false,
     };
     while (end.end < this.#window.size || end.lastFrame === 0) {
@@ -98,7 +98,7 @@ export class SegmentScan {
     const { path, isLast, clean } = this.#segment;
     if (isLast && clean) throw corrupt(path, before.end, "it ends with a seal, though the log was closed properly");
     if (isLast) return before;
-    if (this.#window.size !== seal.end + TRAILER_BYTES) throw corrupt(path, seal.end, "it does not end right after its seal");
+    if (this.#window.size !== seal.end + trailerBytes) throw corrupt(path, seal.end, "it does not end right after its seal");
     return seal;
   }
 

@@ -1,14 +1,14 @@
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import { ioFailed, isWalrusError } from "../errors.js";
-import { SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX } from "../format/format.js";
+import { segmentHeaderBytes, temporarySuffix } from "../format/format.js";
 import { readExactly } from "./read-exactly.js";
 import type { RecoveredLog } from "./recovery.js";
 
-const TAIL_CUT =
+const tailCut =
   "walrus cut the bad tail of a log that was not closed: an interrupted write, or damage within the last flush, which looks the same";
 
 /** How much of what is written anew is held at a time. */
-const REWRITE_BYTES = 1024 * 1024;
+const rewriteBytes = 1024 * 1024;
 
 /**
  * Makes certain that what recovery found is on stable storage before anybody builds on it. A torn tail is cut, durably, so that nothing of
@@ -26,15 +26,15 @@ export async function settleTail(
   const { end, lastFrame, durable } = log.end;
   const file = await fileSystem.open(path, { mode: "readWrite" });
   try {
-    if (log.tornBytes > 0) logger?.warn({ file: path, offset: end, bytes: log.tornBytes }, TAIL_CUT);
-    if (lastFrame === SEGMENT_HEADER_BYTES) {
-      const anew = await fileSystem.open(path + TEMPORARY_SUFFIX, { mode: "create" });
+    if (log.tornBytes > 0) logger?.warn({ file: path, offset: end, bytes: log.tornBytes }, tailCut);
+    if (lastFrame === segmentHeaderBytes) {
+      const anew = await fileSystem.open(path + temporarySuffix, { mode: "create" });
       try {
         await writeAnew(file, path, 0, end, anew);
       } finally {
         await anew.close();
       }
-      await fileSystem.rename(path + TEMPORARY_SUFFIX, path);
+      await fileSystem.rename(path + temporarySuffix, path);
     } else {
       // Even if it seems to end there: the flush of an earlier cut may have failed.
       await file.truncate(end);
@@ -49,7 +49,7 @@ export async function settleTail(
 }
 
 async function writeAnew(from: File, path: string, start: number, end: number, to: File): Promise<void> {
-  const bytes = new Uint8Array(Math.min(REWRITE_BYTES, end - start));
+  const bytes = new Uint8Array(Math.min(rewriteBytes, end - start));
   for (let at = start; at < end; at += bytes.length) {
     const part = bytes.subarray(0, Math.min(bytes.length, end - at));
     await readExactly(from, part, at, path);

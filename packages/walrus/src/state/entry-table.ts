@@ -1,6 +1,6 @@
-import { MAX_RUN_ENTRIES, RECORD_HEADER_BYTES } from "../format/format.js";
+import { maxRunEntries, recordHeaderBytes } from "../format/format.js";
 
-const START_ENTRIES = 16;
+const startEntries = 16;
 
 /**
  * Where the entries of one run are: two 32-bit numbers each, the offset of its record and the length of its payload. Of a sealed segment
@@ -16,7 +16,7 @@ export class EntryTable {
   /** The offset of the record that has them, once the segment is sealed; before that 0. */
   recordAt = 0;
 
-  constructor(segment: number, first: number, count = 0, places: Uint32Array | null = new Uint32Array(START_ENTRIES * 2)) {
+  constructor(segment: number, first: number, count = 0, places: Uint32Array | null = new Uint32Array(startEntries * 2)) {
     this.segment = segment;
     this.first = first;
     this.count = count;
@@ -29,7 +29,7 @@ export class EntryTable {
   }
 
   get isFull(): boolean {
-    return this.count >= MAX_RUN_ENTRIES;
+    return this.count >= maxRunEntries;
   }
 
   push(offset: number, length: number): void {
@@ -42,7 +42,7 @@ export class EntryTable {
   }
 
   #grow(): void {
-    const larger = new Uint32Array(Math.min(MAX_RUN_ENTRIES * 2, Math.max(START_ENTRIES * 2, this.count * 4)));
+    const larger = new Uint32Array(Math.min(maxRunEntries * 2, Math.max(startEntries * 2, this.count * 4)));
     if (this.places !== null) larger.set(this.places);
     this.places = larger;
   }
@@ -61,7 +61,7 @@ export interface Run {
 
 /** The bytes of the records of entries `[first, next)`. @param places - those of the table's entries. */
 export function recordBytes(table: EntryTable, places: Uint32Array, first: number, next: number): number {
-  let bytes = (next - first) * RECORD_HEADER_BYTES;
+  let bytes = (next - first) * recordHeaderBytes;
   const end = (next - table.first) * 2;
   for (let at = (first - table.first) * 2 + 1; at < end; at += 2) bytes += places[at] ?? 0;
   return bytes;

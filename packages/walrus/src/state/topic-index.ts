@@ -1,4 +1,4 @@
-import { RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import { EntryTable, type Run, recordBytes } from "./entry-table.js";
 import type { SegmentTable } from "./segment-table.js";
@@ -89,7 +89,7 @@ export class TopicIndex {
       for (; record < end && !run.table.isFull; record++) {
         const length = lengths[record] ?? 0;
         run.table.push(offsets[record] ?? 0, length);
-        bytes += RECORD_HEADER_BYTES + length;
+        bytes += recordHeaderBytes + length;
       }
       run.next += record - start;
       run.bytes += bytes;
@@ -111,7 +111,7 @@ export class TopicIndex {
   }
 
   #push(run: Run, offset: number, length: number): void {
-    const bytes = RECORD_HEADER_BYTES + length;
+    const bytes = recordHeaderBytes + length;
     run.table.push(offset, length);
     run.next++;
     run.bytes += bytes;

@@ -1,13 +1,13 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import { TEMPORARY_SUFFIX } from "../format/format.js";
+import { temporarySuffix } from "../format/format.js";
 import { readExactly } from "../recovery/read-exactly.js";
 import { DirectoryFlusher } from "../write/directory-flusher.js";
 import { removeIfThere, writeWholeFile } from "../write/whole-file.js";
 import { decodeAccount, encodeAccount, type RepairAccount } from "./repair-account.js";
 
-const COPY_BYTES = 1024 * 1024;
-const ACCOUNT_NAME = "repair.json";
-const DIRECTORY_NAME = /^repair-backup-(\d+)$/;
+const copyChunkBytes = 1024 * 1024;
+const accountName = "repair.json";
+const directoryName = /^repair-backup-(\d+)$/;
 
 /** Files as they were before a repair, in a directory beside them, with an account of what it does. */
 export class Backup {
@@ -34,8 +34,8 @@ export class Backup {
    */
   async resume(): Promise<RepairAccount | null> {
     for (const directory of await this.#directories()) {
-      if (!(await this.#fileSystem.readDirectory(directory)).includes(ACCOUNT_NAME)) continue;
-      const noted = decodeAccount(await this.#read(`${directory}/${ACCOUNT_NAME}`));
+      if (!(await this.#fileSystem.readDirectory(directory)).includes(accountName)) continue;
+      const noted = decodeAccount(await this.#read(`${directory}/${accountName}`));
       if (noted === null || noted.isFinished) return null;
       this.#interrupted = directory;
       return noted.account;
@@ -49,8 +49,8 @@ export class Backup {
     if (!isFinished) this.#directory ??= await this.#make();
     const { directory } = this;
     if (directory === null) return;
-    const path = `${directory}/${ACCOUNT_NAME}`;
-    await removeIfThere(this.#fileSystem, path + TEMPORARY_SUFFIX);
+    const path = `${directory}/${accountName}`;
+    await removeIfThere(this.#fileSystem, path + temporarySuffix);
     await writeWholeFile(this.#fileSystem, new DirectoryFlusher(this.#fileSystem, directory), path, [
       encodeAccount({ account, isFinished }),
     ]);
@@ -81,7 +81,7 @@ export class Backup {
   /** Those of all repairs, newest first. */
   async #directories(): Promise<string[]> {
     const names = await this.#fileSystem.readDirectory(this.#log);
-    const numbers = names.flatMap((name) => DIRECTORY_NAME.exec(name)?.[1] ?? []).map(Number);
+    const numbers = names.flatMap((name) => directoryName.exec(name)?.[1] ?? []).map(Number);
     return numbers.sort((a, b) => b - a).map((number) => this.#path(number));
   }
 
@@ -104,11 +104,11 @@ export class Backup {
   async #make(): Promise<string> {
     const [newest] = await this.#directories();
     const names = newest === undefined ? [] : await this.#fileSystem.readDirectory(newest);
-    if (newest !== undefined && !names.includes(ACCOUNT_NAME)) {
+    if (newest !== undefined && !names.includes(accountName)) {
       for (const name of names) await this.#fileSystem.remove(`${newest}/${name}`);
       return newest;
     }
-    const number = newest === undefined ? 1 : Number(DIRECTORY_NAME.exec(newest.slice(this.#log.length + 1))?.[1]) + 1;
+    const number = newest === undefined ? 1 : Number(directoryName.exec(newest.slice(this.#log.length + 1))?.[1]) + 1;
     const directory = this.#path(number);
     await this.#fileSystem.makeDirectory(directory);
     await this.#fileSystem.syncDirectory(this.#log);
@@ -133,7 +133,7 @@ export class Backup {
 
 /** Copies the first `size` bytes of a file. @param path - of `source`. */
 export async function copyBytes(source: File, target: File, path: string, size: number): Promise<void> {
-  const buffer = new Uint8Array(Math.min(size, COPY_BYTES));
+  const buffer = new Uint8Array(Math.min(size, copyChunkBytes));
   for (let at = 0; at < size; at += buffer.length) {
     const part = buffer.subarray(0, Math.min(buffer.length, size - at));
     await readExactly(source, part, at, path);

@@ -1,5 +1,5 @@
 import type { File } from "@octopii/interfaces";
-import { FrameKind, RECORD_HEADER_BYTES, RecordType, SEGMENT_HEADER_BYTES, TEMPORARY_SUFFIX } from "../format/format.js";
+import { FrameKind, RecordType, recordHeaderBytes, segmentHeaderBytes, temporarySuffix } from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { readExactly } from "../recovery/read-exactly.js";
@@ -16,7 +16,7 @@ import type { Replay } from "./replay.js";
 import { Rescue, type RescuedTopic } from "./rescue.js";
 
 /** A commit that has reached this length is written. */
-const COMMIT_BYTES = 4 * 1024 * 1024;
+const commitBytes = 4 * 1024 * 1024;
 
 /** What is behind damage, and can be told of it. */
 export interface Findings {
@@ -45,7 +45,7 @@ export async function readBehind(log: LogDirectory, replay: Replay, end: LogEnd)
     pass: Parameters<typeof readAround>[2],
   ): Promise<boolean> => {
     const path = log.path(segment);
-    const from = segment === end.segment ? end.end : SEGMENT_HEADER_BYTES;
+    const from = segment === end.segment ? end.end : segmentHeaderBytes;
     const seed = segmentSeed(logId, segment, log.hasher);
     const durable = segment < last ? Number.POSITIVE_INFINITY : closedAt;
     const part = { path, seed, hasher: log.hasher, from, durable };
@@ -98,7 +98,7 @@ class CarryOver {
   async write(topics: Iterable<RescuedTopic>, note: (last: bigint) => Promise<void>): Promise<void> {
     const { fileSystem, directory, path } = this.#log;
     const final = path(this.#end.segment);
-    const temporary = final + TEMPORARY_SUFFIX;
+    const temporary = final + temporarySuffix;
     await removeIfThere(fileSystem, temporary);
     const target = await fileSystem.open(temporary, { mode: "create" });
     try {
@@ -143,9 +143,9 @@ class CarryOver {
           const offset = places[at] ?? 0;
           if (table.segment === segment && offset < end) continue;
           const payload = new Uint8Array(places[at + 1] ?? 0);
-          await readExactly(source, payload, offset + RECORD_HEADER_BYTES, path);
+          await readExactly(source, payload, offset + recordHeaderBytes, path);
           this.#frame.add(index < next ? RecordType.move : RecordType.append, id, index, payload);
-          if (this.#frame.byteLength >= COMMIT_BYTES) await this.#commit(target);
+          if (this.#frame.byteLength >= commitBytes) await this.#commit(target);
         }
       });
     }

@@ -41,7 +41,7 @@ export class RecordReceiver {
   }
 }
 
-const TYPES: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries(
+const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries(
   (["append", "truncateBack", "truncateFront", "topic", "move", "cursor", "dropCursor"] as const).map((name) => [RecordType[name], name]),
 );
 
@@ -68,7 +68,7 @@ export function recordsOf(
 ): void {
   let cursors = 0;
   for (let at = 0; at < records.count; at++) {
-    const type = TYPES[records.types[at] ?? 0] ?? "unknown";
+    const type = types[records.types[at] ?? 0] ?? "unknown";
     const cursor = type === "cursor" || type === "dropCursor" ? records.cursors[cursors++]?.name : undefined;
     give({
       segment,

@@ -1,4 +1,4 @@
-import { FORMAT_VERSION } from "../format/format.js";
+import { formatVersion } from "../format/format.js";
 import { readLogName } from "../recovery/log-name.js";
 import { readHeader, readOutline } from "../recovery/outline.js";
 import { recover, withFile } from "../recovery/recovery.js";
@@ -58,7 +58,7 @@ async function summarizeLog({ directory, fileSystem, hasher, contents, path }: L
   const { clean, tornBytes } = log;
   return {
     directory,
-    formatVersion: FORMAT_VERSION,
+    formatVersion,
     logId: id,
     clean,
     tornBytes,

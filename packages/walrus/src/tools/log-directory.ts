@@ -51,7 +51,7 @@ export async function listLog(directory: string, ports: ToolPorts): Promise<LogD
 }
 
 /** So often a log is read again because files went meanwhile: each time it must lose another. */
-const ATTEMPTS = 5;
+const attempts = 5;
 
 /**
  * Reads a log that may be in use. What is wrong with it may come of files that went meanwhile, such as a segment in which nothing was live any
@@ -66,7 +66,7 @@ export async function readInUse<T>(
   isSound: (result: T) => boolean,
   gotOn: () => boolean = () => false,
 ): Promise<T> {
-  let left = ATTEMPTS;
+  let left = attempts;
   for (;;) {
     const log = await listLog(directory, ports);
     const closedAt = await closingOf(log);

@@ -1,5 +1,5 @@
 import { viewOf } from "../format/bytes.js";
-import { FIRST_FOOTER_TYPE, MAX_TOPIC_RECORD_BYTES, RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { firstFooterType, maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
@@ -19,29 +19,29 @@ import type { DamagedPart } from "./read-around.js";
  * Looking at one place costs as much as hashing so many bytes, and all of a search may cost so much for each byte that it covers: numbers in a payload
  * look like the heads of records, each with a length of its own.
  */
-const PROBE_BYTES = 4096;
-const SEARCH_BYTES_PER_BYTE = 16;
-const SEARCH_BYTES_MIN = 64 * 1024 * 1024;
+const probeBytes = 4096;
+const searchBytesPerByte = 16;
+const minSearchBytes = 64 * 1024 * 1024;
 
 /** The place of the first sound record at or after `from` that ends within `limit`, which is given if there is none, or the search takes too long. */
 export async function findRecord(part: DamagedPart, window: ScanWindow, from: number, limit: number): Promise<number> {
-  let left = SEARCH_BYTES_MIN + SEARCH_BYTES_PER_BYTE * (limit - from);
-  for (let at = from; at + RECORD_HEADER_BYTES <= limit && left > 0; at++) {
-    if (!window.has(at, RECORD_HEADER_BYTES)) await window.load(at);
-    if (!window.has(at, RECORD_HEADER_BYTES)) return limit;
+  let left = minSearchBytes + searchBytesPerByte * (limit - from);
+  for (let at = from; at + recordHeaderBytes <= limit && left > 0; at++) {
+    if (!window.has(at, recordHeaderBytes)) await window.load(at);
+    if (!window.has(at, recordHeaderBytes)) return limit;
     if (!isLikely(window.view, window.at(at), limit - at)) continue;
     if ((await soundRecord(part, at, limit)) !== null) return at;
-    left -= PROBE_BYTES + recordLength(window.view, window.at(at));
+    left -= probeBytes + recordLength(window.view, window.at(at));
   }
   return limit;
 }
 
 /** Where the record at `at`, which is damaged, says that the next one is; null if that is beyond `limit`. */
 export async function placeBehind({ file, path }: DamagedPart, at: number, limit: number): Promise<number | null> {
-  if (at + RECORD_HEADER_BYTES > limit) return null;
-  const head = new Uint8Array(RECORD_HEADER_BYTES);
+  if (at + recordHeaderBytes > limit) return null;
+  const head = new Uint8Array(recordHeaderBytes);
   await readExactly(file, head, at, path);
-  const next = at + RECORD_HEADER_BYTES + recordLength(viewOf(head), 0);
+  const next = at + recordHeaderBytes + recordLength(viewOf(head), 0);
   return next > limit ? null : next;
 }
 
@@ -56,7 +56,7 @@ export async function readRecords(
     const bytes = await soundRecord(part, at, limit);
     if (bytes === null) return { end: at, isSeal: false };
     const view = viewOf(bytes);
-    if (recordType(view, 0) >= FIRST_FOOTER_TYPE) return { end: at, isSeal: true };
+    if (recordType(view, 0) >= firstFooterType) return { end: at, isSeal: true };
     note(bytes, view, at, records);
     at += bytes.length;
   }
@@ -65,22 +65,22 @@ export async function readRecords(
 /** Whether there may be a record: most bytes need no checksum to be told from one. */
 function isLikely(view: DataView, at: number, room: number): boolean {
   const type = recordType(view, at);
-  const length = RECORD_HEADER_BYTES + recordLength(view, at);
+  const length = recordHeaderBytes + recordLength(view, at);
   if (length > room || recordEncoding(view, at) !== 0 || !Number.isSafeInteger(recordIndex(view, at))) return false;
   if (type === RecordType.run || type === RecordType.directory) return true;
   if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0) return false;
   if (type === RecordType.append || type === RecordType.move) return true;
   const isTruncation = type === RecordType.truncateBack || type === RecordType.truncateFront;
-  return length <= (isTruncation ? RECORD_HEADER_BYTES : MAX_TOPIC_RECORD_BYTES);
+  return length <= (isTruncation ? recordHeaderBytes : maxTopicRecordBytes);
 }
 
 /** The record at `at`; null if there is none that is sound and makes sense. */
 async function soundRecord({ file, path, seed, hasher }: DamagedPart, at: number, limit: number): Promise<Uint8Array | null> {
-  if (at + RECORD_HEADER_BYTES > limit) return null;
-  const head = new Uint8Array(RECORD_HEADER_BYTES);
+  if (at + recordHeaderBytes > limit) return null;
+  const head = new Uint8Array(recordHeaderBytes);
   await readExactly(file, head, at, path);
   if (!isLikely(viewOf(head), 0, limit - at)) return null;
-  const bytes = new Uint8Array(RECORD_HEADER_BYTES + recordLength(viewOf(head), 0));
+  const bytes = new Uint8Array(recordHeaderBytes + recordLength(viewOf(head), 0));
   await readExactly(file, bytes, at, path);
   const view = viewOf(bytes);
   if (!verifyRecord(bytes, view, 0, at, seed, hasher)) return null;

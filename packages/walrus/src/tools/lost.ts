@@ -3,7 +3,7 @@ import type { CursorRecord } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, WINDOW_BYTES } from "../recovery/scan-window.js";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameRecords } from "../write/frame-records.js";
@@ -44,7 +44,7 @@ export async function surveyLost(log: LogDirectory, { state, logId }: Replay, en
   const unread: string[] = [];
   const { segment: number, end: from } = end;
   const bytes = await withFile(log.fileSystem, log.path(number), async (file, size) => {
-    const window = new ScanWindow(file, size, new Uint8Array(WINDOW_BYTES));
+    const window = new ScanWindow(file, size, new Uint8Array(windowBytes));
     const scanner = new FrameScanner(window, segmentSeed(logId ?? new Uint8Array(16), number, log.hasher), log.hasher);
     const used = ((await window.lastNonZero(Math.min(from, size))) ?? from - 1) + 1;
     const give = (records: FrameRecords): void => {

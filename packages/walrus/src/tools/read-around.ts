@@ -1,8 +1,8 @@
 import type { File } from "@octopii/interfaces";
-import { FRAME_HEADER_BYTES, FrameKind, RECORD_HEADER_BYTES, SEGMENT_HEADER_BYTES } from "../format/format.js";
+import { FrameKind, frameHeaderBytes, recordHeaderBytes, segmentHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { ScanWindow, WINDOW_BYTES } from "../recovery/scan-window.js";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { findRecord, placeBehind, readRecords } from "./loose-records.js";
 
@@ -43,7 +43,7 @@ export async function readAround(
   pass: (unread: Unread) => void,
 ): Promise<boolean> {
   const { file, size, seed, hasher, from, durable } = part;
-  const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, WINDOW_BYTES)));
+  const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));
   const scanner = new FrameScanner(window, seed, hasher);
   const end = ((await window.lastNonZero(Math.min(from, size))) ?? from - 1) + 1;
   const records = new FrameRecords();
@@ -62,21 +62,21 @@ export async function readAround(
     }
     const header = await scanner.headerAt(at);
     if (header?.kind === FrameKind.seal) return true;
-    const isKnown = header !== null && at + FRAME_HEADER_BYTES + header.bodyBytes <= size;
-    const next = isKnown ? at + FRAME_HEADER_BYTES + header.bodyBytes : ((await scanner.find(at + 1)) ?? size);
-    const body = { unreadFrom: isKnown ? at + FRAME_HEADER_BYTES : at, from: at + FRAME_HEADER_BYTES, limit: next };
+    const isKnown = header !== null && at + frameHeaderBytes + header.bodyBytes <= size;
+    const next = isKnown ? at + frameHeaderBytes + header.bodyBytes : ((await scanner.find(at + 1)) ?? size);
+    const body = { unreadFrom: isKnown ? at + frameHeaderBytes : at, from: at + frameHeaderBytes, limit: next };
     const { rows, isSeal } = await readRows(part, window, { ...body, count: isKnown ? header.count : null });
     // Of a seal only the header is damaged.
     if (isSeal && rows.length === 1 && rows[0]?.records.count === 0) return true;
     // A checkpoint only says again what is known from before.
-    const count = at === SEGMENT_HEADER_BYTES ? 0 : (header?.count ?? 0);
+    const count = at === segmentHeaderBytes ? 0 : (header?.count ?? 0);
     // A file that was cut within a frame tells of the log as it was there, like one that was cut between two.
     const unknown = header === null ? Number.POSITIVE_INFINITY : 0;
     const missing = isKnown ? Math.max(0, count - rows.reduce((sum, row) => sum + row.records.count, 0)) : unknown;
     for (const { before, records: row } of rows) {
-      const room = before.next - Math.max(before.at, at + FRAME_HEADER_BYTES);
+      const room = before.next - Math.max(before.at, at + frameHeaderBytes);
       const unread = { at: before.at, next: Math.min(before.next, Math.max(end, before.at)) };
-      if (before.next > before.at) pass({ ...unread, records: Math.min(missing, Math.floor(room / RECORD_HEADER_BYTES)) });
+      if (before.next > before.at) pass({ ...unread, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
       give(row);
     }
     if (isSeal) return true;

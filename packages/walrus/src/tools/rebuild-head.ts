@@ -1,18 +1,18 @@
 import { viewOf } from "../format/bytes.js";
-import { FRAME_HEADER_BYTES, FrameKind, LOG_ID_BYTES, SEGMENT_HEADER_BYTES } from "../format/format.js";
+import { FrameKind, frameHeaderBytes, logIdBytes, segmentHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readExactly } from "../recovery/read-exactly.js";
 import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, WINDOW_BYTES } from "../recovery/scan-window.js";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import type { LogState } from "../state/log-state.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
 import type { LogDirectory } from "./log-directory.js";
 
-const CHECKSUM_AT = 56;
-const LOG_ID_AT = 24;
+const checksumAt = 56;
+const logIdAt = 24;
 
 /** How a segment begins. */
 export interface Head {
@@ -28,24 +28,24 @@ export interface Head {
  */
 export async function headOf({ hasher, fileSystem, path }: LogDirectory, number: number, before: LogState | null): Promise<Head | null> {
   return withFile(fileSystem, path(number), async (file, size) => {
-    if (size < SEGMENT_HEADER_BYTES + FRAME_HEADER_BYTES) return null;
-    const found = new Uint8Array(SEGMENT_HEADER_BYTES);
+    if (size < segmentHeaderBytes + frameHeaderBytes) return null;
+    const found = new Uint8Array(segmentHeaderBytes);
     await readExactly(file, found, 0, path(number));
     const header = soundHeader(found.slice(), hasher);
-    const checksum = viewOf(header).getBigUint64(CHECKSUM_AT, true);
-    const seed = segmentSeed(header.subarray(LOG_ID_AT, LOG_ID_AT + LOG_ID_BYTES), number, hasher);
-    const scanner = new FrameScanner(new ScanWindow(file, size, new Uint8Array(Math.min(size, WINDOW_BYTES))), seed, hasher);
+    const checksum = viewOf(header).getBigUint64(checksumAt, true);
+    const seed = segmentSeed(header.subarray(logIdAt, logIdAt + logIdBytes), number, hasher);
+    const scanner = new FrameScanner(new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes))), seed, hasher);
     const isFollowed = async (offset: number, previous: bigint): Promise<boolean> => {
       const frame = await scanner.read(offset, new FrameRecords());
       return !frame.damaged && frame.header.previous === previous;
     };
-    if (await isFollowed(SEGMENT_HEADER_BYTES, checksum)) return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };
+    if (await isFollowed(segmentHeaderBytes, checksum)) return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };
     if (before === null && number !== 1) return null;
     const checkpoint = new FrameBuilder();
     before?.writeCheckpoint(checkpoint);
-    const place = { seed, position: SEGMENT_HEADER_BYTES, previous: checksum, durable: SEGMENT_HEADER_BYTES };
+    const place = { seed, position: segmentHeaderBytes, previous: checksum, durable: segmentHeaderBytes };
     const first = checkpoint.finish(FrameKind.checkpoint, place, hasher);
-    if (!(await isFollowed(SEGMENT_HEADER_BYTES + first.byteLength, first.checksum))) return null;
+    if (!(await isFollowed(segmentHeaderBytes + first.byteLength, first.checksum))) return null;
     return { bytes: new Uint8Array(Buffer.concat([header, ...first.buffers])), isSound: false };
   });
 }
@@ -53,8 +53,8 @@ export async function headOf({ hasher, fileSystem, path }: LogDirectory, number:
 /** The header with the one byte changed that makes its checksum right; or with another checksum, if there is no such byte. */
 function soundHeader(header: Uint8Array, hasher: Hasher): Uint8Array {
   const view = viewOf(header);
-  const body = header.subarray(0, CHECKSUM_AT);
-  const stored = view.getBigUint64(CHECKSUM_AT, true);
+  const body = header.subarray(0, checksumAt);
+  const stored = view.getBigUint64(checksumAt, true);
   if (hasher.hash(body, 0n) === stored) return header;
   for (const [at, byte] of body.entries()) {
     for (let other = 0; other < 256; other++) {
@@ -63,6 +63,6 @@ function soundHeader(header: Uint8Array, hasher: Hasher): Uint8Array {
     }
     body[at] = byte;
   }
-  view.setBigUint64(CHECKSUM_AT, hasher.hash(body, 0n), true);
+  view.setBigUint64(checksumAt, hasher.hash(body, 0n), true);
   return header;
 }

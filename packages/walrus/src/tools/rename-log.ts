@@ -1,4 +1,4 @@
-import { REPAIR_MARK_NAME, TEMPORARY_SUFFIX } from "../format/format.js";
+import { repairMarkName, temporarySuffix } from "../format/format.js";
 import { encodeRepairMark } from "../format/repair-mark.js";
 import { DirectoryFlusher } from "../write/directory-flusher.js";
 import { removeIfThere, writeWholeFile } from "../write/whole-file.js";
@@ -13,8 +13,8 @@ export async function renameLog(log: LogDirectory, newId: Uint8Array): Promise<b
   const { fileSystem, directory, hasher } = log;
   const { logId } = await judgeBelonging(log);
   if (logId === null) return false;
-  const path = `${directory}/${REPAIR_MARK_NAME}`;
-  await removeIfThere(fileSystem, path + TEMPORARY_SUFFIX);
+  const path = `${directory}/${repairMarkName}`;
+  await removeIfThere(fileSystem, path + temporarySuffix);
   await writeWholeFile(fileSystem, new DirectoryFlusher(fileSystem, directory), path, [encodeRepairMark({ logId, newId }, hasher)]);
   return true;
 }

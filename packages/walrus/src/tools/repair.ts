@@ -4,13 +4,13 @@ import { asWalrusError, corrupt, nullIfCorrupt, type WalrusError } from "../erro
 import { toHex } from "../format/bytes.js";
 import type { CleanMark } from "../format/clean-mark.js";
 import {
-  LOG_ID_BYTES,
-  MARK_NAME,
-  MAX_SEGMENT_BYTES,
-  REPAIR_MARK_NAME,
-  SEGMENT_HEADER_BYTES,
+  logIdBytes,
+  markName,
+  maxSegmentBytes,
+  repairMarkName,
+  segmentHeaderBytes,
   segmentName,
-  TEMPORARY_SUFFIX,
+  temporarySuffix,
 } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { lockLog } from "../recovery/lock-log.js";
@@ -164,8 +164,8 @@ class Repair {
   /** The same where something may be lost by it. */
   async #announceLoss(log: LogDirectory, action: string): Promise<void> {
     if (this.#isRenamed) return this.#announce(action);
-    if (log.contents.repaired) await this.#backup.keep([REPAIR_MARK_NAME]);
-    const newId = (this.#ports.random ?? systemRandom).bytes(LOG_ID_BYTES);
+    if (log.contents.repaired) await this.#backup.keep([repairMarkName]);
+    const newId = (this.#ports.random ?? systemRandom).bytes(logIdBytes);
     this.#account.newLogId = toHex(newId);
     await this.#announce(action);
     this.#isRenamed = await renameLog(log, newId);
@@ -184,7 +184,7 @@ class Repair {
     if (end !== null && !replay.isWhole && (await this.#rebuildSeal(log, replay, end))) return;
     if (log.contents.marked && !(await this.#needsMark(log, replay))) await this.#unmark(log, replay);
     else if (end === null) await this.#dropOldest(log, oldest);
-    else if (problem.details?.file === `${this.#directory}/${REPAIR_MARK_NAME}`) await this.#renameAgain(log);
+    else if (problem.details?.file === `${this.#directory}/${repairMarkName}`) await this.#renameAgain(log);
     else if (replay.isWhole) await this.#dropMissing(log, replay, end);
     else if (await this.#isTooLong(log, end)) await this.#dropOldest(log, end.segment);
     else await this.#cut(log, replay, end);
@@ -226,7 +226,7 @@ class Repair {
   async #isTooLong(log: LogDirectory, { segment }: LogEnd): Promise<boolean> {
     let bytes = 0;
     for (const number of log.contents.segments) if (number >= segment) bytes += await this.#sizeOf(log, number);
-    return bytes > MAX_SEGMENT_BYTES;
+    return bytes > maxSegmentBytes;
   }
 
   #sizeOf(log: LogDirectory, number: number): Promise<number> {
@@ -238,12 +238,12 @@ class Repair {
     const last = log.contents.segments.at(-1);
     const isMerged = end !== null && (await this.#isMerged(log, end));
     // The next open may cut the end of the last segment, now that nothing says where it ends.
-    await this.#backup.keep(last === undefined ? [MARK_NAME] : [MARK_NAME, segmentName(last)]);
+    await this.#backup.keep(last === undefined ? [markName] : [markName, segmentName(last)]);
     if (mark !== null && last !== undefined && !isMerged) await this.#missEnd(log, mark, last);
     const action = "Removed the mark of a clean close, so that the log is judged by its own bytes.";
     const isOnlyDamage = mark === null && isWhole && tornBytes === 0;
     await (isOnlyDamage ? this.#announce(action) : this.#announceLoss(log, action));
-    await this.#backup.take(MARK_NAME);
+    await this.#backup.take(markName);
   }
 
   /** Nobody can tell what the log went by. */
@@ -316,7 +316,7 @@ class Repair {
       "Dropped entries that no file holds any more or that are damaged, and those before them in their topics.",
     );
     const path = log.path(end.segment);
-    await removeIfThere(this.#fileSystem, path + TEMPORARY_SUFFIX);
+    await removeIfThere(this.#fileSystem, path + temporarySuffix);
     // What follows calls all before it durable, and the last flush of whoever wrote it may have failed.
     await settleTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0 }, null);
     const file = await this.#fileSystem.open(path, { mode: "readWrite" });
@@ -362,7 +362,7 @@ class Repair {
     const { lost, unread, lostBytes, write } = await readBehind(log, replay, end);
     await this.#confirm();
     const { marked } = log.contents;
-    await this.#backup.keep([segmentName(end.segment), ...(marked ? [MARK_NAME] : [])]);
+    await this.#backup.keep([segmentName(end.segment), ...(marked ? [markName] : [])]);
     if (replay.mark !== null) await this.#missEnd(log, replay.mark, later.at(-1) ?? end.segment);
     addLost(this.#account, lost, false);
     addOtherLosses(this.#account, [...unread, ...(await this.#beheaded(log, later))]);
@@ -374,7 +374,7 @@ class Repair {
       await this.#backup.note(this.#account, false);
     });
     this.#rewritten.add(end.previous);
-    if (marked) await this.#backup.take(MARK_NAME);
+    if (marked) await this.#backup.take(markName);
     for (const number of later) await this.#backup.take(segmentName(number));
   }
 
@@ -408,7 +408,7 @@ class Repair {
     const sentences: string[] = [];
     for (const number of segments) {
       const size = await this.#sizeOf(log, number);
-      if (size < SEGMENT_HEADER_BYTES)
+      if (size < segmentHeaderBytes)
         sentences.push(`Everything that stood in ${segmentName(number)}, of which only ${size} bytes were left.`);
     }
     return sentences;

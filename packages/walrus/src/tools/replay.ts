@@ -5,7 +5,7 @@ import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readLogName } from "../recovery/log-name.js";
 import { readHeader, readOutline, type SegmentOutline } from "../recovery/outline.js";
 import { addSealed, checkComplete, checkFollows, checkMark, checkNumbers, coverSealed, readMark, withFile } from "../recovery/recovery.js";
-import { ScanWindow, WINDOW_BYTES } from "../recovery/scan-window.js";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
 import { LogState } from "../state/log-state.js";
 import type { Damage } from "../types.js";
@@ -199,9 +199,9 @@ export class Replayer {
       this.#isDamaged = false;
       this.#before = { logId: header.logId, seal: 0n };
       this.#state.segments.add(number, size, 0);
-      if (this.#buffer.length < Math.min(size, WINDOW_BYTES)) this.#buffer = new Uint8Array(Math.min(size, WINDOW_BYTES));
+      if (this.#buffer.length < Math.min(size, windowBytes)) this.#buffer = new Uint8Array(Math.min(size, windowBytes));
       const seed = segmentSeed(header.logId, number, hasher);
-      if (size > WINDOW_BYTES) this.#spare ??= new Uint8Array(WINDOW_BYTES);
+      if (size > windowBytes) this.#spare ??= new Uint8Array(windowBytes);
       const onRead = (read: number): void => this.#watcher.onProgress?.({ bytes: this.#bytes + read, totalBytes });
       const window = new ScanWindow(file, size, this.#buffer, onRead, this.#spare);
       const scan = new SegmentScan(

@@ -24,7 +24,7 @@ export interface RescuedTopic {
 }
 
 /** It takes two records to replace an entry: one that cuts it off, and one that appends the other. A single one shows in what comes next. */
-const REPLACING_RECORDS = 2;
+const replacingRecords = 2;
 
 /**
  * Takes what can still be read behind damage into a log's state. Where entries of a topic are missing, or may have been replaced, it begins behind them;
@@ -68,7 +68,7 @@ export class Rescue {
   settle(): void {
     for (const rescued of this.#topics.values()) {
       const { topic, moved } = rescued;
-      let from = rescued.unread < REPLACING_RECORDS ? rescued.doubtTo : topic.next;
+      let from = rescued.unread < replacingRecords ? rescued.doubtTo : topic.next;
       while (moved.has(from - 1)) from--;
       if (from <= topic.first) continue;
       rescued.lostTo = from;
@@ -116,7 +116,7 @@ export class Rescue {
   /** Has the next append of a topic be `index`. */
   #goTo(rescued: RescuedTopic, index: number): void {
     const { topic } = rescued;
-    rescued.doubtTo = rescued.unread < REPLACING_RECORDS ? Math.min(rescued.doubtTo, index) : index;
+    rescued.doubtTo = rescued.unread < replacingRecords ? Math.min(rescued.doubtTo, index) : index;
     rescued.unread = 0;
     if (index > topic.next) {
       rescued.lostTo = index;

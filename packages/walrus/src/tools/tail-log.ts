@@ -1,12 +1,12 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { isWalrusError } from "../errors.js";
-import { FrameKind, SEGMENT_HEADER_BYTES } from "../format/format.js";
+import { FrameKind, segmentHeaderBytes } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readHeader } from "../recovery/outline.js";
 import { withFile } from "../recovery/recovery.js";
-import { ScanWindow, WINDOW_BYTES } from "../recovery/scan-window.js";
+import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { isShortOfDescriptors } from "../write/directory-flusher.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { type DumpedRecord, RecordReceiver, recordsOf, TopicNames } from "./dumped-record.js";
@@ -72,7 +72,7 @@ class LogFollower {
   readonly #names = new TopicNames();
   readonly #records = new FrameRecords();
   #segment = 0;
-  #offset = SEGMENT_HEADER_BYTES;
+  #offset = segmentHeaderBytes;
 
   constructor(directory: string, ports: ToolPorts, onRecord: (record: DumpedRecord) => void, options: TailLogOptions) {
     this.#directory = directory;
@@ -90,7 +90,7 @@ class LogFollower {
     for (const number of log.contents.segments.slice(silent ? -1 : 0)) {
       if (this.#options.signal?.aborted === true) break;
       if (number < this.#segment) continue;
-      if (number > this.#segment) this.#offset = SEGMENT_HEADER_BYTES;
+      if (number > this.#segment) this.#offset = segmentHeaderBytes;
       this.#segment = number;
       try {
         await this.#read(number, log, silent);
@@ -108,7 +108,7 @@ class LogFollower {
   async #read(number: number, { fileSystem, hasher, path }: Awaited<ReturnType<typeof listLog>>, silent: boolean): Promise<void> {
     await withFile(fileSystem, path(number), async (file, size) => {
       const { logId } = await readHeader(path(number), file, size, number, hasher);
-      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, WINDOW_BYTES)));
+      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));
       const scanner = new FrameScanner(window, segmentSeed(logId, number, hasher), hasher);
       const { signal, ready } = this.#options;
       while (this.#offset < size && signal?.aborted !== true) {

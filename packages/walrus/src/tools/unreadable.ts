@@ -15,8 +15,8 @@ export interface UnreadableEntry {
   readonly error: WalrusError;
 }
 
-const BATCH_ENTRIES = 1024;
-const INDEX_CACHE_BYTES = 16 * 1024 * 1024;
+const batchEntries = 1024;
+const indexCacheBytes = 16 * 1024 * 1024;
 
 /** Reads all live entries of some segments. Gives for each topic the last one that is damaged. */
 export async function findUnreadable(
@@ -27,7 +27,7 @@ export async function findUnreadable(
 ): Promise<UnreadableEntry[]> {
   const files = new SegmentFiles(fileSystem, directory);
   const seed = (segment: number): bigint => segmentSeed(logId, segment, hasher);
-  const index = new IndexCache(files, hasher, seed, INDEX_CACHE_BYTES);
+  const index = new IndexCache(files, hasher, seed, indexCacheBytes);
   const reader = new LogReader(state, files, index, hasher, seed);
   const found: UnreadableEntry[] = [];
   try {
@@ -66,7 +66,7 @@ async function indexFailure(
 
 /** Reads a run backwards, many entries at a time as long as they are sound. */
 async function lastFailure(reader: LogReader, { name: topic }: TopicIndex, run: Readonly<Run>): Promise<UnreadableEntry | null> {
-  let maxEntries = BATCH_ENTRIES;
+  let maxEntries = batchEntries;
   for (let at = run.next - 1; at >= run.first; ) {
     try {
       at -= (await reader.readReverse(topic, at, { maxEntries: Math.min(maxEntries, at - run.first + 1) })).length;

@@ -3,7 +3,7 @@ import type { FramePlace } from "./frame-builder.js";
 import { ZeroFill } from "./zero-fill.js";
 
 /** Frames up to this length are worth filling ahead for: longer ones spend their time on their own bytes. */
-const SMALL_FRAME_BYTES = 64 * 1024;
+const smallFrameBytes = 64 * 1024;
 
 /** What is known of a segment that is opened for writing. */
 export interface ActiveSegmentParts {
@@ -99,7 +99,7 @@ export class ActiveSegment {
     if (durable) this.#durableEnd = this.#end;
     this.#previous = checksum;
     this.#used = true;
-    if (durable && byteLength <= SMALL_FRAME_BYTES) this.#fill.keepAheadOf(this.#end);
+    if (durable && byteLength <= smallFrameBytes) this.#fill.keepAheadOf(this.#end);
   }
 
   /** Everything that was written is on stable storage when this resolves. */

@@ -1,8 +1,8 @@
 import { types } from "node:util";
 import { WalrusError } from "../errors.js";
-import { MAX_TOPIC_NAME_BYTES, MAX_TOPIC_RECORD_BYTES, RECORD_HEADER_BYTES } from "../format/format.js";
+import { maxTopicNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
 import type { BatchOperation, IndexRange } from "../types.js";
-import { VECTORED_FROM_BYTES } from "./frame-builder.js";
+import { vectoredFromBytes } from "./frame-builder.js";
 
 /** What every operation is checked against. */
 export interface BatchLimits {
@@ -27,16 +27,16 @@ interface PlannedTopic {
 
 const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
-const LONE_SURROGATE = /\p{Surrogate}/u;
+const loneSurrogate = /\p{Surrogate}/u;
 
 /** Checks the name of a topic that does not exist yet. */
 export function checkTopicName(name: string): void {
   if (typeof name !== "string") throw new TypeError(`A topic's name must be a string, not ${typeof name}.`);
-  if (name === "" || LONE_SURROGATE.test(name))
+  if (name === "" || loneSurrogate.test(name))
     throw new TypeError("A topic's name must be a well-formed string of at least one character.");
   const bytes = encoder.encode(name).length;
-  if (bytes <= MAX_TOPIC_NAME_BYTES) return;
-  const message = `A topic's name of ${bytes} bytes is too long; ${MAX_TOPIC_NAME_BYTES} are allowed.`;
+  if (bytes <= maxTopicNameBytes) return;
+  const message = `A topic's name of ${bytes} bytes is too long; ${maxTopicNameBytes} are allowed.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
 }
 
@@ -115,7 +115,7 @@ export function planBatch(
     if (added > 0 && !topic.exists) {
       topic.exists = true;
       plan.newTopics++;
-      plan.bytes += MAX_TOPIC_RECORD_BYTES;
+      plan.bytes += maxTopicRecordBytes;
     }
     plan.bytes += added;
   }
@@ -135,8 +135,8 @@ function planOperation(
     checkRoom(operation.topic, topic.next, operation.append.length);
     for (const payload of operation.append) {
       checkPayload(payload, limits);
-      bytes += RECORD_HEADER_BYTES + payload.length;
-      if (payload.length >= VECTORED_FROM_BYTES) plan.outsideBytes += payload.length;
+      bytes += recordHeaderBytes + payload.length;
+      if (payload.length >= vectoredFromBytes) plan.outsideBytes += payload.length;
     }
     topic.next += operation.append.length;
     plan.ranges.push({ first: before, next: topic.next });
@@ -146,13 +146,13 @@ function planOperation(
     checkIndex(operation.truncateBack);
     if (operation.truncateBack < topic.first) throw belowFirst(operation.topic, operation.truncateBack, topic.first);
     if (operation.truncateBack < topic.next) {
-      bytes = RECORD_HEADER_BYTES;
+      bytes = recordHeaderBytes;
       topic.next = operation.truncateBack;
     }
   } else {
     checkIndex(operation.truncateFront);
     if (operation.truncateFront > topic.first) {
-      bytes = RECORD_HEADER_BYTES;
+      bytes = recordHeaderBytes;
       topic.first = operation.truncateFront;
       topic.next = Math.max(topic.next, topic.first);
     }

@@ -1,9 +1,9 @@
 import { Group } from "./group.js";
 
 /** A group that has reached this length takes nothing more: what comes next goes into the next flush. */
-const GROUP_BYTES = 4 * 1024 * 1024;
+const groupBytes = 4 * 1024 * 1024;
 /** Spare groups that are kept, with their buffers: one to gather in while another is written. */
-const SPARE_GROUPS = 2;
+const spareGroups = 2;
 
 /** What waits for the disk, in order. While one group is written, the next gathers. */
 export class CommitQueue {
@@ -32,7 +32,7 @@ export class CommitQueue {
    */
   gather(bytes: number, durable: boolean, isOwn = false): Group {
     let group = this.#groups[this.#groups.length - 1];
-    if (group === undefined || group.frame.byteLength >= GROUP_BYTES) {
+    if (group === undefined || group.frame.byteLength >= groupBytes) {
       group = this.#spare.pop() ?? new Group();
       this.#groups.push(group);
     }
@@ -61,6 +61,6 @@ export class CommitQueue {
     this.#queuedBytes -= group.queuedBytes;
     this.#ownBytes -= group.ownBytes;
     group.clear();
-    if (this.#spare.length < SPARE_GROUPS) this.#spare.push(group);
+    if (this.#spare.length < spareGroups) this.#spare.push(group);
   }
 }

@@ -1,10 +1,10 @@
 import { viewOf } from "../format/bytes.js";
-import { FRAME_HEADER_BYTES, RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { frameHeaderBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import { writeFrameHeader } from "../format/frame-codec.js";
 import type { Hasher } from "../format/hasher.js";
 import {
-  CHECKSUM_AT,
   checkOutside,
+  checksumAt,
   checksumOutside,
   decodeCursorRecord,
   decodeTopicRecord,
@@ -20,13 +20,13 @@ import { RecordHasher } from "../format/record-hasher.js";
 import { FrameRecords } from "./frame-records.js";
 
 /** Payloads from here on are written from where they are; copying a shorter one costs less than a vector more in the write. */
-export const VECTORED_FROM_BYTES: number = 64 * 1024;
+export const vectoredFromBytes: number = 64 * 1024;
 
-const START_BYTES = 4 * 1024;
+const startBytes = 4 * 1024;
 /** A buffer that one large flush has made longer than this is given back to the garbage collector afterwards. */
-const KEEP_BYTES = 8 * 1024 * 1024;
+const keepBytes = 8 * 1024 * 1024;
 /** Likewise for the list of checksums. */
-const KEEP_CHECKSUM_BYTES = 1024 * 1024;
+const keepChecksumBytes = 1024 * 1024;
 
 /** Where in the log a frame goes. */
 export interface FramePlace {
@@ -50,9 +50,9 @@ export interface FinishedFrame {
 
 /** Collects records, and makes a frame of them once it is known where in the log it goes. */
 export class FrameBuilder {
-  #bytes: Uint8Array = new Uint8Array(START_BYTES);
+  #bytes: Uint8Array = new Uint8Array(startBytes);
   #view: DataView = viewOf(this.#bytes);
-  #length = FRAME_HEADER_BYTES;
+  #length = frameHeaderBytes;
   #outsideBytes = 0;
   #outside: Uint8Array[] = [];
   /** For each payload outside, where in `#bytes` it belongs. */
@@ -66,7 +66,7 @@ export class FrameBuilder {
   #sealer: RecordHasher | null = null;
   #position = 0;
   /** Where in `#bytes` the first record without a checksum is, and how many payloads outside belong before it. */
-  #sealedTo = FRAME_HEADER_BYTES;
+  #sealedTo = frameHeaderBytes;
   #sealedOutside = 0;
   #sealedOutsideBytes = 0;
 
@@ -85,16 +85,16 @@ export class FrameBuilder {
     if (this.#length + bytes > this.#bytes.length) this.#grow(this.#length + bytes);
   }
 
-  /** Adds a record. A payload of `VECTORED_FROM_BYTES` or more is not copied: it must stay as it is until the frame is written. */
+  /** Adds a record. A payload of `vectoredFromBytes` or more is not copied: it must stay as it is until the frame is written. */
   add(type: number, topic: number, index: number, payload: Uint8Array | null): void {
     const length = payload === null ? 0 : payload.length;
-    const copied = length < VECTORED_FROM_BYTES;
+    const copied = length < vectoredFromBytes;
     const at = this.#length;
-    const end = at + RECORD_HEADER_BYTES + (copied ? length : 0);
+    const end = at + recordHeaderBytes + (copied ? length : 0);
     if (end > this.#bytes.length) this.#grow(end);
     writeRecordHeader(this.#view, at, length, type, topic, index);
     if (payload !== null) {
-      if (copied) this.#bytes.set(payload, at + RECORD_HEADER_BYTES);
+      if (copied) this.#bytes.set(payload, at + recordHeaderBytes);
       else this.#addOutside(payload, end);
     }
     this.#length = end;
@@ -137,7 +137,7 @@ export class FrameBuilder {
     if (this.#sealer === null || this.#sealer.seed !== seed || this.#position !== position) {
       this.#sealer = new RecordHasher(hasher, seed);
       this.#position = position;
-      this.#sealedTo = FRAME_HEADER_BYTES;
+      this.#sealedTo = frameHeaderBytes;
       this.#sealedOutside = 0;
       this.#sealedOutsideBytes = 0;
       this.records.clear();
@@ -156,7 +156,7 @@ export class FrameBuilder {
     this.checkPayloads();
     this.sealAhead(seed, position, hasher);
     const digest = hasher.hash(this.#checksums.subarray(0, this.#count * 8), seed);
-    const header = { kind, count: this.#count, bodyBytes: this.byteLength - FRAME_HEADER_BYTES, durable, previous, digest };
+    const header = { kind, count: this.#count, bodyBytes: this.byteLength - frameHeaderBytes, durable, previous, digest };
     const checksum = writeFrameHeader(this.#bytes, this.#view, header, position, seed, hasher);
     return { buffers: this.#pieces(), byteLength: this.byteLength, checksum };
   }
@@ -169,20 +169,20 @@ export class FrameBuilder {
     let position = this.#position + at + this.#sealedOutsideBytes;
     for (let record = records.count; record < this.#count; record++) {
       const length = recordLength(view, at);
-      const payloadAt = at + RECORD_HEADER_BYTES;
+      const payloadAt = at + recordHeaderBytes;
       const outside = this.#outsideFrom(payloadAt);
       const end = outside === null ? payloadAt + length : payloadAt;
       const checksum =
         outside === null
           ? sealer.checksum(at, end, position)
           : checksumOutside(this.#bytes, view, at, position, outside, sealer.seed, hasher);
-      view.setBigUint64(at + CHECKSUM_AT, checksum, true);
+      view.setBigUint64(at + checksumAt, checksum, true);
       checksums.setBigUint64(record * 8, checksum, true);
       const type = recordType(view, at);
       records.add(type, recordTopic(view, at), recordIndex(view, at), position, length);
       if (type >= RecordType.topic) this.#note(type, at, records);
       at = end;
-      position += RECORD_HEADER_BYTES + length;
+      position += recordHeaderBytes + length;
     }
     this.#sealedTo = at;
   }
@@ -222,7 +222,7 @@ export class FrameBuilder {
   /** Makes sure that no payload which was not copied has lost its buffer, though it may have its checksum since long. @throws TypeError */
   checkPayloads(): void {
     for (const [place, payload] of this.#outside.entries()) {
-      checkOutside(payload, this.#view, (this.#outsideAt[place] ?? 0) - RECORD_HEADER_BYTES);
+      checkOutside(payload, this.#view, (this.#outsideAt[place] ?? 0) - recordHeaderBytes);
     }
   }
 
@@ -240,17 +240,17 @@ export class FrameBuilder {
 
   /** Forgets all records, so that the builder can be used again. */
   clear(): void {
-    this.#length = FRAME_HEADER_BYTES;
+    this.#length = frameHeaderBytes;
     this.#outsideBytes = 0;
     this.#outside = [];
     this.#outsideAt = [];
     this.#count = 0;
     this.#sealer = null;
-    this.#sealedTo = FRAME_HEADER_BYTES;
-    if (this.#bytes.length > KEEP_BYTES) {
-      this.#bytes = new Uint8Array(START_BYTES);
+    this.#sealedTo = frameHeaderBytes;
+    if (this.#bytes.length > keepBytes) {
+      this.#bytes = new Uint8Array(startBytes);
       this.#view = viewOf(this.#bytes);
     }
-    if (this.#checksums.length > KEEP_CHECKSUM_BYTES) this.#setChecksums(new Uint8Array(1024));
+    if (this.#checksums.length > keepChecksumBytes) this.#setChecksums(new Uint8Array(1024));
   }
 }

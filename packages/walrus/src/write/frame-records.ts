@@ -1,9 +1,9 @@
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 
 /** Columns of up to 64 bytes lie on V8's heap and cost next to nothing; heads and seals mostly need no more. */
-const START_CAPACITY = 8;
+const startCapacity = 8;
 /** Columns that one huge frame has made longer than this are not kept for the next. */
-const KEEP_CAPACITY = 256 * 1024;
+const keepCapacity = 256 * 1024;
 
 function resized<T extends Uint8Array | Uint32Array | Float64Array>(from: T, to: T): T {
   to.set(from.length <= to.length ? from : from.subarray(0, to.length));
@@ -29,12 +29,12 @@ export class FrameRecords {
     this.count = 0;
     if (this.declarations.length > 0) this.declarations.length = 0;
     if (this.cursors.length > 0) this.cursors.length = 0;
-    if (this.types.length > KEEP_CAPACITY) this.#resize(0);
+    if (this.types.length > keepCapacity) this.#resize(0);
   }
 
   add(type: number, topic: number, index: number, offset: number, length: number): void {
     const at = this.count++;
-    if (at === this.types.length) this.#resize(Math.max(START_CAPACITY, at * 2));
+    if (at === this.types.length) this.#resize(Math.max(startCapacity, at * 2));
     this.types[at] = type;
     this.topics[at] = topic;
     this.indexes[at] = index;

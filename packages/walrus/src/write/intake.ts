@@ -1,5 +1,5 @@
 import { WalrusError } from "../errors.js";
-import { MAX_TOPIC_RECORD_BYTES, RECORD_HEADER_BYTES, RecordType } from "../format/format.js";
+import { maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
@@ -8,7 +8,7 @@ import { checkPayload, checkRoom, checkTopicName, planBatch } from "./batch-plan
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
 import { EndCuts } from "./end-cuts.js";
-import { VECTORED_FROM_BYTES } from "./frame-builder.js";
+import { vectoredFromBytes } from "./frame-builder.js";
 import type { Group, Settle } from "./group.js";
 
 /** Where a topic will stand once everything that was taken is written. */
@@ -26,7 +26,7 @@ export interface MovedEntry {
 
 /** A payload as a call that waits for room keeps it: the caller may use a short one again at once, as always. Throws if it was transferred. */
 function keep(payload: Uint8Array): Uint8Array {
-  return payload.length < VECTORED_FROM_BYTES ? new Uint8Array(payload) : payload;
+  return payload.length < vectoredFromBytes ? new Uint8Array(payload) : payload;
 }
 
 function keepAll(operations: readonly BatchOperation[]): BatchOperation[] {
@@ -66,7 +66,7 @@ export class Intake {
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
     else checkRoom(name, known.next, 1);
-    const bytes = RECORD_HEADER_BYTES + payload.length + (known === undefined ? MAX_TOPIC_RECORD_BYTES : 0);
+    const bytes = recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
     this.#checkLimits(bytes, known === undefined ? 1 : 0);
     if (settle === undefined && !this.#budget.admits(bytes)) return this.#appendLater(bytes, name, payload, durable, signal);
     const group = this.#queue.gather(bytes, durable);
@@ -126,7 +126,7 @@ export class Intake {
   cursor(name: string, cursor: string, position: number, isLast: boolean): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
-    const bytes = RECORD_HEADER_BYTES + encodeCursorName(cursor).length + (known === undefined ? MAX_TOPIC_RECORD_BYTES : 0);
+    const bytes = recordHeaderBytes + encodeCursorName(cursor).length + (known === undefined ? maxTopicRecordBytes : 0);
     if (!isLast) this.#checkLimits(bytes, known === undefined ? 1 : 0);
     const group = this.#queue.gather(bytes, true);
     group.frame.addCursor((known ?? this.#declare(name, group)).id, cursor, position);
@@ -137,7 +137,7 @@ export class Intake {
   dropCursor(name: string, cursor: string, durable: boolean): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) return Promise.resolve();
-    const group = this.#queue.gather(RECORD_HEADER_BYTES + encodeCursorName(cursor).length, durable);
+    const group = this.#queue.gather(recordHeaderBytes + encodeCursorName(cursor).length, durable);
     group.frame.add(RecordType.dropCursor, known.id, 1, encodeCursorName(cursor));
     return group.wait(undefined);
   }
@@ -147,7 +147,7 @@ export class Intake {
     const topic = this.#topics.get(name);
     if (topic === undefined || entries.length === 0) return null;
     let bytes = 0;
-    for (const { payload } of entries) bytes += RECORD_HEADER_BYTES + payload.length;
+    for (const { payload } of entries) bytes += recordHeaderBytes + payload.length;
     // Their old places go only when the new ones are durable.
     const group = this.#queue.gather(bytes, true, true);
     for (const { index, payload } of entries) {
@@ -158,7 +158,7 @@ export class Intake {
 
   /** Drops the entries below `index` of each topic, however much waits: it gives room back. */
   dropFront(places: readonly { readonly topic: string; readonly index: number }[], durable: boolean): Promise<void> {
-    const group = this.#queue.gather(places.length * RECORD_HEADER_BYTES, durable, true);
+    const group = this.#queue.gather(places.length * recordHeaderBytes, durable, true);
     for (const { topic, index } of places) this.#execute({ topic, truncateFront: index }, group);
     return group.wait(undefined);
   }

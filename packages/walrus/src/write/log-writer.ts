@@ -14,14 +14,14 @@ import type { SegmentWriter } from "./segment-writer.js";
 const settled: Promise<void> = Promise.resolve();
 
 /** What is at least this long has a write of its own, even where more could be waited for. */
-const SPLIT_BYTES = 128 * 1024;
+const splitBytes = 128 * 1024;
 /** Checksums are made ahead for so much at a time: for less, each beginning would cost more than it saves. */
-const SEAL_AHEAD_BYTES = 32 * 1024;
+const sealAheadBytes = 32 * 1024;
 /**
  * Where writes block the thread, their callers may go on for ever without a turn of the event loop, and nobody would hear of timers, messages and
  * signals. So often, in milliseconds, a write waits for one: that costs next to nothing.
  */
-const TURN_MS = 5;
+const turnMs = 5;
 
 /** What the writer works with. */
 export interface LogWriterParts {
@@ -103,7 +103,7 @@ export class LogWriter {
 
   #isTurnDue(): boolean {
     const { overlaps, clock } = this.#parts;
-    return !overlaps && clock.now() - this.#turnedAt >= TURN_MS;
+    return !overlaps && clock.now() - this.#turnedAt >= turnMs;
   }
 
   #startLater(): void {
@@ -132,12 +132,12 @@ export class LogWriter {
    * long enough for its own time on disk not to matter, and no small rest of what was written last.
    */
   #isWorthAFlush(group: Group): boolean {
-    return group.frame.byteLength >= Math.max(SPLIT_BYTES, this.#lastBytes / 2);
+    return group.frame.byteLength >= Math.max(splitBytes, this.#lastBytes / 2);
   }
 
   /** Works on the checksums of the next frame while the disk is busy with the one before it. */
   #sealAhead({ frame }: Group): void {
-    if (frame.unsealedBytes < SEAL_AHEAD_BYTES) return;
+    if (frame.unsealedBytes < sealAheadBytes) return;
     const { hasher, segmentBytes } = this.#parts;
     const position = this.#active.end + this.#writingBytes;
     if (position + frame.byteLength > segmentBytes) return;

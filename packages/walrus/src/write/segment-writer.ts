@@ -1,5 +1,5 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { FrameKind, SEGMENT_HEADER_BYTES, segmentName } from "../format/format.js";
+import { FrameKind, segmentHeaderBytes, segmentName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
@@ -53,10 +53,10 @@ export class SegmentWriter {
     const { bytes: header, checksum } = encodeSegmentHeader({ number, logId, previous: previousSeal }, hasher);
     const builder = new FrameBuilder();
     state.writeCheckpoint(builder);
-    const place = { seed: this.seed(number), position: SEGMENT_HEADER_BYTES, previous: checksum, durable: SEGMENT_HEADER_BYTES };
+    const place = { seed: this.seed(number), position: segmentHeaderBytes, previous: checksum, durable: segmentHeaderBytes };
     const head = builder.finish(FrameKind.checkpoint, place, hasher);
     await writeWholeFile(fileSystem, names, this.path(number), [header, ...head.buffers]);
-    const end = SEGMENT_HEADER_BYTES + head.byteLength;
+    const end = segmentHeaderBytes + head.byteLength;
     state.segments.add(number, end, end);
     return this.open(number, end, head.checksum, false);
   }

@@ -1,6 +1,6 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { type CleanMark, encodeCleanMark } from "../format/clean-mark.js";
-import { MARK_NAME, TEMPORARY_SUFFIX } from "../format/format.js";
+import { markName, temporarySuffix } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import type { DirectoryFlusher } from "./directory-flusher.js";
 
@@ -20,7 +20,7 @@ export async function writeWholeFile(
   path: string,
   buffers: readonly Uint8Array[],
 ): Promise<void> {
-  const temporary = path + TEMPORARY_SUFFIX;
+  const temporary = path + temporarySuffix;
   const file = await fileSystem.open(temporary, { mode: "create" });
   try {
     await file.write(buffers, 0);
@@ -42,5 +42,5 @@ export interface MarkPorts {
 
 /** Says that the log ends as `mark` says, and is on stable storage to its last byte. */
 export function writeCleanMark({ fileSystem, directory, names, hasher }: MarkPorts, mark: CleanMark): Promise<void> {
-  return writeWholeFile(fileSystem, names, `${directory}/${MARK_NAME}`, [encodeCleanMark(mark, hasher)]);
+  return writeWholeFile(fileSystem, names, `${directory}/${markName}`, [encodeCleanMark(mark, hasher)]);
 }

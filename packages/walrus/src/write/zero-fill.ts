@@ -3,10 +3,10 @@ import type { File } from "@octopii/interfaces";
 const ZEROS = new Uint8Array(64 * 1024);
 
 /** So much is written and flushed at a time: appends wait for the flush of it, for a whole filling of a MiB three times as long. */
-const PIECE_BYTES = 128 * 1024;
+const pieceBytes = 128 * 1024;
 
 /** A full disk is not the filler's business: the append that needs the room says so. */
-const HARMLESS: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
+const harmless: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 
 /**
  * Keeps the file of a segment filled with zeros, on stable storage, some way ahead of where the log ends. A small write that is flushed
@@ -77,7 +77,7 @@ export class ZeroFill {
       for (let start = from; start < to && !this.#isAwaited; start = this.#end) {
         isFlushing = false;
         this.#start = start;
-        this.#end = Math.min(to, start + PIECE_BYTES);
+        this.#end = Math.min(to, start + pieceBytes);
         await this.#file.write(zeros(this.#end - start), start);
         isFlushing = true;
         await this.#file.sync();
@@ -85,7 +85,7 @@ export class ZeroFill {
     } catch (error) {
       this.#stopped = true;
       const code = error instanceof Error && "code" in error ? error.code : undefined;
-      if (isFlushing || !HARMLESS.has(code)) this.#failure = error;
+      if (isFlushing || !harmless.has(code)) this.#failure = error;
     }
   }
 }

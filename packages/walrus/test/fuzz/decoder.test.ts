@@ -33,7 +33,7 @@ afterAll(() => {
 });
 
 /** No input here has a thousandth of it, and lengths that lie say up to 4 GiB. */
-const CAP_BYTES = 1024 * 1024;
+const capBytes = 1024 * 1024;
 let largestBytes = 0;
 beforeEach(() => {
   largestBytes = 0;
@@ -49,7 +49,7 @@ beforeEach(() => {
 afterEach(() => {
   vi.unstubAllGlobals();
   expect(largestBytes).toBeGreaterThan(0);
-  expect(largestBytes).toBeLessThanOrEqual(CAP_BYTES);
+  expect(largestBytes).toBeLessThanOrEqual(capBytes);
 });
 
 /** Bits flip, bytes vanish and appear, and lengths lie. Changes `bytes`, and gives as much of them as is left. */

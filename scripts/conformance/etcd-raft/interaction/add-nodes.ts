@@ -53,14 +53,14 @@ function coreOptions(args: Arguments): RaftCoreOptions {
     stepDownOnRemoval: args.flag("step-down-on-removal"),
     validateChanges: !args.flag("disable-conf-change-validation"),
     eagerCommits: true,
-    inflightCountMax: args.number("inflight", unlimited),
-    eagerAppendsMax: args.number("eager-appends", unlimited),
-    appendBytesMax: args.number("append-bytes", unlimited),
-    inflightBytesMax: args.number("inflight-bytes", unlimited),
-    uncommittedBytesMax: args.number("uncommitted-bytes", unlimited),
-    entryBytesMax: args.number("entry-bytes", args.number("uncommitted-bytes", unlimited)),
-    cacheBytesMax: args.number("cache-bytes", unlimited),
-    applyBytesMax: unlimited,
+    maxInflightMessages: args.number("inflight", unlimited),
+    maxEagerAppends: args.number("eager-appends", unlimited),
+    maxAppendBytes: args.number("append-bytes", unlimited),
+    maxInflightBytes: args.number("inflight-bytes", unlimited),
+    maxUncommittedBytes: args.number("uncommitted-bytes", unlimited),
+    maxEntryBytes: args.number("entry-bytes", args.number("uncommitted-bytes", unlimited)),
+    maxCacheBytes: args.number("cache-bytes", unlimited),
+    maxApplyBytes: unlimited,
   };
 }
 
@@ -82,7 +82,7 @@ export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: 
     const settings: NodeSettings = {
       id: environment.size + 1,
       isAsync: args.flag("async-storage-writes"),
-      applyBytesMax: args.number("max-committed-size-per-ready", unlimited),
+      maxApplyBytes: args.number("max-committed-size-per-ready", unlimited),
       isLikeEtcd,
       options,
     };

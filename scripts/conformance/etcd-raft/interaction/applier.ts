@@ -11,11 +11,11 @@ export class Applier {
   readonly #isAsync: boolean;
   readonly #window: ApplyWindow;
 
-  constructor(driver: CoreDriver, machine: StateMachine, isAsync: boolean, bytesMax: number) {
+  constructor(driver: CoreDriver, machine: StateMachine, isAsync: boolean, maxBytes: number) {
     this.#driver = driver;
     this.#machine = machine;
     this.#isAsync = isAsync;
-    this.#window = new ApplyWindow(bytesMax);
+    this.#window = new ApplyWindow(maxBytes);
   }
 
   /** What may be given to the state machine now. */

@@ -5,12 +5,12 @@ const overheadBytes = 8;
 
 /** How much of the committed log may be with the state machine at once. */
 export class ApplyWindow {
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   #bytes = 0;
   #isPaused = false;
 
-  constructor(bytesMax: number) {
-    this.#bytesMax = bytesMax;
+  constructor(maxBytes: number) {
+    this.#maxBytes = maxBytes;
   }
 
   get isPaused(): boolean {
@@ -23,7 +23,7 @@ export class ApplyWindow {
     let count = 0;
     for (const entry of entries) {
       bytes += bytesOf([entry]);
-      if (bytes > this.#bytesMax && count > 0) break;
+      if (bytes > this.#maxBytes && count > 0) break;
       count++;
     }
     return count;
@@ -34,13 +34,13 @@ export class ApplyWindow {
     const bytes = bytesOf(entries);
     this.#bytes += bytes;
     const last = entries[entries.length - 1];
-    this.#isPaused = this.#bytes >= this.#bytesMax || (last !== undefined && last.index < committed);
+    this.#isPaused = this.#bytes >= this.#maxBytes || (last !== undefined && last.index < committed);
     return bytes;
   }
 
   applied(bytes: number): void {
     this.#bytes -= bytes;
-    this.#isPaused = this.#bytes >= this.#bytesMax;
+    this.#isPaused = this.#bytes >= this.#maxBytes;
   }
 }
 

@@ -16,7 +16,7 @@ import { StorageThreads } from "./storage-threads.js";
 export interface NodeSettings {
   readonly id: number;
   readonly isAsync: boolean;
-  readonly applyBytesMax: number;
+  readonly maxApplyBytes: number;
   /** See {@link CoreDriver}. */
   readonly isLikeEtcd: boolean;
   readonly options: RaftCoreOptions;
@@ -43,7 +43,7 @@ export class ScenarioNode {
   constructor(settings: NodeSettings, parts: NodeParts) {
     this.settings = settings;
     this.parts = parts;
-    const { id, options, isAsync, applyBytesMax, isLikeEtcd } = settings;
+    const { id, options, isAsync, maxApplyBytes, isLikeEtcd } = settings;
     const { storage, machine, random, log } = parts;
     const { hardState, base, entries, terms, lastIndex } = storage;
     const { configuration } = machine.latest;
@@ -56,7 +56,7 @@ export class ScenarioNode {
     const read = (from: Index, to: Index): Entry[] => storage.read(from, to);
     const driver = new CoreDriver(start, options, random, view, { isLikeEtcd, log, read });
     this.#driver = driver;
-    this.#applier = new Applier(driver, machine, isAsync, applyBytesMax);
+    this.#applier = new Applier(driver, machine, isAsync, maxApplyBytes);
     this.#threads = new StorageThreads({ driver, applier: this.#applier, storage, machine, log });
     this.#news = new StateNews(this.status, hardState);
   }

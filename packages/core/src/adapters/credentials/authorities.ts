@@ -4,7 +4,7 @@ import { configurationError } from "../../errors.js";
 const certificatePattern = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g;
 
 /** Far more than a change of authority needs; a data directory records them all. */
-const authoritiesMax = 256;
+const maxAuthorities = 256;
 
 /** The certificates in a PEM text; what cannot be read is left out. */
 export function parseAuthorities(pem: string): X509Certificate[] {
@@ -27,9 +27,9 @@ export function parseCertificate(pem: string): X509Certificate | null {
  */
 export function authorityFingerprints(pem: string): readonly string[] | null {
   const authorities = parseAuthorities(pem);
-  if (authorities.length > authoritiesMax) {
+  if (authorities.length > maxAuthorities) {
     throw configurationError([
-      `authorities holds ${authorities.length} certificates, more than the ${authoritiesMax} that a node may trust`,
+      `authorities holds ${authorities.length} certificates, more than the ${maxAuthorities} that a node may trust`,
     ]);
   }
   const fingerprints = authorities.map(({ publicKey }) =>

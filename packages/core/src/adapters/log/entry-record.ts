@@ -37,14 +37,14 @@ export function encodeEntry(entry: Entry): Uint8Array {
 }
 
 /** V8 keeps arrays of up to so many bytes on its heap. A view would move them off it, which costs far more than a copy. */
-const heapBytesMax = 64;
+const maxHeapBytes = 64;
 
 /** The entry's data may be a view of `bytes`. */
 export function decodeEntry(index: number, bytes: Uint8Array): Entry {
   checkVersion(bytes, entryHeaderBytes, `Entry ${index}`);
   const kind = kinds[bytes[1] as number];
   if (kind === undefined) throw new UnreadableRecordError(`Entry ${index} of the log is of kind ${String(bytes[1])}, which is unknown.`);
-  const data = bytes.length <= heapBytesMax ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
+  const data = bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
   return { index, term: readU64(bytes, 2), kind, data };
 }
 

@@ -3,11 +3,11 @@ import { type BatchOperation, isWalrusError, type Walrus } from "@octopii/walrus
 import { decodeBase, decodeEntry, decodeHardState, encodeBase, encodeEntry, encodeHardState } from "./entry-record.js";
 
 /** How much of the log is read at once while a node starts. */
-const loadBytesMax = 4 * 1024 * 1024;
-const loadEntriesMax = 16_384;
+const maxLoadBytes = 4 * 1024 * 1024;
+const maxLoadEntries = 16_384;
 
 /** Old hard states, and bases, are dropped from the log's books when this many have gathered. */
-const supersededMax = 1024;
+const maxSuperseded = 1024;
 
 /** Who wants to know what a start finds in the log. */
 export interface LoadObserver {
@@ -35,7 +35,7 @@ export class WalrusLogStorage implements LogStorage {
     const { first, next } = this.#wal.bounds(entryTopic(group));
     const terms: TermRun[] = [{ firstIndex: first - 1, term: await this.#termBefore(group, first) }];
     for (let from = first; from < next; ) {
-      const records = await this.#wal.read(entryTopic(group), from, { maxBytes: loadBytesMax, maxEntries: loadEntriesMax });
+      const records = await this.#wal.read(entryTopic(group), from, { maxBytes: maxLoadBytes, maxEntries: maxLoadEntries });
       for (const { index, payload } of records) {
         const entry = decodeEntry(index, payload);
         const { term } = entry;
@@ -64,7 +64,7 @@ export class WalrusLogStorage implements LogStorage {
   }
 
   async read(group: GroupId, from: number, to: number, maxBytes: number): Promise<readonly Entry[]> {
-    const maxEntries = Math.min(to - from + 1, loadEntriesMax);
+    const maxEntries = Math.min(to - from + 1, maxLoadEntries);
     try {
       const records = await this.#wal.read(entryTopic(group), from, { maxEntries, maxBytes });
       return records.map(({ index, payload }) => decodeEntry(index, payload));
@@ -126,7 +126,7 @@ export class WalrusLogStorage implements LogStorage {
   }
 
   /** A record that takes the place of all before it in its topic. @param keep - how many of those may stay for now. */
-  #supersede(topic: string, record: Uint8Array, keep: number = supersededMax): BatchOperation[] {
+  #supersede(topic: string, record: Uint8Array, keep: number = maxSuperseded): BatchOperation[] {
     const append: BatchOperation = { topic, append: [record] };
     const { first, next } = this.#wal.bounds(topic);
     return next === first || next - first < keep ? [append] : [append, { topic, truncateFront: next }];

@@ -9,17 +9,17 @@ import { interrupted } from "../snapshots/snapshot-error.js";
 export class FrameSource {
   readonly #stream: Stream;
   readonly #reader: FrameReader;
-  readonly #frameBytesMax: number;
+  readonly #maxFrameBytes: number;
   #frames: Uint8Array[] = [];
   #given = 0;
   #failure: { readonly reason: unknown } | null = null;
   #closure: { readonly reason: unknown } | null = null;
   #wake: (() => void) | null = null;
 
-  constructor(stream: Stream, frameBytesMax: number) {
+  constructor(stream: Stream, maxFrameBytes: number) {
     this.#stream = stream;
-    this.#reader = new FrameReader(frameBytesMax);
-    this.#frameBytesMax = frameBytesMax;
+    this.#reader = new FrameReader(maxFrameBytes);
+    this.#maxFrameBytes = maxFrameBytes;
     stream.onReadable = () => this.#wake?.();
   }
 
@@ -53,7 +53,7 @@ export class FrameSource {
 
   #take(chunk: Uint8Array): void {
     const isReadable = this.#reader.push(chunk, (frame) => this.#frames.push(frame));
-    if (!isReadable) this.fail(interrupted(`A frame is longer than ${this.#frameBytesMax} bytes.`));
+    if (!isReadable) this.fail(interrupted(`A frame is longer than ${this.#maxFrameBytes} bytes.`));
   }
 
   #more(): Promise<void> {

@@ -21,16 +21,16 @@ import { interrupted } from "../snapshots/snapshot-error.js";
  */
 export const snapshotProtocol = "octopii/raft-snapshot/1";
 
-/** More than any message, with as many members as there may be, and than {@link dataBytesMax}. */
-export const frameBytesMax: number = 128 * 1024;
+/** More than any message, with as many members as there may be, and than {@link maxDataBytes}. */
+export const maxFrameBytes: number = 128 * 1024;
 /** Data in one frame; with what a stream holds back by itself, this bounds the memory of a transfer. */
-export const dataBytesMax: number = 64 * 1024;
+export const maxDataBytes: number = 64 * 1024;
 
 const kinds = { message: 1, data: 2, end: 3, taken: 4, refused: 5 } as const;
 const endBytes = 1 + 8 + 32;
 
 /** A peer wrote or caused the sentence; it goes into logs and onto terminals. */
-const reasonCharsMax = 512;
+const maxReasonChars = 512;
 
 /** Makes the frames of the sender. */
 export class SnapshotEncoder {
@@ -44,7 +44,7 @@ export class SnapshotEncoder {
     return frame(kinds.message, chunks);
   }
 
-  /** @param data - 1 to {@link dataBytesMax} bytes; referenced, not copied. */
+  /** @param data - 1 to {@link maxDataBytes} bytes; referenced, not copied. */
   data(data: Uint8Array): Uint8Array[] {
     this.#hash.update(data);
     this.#bytes += data.length;
@@ -112,5 +112,5 @@ function frame(kind: number, chunks: readonly Uint8Array[]): Uint8Array[] {
 }
 
 function printable(words: string): string {
-  return words.slice(0, reasonCharsMax).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
+  return words.slice(0, maxReasonChars).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 }

@@ -2,7 +2,7 @@ import type { Stream } from "@octopii/interfaces";
 import type { InstallSnapshot } from "@octopii/raft";
 import { interrupted, SnapshotError } from "../snapshots/snapshot-error.js";
 import { FrameSource } from "./frame-source.js";
-import { dataBytesMax, decodeAnswer, frameBytesMax, SnapshotEncoder } from "./snapshot-frames.js";
+import { decodeAnswer, maxDataBytes, maxFrameBytes, SnapshotEncoder } from "./snapshot-frames.js";
 
 /** One snapshot on its way to a peer. */
 export class SnapshotSender {
@@ -20,7 +20,7 @@ export class SnapshotSender {
   constructor(stream: Stream, peerName: string) {
     this.#stream = stream;
     this.#peerName = peerName;
-    this.#source = new FrameSource(stream, frameBytesMax);
+    this.#source = new FrameSource(stream, maxFrameBytes);
     stream.onClose = ({ error }) => {
       const how = error === null ? "" : ` (${error.by}, code ${error.code})`;
       this.#source.closed(interrupted(`The stream to ${peerName} broke${how} before the answer.`));
@@ -85,8 +85,8 @@ export class SnapshotSender {
   }
 
   async #writeData(encoder: SnapshotEncoder, data: Uint8Array): Promise<void> {
-    for (let at = 0; at < data.length && !this.#isOver; at += dataBytesMax) {
-      await this.#write(encoder.data(data.subarray(at, at + dataBytesMax)));
+    for (let at = 0; at < data.length && !this.#isOver; at += maxDataBytes) {
+      await this.#write(encoder.data(data.subarray(at, at + maxDataBytes)));
     }
   }
 

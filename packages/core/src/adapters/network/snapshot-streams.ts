@@ -2,7 +2,7 @@ import type { Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
 import type { InstallSnapshot } from "@octopii/raft";
 import { interrupted } from "../snapshots/snapshot-error.js";
 import { FrameSource } from "./frame-source.js";
-import { encodeAnswer, frameBytesMax, SnapshotDecoder, snapshotProtocol } from "./snapshot-frames.js";
+import { encodeAnswer, maxFrameBytes, SnapshotDecoder, snapshotProtocol } from "./snapshot-frames.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 export { snapshotProtocol };
@@ -10,11 +10,11 @@ export { snapshotProtocol };
 /** Limits of {@link SnapshotStreams}. */
 export interface SnapshotStreamLimits {
   /** Snapshots that come in from one peer at once; others are refused. */
-  readonly receivingPerPeerMax: number;
+  readonly maxReceivingPerPeer: number;
 }
 
 /** One: a leader sends a follower of its group one at a time, and so do we. */
-export const snapshotStreamDefaults: SnapshotStreamLimits = { receivingPerPeerMax: 1 };
+export const snapshotStreamDefaults: SnapshotStreamLimits = { maxReceivingPerPeer: 1 };
 
 /** Takes a snapshot: {@link PeerReceiver.receiveSnapshot} of its group. */
 export type ReceiveSnapshot = (from: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
@@ -67,7 +67,7 @@ export class SnapshotStreams {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return this.#answer(stream, name, "only a member may send one.");
     const receiving = this.#receiving.get(nodeId) ?? 0;
-    if (receiving >= this.#limits.receivingPerPeerMax) return this.#answer(stream, name, "another one from the same node is on its way.");
+    if (receiving >= this.#limits.maxReceivingPerPeer) return this.#answer(stream, name, "another one from the same node is on its way.");
     this.#receiving.set(nodeId, receiving + 1);
     void this.#receive(stream, nodeId, name, receive).then((refusal) => {
       this.#forget(nodeId);
@@ -77,7 +77,7 @@ export class SnapshotStreams {
 
   /** @returns why the snapshot is refused; null if it was taken. Never rejects. */
   async #receive(stream: Stream, from: NodeId, peer: string, receive: ReceiveSnapshot): Promise<string | null> {
-    const source = new FrameSource(stream, frameBytesMax);
+    const source = new FrameSource(stream, maxFrameBytes);
     stream.onClose = () => source.closed(interrupted("The stream broke before the snapshot's end."));
     try {
       const decoder = new SnapshotDecoder();

@@ -22,9 +22,9 @@ const notAMember = 2;
 /** Limits of a {@link TransportPeerNetwork}. */
 export interface PeerNetworkLimits {
   /** The longest frame that is accepted; a longer one resets the stream. */
-  readonly frameBytesMax: number;
+  readonly maxFrameBytes: number;
   /** Bytes that wait for a slow peer; what comes beyond is lost, as Raft allows. */
-  readonly queuedBytesMax: number;
+  readonly maxQueuedBytes: number;
 }
 
 /** The two streams to a peer; they live and die together. */
@@ -35,13 +35,13 @@ class PeerStreams {
   readonly #streams: readonly [Stream, Stream];
 
   /** @param onOver - called when either stream has ended, whoever ended it. */
-  constructor(connection: Connection, queuedBytesMax: number, onOver: (streams: PeerStreams) => void) {
+  constructor(connection: Connection, maxQueuedBytes: number, onOver: (streams: PeerStreams) => void) {
     this.connection = connection;
     const open = (): Stream => connection.openStream(raftProtocol, { unidirectional: true });
     this.#streams = [open(), open()];
     for (const stream of this.#streams) stream.onClose = () => onOver(this);
-    this.control = new FrameWriter(this.#streams[0], queuedBytesMax);
-    this.entries = new FrameWriter(this.#streams[1], queuedBytesMax);
+    this.control = new FrameWriter(this.#streams[0], maxQueuedBytes);
+    this.entries = new FrameWriter(this.#streams[1], maxQueuedBytes);
   }
 
   /** Gives both up, so that a fresh pair can take their place. */
@@ -120,7 +120,7 @@ export class TransportPeerNetwork implements PeerNetwork {
   accept(stream: Stream, connection: Connection): void {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return stream.stop(notAMember);
-    const reader = new FrameReader(this.#limits.frameBytesMax);
+    const reader = new FrameReader(this.#limits.maxFrameBytes);
     const refuse = (why: string): void => {
       this.#logger.warn({ peer: name, why }, "A peer sent Raft messages that make no sense; its stream was stopped.");
       stream.onReadable = null;
@@ -135,7 +135,7 @@ export class TransportPeerNetwork implements PeerNetwork {
           if (typeof messages === "string") refuse(messages);
           else this.#deliver(nodeId, messages);
         });
-        if (!readable) refuse(`A frame is longer than ${this.#limits.frameBytesMax} bytes.`);
+        if (!readable) refuse(`A frame is longer than ${this.#limits.maxFrameBytes} bytes.`);
       }
       if (stream.ended) stream.end();
     };
@@ -155,7 +155,7 @@ export class TransportPeerNetwork implements PeerNetwork {
     const known = this.#streams.get(to);
     if (known?.connection === connection) return known;
     this.#forget(to);
-    const streams = new PeerStreams(connection, this.#limits.queuedBytesMax, (over) => {
+    const streams = new PeerStreams(connection, this.#limits.maxQueuedBytes, (over) => {
       if (this.#streams.get(to) !== over) return;
       // What it still carried is probably lost.
       this.#forget(to);
@@ -177,7 +177,7 @@ export class TransportPeerNetwork implements PeerNetwork {
     let delivered = true;
     for (const message of messages) {
       const size = sizeOf(message);
-      if (batch.length > 0 && bytes + size > this.#limits.frameBytesMax) {
+      if (batch.length > 0 && bytes + size > this.#limits.maxFrameBytes) {
         delivered = writer.write(framed(encodeMessages(batch))) && delivered;
         batch = [];
         bytes = 0;

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { configurationMembersMax, decodeConfiguration, encodeConfiguration, type GroupId, type SnapshotMetadata } from "@octopii/raft";
+import { decodeConfiguration, encodeConfiguration, type GroupId, maxConfigurationMembers, type SnapshotMetadata } from "@octopii/raft";
 import { damaged, unknownVersion } from "./snapshot-error.js";
 
 /**
@@ -36,7 +36,7 @@ import { damaged, unknownVersion } from "./snapshot-error.js";
 const snapshotFormatVersion = 1;
 
 /** The data of a full chunk. Bounds the memory of whoever writes or reads. */
-export const chunkBytesMax: number = 256 * 1024;
+export const maxChunkBytes: number = 256 * 1024;
 export const checksumBytes = 32;
 export const chunkLengthBytes = 4;
 /** What a chunk takes besides its data. */
@@ -49,8 +49,8 @@ const configurationLengthOffset = 12;
 const idsOffset = 16;
 const configurationOffset = 40;
 /** Four lists of ids at most, and what surrounds them. */
-const configurationBytesMax = 64 + 4 * 8 * configurationMembersMax;
-export const headerBytesMax: number = configurationOffset + configurationBytesMax + checksumBytes;
+const maxConfigurationBytes = 64 + 4 * 8 * maxConfigurationMembers;
+export const maxHeaderBytes: number = configurationOffset + maxConfigurationBytes + checksumBytes;
 
 /** What a header says. */
 export interface SnapshotHeader {
@@ -95,7 +95,7 @@ export function encodeHeader(group: GroupId, { index, term, configuration }: Sna
 }
 
 /**
- * Reads a header back from the first bytes of a file, at least {@link headerBytesMax} of them if there are as many.
+ * Reads a header back from the first bytes of a file, at least {@link maxHeaderBytes} of them if there are as many.
  * @throws {SnapshotError} `DAMAGED`, `VERSION_UNKNOWN`.
  */
 export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
@@ -106,7 +106,7 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   if (version !== snapshotFormatVersion) throw unknownVersion(path, version, snapshotFormatVersion);
   const configurationLength = view.getUint32(configurationLengthOffset, true);
   const end = configurationOffset + configurationLength;
-  if (configurationLength > configurationBytesMax) throw damaged(path, configurationLengthOffset, "its header is impossibly long");
+  if (configurationLength > maxConfigurationBytes) throw damaged(path, configurationLengthOffset, "its header is impossibly long");
   if (bytes.length < end + checksumBytes) throw damaged(path, bytes.length, "it ends within its header");
   const checksum = bytes.slice(end, end + checksumBytes);
   if (!isSame(checksum, checksumOf(bytes.subarray(0, end)))) throw damaged(path, 0, "its header's checksum does not fit");

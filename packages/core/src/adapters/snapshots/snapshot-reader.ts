@@ -4,14 +4,14 @@ import { damaged } from "./snapshot-error.js";
 import {
   checksumBytes,
   checksumOf,
-  chunkBytesMax,
   chunkLengthBytes,
   chunkOverheadBytes,
   decodeFooter,
   decodeHeader,
   footerBytes,
-  headerBytesMax,
   isSame,
+  maxChunkBytes,
+  maxHeaderBytes,
   type SnapshotHeader,
 } from "./snapshot-format.js";
 import { formatSnapshotName, type SnapshotName } from "./snapshot-name.js";
@@ -46,7 +46,7 @@ export async function* readSnapshotChunks(file: File, path: string, name: Snapsh
   let chunks = 0;
   let bytes = 0;
   for (;;) {
-    const block = new Uint8Array(chunkBytesMax + chunkOverheadBytes);
+    const block = new Uint8Array(maxChunkBytes + chunkOverheadBytes);
     const found = block.subarray(0, await file.read(block, position));
     if (found.length < chunkLengthBytes) throw damaged(path, position + found.length, "it ends too early");
     const length = new DataView(block.buffer).getUint32(0, true);
@@ -56,7 +56,7 @@ export async function* readSnapshotChunks(file: File, path: string, name: Snapsh
       throw damaged(path, position, "its footer does not fit what is before it");
     }
     const end = chunkLengthBytes + length;
-    if (length > chunkBytesMax) throw damaged(path, position, `a chunk claims to have ${length} bytes`);
+    if (length > maxChunkBytes) throw damaged(path, position, `a chunk claims to have ${length} bytes`);
     if (found.length < end + checksumBytes) throw damaged(path, position + found.length, "it ends too early");
     const expected = checksumOf(checksum, found.subarray(0, end));
     if (!isSame(found.subarray(end, end + checksumBytes), expected)) throw damaged(path, position, "the checksum of a chunk does not fit");
@@ -69,7 +69,7 @@ export async function* readSnapshotChunks(file: File, path: string, name: Snapsh
 }
 
 async function readHeader(file: File, path: string, name: SnapshotName): Promise<SnapshotHeader> {
-  const bytes = new Uint8Array(headerBytesMax);
+  const bytes = new Uint8Array(maxHeaderBytes);
   const header = decodeHeader(bytes.subarray(0, await file.read(bytes, 0)), path);
   const { index, term } = header.metadata;
   if (header.group === name.group && index === name.index && term === name.term) return header;

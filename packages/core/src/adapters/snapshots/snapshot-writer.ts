@@ -4,15 +4,15 @@ import type { SnapshotDirectory, TemporaryFile } from "./snapshot-directory.js";
 import {
   checksumBytes,
   checksumOf,
-  chunkBytesMax,
   chunkLengthBytes,
   chunkOverheadBytes,
   encodeFooter,
   encodeHeader,
+  maxChunkBytes,
 } from "./snapshot-format.js";
 
 /** So much is written before it is flushed: neither our last flush nor the log's, on the same disk, waits for gigabytes of ours. */
-const unsyncedBytesMax = 8 * 1024 * 1024;
+const maxUnsyncedBytes = 8 * 1024 * 1024;
 
 /** Begins a snapshot in a file of its own. @throws RangeError if the configuration is unsound; whatever the file system throws. */
 export async function createSnapshotWriter(
@@ -74,12 +74,12 @@ class FileSnapshotWriter implements SnapshotWriter {
   write(chunk: Uint8Array): Promise<void> {
     return this.#next(async () => {
       for (let taken = 0; taken < chunk.length; ) {
-        const part = chunk.subarray(taken, taken + chunkBytesMax - this.#filled);
+        const part = chunk.subarray(taken, taken + maxChunkBytes - this.#filled);
         this.#reserve(this.#filled + part.length);
         this.#block.set(part, chunkLengthBytes + this.#filled);
         this.#filled += part.length;
         taken += part.length;
-        if (this.#filled === chunkBytesMax) await this.#appendChunk();
+        if (this.#filled === maxChunkBytes) await this.#appendChunk();
       }
     });
   }
@@ -123,7 +123,7 @@ class FileSnapshotWriter implements SnapshotWriter {
 
   #reserve(dataBytes: number): void {
     if (dataBytes + chunkOverheadBytes <= this.#block.length) return;
-    const grown = new Uint8Array(Math.min(chunkBytesMax, 4 * dataBytes) + chunkOverheadBytes);
+    const grown = new Uint8Array(Math.min(maxChunkBytes, 4 * dataBytes) + chunkOverheadBytes);
     grown.set(this.#block);
     this.#block = grown;
   }
@@ -143,7 +143,7 @@ class FileSnapshotWriter implements SnapshotWriter {
     await this.#file.write([bytes], this.#position);
     this.#position += bytes.length;
     this.#unsynced += bytes.length;
-    if (this.#unsynced < unsyncedBytesMax) return;
+    if (this.#unsynced < maxUnsyncedBytes) return;
     await this.#file.sync();
     this.#unsynced = 0;
   }

@@ -3,7 +3,7 @@ import { membersOf } from "../../configuration/index.js";
 import type { ChangeResult, ProposalResult, RaftInput, ReadReady } from "../../core/input-output.js";
 import type { RaftError } from "../../errors.js";
 import type { ForwardProposals, ForwardProposalsResponse, ForwardRefusal, Message } from "../../messages.js";
-import { forwardedCommandsMax } from "../../messages.js";
+import { maxForwardedCommands } from "../../messages.js";
 import type { RaftCoreConfig } from "../../options.js";
 import type { DropReason, TraceEvent } from "../../trace.js";
 import { type Entry, entryWireBytes, type GroupId, type Index, type Term } from "../../types.js";
@@ -52,9 +52,9 @@ export class Callers<Result> {
   readonly #shares: FairShares;
   readonly #mayForward: boolean;
   /** Of commands on their way to the leader: more would only overflow the network's queue, and be lost there, nobody knows how far. */
-  readonly #unansweredBytesMax: number;
+  readonly #maxUnansweredBytes: number;
   /** Of commands in one message to the leader; a larger one goes alone. */
-  readonly #forwardBytesMax: number;
+  readonly #maxForwardBytes: number;
   readonly #host: CallersHost;
   /** Everybody who has been a member since this process began. */
   readonly #everMembers: Set<NodeId>;
@@ -66,13 +66,13 @@ export class Callers<Result> {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
     this.#host = host;
     this.#everMembers = new Set(host.firstMembers);
-    this.#forwardBytesMax = config.appendBytesMax;
+    this.#maxForwardBytes = config.maxAppendBytes;
     this.#mayForward = config.forwardProposals;
-    this.#unansweredBytesMax = config.inflightBytesMax;
+    this.#maxUnansweredBytes = config.maxInflightBytes;
     this.reads = new Reads(electionTimeoutMs, processId * idsPerProcess);
     this.forwarding = new Forwarding(this.proposals, electionTimeoutMs, processId * idsPerProcess);
-    this.#shares = new FairShares(config.uncommittedBytesMax, config.electionTicks);
-    this.#forwarded = new ForwardedBatches(config.queuedProposalsMax, config.uncommittedBytesMax, config.entryBytesMax, this.#shares);
+    this.#shares = new FairShares(config.maxUncommittedBytes, config.electionTicks);
+    this.#forwarded = new ForwardedBatches(config.maxQueuedProposals, config.maxUncommittedBytes, config.maxEntryBytes, this.#shares);
     // What a learner has applied is heard with the next heartbeat.
     this.catchUp = new CatchUp(electionTimeoutMs + config.heartbeatTicks * config.tickMs, config.catchUpRounds);
     this.transfers = new Transfers(electionTimeoutMs);
@@ -111,13 +111,13 @@ export class Callers<Result> {
 
   /** What finds no room stays queued until there are answers. */
   #forward(leaderId: NodeId): void {
-    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#unansweredBytesMax) return;
+    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxUnansweredBytes) return;
     const { commands, waiters } = this.proposals.takeQueued();
     for (let from = 0; from < commands.length; ) {
-      if (this.forwarding.bytes >= this.#unansweredBytesMax || from === forwardedCommandsMax) {
+      if (this.forwarding.bytes >= this.#maxUnansweredBytes || from === maxForwardedCommands) {
         return this.proposals.putBack(commands.slice(from), waiters.slice(from));
       }
-      const to = Math.min(endOfBatch(commands, from, this.#forwardBytesMax), forwardedCommandsMax);
+      const to = Math.min(endOfBatch(commands, from, this.#maxForwardBytes), maxForwardedCommands);
       this.#send(leaderId, { commands: commands.slice(from, to), waiters: waiters.slice(from, to) });
       from = to;
     }
@@ -264,13 +264,13 @@ export class Callers<Result> {
   };
 }
 
-/** Where a batch from `from` on ends that is no larger than `bytesMax`, or holds one command. */
-function endOfBatch(commands: readonly Uint8Array[], from: number, bytesMax: number): number {
+/** Where a batch from `from` on ends that is no larger than `maxBytes`, or holds one command. */
+function endOfBatch(commands: readonly Uint8Array[], from: number, maxBytes: number): number {
   let bytes = 0;
   let end = from;
   for (; end < commands.length; end++) {
     bytes += (commands[end] as Uint8Array).length + entryWireBytes;
-    if (bytes > bytesMax && end > from) break;
+    if (bytes > maxBytes && end > from) break;
   }
   return end;
 }

@@ -38,13 +38,13 @@ interface Learner {
  * Source: thesis §4.2.1.
  */
 export class CatchUp {
-  readonly #roundMsMax: number;
-  readonly #roundsMax: number;
+  readonly #maxRoundMs: number;
+  readonly #maxRounds: number;
   #learners: Learner[] = [];
 
-  constructor(roundMsMax: number, roundsMax: number) {
-    this.#roundMsMax = roundMsMax;
-    this.#roundsMax = roundsMax;
+  constructor(maxRoundMs: number, maxRounds: number) {
+    this.#maxRoundMs = maxRoundMs;
+    this.#maxRounds = maxRounds;
   }
 
   get count(): number {
@@ -94,18 +94,18 @@ export class CatchUp {
     const own = progress.find((peer) => peer.id === id);
     if (own === undefined) return waiter.reject(catchUpFailed(`Node ${id} is no member any more.`));
     this.#observe(learner, own, now);
-    if (learner.failedSnapshots >= this.#roundsMax) {
+    if (learner.failedSnapshots >= this.#maxRounds) {
       const what = `No snapshot could be delivered to node ${id} in ${learner.failedSnapshots} attempts; it stays a learner.`;
       return waiter.reject(catchUpFailed(`${what} The warnings in the log say why; call again when that is mended.`));
     }
-    if (learner.spentSnapshots > this.#roundsMax) {
+    if (learner.spentSnapshots > this.#maxRounds) {
       const what = `Node ${id} was sent ${learner.spentSnapshots} snapshots, and could go on from none; it stays a learner.`;
-      return waiter.reject(catchUpFailed(`${what} Raise catchUpBytesMax, or call again when there is less load.`));
+      return waiter.reject(catchUpFailed(`${what} Raise maxCatchUpBytes, or call again when there is less load.`));
     }
     learner.applyTarget ??= appliedIndex;
     if (!hasEndedRound(learner, own, learner.applyTarget)) return;
-    if (now - learner.roundStartedAt <= this.#roundMsMax) return waiter.resolve();
-    if (learner.round >= this.#roundsMax) {
+    if (now - learner.roundStartedAt <= this.#maxRoundMs) return waiter.resolve();
+    if (learner.round >= this.#maxRounds) {
       const what = `Node ${id} did not catch up with the leader in ${learner.round} rounds; it stays a learner.`;
       return waiter.reject(catchUpFailed(`${what} Try again when there is less load, or see to its disk, network and state machine.`));
     }
@@ -124,7 +124,7 @@ export class CatchUp {
     const { best } = learner;
     if (appliedIndex < learner.appliedIndex || steps < learner.workSteps) best.relapses++;
     // One that crashes at the same place again and again works all the time, and gets nowhere.
-    const before = best.relapses < this.#roundsMax ? learner : best;
+    const before = best.relapses < this.#maxRounds ? learner : best;
     const hasWorked = appliedIndex > before.appliedIndex || steps > before.workSteps;
     best.appliedIndex = Math.max(best.appliedIndex, appliedIndex);
     best.workSteps = Math.max(best.workSteps, steps);

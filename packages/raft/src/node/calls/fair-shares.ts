@@ -17,13 +17,13 @@ interface Share {
 }
 
 /**
- * Divides `uncommittedBytesMax` among the members that propose, while it is not enough for all. Otherwise the leader's own callers would take
+ * Divides `maxUncommittedBytes` among the members that propose, while it is not enough for all. Otherwise the leader's own callers would take
  * all of it: they are the first to hear when there is room again. While nobody is refused, nothing is counted.
  *
  * Those that want more than they get have equal parts of what the others leave: max-min fairness.
  */
 export class FairShares {
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #memoryTicks: number;
   readonly #shares = new Map<NodeId, Share>();
   /** For so long the room counts as scarce. */
@@ -31,8 +31,8 @@ export class FairShares {
   #ticks = 0;
 
   /** @param memoryTicks - for how long a refusal is remembered. */
-  constructor(bytesMax: number, memoryTicks: number) {
-    this.#bytesMax = bytesMax;
+  constructor(maxBytes: number, memoryTicks: number) {
+    this.#maxBytes = maxBytes;
     this.#memoryTicks = memoryTicks;
   }
 
@@ -41,10 +41,10 @@ export class FairShares {
     if (this.#scarceTicks === 0 || commands.length === 0) return commands;
     const share = this.#shares.get(member) ?? { batches: [], bytes: 0, wantsUntil: 0 };
     this.#shares.set(member, share);
-    const bytesMax = this.#limitOf(share);
+    const maxBytes = this.#limitOf(share);
     let count = 0;
     for (const { length } of commands) {
-      if (share.bytes > 0 && share.bytes + length + entryMemoryBytes > bytesMax) return commands.slice(0, count);
+      if (share.bytes > 0 && share.bytes + length + entryMemoryBytes > maxBytes) return commands.slice(0, count);
       share.bytes += length + entryMemoryBytes;
       count++;
     }
@@ -52,7 +52,7 @@ export class FairShares {
   }
 
   #limitOf(share: Share): number {
-    let room = this.#bytesMax * divided;
+    let room = this.#maxBytes * divided;
     let parts = 1;
     for (const other of this.#shares.values()) {
       if (other === share) continue;

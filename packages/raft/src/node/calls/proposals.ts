@@ -15,7 +15,7 @@ const refusals: Record<ForwardRefusal, { code: RaftErrorCode; message: string }>
   tooManyUncommittedBytes: { code: "OCTOPII_RAFT_BUSY", message: "Too many bytes wait for their commit; propose again later." },
   entryTooLarge: {
     code: "OCTOPII_RAFT_ENTRY_TOO_LARGE",
-    message: "The command is larger than entryBytesMax; split it or raise the limit.",
+    message: "The command is larger than maxEntryBytes; split it or raise the limit.",
   },
   busy: { code: "OCTOPII_RAFT_BUSY", message: "Too many proposals wait at the leader; propose again later." },
 };

@@ -25,9 +25,9 @@ interface WaitingBatch extends Pick<ForwardProposals, "from" | "requestId" | "co
 
 /** Commands that other members forwarded to this node, until the core has judged them together with our own. */
 export class ForwardedBatches {
-  readonly #commandsMax: number;
-  readonly #bytesMax: number;
-  readonly #entryBytesMax: number;
+  readonly #maxCommands: number;
+  readonly #maxBytes: number;
+  readonly #maxEntryBytes: number;
   readonly #shares: FairShares;
   readonly #taken = new TakenRequests();
   #batches: WaitingBatch[] = [];
@@ -38,11 +38,11 @@ export class ForwardedBatches {
   #own: readonly Uint8Array[] = nothing;
   #ownCount = 0;
 
-  constructor(commandsMax: number, bytesMax: number, entryBytesMax: number, shares: FairShares) {
+  constructor(maxCommands: number, maxBytes: number, maxEntryBytes: number, shares: FairShares) {
     this.#shares = shares;
-    this.#commandsMax = commandsMax;
-    this.#bytesMax = bytesMax;
-    this.#entryBytesMax = entryBytesMax;
+    this.#maxCommands = maxCommands;
+    this.#maxBytes = maxBytes;
+    this.#maxEntryBytes = maxEntryBytes;
   }
 
   /** How many commands wait. */
@@ -60,12 +60,12 @@ export class ForwardedBatches {
    * too. @returns why nothing of it was taken; null if something was.
    */
   add({ from, requestId, commands: all }: ForwardProposals): ForwardRefusal | null {
-    const tooLarge = all.findIndex(({ length }) => length > this.#entryBytesMax);
+    const tooLarge = all.findIndex(({ length }) => length > this.#maxEntryBytes);
     if (tooLarge === 0) return "entryTooLarge";
     const commands = tooLarge < 0 ? all : all.slice(0, tooLarge);
     let bytes = 0;
     for (const command of commands) bytes += command.length;
-    const isTooMuch = this.#count + commands.length > this.#commandsMax || this.#bytes + bytes > this.#bytesMax;
+    const isTooMuch = this.#count + commands.length > this.#maxCommands || this.#bytes + bytes > this.#maxBytes;
     if (isTooMuch && this.#count > 0) return "busy";
     this.#batches.push({ from, requestId, commands, isCut: tooLarge > 0 });
     this.#count += commands.length;

@@ -1,7 +1,7 @@
 import type { Clock, NodeId, Random } from "@octopii/interfaces";
 
 /** Processes of one node whose requests are remembered; a message of an earlier one has long been lost. */
-const processesMax = 8;
+const maxProcesses = 8;
 /**
  * The distance between the places of 2^52 at which two processes may begin to count. Numbers that are closer are of the same process, which
  * never leaves out so many.
@@ -9,7 +9,7 @@ const processesMax = 8;
 export const idsPerProcess: number = 2 ** 20;
 
 /** So many numbers that were passed over are remembered for each process: the network may bring their requests yet. */
-const missingMax = 1_024;
+const maxMissing = 1_024;
 
 /** Differs from process to process of one node, even where randomness comes from a seed and begins anew with each. */
 export function newProcessId({ clock, random }: { readonly clock: Clock; readonly random: Random }): number {
@@ -38,7 +38,7 @@ export class TakenRequests {
     const process: SeenProcess = { first, highest: first - 1, missing: new Set() };
     isNew(process, requestId);
     processes.push(process);
-    if (processes.length > processesMax) processes.shift();
+    if (processes.length > maxProcesses) processes.shift();
     this.#seen.set(peer, processes);
     return false;
   }
@@ -47,9 +47,9 @@ export class TakenRequests {
 function isNew(process: SeenProcess, requestId: number): boolean {
   const { highest, missing } = process;
   if (requestId <= highest) return missing.delete(requestId);
-  for (let skipped = Math.max(highest + 1, requestId - missingMax); skipped < requestId; skipped++) missing.add(skipped);
+  for (let skipped = Math.max(highest + 1, requestId - maxMissing); skipped < requestId; skipped++) missing.add(skipped);
   for (const oldest of missing) {
-    if (missing.size <= missingMax) break;
+    if (missing.size <= maxMissing) break;
     missing.delete(oldest);
   }
   process.highest = requestId;

@@ -5,7 +5,7 @@ import type { Waiter } from "./waiter.js";
 const compactAt = 1024;
 
 /** How many slots there may be: more than a leader's uncommitted entries. Who waits for an entry further off is kept apart. */
-const slotsMax = 1 << 20;
+const maxSlots = 1 << 20;
 
 /** Who waits for which entry to be applied: an array by index, since a leader's entries come and go in order. */
 export class WaitingEntries<Value> {
@@ -31,7 +31,7 @@ export class WaitingEntries<Value> {
     const far = this.#takeFar(index);
     if (this.#count === 0) this.#clear(index);
     if (index < this.#firstIndex) this.#makeRoomBefore(index);
-    if (index < this.#firstIndex || index - this.#firstIndex >= slotsMax) {
+    if (index < this.#firstIndex || index - this.#firstIndex >= maxSlots) {
       this.#far.set(index, waiter);
       return far;
     }
@@ -125,7 +125,7 @@ export class WaitingEntries<Value> {
   /** Another leader cut the log below what we had placed. */
   #makeRoomBefore(index: Index): void {
     const room = this.#firstIndex - index;
-    if (room + this.#slots.length - this.#head > slotsMax) return;
+    if (room + this.#slots.length - this.#head > maxSlots) return;
     this.#slots = [...new Array<undefined>(room).fill(undefined), ...this.#slots.slice(this.#head)];
     this.#head = 0;
     this.#firstIndex = index;

@@ -15,12 +15,12 @@ interface Held {
 /**
  * The log behind the snapshots that are being sent: a follower that has received one goes on from there. Compacted meanwhile, the log would
  * have it need the next snapshot, and so on for as long as there is load. Kept until the follower has caught up or stands still, and no more
- * than `bytesMax` of it, so that nobody who is dead or too slow can fill the disk.
+ * than `maxBytes` of it, so that nobody who is dead or too slow can fill the disk.
  */
 export class RetainedLog {
   readonly #clock: Clock;
   readonly #logger: Logger | undefined;
-  readonly #bytesMax: number;
+  readonly #maxBytes: number;
   readonly #stallMs: number;
   readonly #held = new Map<NodeId, Held>();
   /** Of all that was applied here. */
@@ -29,10 +29,10 @@ export class RetainedLog {
   #marks: { readonly index: Index; readonly bytes: number }[];
 
   /** @param snapshotIndex - of the newest snapshot; 0 for none. */
-  constructor(clock: Clock, logger: Logger | undefined, limits: { bytesMax: number; stallMs: number }, snapshotIndex: Index) {
+  constructor(clock: Clock, logger: Logger | undefined, limits: { maxBytes: number; stallMs: number }, snapshotIndex: Index) {
     this.#clock = clock;
     this.#logger = logger;
-    this.#bytesMax = limits.bytesMax;
+    this.#maxBytes = limits.maxBytes;
     this.#stallMs = limits.stallMs;
     this.#marks = [{ index: snapshotIndex, bytes: 0 }];
   }
@@ -120,10 +120,10 @@ export class RetainedLog {
   #isTooMuch(peer: NodeId, { index }: Held, wanted: Index): boolean {
     if (index >= wanted) return false;
     const bytes = this.#bytesBehind(index);
-    if (bytes <= this.#bytesMax) return false;
+    if (bytes <= this.#maxBytes) return false;
     this.#logger?.warn(
-      { peer, bytes, catchUpBytesMax: this.#bytesMax },
-      "The log is no longer kept for a follower that is too slow; raise catchUpBytesMax, or see to its disk and network.",
+      { peer, bytes, maxCatchUpBytes: this.#maxBytes },
+      "The log is no longer kept for a follower that is too slow; raise maxCatchUpBytes, or see to its disk and network.",
     );
     return true;
   }

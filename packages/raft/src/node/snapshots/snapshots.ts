@@ -50,7 +50,7 @@ export class Snapshots {
 
   /** @param lastIndex - of the newest snapshot; 0 for none. */
   constructor(ports: SnapshotPorts, config: RaftNodeConfig, lastIndex: Index, events: SnapshotEvents) {
-    const limits = { bytesMax: config.catchUpBytesMax, stallMs: config.snapshotStallMs };
+    const limits = { maxBytes: config.maxCatchUpBytes, stallMs: config.snapshotStallMs };
     this.#work = new SnapshotWork(ports, config);
     this.receptions = new SnapshotReceptions(this.#work);
     this.#lastIndex = lastIndex;

@@ -11,14 +11,14 @@ export function sameCell(a: Cell<Scalar>, b: Cell<Scalar>): boolean {
 }
 
 /** How many characters of a string are hashed, from its end: appends differ there. */
-const HASHED_CHARACTERS = 128;
+const hashedCharacters = 128;
 
 export function hashCell(cell: Cell<Scalar>): number {
   const { value } = cell;
   if (typeof value === "number") return Number.isInteger(value) ? value >>> 0 : 0x2545f491;
   if (typeof value !== "string") return value === null ? 0x1b873593 : value ? 1 : 0;
   let hash = value.length;
-  for (let at = Math.max(0, value.length - HASHED_CHARACTERS); at < value.length; at += 1) {
+  for (let at = Math.max(0, value.length - hashedCharacters); at < value.length; at += 1) {
     hash = Math.imul(hash, 31) + value.charCodeAt(at);
   }
   return hash >>> 0;

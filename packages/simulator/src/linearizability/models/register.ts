@@ -1,7 +1,7 @@
 import type { JepsenCodec } from "../jepsen.js";
 import type { Model, Operation } from "../model.js";
 import { type Cell, hashCell, mismatch, type Scalar, sameCell, show } from "./cell.js";
-import { shareInputs, UNSEEN } from "./simplify.js";
+import { shareInputs, unseen } from "./simplify.js";
 
 /** A call on a register. */
 export type RegisterInput =
@@ -64,7 +64,7 @@ function simplify(history: readonly Operation<RegisterInput, RegisterOutput>[]):
   }
   return shareInputs(history, (input) => {
     if (input.kind === "read") return undefined;
-    if (input.kind === "write") return seen.has(input.value) ? identity(input.value) : UNSEEN;
+    if (input.kind === "write") return seen.has(input.value) ? identity(input.value) : unseen;
     return `${identity(input.expected)} ${identity(input.value)}`;
   });
 }

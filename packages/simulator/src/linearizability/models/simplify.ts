@@ -20,4 +20,4 @@ export function shareInputs<Input, Output>(
 }
 
 /** The kind of all writes whose value no read showed and no compare-and-set expects: one such value is as good as another. */
-export const UNSEEN = "unseen";
+export const unseen = "unseen";

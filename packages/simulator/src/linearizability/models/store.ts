@@ -1,7 +1,7 @@
 import type { JepsenCodec, JepsenValue } from "../jepsen.js";
 import { type Model, type Operation, partitionBy } from "../model.js";
 import { type Cell, hashCell, mismatch, sameCell, show } from "./cell.js";
-import { shareInputs, UNSEEN } from "./simplify.js";
+import { shareInputs, unseen } from "./simplify.js";
 
 /** A call on a key-value store of strings. `null` stands for "no such key", as expected value and as new value. */
 export type StoreInput =
@@ -20,7 +20,7 @@ export type StoreOutput =
 
 const NAME = "store";
 /** No value of a key, in an export. */
-const MISSING = false;
+const missing = false;
 
 /** Keys with get, put, delete and compare-and-set: the store that Octopii's own clusters run. Partitioned by key. */
 export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput> {
@@ -47,7 +47,7 @@ export const storeJepsen: JepsenCodec<StoreInput, StoreOutput> = {
   invoke: (input) => ({ f: jepsenNames[input.kind], value: [input.key, argument(input)] }),
   complete: (input, output) => ({
     type: output.kind === "compare-and-set" && !output.swapped ? "fail" : "ok",
-    value: [input.key, output.kind === "get" ? (output.value ?? MISSING) : argument(input)],
+    value: [input.key, output.kind === "get" ? (output.value ?? missing) : argument(input)],
   }),
 };
 
@@ -55,8 +55,8 @@ const jepsenNames = { get: "read", put: "write", delete: "write", "compare-and-s
 
 function argument(input: StoreInput): JepsenValue {
   if (input.kind === "get") return null;
-  if (input.kind === "delete") return MISSING;
-  return input.kind === "put" ? input.value : [input.expected ?? MISSING, input.value ?? MISSING];
+  if (input.kind === "delete") return missing;
+  return input.kind === "put" ? input.value : [input.expected ?? missing, input.value ?? missing];
 }
 
 function step(state: Cell<string | null>, input: StoreInput, output: StoreOutput | undefined): Cell<string | null> | null {
@@ -87,7 +87,7 @@ function simplify(history: readonly Operation<StoreInput, StoreOutput>[]): reado
   }
   return shareInputs(history, (input) => {
     if (input.kind === "get") return undefined;
-    return input.kind === "put" && !seen.has(input.value) ? UNSEEN : JSON.stringify(argument(input));
+    return input.kind === "put" && !seen.has(input.value) ? unseen : JSON.stringify(argument(input));
   });
 }
 

@@ -27,9 +27,9 @@ export interface UdpProxy {
 }
 
 /** Addresses that may send through one proxy: tests have few. Others are not heard. */
-const clientsMax = 64;
+const maxClients = 64;
 /** Datagrams on their way at one time; more are lost, as in a router. */
-const underWayMax = 10_000;
+const maxInProgress = 10_000;
 
 /** Opens a proxy on loopback. Each client gets a socket of its own toward the target, as behind a NAT. */
 export async function openUdpProxy(options: UdpProxyOptions): Promise<UdpProxy> {
@@ -106,7 +106,7 @@ class RunningProxy implements UdpProxy {
     const key = `${client.host}:${client.port}`;
     let upstream = this.#clients.get(key);
     if (upstream === undefined) {
-      if (this.#clients.size >= clientsMax) return;
+      if (this.#clients.size >= maxClients) return;
       upstream = this.#openUpstream(client);
       this.#clients.set(key, upstream);
     }
@@ -124,7 +124,7 @@ class RunningProxy implements UdpProxy {
     this.#stats.received += 1;
     // Drawn in any case: a partition does not shift what happens after it.
     const arrivals = fateOf(datagram.length, this.#faults, this.#random[direction]);
-    if (this.#cut[direction] || arrivals.length === 0 || this.#timers.size >= underWayMax) {
+    if (this.#cut[direction] || arrivals.length === 0 || this.#timers.size >= maxInProgress) {
       this.#stats.lost += 1;
       return;
     }
