@@ -52,14 +52,20 @@ function rulesOf(name) {
       comment: `packages/${name} may import ${npm.length === 0 ? "nothing" : npm.join(", ")} from the registry`,
       severity: "error",
       from,
-      to: { path: "node_modules/", ...(npm.length > 0 && { pathNot: `node_modules/${either(npm)}/` }) },
+      to: {
+        path: "node_modules/",
+        ...(npm.length > 0 && { pathNot: `node_modules/${either(npm)}/` }),
+      },
     },
     {
       name: `test-arrow-${name}`,
       comment: `tests of packages/${name} may import what the package may, and ${forTests.join(", ")}`,
       severity: "error",
       from: { path: `^packages/${name}/test/` },
-      to: { path: "^packages/", pathNot: [sources([...allowed, ...forTests]), `^packages/${name}/`] },
+      to: {
+        path: "^packages/",
+        pathNot: [sources([...allowed, ...forTests]), `^packages/${name}/`],
+      },
     },
   ];
   if (lazy.length > 0) {
@@ -93,7 +99,8 @@ module.exports = {
     },
     {
       name: "interfaces-need-nothing",
-      comment: "the shared ports are types of the language alone, whatever platform implements them",
+      comment:
+        "the shared ports are types of the language alone, whatever platform implements them",
       severity: "error",
       from: { path: "^packages/interfaces/src/" },
       to: { dependencyTypes: ["core"] },
@@ -128,14 +135,16 @@ module.exports = {
     },
     {
       name: "no-cycle",
-      comment: "of two modules that import each other neither can be read, tested or loaded first; types alone may refer both ways",
+      comment:
+        "of two modules that import each other neither can be read, tested or loaded first; types alone may refer both ways",
       severity: "error",
       from: {},
       to: { circular: true, viaOnly: { dependencyTypesNot: types } },
     },
     {
       name: "resolvable",
-      comment: "the import leads nowhere: name it in package.json, or look at the target's `exports`",
+      comment:
+        "the import leads nowhere: name it in package.json, or look at the target's `exports`",
       severity: "error",
       from: {},
       to: { couldNotResolve: true, pathNot: "^lmdb$" },
@@ -147,6 +156,9 @@ module.exports = {
     parser: "tsc",
     doNotFollow: { path: ["node_modules", "(^|/)dist/"] },
     combinedDependencies: true,
-    enhancedResolveOptions: { exportsFields: ["exports"], conditionNames: ["import", "node", "default"] },
+    enhancedResolveOptions: {
+      exportsFields: ["exports"],
+      conditionNames: ["import", "node", "default"],
+    },
   },
 };

@@ -30,8 +30,12 @@ The last line counts goals met and missed. Exit code: 0 if none was missed and n
 buildJavaScript();
 const json = typeof values.json === "string" ? ["--json", resolve(values.json)] : [];
 // A process of its own, so that nothing of ours is on its heap, and with the collector at hand.
-const { status } = spawnSync(process.execPath, ["--expose-gc", "--import", "tsx", "src/main.ts", ...positionals, ...json], {
-  cwd: resolve(repositoryRoot, "bench"),
-  stdio: "inherit",
-});
+const { status } = spawnSync(
+  process.execPath,
+  ["--expose-gc", "--import", "tsx", "src/main.ts", ...positionals, ...json],
+  {
+    cwd: resolve(repositoryRoot, "bench"),
+    stdio: "inherit",
+  },
+);
 process.exitCode = status ?? 1;

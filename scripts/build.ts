@@ -21,13 +21,17 @@ const packages = workspacePackages(repositoryRoot);
 const folders = packages.map(({ directory }) => directory);
 const jobs: Record<string, [command: string, args: string[]]> = {
   JavaScript: [tool("turbo"), ["run", "build", "--output-logs=errors-only"]],
-  ...(values.js !== true && { declarations: [tool("tsc"), ["-b", "--pretty", "false", ...folders]] }),
+  ...(values.js !== true && {
+    declarations: [tool("tsc"), ["-b", "--pretty", "false", ...folders]],
+  }),
 };
 
 const results = Object.entries(jobs).map(async ([name, [command, args]]) => {
   const finished = await run(command, args, { output: "capture", timeLimitMs });
   const reason = failure(finished);
-  console.error(`${reason === null ? "built" : "failed"} ${name} in ${seconds(finished.elapsedMs)}`);
+  console.error(
+    `${reason === null ? "built" : "failed"} ${name} in ${seconds(finished.elapsedMs)}`,
+  );
   if (reason !== null) console.error(`${finished.output}${name}: ${reason}`);
   return reason === null;
 });
@@ -36,5 +40,6 @@ if ((await Promise.all(results)).includes(false)) {
   process.exitCode = 1;
 } else {
   for (const one of packages)
-    for (const path of prune(one)) console.error(`removed ${join("packages", one.folder, path)}: nothing needs it`);
+    for (const path of prune(one))
+      console.error(`removed ${join("packages", one.folder, path)}: nothing needs it`);
 }

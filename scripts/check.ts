@@ -28,19 +28,35 @@ if (unknown.length > 0) {
 const timeLimitMs = 10 * 60_000;
 const outputs: string[] = [];
 
-async function runStep({ name, command, args }: Step): Promise<{ name: string; reason: string | null; elapsedMs: number }> {
+async function runStep({
+  name,
+  command,
+  args,
+}: Step): Promise<{ name: string; reason: string | null; elapsedMs: number }> {
   const finished: Finished = await run(command, args, { output: "capture", timeLimitMs });
   const reason = failure(finished);
-  process.stderr.write(`${reason === null ? "ok    " : "FAILED"} ${name.padEnd(16)} ${seconds(finished.elapsedMs).padStart(7)}\n`);
+  process.stderr.write(
+    `${reason === null ? "ok    " : "FAILED"} ${name.padEnd(16)} ${seconds(finished.elapsedMs).padStart(7)}\n`,
+  );
   if (reason !== null) outputs.push(`\n──── ${name}: ${reason}\n${finished.output.trim()}\n`);
   return { name, reason, elapsedMs: finished.elapsedMs };
 }
 
 const started = performance.now();
-const chosen = positionals.length === 0 ? checkSteps : checkSteps.filter(({ name }) => positionals.includes(name));
-const alone = chosen.map((step) => ({ ...step, after: step.after.filter((name) => chosen.some((other) => other.name === name)) }));
+const chosen =
+  positionals.length === 0
+    ? checkSteps
+    : checkSteps.filter(({ name }) => positionals.includes(name));
+const alone = chosen.map((step) => ({
+  ...step,
+  after: step.after.filter((name) => chosen.some((other) => other.name === name)),
+}));
 const results = await schedule(alone, availableParallelism(), runStep);
 for (const output of outputs) process.stderr.write(output);
 const failed = results.filter(({ reason }) => reason !== null).length;
 process.stderr.write(`\nchecked in ${seconds(performance.now() - started)}\n`);
-deliver({ passed: results.length - failed, failed }, typeof values.json === "string" ? values.json : undefined, { steps: results });
+deliver(
+  { passed: results.length - failed, failed },
+  typeof values.json === "string" ? values.json : undefined,
+  { steps: results },
+);

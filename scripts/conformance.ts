@@ -18,7 +18,9 @@ const suites: Readonly<Record<string, () => Promise<Suite>>> = {
 };
 
 /** Suites that have data of their own. */
-const ownData: Readonly<Record<string, string>> = { octopii: join(repositoryRoot, "scripts/conformance/scenarios") };
+const ownData: Readonly<Record<string, string>> = {
+  octopii: join(repositoryRoot, "scripts/conformance/scenarios"),
+};
 
 const help = `Replays test data: other projects', which is read from DIR and never copied, and our own.
 
@@ -39,7 +41,11 @@ function refuseCommandLine(complaint: string): never {
   process.exit(2);
 }
 
-const { values, positionals } = commandLine(help, { json: { type: "string" }, rewrite: { type: "boolean" } }, true);
+const { values, positionals } = commandLine(
+  help,
+  { json: { type: "string" }, rewrite: { type: "boolean" } },
+  true,
+);
 const [suite = "", given = "", ...rest] = positionals;
 const dir = given === "" && Object.hasOwn(ownData, suite) ? (ownData[suite] ?? "") : given;
 const load = Object.hasOwn(suites, suite) ? suites[suite] : undefined;
@@ -59,4 +65,7 @@ try {
 }
 const { passed, failed, ...details } = report.summary();
 if (passed + failed === 0) report.note(`No cases found in ${dir}.`);
-deliver({ passed, failed }, typeof values.json === "string" ? values.json : undefined, { suite, ...details });
+deliver({ passed, failed }, typeof values.json === "string" ? values.json : undefined, {
+  suite,
+  ...details,
+});

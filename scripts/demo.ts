@@ -26,6 +26,7 @@ line.`,
 buildJavaScript();
 const { runDemo } = await import("./demo/run-demo.js");
 const outcome = await runDemo(repositoryRoot);
-if (typeof values.json === "string") writeFileSync(values.json, `${JSON.stringify(outcome.json, null, 2)}\n`);
+if (typeof values.json === "string")
+  writeFileSync(values.json, `${JSON.stringify(outcome.json, null, 2)}\n`);
 process.stdout.write(`${outcome.verdict}\n`);
 process.exitCode = outcome.exitCode;

@@ -21,7 +21,9 @@ did, 2 if the tests do not run at all.`,
   true,
 );
 
-const chosen = mutations.filter(({ name }) => positionals.length === 0 || positionals.some((word) => name.includes(word)));
+const chosen = mutations.filter(
+  ({ name }) => positionals.length === 0 || positionals.some((word) => name.includes(word)),
+);
 const wide = Math.max(0, ...chosen.map(({ name }) => name.length));
 if (values.list === true) {
   for (const { name, file } of chosen) process.stdout.write(`${name.padEnd(wide)}  ${file}\n`);
@@ -36,7 +38,9 @@ const benches = ["left", "right"].map((name) => new Workbench(join(workplace, na
 
 const stale = new Set(chosen.filter((mutation) => benches[0]?.fits(mutation) !== true));
 for (const { name, file } of stale)
-  process.stderr.write(`${name}: what it replaces does not occur exactly once in ${file}; bring it up to date\n`);
+  process.stderr.write(
+    `${name}: what it replaces does not occur exactly once in ${file}; bring it up to date\n`,
+  );
 if (chosen.length === 0) {
   process.stderr.write("No mutation has such a name; see --list.\n");
   process.exit(2);
@@ -45,7 +49,8 @@ if (chosen.length === 0) {
 process.stderr.write("The tests as they are…\n");
 const healthy = await benches[0]?.test([]);
 const known = new Set(healthy === undefined ? [] : failedTests(healthy).keys());
-for (const name of known) process.stderr.write(`fails without any mutation, and so proves nothing: ${name}\n`);
+for (const name of known)
+  process.stderr.write(`fails without any mutation, and so proves nothing: ${name}\n`);
 const obstacle = healthy === undefined ? "" : unloadable(healthy);
 if (healthy === undefined || obstacle !== null) {
   process.stderr.write(`The tests do not run.\n${obstacle}\n`);
@@ -60,7 +65,9 @@ const describe = ({ mutation, caughtBy, elapsedMs }: Fate): string => {
   return `${verdict}  ${mutation.name.padEnd(wide)}  ${seconds(elapsedMs).padStart(7)}  ${by}`;
 };
 const fresh = chosen.filter((mutation) => !stale.has(mutation));
-const fates = await runAll(benches, fresh, known, (fate) => process.stderr.write(`${describe(fate)}\n`));
+const fates = await runAll(benches, fresh, known, (fate) =>
+  process.stderr.write(`${describe(fate)}\n`),
+);
 
 process.stdout.write(`\n${fates.map(describe).join("\n")}\n`);
 const caught = fates.filter(({ caughtBy }) => caughtBy !== null).length;

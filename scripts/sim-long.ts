@@ -26,11 +26,36 @@ const workplace = mkdtempSync(join(tmpdir(), "octopii-sim-"));
 process.once("exit", () => rmSync(workplace, { recursive: true, force: true }));
 const json = join(workplace, "verdict.json");
 
-const head = await run("git", ["rev-parse", "--short", "HEAD"], { output: "capture", timeLimitMs: 10_000 });
-const changed = await run("git", ["diff", "--quiet", "HEAD", "--", "packages"], { output: "capture", timeLimitMs: 10_000 });
-const range = ["--seeds", String(values.seeds ?? 100_000), "--start", String(first), "--minutes", minutes];
-const [command, args] = script("scripts/sim.ts", ...range, "--profile", profile, "--report", ".cache/sim-failures", "--json", json);
-const { code } = await run(command, args, { output: "stderr", timeLimitMs: (Number(minutes) + 30) * 60_000 });
+const head = await run("git", ["rev-parse", "--short", "HEAD"], {
+  output: "capture",
+  timeLimitMs: 10_000,
+});
+const changed = await run("git", ["diff", "--quiet", "HEAD", "--", "packages"], {
+  output: "capture",
+  timeLimitMs: 10_000,
+});
+const range = [
+  "--seeds",
+  String(values.seeds ?? 100_000),
+  "--start",
+  String(first),
+  "--minutes",
+  minutes,
+];
+const [command, args] = script(
+  "scripts/sim.ts",
+  ...range,
+  "--profile",
+  profile,
+  "--report",
+  ".cache/sim-failures",
+  "--json",
+  json,
+);
+const { code } = await run(command, args, {
+  output: "stderr",
+  timeLimitMs: (Number(minutes) + 30) * 60_000,
+});
 // Nothing was run, and it has said why.
 if (!existsSync(json)) process.exit(code || 1);
 

@@ -12,5 +12,8 @@ if (failure(built) !== null) {
 }
 const program = join(repositoryRoot, "packages/simulator/dist/adapters/sim-program.js");
 const env = { ...process.env, OCTOPII_COMMAND: "pnpm sim" };
-const child = spawn(process.execPath, [program, ...process.argv.slice(2)], { stdio: "inherit", env });
+const child = spawn(process.execPath, [program, ...process.argv.slice(2)], {
+  stdio: "inherit",
+  env,
+});
 child.once("exit", (code, signal) => process.exit(signal === null ? (code ?? 1) : 1));

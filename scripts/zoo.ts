@@ -35,10 +35,13 @@ The last line is "N caught, M escaped, median K seeds". Exit code: 0 if at least
 );
 
 const chosen = bugs.filter(
-  ({ name, home }) => positionals.length === 0 || positionals.some((word) => word === home || name.includes(word)),
+  ({ name, home }) =>
+    positionals.length === 0 || positionals.some((word) => word === home || name.includes(word)),
 );
 if (chosen.length === 0) {
-  process.stderr.write(`No bug has "${positionals.join('" or "')}" in its name; --list prints them all.\n`);
+  process.stderr.write(
+    `No bug has "${positionals.join('" or "')}" in its name; --list prints them all.\n`,
+  );
   process.exit(2);
 }
 const wide = Math.max(...chosen.map(({ name }) => name.length));
@@ -66,18 +69,30 @@ for (const bug of chosen) {
       ? { bug, seeds: null, oracle: `does not fit ${unfit[0]?.file ?? ""}`, elapsedMs: 0 }
       : await hunt(bug, control, workplace, options);
   catches.push(caught);
-  const what = caught.seeds === null ? `ESCAPED ${caught.oracle}` : `${String(caught.seeds).padStart(4)} seeds  ${caught.oracle}`;
-  process.stderr.write(`${bug.home.padEnd(6)}  ${bug.name.padEnd(wide)}  ${what}  (${(caught.elapsedMs / 1000).toFixed(0)} s)\n`);
+  const what =
+    caught.seeds === null
+      ? `ESCAPED ${caught.oracle}`
+      : `${String(caught.seeds).padStart(4)} seeds  ${caught.oracle}`;
+  process.stderr.write(
+    `${bug.home.padEnd(6)}  ${bug.name.padEnd(wide)}  ${what}  (${(caught.elapsedMs / 1000).toFixed(0)} s)\n`,
+  );
 }
 
 const found = catches.flatMap(({ seeds: taken }) => taken ?? []).sort((a, b) => a - b);
 const median = found[Math.floor((found.length - 1) / 2)] ?? 0;
 if (typeof values.json === "string") {
-  const rows = catches.map(({ bug, seeds: taken, oracle }) => ({ home: bug.home, name: bug.name, seeds: taken, oracle }));
+  const rows = catches.map(({ bug, seeds: taken, oracle }) => ({
+    home: bug.home,
+    name: bug.name,
+    seeds: taken,
+    oracle,
+  }));
   writeFileSync(
     values.json,
     `${JSON.stringify({ caught: found.length, escaped: catches.length - found.length, median, bugs: rows }, null, 2)}\n`,
   );
 }
-process.stdout.write(`${found.length} caught, ${catches.length - found.length} escaped, median ${median} seeds\n`);
+process.stdout.write(
+  `${found.length} caught, ${catches.length - found.length} escaped, median ${median} seeds\n`,
+);
 process.exit(found.length * 100 >= catches.length * shareWanted ? 0 : 1);

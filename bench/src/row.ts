@@ -26,12 +26,21 @@ export type Figure = Pick<Row, "name" | "unit" | "samples" | "better"> & {
   readonly goal?: number;
   /** Needs the peer's samples, one for each of ours, measured in turn. */
   readonly goalRatio?: number;
-  readonly peer?: { readonly name: string } & ({ readonly value: number | null } | { readonly samples: readonly number[] });
+  readonly peer?: { readonly name: string } & (
+    | { readonly value: number | null }
+    | { readonly samples: readonly number[] }
+  );
 };
 
 /** Somebody whom we measure in turn with us where that can be done, and who is otherwise taken at their published word. */
-export function measuredOr(published: number, name: string, samples: readonly number[]): NonNullable<Figure["peer"]> {
-  return samples.length === 0 ? { name: `${name}, published`, value: published } : { name: `${name}, in this run`, samples };
+export function measuredOr(
+  published: number,
+  name: string,
+  samples: readonly number[],
+): NonNullable<Figure["peer"]> {
+  return samples.length === 0
+    ? { name: `${name}, published`, value: published }
+    : { name: `${name}, in this run`, samples };
 }
 
 /** Works out the median, the ratio and the verdict. */
@@ -40,7 +49,12 @@ export function rowOf({ name, unit, samples, better, goal, goalRatio, peer }: Fi
   const { peerValue, ratio } = beside(samples, peer);
   const isMissing = peer !== undefined && peerValue === null;
   const [reached, wanted] = goalRatio === undefined ? [value, goal ?? null] : [ratio, goalRatio];
-  const met = reached === null || wanted === null || isMissing ? null : better === "more" ? reached >= wanted : reached <= wanted;
+  const met =
+    reached === null || wanted === null || isMissing
+      ? null
+      : better === "more"
+        ? reached >= wanted
+        : reached <= wanted;
   return {
     name,
     value,
@@ -56,12 +70,23 @@ export function rowOf({ name, unit, samples, better, goal, goalRatio, peer }: Fi
   };
 }
 
-function beside(samples: readonly number[], peer: Figure["peer"]): Pick<Row, "peerValue" | "ratio"> {
+function beside(
+  samples: readonly number[],
+  peer: Figure["peer"],
+): Pick<Row, "peerValue" | "ratio"> {
   if (peer === undefined) return { peerValue: null, ratio: null };
-  if ("value" in peer) return { peerValue: peer.value, ratio: peer.value === null ? null : median(samples) / peer.value };
+  if ("value" in peer)
+    return {
+      peerValue: peer.value,
+      ratio: peer.value === null ? null : median(samples) / peer.value,
+    };
   if (peer.samples.length === 0) return { peerValue: null, ratio: null };
-  if (peer.samples.length !== samples.length) throw new Error(`${peer.name} has another number of rounds than we.`);
-  return { peerValue: median(peer.samples), ratio: median(samples.map((sample, round) => sample / (peer.samples[round] as number))) };
+  if (peer.samples.length !== samples.length)
+    throw new Error(`${peer.name} has another number of rounds than we.`);
+  return {
+    peerValue: median(peer.samples),
+    ratio: median(samples.map((sample, round) => sample / (peer.samples[round] as number))),
+  };
 }
 
 /** The middle of the sorted samples. */

@@ -9,5 +9,7 @@ export default defineConfig({
   entry: ["src/index.ts"],
   // cbor-x travels inside the bundle, and its licence with it: as a dependency it would bring an install script, which pnpm refuses.
   noExternal: [...(base.noExternal ?? []), /^cbor-x/],
-  banner: { js: `/*!\nThis file contains parts of cbor-x, https://github.com/kriszyp/cbor-x\n\n${license}\n*/` },
+  banner: {
+    js: `/*!\nThis file contains parts of cbor-x, https://github.com/kriszyp/cbor-x\n\n${license}\n*/`,
+  },
 });

@@ -19,7 +19,8 @@ export function prune({ directory, manifest }: WorkspacePackage): string[] {
   const stale = readdirSync(dist, { recursive: true, encoding: "utf8" })
     .map((path) => join("dist", path))
     .filter((path) => {
-      if (/\.d\.ts(\.map)?$/.test(path)) return !existsSync(join(directory, sourceOf(`./${path.replaceAll("\\", "/")}`)));
+      if (/\.d\.ts(\.map)?$/.test(path))
+        return !existsSync(join(directory, sourceOf(`./${path.replaceAll("\\", "/")}`)));
       return /\.js(\.map)?$/.test(path) && !reached.has(path.replace(/\.map$/, ""));
     });
   for (const path of stale) rmSync(join(directory, path));

@@ -44,14 +44,22 @@ function sourceAliases(root: string): Record<string, string> {
 
 /** Follows every import below `root` and holds it against the rules. */
 export async function inspectArrows(root: string): Promise<Arrows> {
-  const { forbidden, options } = createRequire(import.meta.url)(join(repositoryRoot, ".dependency-cruiser.cjs"));
+  const { forbidden, options } = createRequire(import.meta.url)(
+    join(repositoryRoot, ".dependency-cruiser.cjs"),
+  );
   const present = rooms.filter((room) => existsSync(join(root, room)));
   const sources = present.flatMap((room) => listFiles(root, room, isTypeScript));
   const ruleSet: IFlattenedRuleSet = { forbidden };
   const resolve = { ...options.enhancedResolveOptions, alias: sourceAliases(root) };
-  const reply = await cruise(present, { ...options, baseDir: root, validate: true, ruleSet }, resolve);
+  const reply = await cruise(
+    present,
+    { ...options, baseDir: root, validate: true, ruleSet },
+    resolve,
+  );
   const { modules, summary } = reply.output as ICruiseResult;
-  const comments = new Map<string, string>(forbidden.map((rule: { name: string; comment: string }) => [rule.name, rule.comment]));
+  const comments = new Map<string, string>(
+    forbidden.map((rule: { name: string; comment: string }) => [rule.name, rule.comment]),
+  );
   const read = new Set(modules.map((module) => module.source));
   return {
     violations: summary.violations.map(({ rule, from, to, cycle }) => {
@@ -67,10 +75,17 @@ export async function inspectArrows(root: string): Promise<Arrows> {
 async function main(): Promise<void> {
   const { violations, unread, files, imports } = await inspectArrows(repositoryRoot);
   for (const { rule, from, to, cycle, comment } of violations) {
-    console.error(`${rule}: ${[from, ...(cycle.length > 0 ? cycle : [to])].join(" → ")}\n    ${comment}`);
+    console.error(
+      `${rule}: ${[from, ...(cycle.length > 0 ? cycle : [to])].join(" → ")}\n    ${comment}`,
+    );
   }
-  for (const path of unread) console.error(`${path} was not read: dependency-cruiser found no TypeScript compiler that it supports`);
-  console.error(`${files} files, ${imports} imports, ${violations.length} forbidden, ${unread.length} unread`);
+  for (const path of unread)
+    console.error(
+      `${path} was not read: dependency-cruiser found no TypeScript compiler that it supports`,
+    );
+  console.error(
+    `${files} files, ${imports} imports, ${violations.length} forbidden, ${unread.length} unread`,
+  );
   if (violations.length + unread.length > 0 || imports === 0) process.exitCode = 1;
 }
 

@@ -26,7 +26,9 @@ export function openMemory(tarballs: readonly Uint8Array[]): Memory {
   };
   const together = digest(...tarballs);
   const known = read();
-  const current = new Set([together, ...tarballs.map((tarball) => digest(tarball))].filter((key) => known.has(key)));
+  const current = new Set(
+    [together, ...tarballs.map((tarball) => digest(tarball))].filter((key) => known.has(key)),
+  );
   return {
     passed: (tarball) => current.has(digest(tarball)),
     remember: (tarball) => void current.add(digest(tarball)),
@@ -42,7 +44,8 @@ export function openMemory(tarballs: readonly Uint8Array[]): Memory {
 /** Of the code of this step, the lockfile that fixes its tools, and the Node.js that runs it. */
 function checkerDigest(): string {
   const hash = createHash("sha256").update(process.version);
-  for (const path of readdirSync(import.meta.dirname).sort()) hash.update(readFileSync(join(import.meta.dirname, path)));
+  for (const path of readdirSync(import.meta.dirname).sort())
+    hash.update(readFileSync(join(import.meta.dirname, path)));
   return hash.update(readFileSync(join(repositoryRoot, "pnpm-lock.yaml"))).digest("hex");
 }
 
@@ -50,7 +53,9 @@ function checkerDigest(): string {
 function read(): Set<string> {
   try {
     const value: unknown = JSON.parse(readFileSync(file, "utf8"));
-    return new Set(Array.isArray(value) ? value.filter((key): key is string => typeof key === "string") : []);
+    return new Set(
+      Array.isArray(value) ? value.filter((key): key is string => typeof key === "string") : [],
+    );
   } catch {
     return new Set();
   }

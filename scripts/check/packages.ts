@@ -11,7 +11,12 @@ import { prune } from "../build/prune.js";
 import { repositoryRoot } from "../lib/root.js";
 import { failure, run, tool } from "../lib/run.js";
 import { readTarball, unpack } from "../lib/tarball.js";
-import { builtEntries, type Manifest, publicPackages, type WorkspacePackage } from "../lib/workspace.js";
+import {
+  builtEntries,
+  type Manifest,
+  publicPackages,
+  type WorkspacePackage,
+} from "../lib/workspace.js";
 import { inspectContents } from "./contents.js";
 import { openMemory } from "./memory.js";
 
@@ -29,12 +34,19 @@ const timeLimitMs = 2 * 60_000;
 
 async function pack({ folder, directory }: WorkspacePackage, destination: string): Promise<Packed> {
   const path = join(destination, `${folder}.tgz`);
-  const finished = await run("pnpm", ["pack", "--out", path, "--json"], { output: "capture", timeLimitMs, cwd: directory });
+  const finished = await run("pnpm", ["pack", "--out", path, "--json"], {
+    output: "capture",
+    timeLimitMs,
+    cwd: directory,
+  });
   const reason = failure(finished);
-  if (reason !== null) throw new Error(`pnpm pack of packages/${folder}: ${reason}\n${finished.output}`);
+  if (reason !== null)
+    throw new Error(`pnpm pack of packages/${folder}: ${reason}\n${finished.output}`);
   const bytes = readFileSync(path);
   const files = readTarball(bytes);
-  const manifest = JSON.parse(Buffer.from(files.get("package.json") ?? []).toString("utf8")) as Manifest;
+  const manifest = JSON.parse(
+    Buffer.from(files.get("package.json") ?? []).toString("utf8"),
+  ) as Manifest;
   return { folder, directory, path, bytes, files, manifest };
 }
 
@@ -42,11 +54,17 @@ async function pack({ folder, directory }: WorkspacePackage, destination: string
 async function inspect({ bytes, files, path, manifest }: Packed): Promise<string[]> {
   const tarball = new Uint8Array(bytes).buffer;
   const { messages } = await publint({ pack: { tarball }, strict: true });
-  const manifestProblems = messages.map((message) => `publint: ${formatMessage(message, manifest, { color: false }) ?? message.code}`);
-  const types = await run(tool("attw"), [path, "--profile", "esm-only", "--no-definitely-typed", "--no-color", "--no-emoji"], {
-    output: "capture",
-    timeLimitMs,
-  });
+  const manifestProblems = messages.map(
+    (message) => `publint: ${formatMessage(message, manifest, { color: false }) ?? message.code}`,
+  );
+  const types = await run(
+    tool("attw"),
+    [path, "--profile", "esm-only", "--no-definitely-typed", "--no-color", "--no-emoji"],
+    {
+      output: "capture",
+      timeLimitMs,
+    },
+  );
   const typeProblems = failure(types) === null ? [] : [`attw: ${types.output.trim()}`];
   return [...inspectContents(files), ...manifestProblems, ...typeProblems];
 }
@@ -63,14 +81,23 @@ async function load(packed: readonly Packed[], house: string): Promise<string[]>
       symlinkSync(join(directory, "node_modules", name), link);
     }
   }
-  const entries = packed.flatMap(({ manifest }) => builtEntries(manifest).filter(({ importable }) => importable));
+  const entries = packed.flatMap(({ manifest }) =>
+    builtEntries(manifest).filter(({ importable }) => importable),
+  );
   const lines = entries.map(
-    ({ specifier }) => `await import("${specifier}").catch((error) => problems.push("${specifier}: " + error.message));`,
+    ({ specifier }) =>
+      `await import("${specifier}").catch((error) => problems.push("${specifier}: " + error.message));`,
   );
   const program = `const problems = [];\n${lines.join("\n")}\nfor (const problem of problems) console.log(problem);\nprocess.exit(problems.length);\n`;
   writeFileSync(join(house, "load.mjs"), program);
-  const finished = await run(process.execPath, ["load.mjs"], { output: "capture", timeLimitMs, cwd: house });
-  return failure(finished) === null ? [] : [`loading the packages: ${failure(finished)}\n${finished.output.trim()}`];
+  const finished = await run(process.execPath, ["load.mjs"], {
+    output: "capture",
+    timeLimitMs,
+    cwd: house,
+  });
+  return failure(finished) === null
+    ? []
+    : [`loading the packages: ${failure(finished)}\n${finished.output.trim()}`];
 }
 
 async function main(workplace: string): Promise<number> {

@@ -12,7 +12,11 @@ export interface Step {
  *
  * @returns what `runStep` gave for each, in the order of the list.
  */
-export async function schedule<Result>(steps: readonly Step[], width: number, runStep: (step: Step) => Promise<Result>): Promise<Result[]> {
+export async function schedule<Result>(
+  steps: readonly Step[],
+  width: number,
+  runStep: (step: Step) => Promise<Result>,
+): Promise<Result[]> {
   const results = new Map<string, Result>();
   const running = new Map<string, Promise<void>>();
   const waiting = new Set(steps);
@@ -26,8 +30,12 @@ export async function schedule<Result>(steps: readonly Step[], width: number, ru
     running.set(step.name, done);
   };
   while (waiting.size + running.size > 0) {
-    for (let next = ready(); next !== undefined && running.size < width; next = ready()) start(next);
-    if (running.size === 0) throw new Error(`these steps wait for each other: ${[...waiting].map(({ name }) => name).join(", ")}`);
+    for (let next = ready(); next !== undefined && running.size < width; next = ready())
+      start(next);
+    if (running.size === 0)
+      throw new Error(
+        `these steps wait for each other: ${[...waiting].map(({ name }) => name).join(", ")}`,
+      );
     await Promise.race(running.values());
   }
   return steps.flatMap(({ name }) => results.get(name) ?? []);

@@ -36,13 +36,21 @@ export function parseDirectives(text: string): Directive[] {
       continue;
     }
     const separatorAt = lines.indexOf(separator, at + 1);
-    if (separatorAt === -1) throw new Error(`line ${at + 1}: no ${separator} follows this directive`);
-    if (lines[separatorAt + 1] === separator) throw new Error(`line ${separatorAt + 2}: output with empty lines is not supported`);
+    if (separatorAt === -1)
+      throw new Error(`line ${at + 1}: no ${separator} follows this directive`);
+    if (lines[separatorAt + 1] === separator)
+      throw new Error(`line ${separatorAt + 2}: output with empty lines is not supported`);
     let end = separatorAt + 1;
     while (end < lines.length && lines[end]?.trim() !== "") end++;
     const input = lines.slice(at + 1, separatorAt);
     const expected = lines.slice(separatorAt + 1, end).join("\n");
-    directives.push({ line: at + 1, ...parseHead(head, at + 1), input, outputLine: separatorAt + 2, expected });
+    directives.push({
+      line: at + 1,
+      ...parseHead(head, at + 1),
+      input,
+      outputLine: separatorAt + 2,
+      expected,
+    });
     at = end;
   }
   return directives;
@@ -51,9 +59,11 @@ export function parseDirectives(text: string): Directive[] {
 function parseHead(head: string, line: number): Pick<Directive, "command" | "args"> {
   const words = head.match(/[^\s=(),]+(?:=(?:\([^)]*\)|[^\s()]*))?/g) ?? [];
   // Nothing may be lost between the words: an argument that is not understood must not pass silently.
-  if (words.join("") !== head.replace(/\s+(?![^(]*\))/g, "")) throw new Error(`line ${line}: cannot read ${JSON.stringify(head)}`);
+  if (words.join("") !== head.replace(/\s+(?![^(]*\))/g, ""))
+    throw new Error(`line ${line}: cannot read ${JSON.stringify(head)}`);
   const [command, ...rest] = words;
-  if (command === undefined || command.includes("=")) throw new Error(`line ${line}: a directive begins with a command`);
+  if (command === undefined || command.includes("="))
+    throw new Error(`line ${line}: a directive begins with a command`);
   return { command, args: rest.map(parseArgument) };
 }
 
@@ -63,5 +73,8 @@ function parseArgument(word: string): Argument {
   const value = word.slice(equals + 1);
   const inner = value.startsWith("(") ? value.slice(1, -1) : value;
   const values = inner.split(",").map((item) => item.trim());
-  return { key: word.slice(0, equals), values: values.length === 1 && values[0] === "" ? [] : values };
+  return {
+    key: word.slice(0, equals),
+    values: values.length === 1 && values[0] === "" ? [] : values,
+  };
 }

@@ -17,7 +17,11 @@ interface Part {
 
 const parts: readonly Part[] = [
   { name: "quorum", folders: ["quorum/testdata", "quorum"], begin: () => replayQuorum },
-  { name: "confchange", folders: ["confchange/testdata", "confchange"], begin: createMembershipReplay },
+  {
+    name: "confchange",
+    folders: ["confchange/testdata", "confchange"],
+    begin: createMembershipReplay,
+  },
   { name: "interaction", folders: ["testdata", "interaction"], begin: createScenarioReplay },
 ];
 
@@ -25,7 +29,14 @@ const parts: readonly Part[] = [
 export async function run(dir: string, report: Report): Promise<void> {
   for (const part of parts) {
     const files = await findTexts(dir, part.folders);
-    if (files.length === 0) report.failed(part.name, `no .txt files in ${part.folders.join(" or ")} below ${dir}`);
-    for (const file of files) replayFile(`${part.name}/${basename(file)}`, await readFile(file, "utf8"), part.begin, report);
+    if (files.length === 0)
+      report.failed(part.name, `no .txt files in ${part.folders.join(" or ")} below ${dir}`);
+    for (const file of files)
+      replayFile(
+        `${part.name}/${basename(file)}`,
+        await readFile(file, "utf8"),
+        part.begin,
+        report,
+      );
   }
 }

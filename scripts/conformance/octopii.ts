@@ -15,12 +15,14 @@ export function beginScenario(directives: readonly Directive[]): Replay {
 export async function run(dir: string, report: Report): Promise<void> {
   const files = await findTexts(dir, ["."]);
   if (files.length === 0) report.failed("octopii", `no .txt files in ${dir}`);
-  for (const file of files) replayFile(basename(file), await readFile(file, "utf8"), beginScenario, report);
+  for (const file of files)
+    replayFile(basename(file), await readFile(file, "utf8"), beginScenario, report);
 }
 
 /** Writes what the scenarios print into their files. Whoever does so reviews every changed line: it becomes what is right. */
 export async function rewrite(dir: string): Promise<void> {
-  for (const file of await findTexts(dir, ["."])) await writeFile(file, rewritten(await readFile(file, "utf8")));
+  for (const file of await findTexts(dir, ["."]))
+    await writeFile(file, rewritten(await readFile(file, "utf8")));
 }
 
 /** A scenario with what its directives print now in the place of what they should have printed. */
@@ -32,7 +34,10 @@ export function rewritten(text: string): string {
   let at = 0;
   for (const directive of directives) {
     parts.push(...lines.slice(at, directive.outputLine - 1), replay(directive));
-    at = directive.outputLine - 1 + (directive.expected === "" ? 0 : directive.expected.split("\n").length);
+    at =
+      directive.outputLine -
+      1 +
+      (directive.expected === "" ? 0 : directive.expected.split("\n").length);
   }
   return [...parts, ...lines.slice(at)].join("\n");
 }

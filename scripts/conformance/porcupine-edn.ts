@@ -5,7 +5,14 @@ export interface Keyword {
   readonly keyword: string;
 }
 
-export type Edn = null | boolean | number | string | Keyword | readonly Edn[] | ReadonlyMap<string, Edn>;
+export type Edn =
+  | null
+  | boolean
+  | number
+  | string
+  | Keyword
+  | readonly Edn[]
+  | ReadonlyMap<string, Edn>;
 
 const TOKEN = /[\s,]*([[\]{}]|"(?:[^"\\]|\\.)*"|[^\s,[\]{}"]+)/y;
 const maxDepth = 16;
@@ -49,7 +56,8 @@ function tokenize(text: string): string[] {
   while (TOKEN.lastIndex < body.length) {
     const from = TOKEN.lastIndex;
     const match = TOKEN.exec(body);
-    if (match?.[1] === undefined) throw new SyntaxError(`has no value at column ${from + 1}: ${text}`);
+    if (match?.[1] === undefined)
+      throw new SyntaxError(`has no value at column ${from + 1}: ${text}`);
     tokens.push(match[1]);
   }
   return tokens;
@@ -60,7 +68,8 @@ function toMap(items: readonly Edn[]): ReadonlyMap<string, Edn> {
   for (let at = 0; at < items.length; at += 2) {
     const key = items[at];
     const value = items[at + 1];
-    if (!isKeyword(key) || value === undefined) throw new SyntaxError("holds a map whose keys are not keywords, each with a value");
+    if (!isKeyword(key) || value === undefined)
+      throw new SyntaxError("holds a map whose keys are not keywords, each with a value");
     map.set(key.keyword, value);
   }
   return map;

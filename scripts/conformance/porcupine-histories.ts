@@ -1,7 +1,13 @@
 import type { HistoryEvent } from "../../packages/simulator/src/linearizability/history.js";
-import type { AppendMapInput, AppendMapOutput } from "../../packages/simulator/src/linearizability/models/append-map.js";
+import type {
+  AppendMapInput,
+  AppendMapOutput,
+} from "../../packages/simulator/src/linearizability/models/append-map.js";
 import type { Scalar } from "../../packages/simulator/src/linearizability/models/cell.js";
-import type { RegisterInput, RegisterOutput } from "../../packages/simulator/src/linearizability/models/register.js";
+import type {
+  RegisterInput,
+  RegisterOutput,
+} from "../../packages/simulator/src/linearizability/models/register.js";
 import { type Edn, isKeyword, parseEdn } from "./porcupine-edn.js";
 
 type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;
@@ -22,7 +28,8 @@ export function parseEtcdLog(text: string): RegisterEvent[] {
     if (isKeyword(line.value)) return "unknown"; // :timed-out, whatever the type in front of it says
     if (line.type === "ok") return registerOutput(input, line.value, true);
     // etcd answers a compare-and-set that found another value with a failure: an answer all the same.
-    if (line.type === "fail") return input.kind === "cas" ? registerOutput(input, line.value, false) : "failed";
+    if (line.type === "fail")
+      return input.kind === "cas" ? registerOutput(input, line.value, false) : "failed";
     return "unknown";
   });
 }
@@ -62,7 +69,10 @@ function pairLines<Input, Output extends object>(
       else if (outcome === "failed") events.push({ ...head, type: "fail", input });
       else events.push({ ...head, type: "ok", input, output: outcome });
     } catch (error) {
-      throw new SyntaxError(`Line ${number + 1} ${error instanceof Error ? error.message : String(error)}.`, { cause: error });
+      throw new SyntaxError(
+        `Line ${number + 1} ${error instanceof Error ? error.message : String(error)}.`,
+        { cause: error },
+      );
     }
   }
   if (events.length === 0) throw new SyntaxError("The file holds no operation.");
@@ -72,7 +82,8 @@ function pairLines<Input, Output extends object>(
 function etcdLine(content: string): Line | undefined {
   const marker = /^INFO\s+jepsen\.util\s+-\s+(\d+)\s+(:.*)$/.exec(content.trimEnd());
   if (marker === null) {
-    if (/jepsen\.util\s+-\s+\d+\s+:/.test(content)) throw new SyntaxError(`is an event in no known shape: ${content}`);
+    if (/jepsen\.util\s+-\s+\d+\s+:/.test(content))
+      throw new SyntaxError(`is an event in no known shape: ${content}`);
     return undefined;
   }
   const [type, f, value] = parseEdn(marker[2] ?? "");
@@ -85,7 +96,13 @@ function keyValueLine(content: string): Line | undefined {
   if (!(map instanceof Map)) throw new SyntaxError("is not a map");
   const process: unknown = map.get("process");
   if (typeof process !== "number") throw new SyntaxError("names no process");
-  return { process, type: keyword(map.get("type")), f: keyword(map.get("f")), key: map.get("key"), value: map.get("value") };
+  return {
+    process,
+    type: keyword(map.get("type")),
+    f: keyword(map.get("f")),
+    key: map.get("key"),
+    value: map.get("value"),
+  };
 }
 
 function registerInput(line: Line): RegisterInput {
@@ -97,7 +114,11 @@ function registerInput(line: Line): RegisterInput {
   throw new SyntaxError(`calls ${line.f}, which a register does not have`);
 }
 
-function registerOutput(input: RegisterInput, value: Edn | undefined, done: boolean): RegisterOutput {
+function registerOutput(
+  input: RegisterInput,
+  value: Edn | undefined,
+  done: boolean,
+): RegisterOutput {
   if (input.kind === "read") return { kind: "read", value: scalar(value) };
   return input.kind === "write" ? { kind: "write" } : { kind: "cas", swapped: done };
 }
@@ -105,7 +126,8 @@ function registerOutput(input: RegisterInput, value: Edn | undefined, done: bool
 function appendMapInput(line: Line): AppendMapInput {
   const key = textOf(line.key);
   if (line.f === "get") return { kind: "get", key };
-  if (line.f === "put" || line.f === "append") return { kind: line.f, key, value: textOf(line.value) };
+  if (line.f === "put" || line.f === "append")
+    return { kind: line.f, key, value: textOf(line.value) };
   throw new SyntaxError(`calls ${line.f}, which the key-value store does not have`);
 }
 
@@ -115,7 +137,8 @@ function keyword(value: Edn | undefined): string {
 }
 
 function scalar(value: Edn | undefined): Scalar {
-  if (value === undefined || (typeof value === "object" && value !== null)) throw new SyntaxError("lacks a plain value");
+  if (value === undefined || (typeof value === "object" && value !== null))
+    throw new SyntaxError("lacks a plain value");
   return value;
 }
 

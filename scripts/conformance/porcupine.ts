@@ -1,7 +1,10 @@
 import { existsSync } from "node:fs";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import { checkEvents, type LinearizabilityResult } from "../../packages/simulator/src/linearizability/check.js";
+import {
+  checkEvents,
+  type LinearizabilityResult,
+} from "../../packages/simulator/src/linearizability/check.js";
 import { appendMapModel } from "../../packages/simulator/src/linearizability/models/append-map.js";
 import { registerModel } from "../../packages/simulator/src/linearizability/models/register.js";
 import { parseEtcdLog, parseKeyValueLog } from "./porcupine-histories.js";
@@ -37,18 +40,21 @@ async function judgeEtcd(folder: string, report: Report): Promise<void> {
     return new Map<string, boolean>();
   });
   for (const name of expected.keys()) {
-    if (!files.includes(name)) report.failed(`etcd/${name}`, "has an expected verdict but no file.");
+    if (!files.includes(name))
+      report.failed(`etcd/${name}`, "has an expected verdict but no file.");
   }
   const unlisted: Result["verdict"][] = [];
   for (const name of files) {
-    const judge = (text: string): Result => checkEvents(registerModel(), parseEtcdLog(text), limits);
+    const judge = (text: string): Result =>
+      checkEvents(registerModel(), parseEtcdLog(text), limits);
     const verdict = expected.get(name);
     const result = await judgeFile(join(folder, name), `etcd/${name}`, judge, verdict, report);
     if (verdict === undefined && result !== undefined) unlisted.push(result.verdict);
   }
   if (files.length === 0) report.failed("etcd", `${folder} holds no .log file.`);
   if (unlisted.length > 0) {
-    const count = (verdict: Result["verdict"]): number => unlisted.filter((each) => each === verdict).length;
+    const count = (verdict: Result["verdict"]): number =>
+      unlisted.filter((each) => each === verdict).length;
     report.note(
       `${unlisted.length} etcd histories have no expected verdict, so ours is counted here and not judged: ` +
         `${count("linearizable")} linearizable, ${count("violation")} not, ${count("unknown")} unknown.`,
@@ -61,7 +67,11 @@ async function judgeKeyValue(folder: string, report: Report): Promise<void> {
   if (files.length === 0) report.failed("kv", `${folder} holds no .txt file.`);
   for (const name of files) {
     const verdict = /-(ok|bad)\.txt$/.exec(name)?.[1];
-    if (verdict === undefined) report.failed(`kv/${name}`, "must end in -ok.txt or -bad.txt, which is its expected verdict.");
+    if (verdict === undefined)
+      report.failed(
+        `kv/${name}`,
+        "must end in -ok.txt or -bad.txt, which is its expected verdict.",
+      );
     else
       await judgeFile(
         join(folder, name),
@@ -107,7 +117,8 @@ async function expectedVerdicts(folder: string): Promise<ReadonlyMap<string, boo
   }
   const verdicts = new Map<string, boolean>();
   for (const [name, verdict] of Object.entries(content.linearizable)) {
-    if (typeof verdict !== "boolean") throw new TypeError(`${path}: the verdict of ${name} must be true or false.`);
+    if (typeof verdict !== "boolean")
+      throw new TypeError(`${path}: the verdict of ${name} must be true or false.`);
     verdicts.set(name, verdict);
   }
   return verdicts;

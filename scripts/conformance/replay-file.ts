@@ -25,7 +25,12 @@ export async function findTexts(dir: string, folders: readonly string[]): Promis
  * Replays one file: each directive is a case, and must print the very same text.
  * @param begin - given all of the file; state lasts from directive to directive within it.
  */
-export function replayFile(name: string, text: string, begin: (directives: readonly Directive[]) => Replay, report: Report): void {
+export function replayFile(
+  name: string,
+  text: string,
+  begin: (directives: readonly Directive[]) => Replay,
+  report: Report,
+): void {
   let directives: Directive[];
   let replay: Replay;
   try {
@@ -39,7 +44,11 @@ export function replayFile(name: string, text: string, begin: (directives: reado
   for (const directive of directives) {
     const actual = attempt(() => replay(directive));
     if (actual === directive.expected) report.passed();
-    else report.failed(`${name}:${directive.line} ${directive.command}`, lineDiff(directive.expected, actual));
+    else
+      report.failed(
+        `${name}:${directive.line} ${directive.command}`,
+        lineDiff(directive.expected, actual),
+      );
   }
 }
 

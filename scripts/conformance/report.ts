@@ -48,6 +48,11 @@ export class CountingReport implements Report {
   }
 
   summary(): Summary {
-    return { passed: this.#passed, failed: this.#failures.length, failures: this.#failures, notes: this.#notes };
+    return {
+      passed: this.#passed,
+      failed: this.#failures.length,
+      failures: this.#failures,
+      notes: this.#notes,
+    };
   }
 }

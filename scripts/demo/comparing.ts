@@ -31,7 +31,8 @@ export async function compareNode(
       const found = await kv.get(file.path, options);
       compared += 1;
       if (found === null) differences.push(`node ${id} has no ${file.path}`);
-      else if (Buffer.compare(found, file.bytes) !== 0) differences.push(`node ${id} has other bytes in ${file.path}`);
+      else if (Buffer.compare(found, file.bytes) !== 0)
+        differences.push(`node ${id} has other bytes in ${file.path}`);
     }
   };
   await Promise.all(Array.from({ length: concurrency }, worker));
@@ -41,5 +42,7 @@ export async function compareNode(
 /** Keys that the files do not explain. Missing ones show up when their files are read. */
 function compareKeys(files: readonly TrackedFile[], keys: readonly string[], id: number): string[] {
   const expected = new Set(files.map(({ path }) => path));
-  return keys.filter((key) => !expected.has(key)).map((key) => `node ${id} has ${key}, which was never stored`);
+  return keys
+    .filter((key) => !expected.has(key))
+    .map((key) => `node ${id} has ${key}, which was never stored`);
 }

@@ -26,7 +26,9 @@ export class Progress {
     this.#barShown = true;
     const width = Math.max(10, Math.min(40, (this.#stream.columns || 80) - label.length - 26));
     const filled = all === 0 ? width : Math.floor((done / all) * width);
-    this.#stream.write(`\r         ${label} ${"█".repeat(filled)}${"░".repeat(width - filled)} ${done}/${all}\x1b[K`);
+    this.#stream.write(
+      `\r         ${label} ${"█".repeat(filled)}${"░".repeat(width - filled)} ${done}/${all}\x1b[K`,
+    );
   }
 
   end(): void {

@@ -3,7 +3,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type DevCluster, openDevCluster, repeatUntilDone } from "../../packages/cli/dist/index.js";
-import { type Client, type KeyValueClient, keyValueClient } from "../../packages/core/dist/index.js";
+import {
+  type Client,
+  type KeyValueClient,
+  keyValueClient,
+} from "../../packages/core/dist/index.js";
 import { type Comparison, compareNode } from "./comparing.js";
 import { grouped, Progress } from "./progress.js";
 import { type Repetitions, storeAll } from "./storing.js";
@@ -36,7 +40,13 @@ export async function runDemo(root: string): Promise<DemoOutcome> {
   let cluster: DevCluster | null = null;
   try {
     const files = trackedFiles(root);
-    cluster = await openDevCluster({ directory, nodes, basePort: "auto", cluster: "demo", signal: guard.signal });
+    cluster = await openDevCluster({
+      directory,
+      nodes,
+      basePort: "auto",
+      cluster: "demo",
+      signal: guard.signal,
+    });
     guard.cluster = cluster;
     return await new Demo(files, cluster, progress, guard.signal).run();
   } catch (error) {
@@ -57,7 +67,12 @@ class Demo {
   readonly #signal: AbortSignal;
   readonly #bytes: number;
 
-  constructor(files: readonly TrackedFile[], cluster: DevCluster, progress: Progress, signal: AbortSignal) {
+  constructor(
+    files: readonly TrackedFile[],
+    cluster: DevCluster,
+    progress: Progress,
+    signal: AbortSignal,
+  ) {
     this.#files = files;
     this.#cluster = cluster;
     this.#progress = progress;
@@ -71,19 +86,28 @@ class Demo {
     const { failover, repetitions } = await this.#storeThroughFailover();
     const catchUpMs = await this.#restart(failover.killed);
     const comparison = await this.#compare();
-    return this.#judge(failover, comparison, { ...repetitions, catchUpMs, elapsedMs: performance.now() - began });
+    return this.#judge(failover, comparison, {
+      ...repetitions,
+      catchUpMs,
+      elapsedMs: performance.now() - began,
+    });
   }
 
   async #settle(): Promise<void> {
     const pids = this.#cluster.report().map(({ id, pid }) => `node ${id} is process ${pid}`);
     this.#progress.line(`${pids.join(", ")}; their data lie in ${this.#cluster.directory}`);
-    const leader = await this.#cluster.waitForLeader({ timeoutMs: stepTimeoutMs, signal: this.#signal });
+    const leader = await this.#cluster.waitForLeader({
+      timeoutMs: stepTimeoutMs,
+      signal: this.#signal,
+    });
     this.#progress.line(`node ${leader} leads in term ${this.#termOf(leader)}`);
   }
 
   async #storeThroughFailover(): Promise<{ failover: Failover; repetitions: Repetitions }> {
     const count = this.#files.length;
-    this.#progress.line(`storing ${grouped(count)} files, ${grouped(this.#bytes)} bytes, several at a time`);
+    this.#progress.line(
+      `storing ${grouped(count)} files, ${grouped(this.#bytes)} bytes, several at a time`,
+    );
     const kill = new Kill(this.#cluster, this.#progress, this.#signal);
     let stored = 0;
     const onStored = (begunAt: number): void => {
@@ -96,10 +120,19 @@ class Demo {
     await storeAll(this.#files, this.#cluster.client, onStored, repetitions, this.#signal);
     const { repeated, unknown } = repetitions;
     const doubts = unknown === 0 ? "" : ` (${grouped(unknown)} of them after an unknown outcome)`;
-    this.#progress.line(`all ${grouped(count)} files are acknowledged; ${grouped(repeated)} attempts had to be repeated${doubts}`);
+    this.#progress.line(
+      `all ${grouped(count)} files are acknowledged; ${grouped(repeated)} attempts had to be repeated${doubts}`,
+    );
     // With very few files, all of them may have been on their way before the leader was gone.
     const again = this.#files.slice(0, 1);
-    while (!kill.isOver) await storeAll(again, this.#cluster.client, (at) => kill.written(at), repetitions, this.#signal);
+    while (!kill.isOver)
+      await storeAll(
+        again,
+        this.#cluster.client,
+        (at) => kill.written(at),
+        repetitions,
+        this.#signal,
+      );
     return { failover: await kill.over, repetitions };
   }
 
@@ -109,15 +142,24 @@ class Demo {
     await this.#cluster.start(id);
     // A linearizable read: from here on, the leader's commit index covers every write that was acknowledged.
     const kv = keyValueClient(this.#cluster.client);
-    const read = (timeoutMs: number) => kv.get(this.#files[0]?.path ?? "", { timeoutMs, signal: this.#signal });
-    await repeatUntilDone(read, { timeoutMs: stepTimeoutMs, attemptTimeoutMs: 1_000, effect: "none", signal: this.#signal });
+    const read = (timeoutMs: number) =>
+      kv.get(this.#files[0]?.path ?? "", { timeoutMs, signal: this.#signal });
+    await repeatUntilDone(read, {
+      timeoutMs: stepTimeoutMs,
+      attemptTimeoutMs: 1_000,
+      effect: "none",
+      signal: this.#signal,
+    });
     const deadline = began + stepTimeoutMs;
     while (!(await this.#isCaughtUp())) {
-      if (performance.now() > deadline) throw new Error(`the nodes did not catch up with their leader within ${stepTimeoutMs} ms`);
+      if (performance.now() > deadline)
+        throw new Error(`the nodes did not catch up with their leader within ${stepTimeoutMs} ms`);
       await new Promise((next) => setTimeout(next, pollMs));
     }
     const elapsedMs = performance.now() - began;
-    this.#progress.line(`all nodes have applied what the leader has committed, ${grouped(elapsedMs)} ms later`);
+    this.#progress.line(
+      `all nodes have applied what the leader has committed, ${grouped(elapsedMs)} ms later`,
+    );
     return elapsedMs;
   }
 
@@ -125,7 +167,9 @@ class Demo {
   async #isCaughtUp(): Promise<boolean> {
     this.#signal.throwIfAborted();
     const { members, client } = this.#cluster;
-    const statuses = await Promise.all(members.map(({ address }) => client.status(address, { timeoutMs: 2_000 }).catch(() => null)));
+    const statuses = await Promise.all(
+      members.map(({ address }) => client.status(address, { timeoutMs: 2_000 }).catch(() => null)),
+    );
     const leader = statuses.find((status) => status?.role === "leader");
     if (leader === undefined || leader === null) return false;
     return statuses.every((status) => status !== null && status.appliedIndex >= leader.commitIndex);
@@ -136,7 +180,9 @@ class Demo {
     const { members, client } = this.#cluster;
     const results: Comparison[] = [];
     for (const member of members) {
-      results.push(await compareNode(this.#files, storeAt(client, member.address), member.id, this.#signal));
+      results.push(
+        await compareNode(this.#files, storeAt(client, member.address), member.id, this.#signal),
+      );
       this.#progress.bar("comparing", results.length, members.length);
     }
     return {
@@ -145,14 +191,29 @@ class Demo {
     };
   }
 
-  #judge(failover: Failover, { compared, differences }: Comparison, more: Readonly<Record<string, number>>): DemoOutcome {
+  #judge(
+    failover: Failover,
+    { compared, differences }: Comparison,
+    more: Readonly<Record<string, number>>,
+  ): DemoOutcome {
     for (const difference of differences.slice(0, 20)) this.#progress.line(difference);
     const files = this.#files.length;
     const withoutLeaderMs = Math.round(failover.withoutLeaderMs);
     const counts = `stored ${grouped(files)} files, ${grouped(this.#bytes)} bytes`;
     const verdict = `${counts}; ${grouped(withoutLeaderMs)} ms without a leader; ${grouped(compared)} compared on ${nodes} nodes; ${differences.length} lost`;
-    const rounded = Object.fromEntries(Object.entries(more).map(([name, value]) => [name, Math.round(value)]));
-    const json = { files, bytes: this.#bytes, nodes, withoutLeaderMs, compared, lost: differences.length, differences, ...rounded };
+    const rounded = Object.fromEntries(
+      Object.entries(more).map(([name, value]) => [name, Math.round(value)]),
+    );
+    const json = {
+      files,
+      bytes: this.#bytes,
+      nodes,
+      withoutLeaderMs,
+      compared,
+      lost: differences.length,
+      differences,
+      ...rounded,
+    };
     return { verdict, exitCode: differences.length === 0 ? 0 : 1, json };
   }
 
@@ -198,9 +259,14 @@ class Kill {
   begin(stored: number): void {
     if (this.#killed !== 0 || this.isOver) return;
     const leader = this.#cluster.leader();
-    if (leader === null) return this.#fail(new Error("the leader was lost before it was killed; this machine is too busy"));
+    if (leader === null)
+      return this.#fail(
+        new Error("the leader was lost before it was killed; this machine is too busy"),
+      );
     const pid = this.#cluster.report().find(({ id }) => id === leader)?.pid;
-    this.#progress.line(`${grouped(stored)} are acknowledged; node ${leader}, the leader, is killed by SIGKILL (process ${pid})`);
+    this.#progress.line(
+      `${grouped(stored)} are acknowledged; node ${leader}, the leader, is killed by SIGKILL (process ${pid})`,
+    );
     this.#killed = leader;
     this.#killedAt = performance.now();
     this.#end(leader).catch((error: unknown) => this.#fail(error));
@@ -209,15 +275,22 @@ class Kill {
   async #end(leader: number): Promise<void> {
     await this.#cluster.kill(leader);
     this.#goneAt = performance.now();
-    const next = await this.#cluster.waitForLeader({ timeoutMs: stepTimeoutMs, signal: this.#signal });
-    this.#progress.line(`node ${next} leads, seen ${grouped(performance.now() - this.#killedAt)} ms after the kill`);
+    const next = await this.#cluster.waitForLeader({
+      timeoutMs: stepTimeoutMs,
+      signal: this.#signal,
+    });
+    this.#progress.line(
+      `node ${next} leads, seen ${grouped(performance.now() - this.#killedAt)} ms after the kill`,
+    );
   }
 
   /** A write was acknowledged. It counts if it began when the old leader's process was gone for certain. */
   written(begunAt: number): void {
     if (this.isOver || begunAt < this.#goneAt) return;
     const withoutLeaderMs = performance.now() - this.#killedAt;
-    this.#progress.line(`the first write after that is acknowledged, ${grouped(withoutLeaderMs)} ms after the kill`);
+    this.#progress.line(
+      `the first write after that is acknowledged, ${grouped(withoutLeaderMs)} ms after the kill`,
+    );
     this.isOver = true;
     this.#resolve({ killed: this.#killed, withoutLeaderMs });
   }
@@ -240,7 +313,10 @@ class Guard {
     this.#directory = directory;
     // As many calls listen to it as are in flight.
     setMaxListeners(0, this.#controller.signal);
-    this.#limit = setTimeout(() => this.#controller.abort(new Error(`it took longer than ${timeLimitMs} ms`)), timeLimitMs);
+    this.#limit = setTimeout(
+      () => this.#controller.abort(new Error(`it took longer than ${timeLimitMs} ms`)),
+      timeLimitMs,
+    );
     process.on("SIGINT", this.#onInterrupt);
     process.on("SIGTERM", this.#onTerminate);
     process.on("exit", this.#removeDirectory);

@@ -44,7 +44,13 @@ export async function storeAll(
         begunAt = performance.now();
         return kv.put(path, bytes, { timeoutMs: limitMs, signal });
       };
-      await repeatUntilDone(put, { timeoutMs, attemptTimeoutMs, effect: "idempotent", signal, onUnknown });
+      await repeatUntilDone(put, {
+        timeoutMs,
+        attemptTimeoutMs,
+        effect: "idempotent",
+        signal,
+        onUnknown,
+      });
       repetitions.repeated += attempts - 1;
       onStored(begunAt);
     }

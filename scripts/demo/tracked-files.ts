@@ -10,7 +10,11 @@ export interface TrackedFile {
 
 /** Every file that git tracks, as it is in the working tree, in git's order. A symbolic link's bytes are its target. */
 export function trackedFiles(root: string): TrackedFile[] {
-  const listing = execFileSync("git", ["ls-files", "-z"], { cwd: root, encoding: "utf8", maxBuffer: 256 * 1024 * 1024 });
+  const listing = execFileSync("git", ["ls-files", "-z"], {
+    cwd: root,
+    encoding: "utf8",
+    maxBuffer: 256 * 1024 * 1024,
+  });
   return listing
     .split("\0")
     .filter((path) => path !== "")

@@ -14,12 +14,17 @@ export interface CommandLine {
  */
 export function commandLine(help: string, options: Options, allowPositionals = false): CommandLine {
   try {
-    const { values, positionals } = parseArgs({ options: { ...options, help: { type: "boolean", short: "h" } }, allowPositionals });
+    const { values, positionals } = parseArgs({
+      options: { ...options, help: { type: "boolean", short: "h" } },
+      allowPositionals,
+    });
     if (values.help !== true) return { values: values as CommandLine["values"], positionals };
     process.stdout.write(`${help.trim()}\n`);
     process.exit(0);
   } catch (error) {
-    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\nTry --help.\n`);
+    process.stderr.write(
+      `${error instanceof Error ? error.message : String(error)}\nTry --help.\n`,
+    );
     process.exit(2);
   }
 }

@@ -17,7 +17,8 @@ export interface SimulationRow {
 }
 
 /** Stands above the table of simulated clusters; rows are added at its end. */
-const heading = "| date | commit | profile | seeds | operations | faults | failures | hash | took |";
+const heading =
+  "| date | commit | profile | seeds | operations | faults | failures | hash | took |";
 
 /** The rows of the table of simulated clusters. @throws if the document has no such table. */
 export function simulationRows(document: string): SimulationRow[] {
@@ -27,9 +28,23 @@ export function simulationRows(document: string): SimulationRow[] {
       .slice(1, -1)
       .map((cell) => cell.trim());
     const [first = 0, last = 0] = range.split("–").map(Number);
-    const [operations = 0, faults = 0] = rest.slice(0, 2).map((cell) => Number(cell.replaceAll(",", "")));
+    const [operations = 0, faults = 0] = rest
+      .slice(0, 2)
+      .map((cell) => Number(cell.replaceAll(",", "")));
     const [failures = 0, ...failedSeeds] = rest[2]?.match(/\d+/g)?.map(Number) ?? [];
-    return { date, commit, profile, first, last, operations, faults, failures, failedSeeds, hash: rest[3] ?? "", took: rest[4] ?? "" };
+    return {
+      date,
+      commit,
+      profile,
+      first,
+      last,
+      operations,
+      faults,
+      failures,
+      failedSeeds,
+      hash: rest[3] ?? "",
+      took: rest[4] ?? "",
+    };
   });
 }
 
@@ -45,7 +60,9 @@ export function withSimulationRow(document: string, row: SimulationRow): string 
     `${row.first}–${row.last}`,
     count(row.operations),
     count(row.faults),
-    row.failedSeeds.length === 0 ? String(row.failures) : `${row.failures}: ${row.failedSeeds.join(", ")}`,
+    row.failedSeeds.length === 0
+      ? String(row.failures)
+      : `${row.failures}: ${row.failedSeeds.join(", ")}`,
     row.hash,
     row.took,
   ];

@@ -1,10 +1,22 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 
-const outside = new Set(["node_modules", "dist", "coverage", ".git", ".turbo", ".cache", ".octopii"]);
+const outside = new Set([
+  "node_modules",
+  "dist",
+  "coverage",
+  ".git",
+  ".turbo",
+  ".cache",
+  ".octopii",
+]);
 
 /** The files below `root/under`, as paths from `root` with forward slashes, in order; what tools make or install is left out. */
-export function listFiles(root: string, under: string, wanted: (path: string) => boolean): string[] {
+export function listFiles(
+  root: string,
+  under: string,
+  wanted: (path: string) => boolean,
+): string[] {
   const start = join(root, under);
   const found: string[] = [];
   const visit = (directory: string) => {

@@ -83,13 +83,23 @@ function watchSignals(): void {
 }
 
 /** Runs a command to its end. It never rejects: a command that cannot be started has `code` null and says why in `output`. */
-export function run(command: string, args: readonly string[], options: RunOptions): Promise<Finished> {
+export function run(
+  command: string,
+  args: readonly string[],
+  options: RunOptions,
+): Promise<Finished> {
   watchSignals();
   // Told to end, this process starts nothing more and is gone in a moment.
   if (stopping) return new Promise(() => undefined);
   const started = performance.now();
-  const stdio: StdioOptions = options.output === "capture" ? ["ignore", "pipe", "pipe"] : ["ignore", 2, 2];
-  const child = spawn(command, args, { cwd: options.cwd ?? repositoryRoot, env: toolEnvironment(), stdio, detached: true });
+  const stdio: StdioOptions =
+    options.output === "capture" ? ["ignore", "pipe", "pipe"] : ["ignore", 2, 2];
+  const child = spawn(command, args, {
+    cwd: options.cwd ?? repositoryRoot,
+    env: toolEnvironment(),
+    stdio,
+    detached: true,
+  });
   live.add(child);
   const chunks: Buffer[] = [];
   child.stdout?.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -99,7 +109,13 @@ export function run(command: string, args: readonly string[], options: RunOption
     const finish = (code: number | null, signal: string | null, note: string) => {
       for (const timer of timers) clearTimeout(timer);
       live.delete(child);
-      resolve({ code, signal, output: Buffer.concat(chunks).toString("utf8") + note, elapsedMs: performance.now() - started, timedOut });
+      resolve({
+        code,
+        signal,
+        output: Buffer.concat(chunks).toString("utf8") + note,
+        elapsedMs: performance.now() - started,
+        timedOut,
+      });
     };
     const timers = [
       setTimeout(() => {

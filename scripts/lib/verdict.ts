@@ -24,16 +24,22 @@ export function parseTally(text: string): Counted | null {
   } catch {
     return null;
   }
-  if (typeof value !== "object" || value === null || !("passed" in value) || !("failed" in value)) return null;
+  if (typeof value !== "object" || value === null || !("passed" in value) || !("failed" in value))
+    return null;
   const { passed, failed } = value;
-  const failures = "failures" in value && Array.isArray(value.failures) ? value.failures.map(nameOf) : [];
+  const failures =
+    "failures" in value && Array.isArray(value.failures) ? value.failures.map(nameOf) : [];
   return isCount(passed) && isCount(failed) ? { passed, failed, failures } : null;
 }
 
 /** Tests have names, and simulated runs have seeds. */
 function nameOf(failure: unknown): string {
   if (typeof failure !== "object" || failure === null) return String(failure);
-  const { name, seed, message } = failure as { readonly name?: unknown; readonly seed?: unknown; readonly message?: unknown };
+  const { name, seed, message } = failure as {
+    readonly name?: unknown;
+    readonly seed?: unknown;
+    readonly message?: unknown;
+  };
   if (name !== undefined) return String(name);
   return seed === undefined ? JSON.stringify(failure) : `seed ${String(seed)}: ${String(message)}`;
 }
@@ -44,7 +50,8 @@ function isCount(value: unknown): value is number {
 
 /** Prints the verdict as the last line of stdout, writes it to `jsonFile` when one was asked for, and sets the exit code. */
 export function deliver(tally: Tally, jsonFile: string | undefined, details: object): void {
-  if (jsonFile !== undefined) writeFileSync(jsonFile, `${JSON.stringify({ ...tally, ...details }, null, 2)}\n`);
+  if (jsonFile !== undefined)
+    writeFileSync(jsonFile, `${JSON.stringify({ ...tally, ...details }, null, 2)}\n`);
   process.stdout.write(`${verdictLine(tally)}\n`);
   process.exitCode = tally.failed === 0 && tally.passed > 0 ? 0 : 1;
 }

@@ -34,7 +34,11 @@ export function workspacePackages(root: string): WorkspacePackage[] {
     .sort()
     .map((folder) => ({ folder, directory: join(root, "packages", folder) }))
     .filter(({ directory }) => existsSync(join(directory, "package.json")))
-    .map(({ folder, directory }) => ({ folder, directory, manifest: readJson<Manifest>(join(directory, "package.json")) }));
+    .map(({ folder, directory }) => ({
+      folder,
+      directory,
+      manifest: readJson<Manifest>(join(directory, "package.json")),
+    }));
 }
 
 /** Those of them that are published. */
@@ -43,12 +47,20 @@ export function publicPackages(root: string): WorkspacePackage[] {
 }
 
 /** The built JavaScript files that a manifest's `exports` and `bin` lead to, with the name that a user imports each by. */
-export function builtEntries(manifest: Manifest): { specifier: string; file: string; importable: boolean }[] {
+export function builtEntries(
+  manifest: Manifest,
+): { specifier: string; file: string; importable: boolean }[] {
   const exported = Object.entries(manifest.exports ?? {}).flatMap(([subpath, target]) => {
     const file = typeof target === "string" ? target : target.default;
-    return file?.endsWith(".js") ? [{ specifier: manifest.name + subpath.slice(1), file, importable: true }] : [];
+    return file?.endsWith(".js")
+      ? [{ specifier: manifest.name + subpath.slice(1), file, importable: true }]
+      : [];
   });
-  const programs = Object.entries(manifest.bin ?? {}).map(([name, file]) => ({ specifier: name, file, importable: false }));
+  const programs = Object.entries(manifest.bin ?? {}).map(([name, file]) => ({
+    specifier: name,
+    file,
+    importable: false,
+  }));
   return [...exported, ...programs];
 }
 

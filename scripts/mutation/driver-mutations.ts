@@ -9,7 +9,10 @@ export const driverMutations: readonly Mutation[] = [
     file: "node/write-queue.ts",
     find: "isDone: stored === undefined };",
     replace: "isDone: true };",
-    also: { find: "if (stored === undefined) return this.#report();", replace: "this.#report();\n    if (stored === undefined) return;" },
+    also: {
+      find: "if (stored === undefined) return this.#report();",
+      replace: "this.#report();\n    if (stored === undefined) return;",
+    },
     tests,
   },
   {

@@ -11,7 +11,13 @@ export const electionMutations: readonly Mutation[] = [
     replace: "const free = raft.votedFor !== -1 ||",
     tests,
   },
-  { name: "forget whom the vote went to", file: "core/election.ts", find: "raft.votedFor = message.from;", replace: "", tests },
+  {
+    name: "forget whom the vote went to",
+    file: "core/election.ts",
+    find: "raft.votedFor = message.from;",
+    replace: "",
+    tests,
+  },
   {
     name: "vote for a shorter log",
     file: "log/raft-log.ts",
@@ -177,7 +183,8 @@ export const electionMutations: readonly Mutation[] = [
     name: "learn a commit from a ballot without holding the entry",
     file: "core/election.ts",
     find: "commitIndex <= raft.log.committedIndex || !raft.log.matches(commitIndex, commitTerm)",
-    replace: "commitIndex <= raft.log.committedIndex || commitIndex > raft.log.lastIndex || commitTerm < 0",
+    replace:
+      "commitIndex <= raft.log.committedIndex || commitIndex > raft.log.lastIndex || commitTerm < 0",
     tests: ["property/known-commit", "property/log"],
   },
   {

@@ -22,7 +22,8 @@ export const logMutations: readonly Mutation[] = [
     name: "count the own entries before they are written",
     file: "core/replication.ts",
     find: "own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex)",
-    replace: "own?.matchedTo(raft.log.lastIndex) === true && advanceCommit(raft, raft.log.lastIndex)",
+    replace:
+      "own?.matchedTo(raft.log.lastIndex) === true && advanceCommit(raft, raft.log.lastIndex)",
     tests,
   },
   {
@@ -37,7 +38,10 @@ export const logMutations: readonly Mutation[] = [
     file: "core/following.ts",
     find: "if (message.prevLogIndex < log.committedIndex) return acknowledge(raft, message.from, log.committedIndex);",
     replace: "",
-    also: { find: 'if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");', replace: "" },
+    also: {
+      find: 'if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");',
+      replace: "",
+    },
     tests: ["fuzz", "core/replication"],
   },
   {

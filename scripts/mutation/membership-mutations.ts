@@ -29,14 +29,16 @@ export const membershipMutations: readonly Mutation[] = [
     name: "count learners towards the commit",
     file: "core/replica.ts",
     find: "quorumMatchIndex(): Index {\n    return jointCommittedIndex(this.configuration.voters,",
-    replace: "quorumMatchIndex(): Index {\n    return jointCommittedIndex([...this.configuration.voters, ...this.configuration.learners],",
+    replace:
+      "quorumMatchIndex(): Index {\n    return jointCommittedIndex([...this.configuration.voters, ...this.configuration.learners],",
     tests,
   },
   {
     name: "count learners' votes",
     file: "core/replica.ts",
     find: "return jointVoteResult(this.configuration.voters,",
-    replace: "return jointVoteResult([...this.configuration.voters, ...this.configuration.learners],",
+    replace:
+      "return jointVoteResult([...this.configuration.voters, ...this.configuration.learners],",
     tests,
   },
   {
@@ -123,14 +125,16 @@ export const membershipMutations: readonly Mutation[] = [
     name: "describe a snapshot by the founders' configuration",
     file: "core/raft-core.ts",
     find: "{ index, term: log.termAt(index), configuration };",
-    replace: "{ index, term: log.termAt(index), configuration: { ...configuration, learners: [] } };",
+    replace:
+      "{ index, term: log.termAt(index), configuration: { ...configuration, learners: [] } };",
     tests,
   },
   {
     name: "refuse a snapshot that is older than the own membership",
     file: "core/following.ts",
     find: "if (!outcome.accepted) return ignored();",
-    replace: "if (!outcome.accepted || !outcome.membership.progress.some(({ id }) => id === raft.id)) return ignored();",
+    replace:
+      "if (!outcome.accepted || !outcome.membership.progress.some(({ id }) => id === raft.id)) return ignored();",
     tests,
   },
   {

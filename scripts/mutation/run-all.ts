@@ -32,7 +32,11 @@ export async function runAll(
   return mutations.flatMap((mutation) => fates.get(mutation) ?? []);
 }
 
-async function tryOne(bench: Workbench, mutation: Mutation, known: ReadonlySet<string>): Promise<Fate> {
+async function tryOne(
+  bench: Workbench,
+  mutation: Mutation,
+  known: ReadonlySet<string>,
+): Promise<Fate> {
   const started = performance.now();
   const caughtBy = await bench.with(mutation, async () => {
     return caught(await bench.test(mutation.tests), known) ?? caught(await bench.test([]), known);
@@ -41,6 +45,7 @@ async function tryOne(bench: Workbench, mutation: Mutation, known: ReadonlySet<s
 }
 
 function caught(run: TestRun, known: ReadonlySet<string>): Fate["caughtBy"] {
-  for (const [test, complaint] of failedTests(run)) if (!known.has(test)) return { test, complaint };
+  for (const [test, complaint] of failedTests(run))
+    if (!known.has(test)) return { test, complaint };
   return run.timedOut ? { test: "all", complaint: "they came to no end" } : null;
 }

@@ -1,4 +1,13 @@
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { repositoryRoot } from "../lib/root.js";
 import { run, tool } from "../lib/run.js";
@@ -45,18 +54,29 @@ export class Workbench {
 
   constructor(root: string) {
     this.#root = root;
-    const needed = ["raft", "interfaces", "system", "testing"].map((name) => join("packages", name));
+    const needed = ["raft", "interfaces", "system", "testing"].map((name) =>
+      join("packages", name),
+    );
     const copied = ["vitest.config.ts", "package.json", "tsconfig.base.json", ...needed];
     for (const path of copied) this.#copy(path);
-    for (const folder of ["", ...readdirSync(join(root, "packages")).map((name) => join("packages", name))]) this.#link(folder);
+    for (const folder of [
+      "",
+      ...readdirSync(join(root, "packages")).map((name) => join("packages", name)),
+    ])
+      this.#link(folder);
   }
 
   #copy(path: string): void {
     const isKept = (from: string): boolean =>
-      !from.split(sep).some((part) => part === "node_modules" || part === "dist" || part === ".cache");
+      !from
+        .split(sep)
+        .some((part) => part === "node_modules" || part === "dist" || part === ".cache");
     const target = join(this.#root, path);
     mkdirSync(dirname(target), { recursive: true });
-    cpSync(join(repositoryRoot, path), target, { recursive: true, filter: (from) => isKept(from.slice(repositoryRoot.length)) });
+    cpSync(join(repositoryRoot, path), target, {
+      recursive: true,
+      filter: (from) => isKept(from.slice(repositoryRoot.length)),
+    });
   }
 
   #link(folder: string): void {
@@ -76,10 +96,16 @@ export class Workbench {
   }
 
   /** Puts the mistake in while `work` runs. */
-  async with<Value>({ file, find, replace, also }: Mutation, work: () => Promise<Value>): Promise<Value> {
+  async with<Value>(
+    { file, find, replace, also }: Mutation,
+    work: () => Promise<Value>,
+  ): Promise<Value> {
     const sound = readFileSync(this.#path(file), "utf8");
     const broken = sound.replace(find, () => replace);
-    writeFileSync(this.#path(file), also === undefined ? broken : broken.replace(also.find, () => also.replace));
+    writeFileSync(
+      this.#path(file),
+      also === undefined ? broken : broken.replace(also.find, () => also.replace),
+    );
     try {
       return await work();
     } finally {
@@ -96,15 +122,30 @@ export class Workbench {
   async test(filters: readonly string[]): Promise<TestRun> {
     const reportFile = join(this.#root, "report.json");
     rmSync(reportFile, { force: true });
-    const paths = filters.length === 0 ? ["packages/raft/test"] : filters.map((filter) => `packages/raft/test/${filter}`);
+    const paths =
+      filters.length === 0
+        ? ["packages/raft/test"]
+        : filters.map((filter) => `packages/raft/test/${filter}`);
     const bail = filters.length === 0 ? [] : ["--bail=1"];
     // One process at a time: two benches work side by side.
     const reporting = ["--maxWorkers=1", "--reporter=json", `--outputFile=${reportFile}`];
     const options = { output: "capture", timeLimitMs: this.#timeLimitMs, cwd: this.#root } as const;
-    const { output, timedOut, elapsedMs } = await run(tool("vitest"), ["run", ...paths, ...bail, ...reporting], options);
+    const { output, timedOut, elapsedMs } = await run(
+      tool("vitest"),
+      ["run", ...paths, ...bail, ...reporting],
+      options,
+    );
     const text = existsSync(reportFile) ? readFileSync(reportFile, "utf8") : null;
-    const report = text === null ? null : (JSON.parse(text) as { testResults: readonly FileReport[] }).testResults;
-    return { report: report?.map((file) => ({ ...file, name: this.#relative(file.name) })) ?? null, output, timedOut, elapsedMs };
+    const report =
+      text === null
+        ? null
+        : (JSON.parse(text) as { testResults: readonly FileReport[] }).testResults;
+    return {
+      report: report?.map((file) => ({ ...file, name: this.#relative(file.name) })) ?? null,
+      output,
+      timedOut,
+      elapsedMs,
+    };
   }
 
   #relative(path: string): string {
@@ -116,7 +157,9 @@ export class Workbench {
 /** Why a file of tests could not be loaded, for the first such; null if all were. */
 export function unloadable({ report, output }: TestRun): string | null {
   if (report === null || report.length === 0) return output;
-  const broken = report.find(({ status, assertionResults }) => status === "failed" && assertionResults.length === 0);
+  const broken = report.find(
+    ({ status, assertionResults }) => status === "failed" && assertionResults.length === 0,
+  );
   return broken === undefined ? null : `${broken.name}: ${broken.message ?? ""}`;
 }
 
@@ -132,7 +175,8 @@ export function failedTests({ report }: TestRun): Map<string, string> {
   for (const { name, assertionResults } of report ?? []) {
     for (const { fullName, status, failureMessages } of assertionResults) {
       const complaint = failureMessages?.[0]?.split("\n")[0] ?? "";
-      if (status === "failed") failed.set(`${name}: ${fullName}`, complaint.slice(0, maxComplaintLength));
+      if (status === "failed")
+        failed.set(`${name}: ${fullName}`, complaint.slice(0, maxComplaintLength));
     }
   }
   return failed;

@@ -26,10 +26,19 @@ export async function runPart(part: Part, countsFile: string): Promise<Outcome> 
 /** A part that ended badly without saying what failed, or that says nothing at all, is one failure more. */
 export function judge(part: Part, finished: Finished, counts: string | null): Judgement {
   const problem = failure(finished);
-  if (!part.counts) return { passed: problem === null ? 1 : 0, failed: problem === null ? 0 : 1, failures: [], problem };
+  if (!part.counts)
+    return {
+      passed: problem === null ? 1 : 0,
+      failed: problem === null ? 0 : 1,
+      failures: [],
+      problem,
+    };
   const tally = counts === null ? null : parseTally(counts);
-  if (tally === null) return { passed: 0, failed: 1, failures: [], problem: problem ?? "left no counts behind" };
+  if (tally === null)
+    return { passed: 0, failed: 1, failures: [], problem: problem ?? "left no counts behind" };
   if (tally.failed > 0) return { ...tally, problem: null };
   if (problem !== null) return { ...tally, failed: 1, problem };
-  return tally.passed === 0 ? { ...tally, failed: 1, problem: "ran nothing" } : { ...tally, problem: null };
+  return tally.passed === 0
+    ? { ...tally, failed: 1, problem: "ran nothing" }
+    : { ...tally, problem: null };
 }

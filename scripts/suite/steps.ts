@@ -19,7 +19,12 @@ const minute = 60_000;
 /** The parts, in order. */
 export function suiteParts(root: string, nowMs: number): Part[] {
   return [
-    { name: "build", command: () => script("scripts/build.ts"), counts: false, timeLimitMs: 10 * minute },
+    {
+      name: "build",
+      command: () => script("scripts/build.ts"),
+      counts: false,
+      timeLimitMs: 10 * minute,
+    },
     { name: "tests", command: vitest, counts: true, timeLimitMs: 35 * minute },
     counting("check", "scripts/check.ts", [], 10 * minute),
     ...conformance(root),
@@ -37,11 +42,19 @@ const reporter = join(import.meta.dirname, "tally-reporter.ts");
 
 /** The command that runs the tests. */
 export function vitest(countsFile: string): [command: string, args: readonly string[]] {
-  return [tool("vitest"), ["run", "--reporter=dot", `--reporter=${reporter}`, `--outputFile.tally=${countsFile}`]];
+  return [
+    tool("vitest"),
+    ["run", "--reporter=dot", `--reporter=${reporter}`, `--outputFile.tally=${countsFile}`],
+  ];
 }
 
 function counting(name: string, path: string, args: readonly string[], timeLimitMs: number): Part {
-  return { name, command: (countsFile) => script(path, ...args, "--json", countsFile), counts: true, timeLimitMs };
+  return {
+    name,
+    command: (countsFile) => script(path, ...args, "--json", countsFile),
+    counts: true,
+    timeLimitMs,
+  };
 }
 
 /** Other projects' test data lies beside the repository, on machines that have it. */
@@ -49,5 +62,7 @@ function conformance(root: string): Part[] {
   return ["etcd-raft", "porcupine"]
     .map((name) => ({ name, directory: join(root, "../shared/conformance", name) }))
     .filter(({ directory }) => existsSync(directory))
-    .map(({ name, directory }) => counting(`conformance ${name}`, "scripts/conformance.ts", [name, directory], 10 * minute));
+    .map(({ name, directory }) =>
+      counting(`conformance ${name}`, "scripts/conformance.ts", [name, directory], 10 * minute),
+    );
 }

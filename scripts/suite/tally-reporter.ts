@@ -16,19 +16,24 @@ export default class TallyReporter implements Reporter {
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandled: readonly SerializedError[]): void {
-    if (this.#file !== undefined) writeFileSync(this.#file, JSON.stringify(count(modules, unhandled)));
+    if (this.#file !== undefined)
+      writeFileSync(this.#file, JSON.stringify(count(modules, unhandled)));
   }
 }
 
 /** A file that failed without a failed test (it could not be loaded, or a hook threw) counts as one failure. */
-export function count(modules: readonly TestModule[], unhandled: readonly SerializedError[]): Counted {
+export function count(
+  modules: readonly TestModule[],
+  unhandled: readonly SerializedError[],
+): Counted {
   let passed = 0;
   const failures: string[] = [];
   for (const module of modules) {
     const file = basename(module.moduleId);
     for (const _ of module.children.allTests("passed")) passed += 1;
     const before = failures.length;
-    for (const test of module.children.allTests("failed")) failures.push(line(`${file}: ${test.fullName}`, test.result().errors));
+    for (const test of module.children.allTests("failed"))
+      failures.push(line(`${file}: ${test.fullName}`, test.result().errors));
     if (failures.length === before && !module.ok()) failures.push(line(file, module.errors()));
   }
   for (const error of unhandled) failures.push(line("outside of any test", [error]));

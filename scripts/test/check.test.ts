@@ -57,7 +57,9 @@ describe("schedule", () => {
   });
 
   it("refuses steps that wait for each other", async () => {
-    await expect(schedule([step("a", "b"), step("b", "a")], 2, async () => 1)).rejects.toThrow("wait for each other: a, b");
+    await expect(schedule([step("a", "b"), step("b", "a")], 2, async () => 1)).rejects.toThrow(
+      "wait for each other: a, b",
+    );
   });
 
   it("is given steps of distinct names that wait only for steps that exist", () => {
@@ -77,7 +79,10 @@ describe("run", () => {
 
   it("kills what runs over its limit, with all that it started", async () => {
     const grandchild = `require("child_process").spawn(process.execPath, ["-e", "setInterval(() => {}, 1000)"], { stdio: "inherit" })`;
-    const finished = await run(process.execPath, ["-e", grandchild], { output: "capture", timeLimitMs: 300 });
+    const finished = await run(process.execPath, ["-e", grandchild], {
+      output: "capture",
+      timeLimitMs: 300,
+    });
     expect(finished.timedOut).toBe(true);
     expect(failure(finished)).toBe("ran over its time limit and was killed");
     expect(finished.elapsedMs).toBeLessThan(5_000);
@@ -93,7 +98,10 @@ describe("run", () => {
 describe("a tally", () => {
   it.each([
     [`{ "passed": 3, "failed": 0, "more": 1 }`, { passed: 3, failed: 0, failures: [] }],
-    [`{ "passed": 0, "failed": 2, "failures": ["a", { "name": "b" }] }`, { passed: 0, failed: 2, failures: ["a", "b"] }],
+    [
+      `{ "passed": 0, "failed": 2, "failures": ["a", { "name": "b" }] }`,
+      { passed: 0, failed: 2, failures: ["a", "b"] },
+    ],
     [`{ "passed": -1, "failed": 0 }`, null],
     [`{ "passed": "3", "failed": 0 }`, null],
     [`{ "passed": 3 }`, null],
@@ -109,7 +117,10 @@ const manifest: Manifest = {
   version: "1.0.0",
   exports: {
     ".": { types: "./dist/index.d.ts", default: "./dist/index.js" },
-    "./conformance": { types: "./dist/conformance/index.d.ts", default: "./dist/conformance/index.js" },
+    "./conformance": {
+      types: "./dist/conformance/index.d.ts",
+      default: "./dist/conformance/index.js",
+    },
     "./package.json": "./package.json",
   },
   bin: { sample: "./dist/main.js" },
@@ -118,7 +129,9 @@ const manifest: Manifest = {
 
 describe("entries", () => {
   it("are what exports and bin lead to, and each has its source", () => {
-    expect(builtEntries(manifest).map(({ specifier, file }) => [specifier, sourceOf(file)])).toEqual([
+    expect(
+      builtEntries(manifest).map(({ specifier, file }) => [specifier, sourceOf(file)]),
+    ).toEqual([
       ["@octopii/sample", "src/index.ts"],
       ["@octopii/sample/conformance", "src/conformance/index.ts"],
       ["sample", "src/main.ts"],
@@ -141,7 +154,9 @@ describe("the contents of a tarball", () => {
     "dist/main.js": "#!/usr/bin/env node\n",
   };
   const problems = (changes: Record<string, string | null>) => {
-    const files = Object.entries({ ...good, ...changes }).filter((entry): entry is [string, string] => entry[1] !== null);
+    const files = Object.entries({ ...good, ...changes }).filter(
+      (entry): entry is [string, string] => entry[1] !== null,
+    );
     return inspectContents(new Map(files.map(([path, text]) => [path, Buffer.from(text)])));
   };
 
@@ -156,10 +171,22 @@ describe("the contents of a tarball", () => {
     [{ "dist/main.js": null }, "dist/main.js is missing"],
     [{ "dist/.tsbuildinfo": "{}" }, "dist/.tsbuildinfo has no place in a package"],
     [{ "test/a.test.ts": "" }, "test/a.test.ts has no place in a package"],
-    [{ "dist/chunk-A.js": null }, "dist/index.js imports ./chunk-A.js, which the package does not hold"],
-    [{ "dist/types.d.ts": null }, "dist/index.d.ts imports ./types.js, which the package does not hold"],
-    [{ "dist/main.js": `import "@octopii/system";` }, "dist/main.js imports @octopii/system, which package.json does not depend on"],
-    [{ "dist/main.js": `import("cbor-x/decode");` }, "dist/main.js imports cbor-x/decode, which package.json does not depend on"],
+    [
+      { "dist/chunk-A.js": null },
+      "dist/index.js imports ./chunk-A.js, which the package does not hold",
+    ],
+    [
+      { "dist/types.d.ts": null },
+      "dist/index.d.ts imports ./types.js, which the package does not hold",
+    ],
+    [
+      { "dist/main.js": `import "@octopii/system";` },
+      "dist/main.js imports @octopii/system, which package.json does not depend on",
+    ],
+    [
+      { "dist/main.js": `import("cbor-x/decode");` },
+      "dist/main.js imports cbor-x/decode, which package.json does not depend on",
+    ],
     [
       { "dist/types.d.ts": `export type A = import("@octopii/system").B;` },
       "dist/types.d.ts imports @octopii/system, which package.json does not depend on",
@@ -182,12 +209,22 @@ describe("readTarball", () => {
     header.write(text.length.toString(8).padStart(11, "0"), 124);
     header.write(type, 156);
     header.write("ustar", 257);
-    return Buffer.concat([header, Buffer.from(text), Buffer.alloc((512 - (text.length % 512)) % 512)]);
+    return Buffer.concat([
+      header,
+      Buffer.from(text),
+      Buffer.alloc((512 - (text.length % 512)) % 512),
+    ]);
   }
 
   it("gives files by their path", () => {
     const files = readTarball(
-      gzipSync(Buffer.concat([entry("package/a.js", "x".repeat(600)), entry("package/d/b", ""), Buffer.alloc(1024)])),
+      gzipSync(
+        Buffer.concat([
+          entry("package/a.js", "x".repeat(600)),
+          entry("package/d/b", ""),
+          Buffer.alloc(1024),
+        ]),
+      ),
     );
     expect([...files].map(([path, bytes]) => [path, bytes.length])).toEqual([
       ["a.js", 600],
@@ -196,8 +233,12 @@ describe("readTarball", () => {
   });
 
   it("refuses what it does not know, and what is cut off", () => {
-    expect(() => readTarball(gzipSync(entry("package/a", "x", "5")))).toThrow("only files are expected");
-    expect(() => readTarball(gzipSync(entry("package/a", "x".repeat(600)).subarray(0, 1024)))).toThrow("cut off");
+    expect(() => readTarball(gzipSync(entry("package/a", "x", "5")))).toThrow(
+      "only files are expected",
+    );
+    expect(() =>
+      readTarball(gzipSync(entry("package/a", "x".repeat(600)).subarray(0, 1024))),
+    ).toThrow("cut off");
   });
 });
 
@@ -226,8 +267,16 @@ describe("prune", () => {
       "dist/inner/deep.d.ts.map": "",
       "dist/.tsbuildinfo": "{}",
     };
-    const stale = ["dist/chunk-OLD.js", "dist/chunk-OLD.js.map", "dist/gone.d.ts", "dist/inner/gone.d.ts.map"];
-    for (const [path, text] of [...Object.entries(kept), ...stale.map((path): [string, string] => [path, ""])]) {
+    const stale = [
+      "dist/chunk-OLD.js",
+      "dist/chunk-OLD.js.map",
+      "dist/gone.d.ts",
+      "dist/inner/gone.d.ts.map",
+    ];
+    for (const [path, text] of [
+      ...Object.entries(kept),
+      ...stale.map((path): [string, string] => [path, ""]),
+    ]) {
       mkdirSync(dirname(join(directory, path)), { recursive: true });
       writeFileSync(join(directory, path), text);
     }

@@ -23,9 +23,15 @@ async function judge(files: Readonly<Record<string, string>>) {
   return report.summary();
 }
 
-const etcd = (...events: string[]) => events.map((event) => `INFO  jepsen.util - ${event.replaceAll(" ", "\t")}\n`).join("");
+const etcd = (...events: string[]) =>
+  events.map((event) => `INFO  jepsen.util - ${event.replaceAll(" ", "\t")}\n`).join("");
 const valid = etcd("0 :invoke :write 1", "0 :ok :write 1", "1 :invoke :read nil", "1 :ok :read 1");
-const stale = etcd("0 :invoke :write 1", "0 :ok :write 1", "1 :invoke :read nil", "1 :ok :read nil");
+const stale = etcd(
+  "0 :invoke :write 1",
+  "0 :ok :write 1",
+  "1 :invoke :read nil",
+  "1 :ok :read nil",
+);
 const answered = (value: string) =>
   '{:process 0, :type :invoke, :f :put, :key "k", :value "a b"}\n{:process 0, :type :ok, :f :put, :key "k", :value "a b"}\n' +
   `{:process 0, :type :invoke, :f :get, :key "k", :value nil}\n{:process 0, :type :ok, :f :get, :key "k", :value "${value}"}\n`;
@@ -46,7 +52,8 @@ describe("the runner of Porcupine's data", () => {
     const summary = await judge({
       "jepsen-etcd/a.log": stale,
       "jepsen-etcd/b.log": valid,
-      "jepsen-etcd/expected.json": '{"linearizable":{"a.log":true,"b.log":false,"missing.log":true}}',
+      "jepsen-etcd/expected.json":
+        '{"linearizable":{"a.log":true,"b.log":false,"missing.log":true}}',
       "kv/c1-ok.txt": answered("a"),
       "kv/other.txt": answered("a"),
     });
@@ -70,7 +77,11 @@ describe("the runner of Porcupine's data", () => {
       "test_data/kv/c1-ok.txt": answered("a b"),
     });
     expect(summary).toMatchObject({ passed: 1, failed: 0 });
-    expect(summary.notes).toEqual([expect.stringMatching(/^2 etcd histories have no expected verdict.*1 linearizable, 1 not, 0 unknown/)]);
+    expect(summary.notes).toEqual([
+      expect.stringMatching(
+        /^2 etcd histories have no expected verdict.*1 linearizable, 1 not, 0 unknown/,
+      ),
+    ]);
   });
 
   it("fails what it cannot read instead of passing over it", async () => {
@@ -81,7 +92,12 @@ describe("the runner of Porcupine's data", () => {
       "kv/x-ok.txt": '{:process 0 :type :ok :f :get :key "k" :value ""}\n',
     });
     expect(summary.passed).toBe(0);
-    expect(summary.failures.map(({ name }) => name)).toEqual(["etcd/expected.json", "etcd/empty.log", "etcd/odd.log", "kv/x-ok.txt"]);
+    expect(summary.failures.map(({ name }) => name)).toEqual([
+      "etcd/expected.json",
+      "etcd/empty.log",
+      "etcd/odd.log",
+      "kv/x-ok.txt",
+    ]);
     expect((await judge({})).failed).toBeGreaterThan(0);
   });
 
@@ -113,9 +129,13 @@ describe("reading histories", () => {
   });
 
   it("names the line that it cannot read", () => {
-    expect(() => parseEtcdLog(`${valid}INFO  jepsen.util - 3\t:ok\t:read\t1\n`)).toThrow(/Line 5 completes what was not called/);
+    expect(() => parseEtcdLog(`${valid}INFO  jepsen.util - 3\t:ok\t:read\t1\n`)).toThrow(
+      /Line 5 completes what was not called/,
+    );
     expect(() => parseEtcdLog("INFO  jepsen.util - 3 :nemesis :start 1 2\n")).toThrow(/Line 1/);
-    expect(() => parseKeyValueLog('{:process 0, :type :invoke, :f :pop, :key "k"}')).toThrow(/Line 1 calls pop/);
+    expect(() => parseKeyValueLog('{:process 0, :type :invoke, :f :pop, :key "k"}')).toThrow(
+      /Line 1 calls pop/,
+    );
   });
 
   it("reads EDN, and refuses what is not", () => {
@@ -127,6 +147,7 @@ describe("reading histories", () => {
       [1, [2]],
       new Map([["k", true]]),
     ]);
-    for (const bad of ["[1", "]", '"open', "{:k}", "{1 2}", "word", "[".repeat(40)]) expect(() => parseEdn(bad), bad).toThrow(SyntaxError);
+    for (const bad of ["[1", "]", '"open', "{:k}", "{1 2}", "word", "[".repeat(40)])
+      expect(() => parseEdn(bad), bad).toThrow(SyntaxError);
   });
 });

@@ -43,7 +43,9 @@ describe("our scenarios of the Raft core", () => {
   it("name no command, option or condition that is not understood, and no assertion that fails", () => {
     const complaint =
       /unknown command|has no option|nothing is known of|^there is no|is down$|must name each|^the nodes differ|^the .* (is|differ) .*, not /m;
-    for (const file of files) for (const { expected } of parseDirectives(read(file))) expect(expected).not.toMatch(complaint);
+    for (const file of files)
+      for (const { expected } of parseDirectives(read(file)))
+        expect(expected).not.toMatch(complaint);
   });
 });
 
@@ -124,7 +126,9 @@ describe("the replay of scenarios", () => {
   it("prints what it does not understand, so that it cannot pass unnoticed", () => {
     expect(lastOf("fly 1")).toBe("unknown command");
     expect(lastOf("add-nodes 1 voters=(1) index=2 wings=2")).toBe("add-nodes has no option wings");
-    expect(lastOf("add-nodes 1 voters=(1) index=1")).toBe("index must be specified as > 1 due to bootstrap");
+    expect(lastOf("add-nodes 1 voters=(1) index=1")).toBe(
+      "index must be specified as > 1 due to bootstrap",
+    );
     expect(lastOf("campaign 1")).toBe("there is no node 1");
     expect(lastOf("campaign x")).toBe("x is no number");
     expect(judge("campaign 1\n").failures[0]?.message).toMatch(/no ---- follows/);
@@ -138,15 +142,31 @@ describe("the replay of scenarios", () => {
 
   it("silences everything but errors at the level none", () => {
     expect(lastOf("log-level none", "add-nodes 1 voters=(1) index=2")).toBe("ok");
-    expect(lastOf("log-level none", "add-nodes 1 voters=(1) index=2", "propose 1 x")).toBe("raft proposal dropped");
+    expect(lastOf("log-level none", "add-nodes 1 voters=(1) index=2", "propose 1 x")).toBe(
+      "raft proposal dropped",
+    );
     expect(lastOf("log-level warn", "add-nodes 1 voters=(1) index=2")).toBe("ok");
-    expect(lastOf("log-level loud")).toBe("log levels must be either of [DEBUG INFO WARN ERROR FATAL NONE]");
+    expect(lastOf("log-level loud")).toBe(
+      "log levels must be either of [DEBUG INFO WARN ERROR FATAL NONE]",
+    );
   });
 
   it("lets no assertion pass that does not hold", () => {
-    const setUp = ["add-nodes 3 voters=(1,2,3) index=10", "campaign 1", "stabilize", "propose 1 x", "process-ready 1"];
+    const setUp = [
+      "add-nodes 3 voters=(1,2,3) index=10",
+      "campaign 1",
+      "stabilize",
+      "propose 1 x",
+      "process-ready 1",
+    ];
     const after = (directive: string) => lastOf(...setUp, directive);
-    for (const right of ["leader=1", "commit id=1 index=11", "applied id=2 index=11", "same-state 1 2 3", "same-log 2 3"]) {
+    for (const right of [
+      "leader=1",
+      "commit id=1 index=11",
+      "applied id=2 index=11",
+      "same-state 1 2 3",
+      "same-log 2 3",
+    ]) {
       expect(after(`assert ${right}`)).toBe("ok");
     }
     expect(after("assert leader=2")).toBe("the leader of term 1 is 1, not 2");
@@ -154,24 +174,41 @@ describe("the replay of scenarios", () => {
     expect(after("assert commit id=1 index=12")).toBe("the commit index is 11, not 12");
     expect(after("assert applied id=1 index=10")).toBe("the applied index is 11, not 10");
     expect(after("assert content id=1 text=x")).toBe("the content is , not x");
-    expect(after("assert same-log 1 2")).toMatch(/^the nodes differ in their log: .*1\/12 EntryNormal "x"/);
+    expect(after("assert same-log 1 2")).toMatch(
+      /^the nodes differ in their log: .*1\/12 EntryNormal "x"/,
+    );
     expect(after("assert same-log 1")).toMatch(/at least two/);
     expect(after("assert same-weather 1 2")).toBe("nothing is known of same-weather");
   });
 
   it("delivers nothing to a node that is down, or across a partition", () => {
-    const setUp = ["log-level none", "add-nodes 2 voters=(1,2) index=10", "campaign 1", "process-ready 1"];
-    expect(lastOf(...setUp, "log-level info", "partition 1", "deliver-msgs 2")).toBe("dropped: 1->2 MsgVote Term:1 Log:1/10");
-    expect(lastOf(...setUp, "log-level info", "crash 2", "deliver-msgs 2")).toBe("dropped: 1->2 MsgVote Term:1 Log:1/10");
+    const setUp = [
+      "log-level none",
+      "add-nodes 2 voters=(1,2) index=10",
+      "campaign 1",
+      "process-ready 1",
+    ];
+    expect(lastOf(...setUp, "log-level info", "partition 1", "deliver-msgs 2")).toBe(
+      "dropped: 1->2 MsgVote Term:1 Log:1/10",
+    );
+    expect(lastOf(...setUp, "log-level info", "crash 2", "deliver-msgs 2")).toBe(
+      "dropped: 1->2 MsgVote Term:1 Log:1/10",
+    );
     expect(lastOf(...setUp, "crash 2", "campaign 2")).toBe("node 2 is down");
     expect(lastOf(...setUp, "restart 2")).toBe("node 2 is up: crash it first");
   });
 
   it("sets an election timeout that the core has drawn by then, and no other", () => {
-    const setUp = ["log-level none", "add-nodes 1 voters=(1) index=10", "set-randomized-election-timeout 1 timeout=5", "log-level info"];
+    const setUp = [
+      "log-level none",
+      "add-nodes 1 voters=(1) index=10",
+      "set-randomized-election-timeout 1 timeout=5",
+      "log-level info",
+    ];
     expect(lastOf(...setUp, "tick 1 ticks=4")).toBe("ok");
     expect(lastOf(...setUp, "tick 1 ticks=5")).toMatch(/starting a new election/);
-    const text = "add-nodes 1 voters=(1) index=10\n----\n\nset-randomized-election-timeout 1 timeout=5\n----\n\n";
+    const text =
+      "add-nodes 1 voters=(1) index=10\n----\n\nset-randomized-election-timeout 1 timeout=5\n----\n\n";
     const [add, set] = parseDirectives(text);
     if (add === undefined || set === undefined) throw new Error("two directives were written");
     const replay = beginScenario([add]);
@@ -191,7 +228,12 @@ describe("the runners", () => {
     const report = new CountingReport(() => undefined);
     await run(dir, report);
     await runEtcd(dir, report);
-    expect(report.summary().failures.map(({ name }) => name)).toEqual(["octopii", "quorum", "confchange", "interaction"]);
+    expect(report.summary().failures.map(({ name }) => name)).toEqual([
+      "octopii",
+      "quorum",
+      "confchange",
+      "interaction",
+    ]);
   });
 
   it("find etcd's scenarios in a checkout and beside the other data", async () => {
@@ -201,7 +243,11 @@ describe("the runners", () => {
       await writeFile(join(root, folder, "one.txt"), election.replace("Vote:2", "Vote:1"));
       const report = new CountingReport(() => undefined);
       await runEtcd(root, report);
-      expect(report.summary().failures.map(({ name }) => name)).toEqual(["quorum", "confchange", "interaction/one.txt:20 process-ready"]);
+      expect(report.summary().failures.map(({ name }) => name)).toEqual([
+        "quorum",
+        "confchange",
+        "interaction/one.txt:20 process-ready",
+      ]);
     }
   });
 
@@ -213,20 +259,32 @@ describe("the runners", () => {
     expect(rewritten(before)).toBe(election.replace("campaign 2", "# Why.\ncampaign 2"));
     await writeFile(join(dir, "one.txt"), before);
     await rewrite(dir);
-    expect(judge(await readFile(join(dir, "one.txt"), "utf8"))).toMatchObject({ passed: 3, failed: 0 });
+    expect(judge(await readFile(join(dir, "one.txt"), "utf8"))).toMatchObject({
+      passed: 3,
+      failed: 0,
+    });
     for (const file of files) expect(rewritten(read(file))).toBe(read(file));
   });
 });
 
-const entry = (term: number, index: number, text = "") => ({ term, index, kind: "command" as const, data: new TextEncoder().encode(text) });
+const entry = (term: number, index: number, text = "") => ({
+  term,
+  index,
+  kind: "command" as const,
+  data: new TextEncoder().encode(text),
+});
 const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
 describe("what the replay keeps besides the core", () => {
   it("knows which confirmations of the append thread count, as etcd does", () => {
     const log = new LogView({ index: 10, term: 1 }, [entry(1, 11)]);
-    expect(log.confirm({ index: 11, term: 1 })).toBe("entry at index 11 missing from unstable log; ignoring");
+    expect(log.confirm({ index: 11, term: 1 })).toBe(
+      "entry at index 11 missing from unstable log; ignoring",
+    );
     log.append([entry(2, 12), entry(2, 13)]);
-    expect(log.confirm({ index: 14, term: 2 })).toBe("entry at index 14 missing from unstable log; ignoring");
+    expect(log.confirm({ index: 14, term: 2 })).toBe(
+      "entry at index 14 missing from unstable log; ignoring",
+    );
     expect(log.confirm({ index: 12, term: 1 })).toBe(
       "entry at (index,term)=(12,1) mismatched with entry at (12,2) in unstable log; ignoring",
     );
@@ -236,7 +294,9 @@ describe("what the replay keeps besides the core", () => {
     log.append([entry(3, 12)]);
     expect([log.offset, log.offsetInProgress, log.unstableCount]).toEqual([12, 12, 1]);
     log.restore({ index: 20, term: 4, configuration: nobody });
-    expect(log.confirm({ index: 20, term: 4 })).toBe("entry at index 20 matched unstable snapshot; ignoring");
+    expect(log.confirm({ index: 20, term: 4 })).toBe(
+      "entry at index 20 matched unstable snapshot; ignoring",
+    );
     expect([log.firstIndex, log.lastIndex, log.unstableCount]).toEqual([21, 20, 0]);
     expect(() => log.append([entry(4, 22)])).toThrow(/appends 22 after 20/);
     expect(() => log.slice(20, 21)).toThrow(/not all in 21 to 20/);
@@ -244,7 +304,11 @@ describe("what the replay keeps besides the core", () => {
 
   it("lets a later write take the place of what it overlaps", () => {
     const hardState = { currentTerm: 2, votedFor: 1, commitIndex: 10 };
-    const first = { hardState, snapshot: null, entries: [entry(1, 11), entry(1, 12), entry(1, 13)] };
+    const first = {
+      hardState,
+      snapshot: null,
+      entries: [entry(1, 11), entry(1, 12), entry(1, 13)],
+    };
     const merged = mergeWrites(first, { hardState: null, snapshot: null, entries: [entry(2, 12)] });
     expect(merged.hardState).toBe(hardState);
     expect(merged.entries.map(({ term, index }) => [term, index])).toEqual([
@@ -252,7 +316,11 @@ describe("what the replay keeps besides the core", () => {
       [2, 12],
     ]);
     const snapshot = { index: 30, term: 2, configuration: nobody };
-    expect(mergeWrites(merged, { hardState: null, snapshot, entries: [] })).toEqual({ hardState, snapshot, entries: [] });
+    expect(mergeWrites(merged, { hardState: null, snapshot, entries: [] })).toEqual({
+      hardState,
+      snapshot,
+      entries: [],
+    });
 
     const storage = new MemoryStorage({ index: 10, term: 1 }, hardState);
     storage.write(first);
@@ -262,7 +330,9 @@ describe("what the replay keeps besides the core", () => {
       { firstIndex: 12, term: 2 },
     ]);
     expect(storage.read(11, 13)).toEqual([]);
-    expect(() => storage.write({ hardState: null, snapshot: null, entries: [entry(2, 14)] })).toThrow(/a write of 14 does not fit/);
+    expect(() =>
+      storage.write({ hardState: null, snapshot: null, entries: [entry(2, 14)] }),
+    ).toThrow(/a write of 14 does not fit/);
     expect(() => storage.compact(13)).toThrow(/beyond the last entry 12/);
     storage.compact(11);
     expect([storage.firstIndex, storage.lastIndex]).toEqual([12, 12]);
@@ -282,7 +352,14 @@ describe("what the replay keeps besides the core", () => {
 
   it("does not trust a trace that leaves something out", () => {
     const hardState = { currentTerm: 1, votedFor: 0, commitIndex: 10 };
-    const view = new ReplicaView({ id: 1, hardState, configuration: nobody, base: { index: 10, term: 1 }, entries: [], snapshot: null });
+    const view = new ReplicaView({
+      id: 1,
+      hardState,
+      configuration: nobody,
+      base: { index: 10, term: 1 },
+      entries: [],
+      snapshot: null,
+    });
     const status = {
       id: 1,
       role: "follower" as const,

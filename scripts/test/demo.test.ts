@@ -34,13 +34,21 @@ describe("the demo's comparison", () => {
     ]);
     const { compared, differences } = await compareNode(files, kv, 2, signal);
     expect(compared).toBe(3);
-    expect([...differences].sort()).toEqual(["node 2 has d, which was never stored", "node 2 has no c", "node 2 has other bytes in b"]);
+    expect([...differences].sort()).toEqual([
+      "node 2 has d, which was never stored",
+      "node 2 has no c",
+      "node 2 has other bytes in b",
+    ]);
   });
 
   it("tells an empty file from none", async () => {
     const empty = [{ path: "empty", bytes: new Uint8Array(0) }];
-    expect((await compareNode(empty, holding([["empty", new Uint8Array(0)]]), 1, signal)).differences).toEqual([]);
-    expect((await compareNode(empty, holding([]), 1, signal)).differences).toEqual(["node 1 has no empty"]);
+    expect(
+      (await compareNode(empty, holding([["empty", new Uint8Array(0)]]), 1, signal)).differences,
+    ).toEqual([]);
+    expect((await compareNode(empty, holding([]), 1, signal)).differences).toEqual([
+      "node 1 has no empty",
+    ]);
   });
 });
 
@@ -59,7 +67,10 @@ describe("the files that git tracks", () => {
     git("add", ".");
     writeFileSync(join(root, "untracked"), "three");
     rmSync(join(root, "deleted"));
-    const found = trackedFiles(root).map(({ path, bytes: content }) => [path, Buffer.from(content).toString("utf8")]);
+    const found = trackedFiles(root).map(({ path, bytes: content }) => [
+      path,
+      Buffer.from(content).toString("utf8"),
+    ]);
     expect(found).toEqual([
       ["empty", ""],
       ["folder/näme with blanks", "one"],

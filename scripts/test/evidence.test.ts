@@ -44,7 +44,10 @@ describe("the table of simulated clusters", () => {
 
   it("has no failure in docs/EVIDENCE.md without its seed, and no such seed without an explanation", () => {
     const evidence = readFileSync(join(repositoryRoot, "docs/EVIDENCE.md"), "utf8");
-    const explained = /^### The seeds that failed$(.*?)^## /ms.exec(evidence)?.[1]?.match(/\d+/g)?.map(Number);
+    const explained = /^### The seeds that failed$(.*?)^## /ms
+      .exec(evidence)?.[1]
+      ?.match(/\d+/g)
+      ?.map(Number);
     for (const { failures, failedSeeds } of simulationRows(evidence)) {
       expect(new Set(failedSeeds).size).toBe(failures);
       expect(explained).toEqual(expect.arrayContaining([...failedSeeds]));
@@ -56,6 +59,7 @@ describe("the table of simulated clusters", () => {
     expect(rows.length).toBeGreaterThan(0);
     for (const { first, last } of rows) expect(last).toBeGreaterThanOrEqual(first);
     for (const one of rows)
-      for (const other of rows) if (one !== other) expect(one.last < other.first || other.last < one.first).toBe(true);
+      for (const other of rows)
+        if (one !== other) expect(one.last < other.first || other.last < one.first).toBe(true);
   });
 });

@@ -6,7 +6,9 @@ import { mutations } from "../mutation/mutations.js";
 
 it("has mutations that fit the sources as they are", () => {
   const stale = mutations.filter(
-    ({ file, find }) => readFileSync(join(repositoryRoot, "packages/raft/src", file), "utf8").split(find).length !== 2,
+    ({ file, find }) =>
+      readFileSync(join(repositoryRoot, "packages/raft/src", file), "utf8").split(find).length !==
+      2,
   );
   expect(stale.map(({ file, find, replace }) => `${file}: ${find} → ${replace}`)).toEqual([]);
 });

@@ -60,26 +60,40 @@ describe("the page on parity", () => {
         if (titles.length === 0) return [];
         // As the source writes them: with escapes, in whatever quotes.
         const source = readFileSync(path, "utf8").replaceAll("\\", "");
-        return titles.filter((title) => !source.includes(title)).map((title) => `${file} has no test "${title}"`);
+        return titles
+          .filter((title) => !source.includes(title))
+          .map((title) => `${file} has no test "${title}"`);
       }),
     );
     expect(problems).toEqual([]);
   });
 
   it("is found by every public name of Octopii", () => {
-    const first = new Set(text.split("\n").flatMap((line) => (line.startsWith("| ") ? (line.split("|")[1]?.match(/\w+/g) ?? []) : [])));
+    const first = new Set(
+      text
+        .split("\n")
+        .flatMap((line) =>
+          line.startsWith("| ") ? (line.split("|")[1]?.match(/\w+/g) ?? []) : [],
+        ),
+    );
     expect(publicNames.filter((name) => !first.has(name))).toEqual([]);
   });
 
   it("quotes no test without saying where it is", () => {
     const withoutPointers = (cell: string): string => cell.replace(pointer, "");
     const rows = text.split("\n").filter((line) => line.startsWith("| "));
-    expect(rows.map((row) => withoutPointers(row.split("|").at(-2) ?? "")).filter((rest) => rest.includes('"'))).toEqual([]);
+    expect(
+      rows
+        .map((row) => withoutPointers(row.split("|").at(-2) ?? ""))
+        .filter((rest) => rest.includes('"')),
+    ).toEqual([]);
   });
 
   it("has each of Octopii's 24 test files, with a test for every row", () => {
     const rows = rowsUnder("Its tests");
-    const files = rows.flatMap(([names = ""]) => [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name));
+    const files = rows.flatMap(([names = ""]) =>
+      [...names.matchAll(/`(\w+)`/g)].map(([, name]) => name),
+    );
     expect(new Set(files).size).toBe(24);
     expect(rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest))).toEqual([]);
   });
@@ -89,8 +103,12 @@ describe("the page on parity", () => {
     ["Holes in its tests that ours do not have", 10],
   ])("has a test for each row of: %s", (heading, count) => {
     const rows = rowsUnder(heading);
-    expect(rows.map(([number]) => Number(number))).toEqual(Array.from({ length: count }, (_, i) => i + 1));
-    expect(rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest)).map(([number]) => number)).toEqual([]);
+    expect(rows.map(([number]) => Number(number))).toEqual(
+      Array.from({ length: count }, (_, i) => i + 1),
+    );
+    expect(
+      rows.filter((cells) => !pointersOf(evidenceOf(cells)).some(isTest)).map(([number]) => number),
+    ).toEqual([]);
   });
 
   it.each([

@@ -30,15 +30,28 @@ function examplesOf(readme: string): string[] {
 }
 
 /** Runs an example as it stands, with `modules` for what it imports. @returns what it printed. */
-async function runExample(code: string, modules: Readonly<Record<string, object>>): Promise<unknown[]> {
-  const { outputText } = transpileModule(code, { compilerOptions: { module: ModuleKind.ESNext, target: ScriptTarget.ES2022 } });
-  const body = outputText.replace(/^import (\{[^}]*\}) from "(.*?)";$/gm, (_, names: string, from: string) => {
-    if (!(from in modules)) throw new Error(`The example imports "${from}", which the test does not have.`);
-    return `const ${names} = modules["${from}"];`;
+async function runExample(
+  code: string,
+  modules: Readonly<Record<string, object>>,
+): Promise<unknown[]> {
+  const { outputText } = transpileModule(code, {
+    compilerOptions: { module: ModuleKind.ESNext, target: ScriptTarget.ES2022 },
   });
+  const body = outputText.replace(
+    /^import (\{[^}]*\}) from "(.*?)";$/gm,
+    (_, names: string, from: string) => {
+      if (!(from in modules))
+        throw new Error(`The example imports "${from}", which the test does not have.`);
+      return `const ${names} = modules["${from}"];`;
+    },
+  );
   const printed: unknown[] = [];
-  const AsyncFunction = (async () => undefined).constructor as new (...source: string[]) => (...values: unknown[]) => Promise<void>;
-  await new AsyncFunction("modules", "console", body)(modules, { log: (value: unknown) => printed.push(value) });
+  const AsyncFunction = (async () => undefined).constructor as new (
+    ...source: string[]
+  ) => (...values: unknown[]) => Promise<void>;
+  await new AsyncFunction("modules", "console", body)(modules, {
+    log: (value: unknown) => printed.push(value),
+  });
   return printed;
 }
 
@@ -46,17 +59,27 @@ describe("the README of @octopii/raft", () => {
   const [group = "", witness = "", suite = ""] = examplesOf("packages/raft/README.md");
 
   it("has an example of three replicas that runs as it stands", async () => {
-    const printed = await runExample(group, { "@octopii/raft": raft, "@octopii/raft/conformance": conformance });
+    const printed = await runExample(group, {
+      "@octopii/raft": raft,
+      "@octopii/raft/conformance": conformance,
+    });
     expect(printed).toEqual([7]);
   });
 
   it("has an example of a witness that runs as it stands", async () => {
-    expect(await runExample(witness, { "@octopii/raft": raft, "@octopii/raft/conformance": conformance })).toEqual([1]);
+    expect(
+      await runExample(witness, {
+        "@octopii/raft": raft,
+        "@octopii/raft/conformance": conformance,
+      }),
+    ).toEqual([1]);
   });
 
   it("has an example of a suite whose cases pass", async () => {
     const cases: { name: string; run: () => Promise<void> }[] = [];
-    const nodeTest = { test: (name: string, run: () => Promise<void>) => cases.push({ name, run }) };
+    const nodeTest = {
+      test: (name: string, run: () => Promise<void>) => cases.push({ name, run }),
+    };
     await runExample(suite, { "node:test": nodeTest, "@octopii/raft/conformance": conformance });
     expect(cases.length).toBeGreaterThan(20);
     for (const { run } of cases) await run();
@@ -69,7 +92,9 @@ describe("the README of @octopii/walrus", () => {
     try {
       const [example = ""] = examplesOf("packages/walrus/README.md");
       for (let run = 1; run <= 2; run++) {
-        const printed = await runExample(example.replace("data/log", directory), { "@octopii/walrus": walrus });
+        const printed = await runExample(example.replace("data/log", directory), {
+          "@octopii/walrus": walrus,
+        });
         expect(printed, `run ${run}`).toEqual(["first", "second, corrected", 2]);
       }
     } finally {
@@ -79,14 +104,18 @@ describe("the README of @octopii/walrus", () => {
 });
 
 describe("the README of @octopii/core", () => {
-  const find = (word: string): string => examplesOf("packages/core/README.md").find((code) => code.includes(word)) ?? "";
+  const find = (word: string): string =>
+    examplesOf("packages/core/README.md").find((code) => code.includes(word)) ?? "";
 
   it("has an example of a runtime that runs as it stands", async () => {
     const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
     try {
       const work = join(directory, "work.mjs");
       writeFileSync(work, "export const max = (numbers) => Math.max(...numbers);\n");
-      const code = find("createRuntime").replace('new URL("./work.js", import.meta.url)', JSON.stringify(pathToFileURL(work).href));
+      const code = find("createRuntime").replace(
+        'new URL("./work.js", import.meta.url)',
+        JSON.stringify(pathToFileURL(work).href),
+      );
       expect(await runExample(code, { "@octopii/core/runtime": runtime })).toEqual([3, 4]);
     } finally {
       rmSync(directory, { recursive: true });
@@ -115,39 +144,64 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
     "@octopii/transport-tcp": transportTcp,
   };
 
-  it.each(["quic", "tcp"])("have an example of two nodes on %s that runs as it stands", async (kind) => {
-    const [example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
-    expect(await runExample(example, modules)).toEqual(["hello, node-2"]);
-  });
+  it.each(["quic", "tcp"])(
+    "have an example of two nodes on %s that runs as it stands",
+    async (kind) => {
+      const [example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
+      expect(await runExample(example, modules)).toEqual(["hello, node-2"]);
+    },
+  );
 
-  it.each(["quic", "tcp"])("have an example of two processes on %s that runs with the files of `octopii certs`", async (kind) => {
-    const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
-    const opened: Transport[] = [];
-    const create = kind === "quic" ? transportQuic.createQuicTransport : transportTcp.createTcpTransport;
-    const keep = (options: Parameters<typeof create>[0]): Transport => {
-      opened.push(create(options));
-      return opened.at(-1) as Transport;
-    };
-    try {
-      const authority = join(directory, "authority");
-      await octopii("certs", "init", "--cluster", "orders", "--authority", authority);
-      for (const id of ["1", "2"]) await octopii("certs", "issue", "--node", id, "--authority", authority, "--out", directory);
-      const [, example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
-      const [port] = await findFreePorts(1);
-      const run = (id: string): Promise<unknown[]> =>
-        runExample(example.replace("process.argv.slice(2)", JSON.stringify([id, `127.0.0.1:${port}`])), {
-          ...modules,
-          "node:fs": { readFileSync: (file: string) => readFileSync(join(directory, file), "utf8") },
-          [`@octopii/transport-${kind}`]: { createQuicTransport: keep, createTcpTransport: keep },
-        });
-      await run("1");
-      const printed = await run("2");
-      await vi.waitFor(() => expect(printed).toEqual(["hello, node-2"]), { timeout: 10_000 });
-    } finally {
-      await Promise.all(opened.map((transport) => transport.close()));
-      rmSync(directory, { recursive: true });
-    }
-  });
+  it.each(["quic", "tcp"])(
+    "have an example of two processes on %s that runs with the files of `octopii certs`",
+    async (kind) => {
+      const directory = mkdtempSync(join(tmpdir(), "octopii-readme-"));
+      const opened: Transport[] = [];
+      const create =
+        kind === "quic" ? transportQuic.createQuicTransport : transportTcp.createTcpTransport;
+      const keep = (options: Parameters<typeof create>[0]): Transport => {
+        opened.push(create(options));
+        return opened.at(-1) as Transport;
+      };
+      try {
+        const authority = join(directory, "authority");
+        await octopii("certs", "init", "--cluster", "orders", "--authority", authority);
+        for (const id of ["1", "2"])
+          await octopii(
+            "certs",
+            "issue",
+            "--node",
+            id,
+            "--authority",
+            authority,
+            "--out",
+            directory,
+          );
+        const [, example = ""] = examplesOf(`packages/transport-${kind}/README.md`);
+        const [port] = await findFreePorts(1);
+        const run = (id: string): Promise<unknown[]> =>
+          runExample(
+            example.replace("process.argv.slice(2)", JSON.stringify([id, `127.0.0.1:${port}`])),
+            {
+              ...modules,
+              "node:fs": {
+                readFileSync: (file: string) => readFileSync(join(directory, file), "utf8"),
+              },
+              [`@octopii/transport-${kind}`]: {
+                createQuicTransport: keep,
+                createTcpTransport: keep,
+              },
+            },
+          );
+        await run("1");
+        const printed = await run("2");
+        await vi.waitFor(() => expect(printed).toEqual(["hello, node-2"]), { timeout: 10_000 });
+      } finally {
+        await Promise.all(opened.map((transport) => transport.close()));
+        rmSync(directory, { recursive: true });
+      }
+    },
+  );
 
   it("have an example of streams that runs as it stands", async () => {
     const [example = ""] = examplesOf("packages/streams/README.md");
@@ -157,7 +211,10 @@ describe("the READMEs of the transports, of @octopii/streams and of @octopii/cer
   it("have an example of certificates that runs as it stands", async () => {
     const [example = ""] = examplesOf("packages/certificates/README.md");
     const printed = await runExample(example.replace(/^export /gm, ""), modules);
-    expect(printed).toEqual([["octopii://orders/node/1"], expect.stringMatching(/^The certificate of 'alpha' is valid for 36\d days\.$/)]);
+    expect(printed).toEqual([
+      ["octopii://orders/node/1"],
+      expect.stringMatching(/^The certificate of 'alpha' is valid for 36\d days\.$/),
+    ]);
   });
 });
 
@@ -165,13 +222,23 @@ describe("the README of @octopii/simulator", () => {
   const [counter = ""] = examplesOf("packages/simulator/README.md");
   const modules = { "@octopii/core": core, "@octopii/simulator": simulator };
 
-  it("has an example that finds the bug in it, and nothing once it is mended", { timeout: 120_000 }, async () => {
+  it("has an example that finds the bug in it, and nothing once it is mended", {
+    timeout: 120_000,
+  }, async () => {
     const bug = "    this.#count = 0; // the bug\n";
     expect(counter).toContain(bug);
-    await expect(runExample(counter, modules)).rejects.toThrow(/^seed \d+: (equal results|linearizability)/);
+    await expect(runExample(counter, modules)).rejects.toThrow(
+      /^seed \d+: (equal results|linearizability)/,
+    );
     const mended = counter
-      .replace("async restore(): Promise<void> {", "async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {")
-      .replace(bug, "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));\n")
+      .replace(
+        "async restore(): Promise<void> {",
+        "async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {",
+      )
+      .replace(
+        bug,
+        "const all = []; for await (const chunk of chunks) all.push(chunk); this.#count = count(Buffer.concat(all));\n",
+      )
       .replace("seed <= 20", "seed <= 3");
     await runExample(mended, modules);
   });
@@ -183,7 +250,9 @@ describe("the README of @octopii/shipping-lane", () => {
     try {
       const [example = ""] = examplesOf("packages/shipping-lane/README.md");
       writeFileSync(join(directory, "report.json"), "{}");
-      const code = example.replaceAll("inbox", `${directory}/inbox`).replace('"report.json"', JSON.stringify(`${directory}/report.json`));
+      const code = example
+        .replaceAll("inbox", `${directory}/inbox`)
+        .replace('"report.json"', JSON.stringify(`${directory}/report.json`));
       const modules = {
         "@octopii/certificates": certificates,
         "@octopii/shipping-lane": shippingLane,
@@ -191,7 +260,9 @@ describe("the README of @octopii/shipping-lane", () => {
         "@octopii/transport-tcp": transportTcp,
       };
       const checksum = createHash("sha256").update("{}").digest("hex");
-      expect((await runExample(code, modules)).sort()).toEqual(["2 bytes from node-2", checksum].sort());
+      expect((await runExample(code, modules)).sort()).toEqual(
+        ["2 bytes from node-2", checksum].sort(),
+      );
       expect(readFileSync(join(directory, "inbox/report.json"), "utf8")).toBe("{}");
     } finally {
       rmSync(directory, { recursive: true });

@@ -1,4 +1,13 @@
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -30,7 +39,11 @@ const violations: Record<string, readonly string[]> = {
     "export const t = performance.now();",
     `import { performance } from "node:perf_hooks"; export const t = performance.now();`,
   ],
-  "math-random": ["export const x = Math.random();", `export const x = Math["random"]();`, "const { random } = Math; export { random };"],
+  "math-random": [
+    "export const x = Math.random();",
+    `export const x = Math["random"]();`,
+    "const { random } = Math; export { random };",
+  ],
   timers: [
     "setTimeout(() => {}, 1);",
     "setInterval(() => {}, 1);",
@@ -44,7 +57,10 @@ const violations: Record<string, readonly string[]> = {
     "export const c = new MessageChannel();",
     "export const b = new BroadcastChannel('b');",
   ],
-  "abort-timeout": ["export const s = AbortSignal.timeout(5);", "const { timeout } = AbortSignal; export { timeout };"],
+  "abort-timeout": [
+    "export const s = AbortSignal.timeout(5);",
+    "const { timeout } = AbortSignal; export { timeout };",
+  ],
   process: [
     "process.nextTick(() => {});",
     "export const home = process.env.HOME;",
@@ -83,7 +99,9 @@ const violations: Record<string, readonly string[]> = {
     `export * from "node:fs";`,
   ],
   network: [
-    ...["dgram", "net", "tls", "http", "https", "http2", "dns"].map((name) => `import * as m from "node:${name}"; export { m };`),
+    ...["dgram", "net", "tls", "http", "https", "http2", "dns"].map(
+      (name) => `import * as m from "node:${name}"; export { m };`,
+    ),
     `export const r = fetch("http://localhost");`,
   ],
   console: [
@@ -91,8 +109,14 @@ const violations: Record<string, readonly string[]> = {
     `import { Console } from "node:console"; export const c = Console;`,
     `const log = console; export { log };`,
   ],
-  machine: [`import { hostname } from "node:os"; hostname();`, `import { createRequire } from "node:module"; createRequire("");`],
-  "garbage-collector": ["export const r = new WeakRef({});", "export const r = new FinalizationRegistry(() => {});"],
+  machine: [
+    `import { hostname } from "node:os"; hostname();`,
+    `import { createRequire } from "node:module"; createRequire("");`,
+  ],
+  "garbage-collector": [
+    "export const r = new WeakRef({});",
+    "export const r = new FinalizationRegistry(() => {});",
+  ],
   blocking: ["Atomics.wait(new Int32Array(1), 0, 0);"],
   require: [`export const fs = require("fs");`],
 };
@@ -110,17 +134,24 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
 
   it("bites at every global, module and name that it lists", () => {
     for (const ban of bans) {
-      for (const name of ban.globals ?? []) expect(broken(`export const x = ${name};`), name).toEqual([ban.id]);
-      for (const name of ban.modules ?? []) expect(broken(`import * as m from "node:${name}"; export { m };`), name).toEqual([ban.id]);
+      for (const name of ban.globals ?? [])
+        expect(broken(`export const x = ${name};`), name).toEqual([ban.id]);
+      for (const name of ban.modules ?? [])
+        expect(broken(`import * as m from "node:${name}"; export { m };`), name).toEqual([ban.id]);
       for (const [module, rule] of Object.entries(ban.names ?? {})) {
         const names = "refused" in rule ? rule.refused : ["deflate"];
-        for (const name of names) expect(broken(`import { ${name} } from "node:${module}"; ${name};`), name).toEqual([ban.id]);
+        for (const name of names)
+          expect(broken(`import { ${name} } from "node:${module}"; ${name};`), name).toEqual([
+            ban.id,
+          ]);
       }
     }
   });
 
   it("names the place and what to use instead", () => {
-    const [finding] = inspectDeterminism(new Map([[library, `// One line above.\nexport const t = Date.now();\n`]]));
+    const [finding] = inspectDeterminism(
+      new Map([[library, `// One line above.\nexport const t = Date.now();\n`]]),
+    );
     expect(finding && line(finding)).toBe(
       "packages/raft/src/seed.ts:2 ban/date: Date is not for library code; use Clock.wallTime() of @octopii/interfaces",
     );
@@ -136,24 +167,44 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
       "types",
       "export interface A { at: Date; p: Performance }\nexport type T = typeof setTimeout;\nexport function f(d: Date): void { d.getTime(); }",
     ],
-    ["type imports", `import type { Socket } from "node:net";\nimport { type Stats } from "node:fs";\nexport type S = Socket | Stats;`],
-    ["members of other objects", "declare const o: { setTimeout(): void; Date: number }; o.setTimeout(); export const d = o.Date;"],
+    [
+      "type imports",
+      `import type { Socket } from "node:net";\nimport { type Stats } from "node:fs";\nexport type S = Socket | Stats;`,
+    ],
+    [
+      "members of other objects",
+      "declare const o: { setTimeout(): void; Date: number }; o.setTimeout(); export const d = o.Date;",
+    ],
     [
       "keys of one's own",
       "export const o = { Date: 1, console: 2, setTimeout() {} };\nexport class A { performance = 1; fetch(): void {} }",
     ],
-    ["names of one's own", "export function f(performance: { now(): number }): number { return performance.now(); }"],
+    [
+      "names of one's own",
+      "export function f(performance: { now(): number }): number { return performance.now(); }",
+    ],
     ["names that other files export", `import { setTimeout } from "./timers.js"; setTimeout();`],
-    ["harmless members", "export const m = Math.max(1, 2); export const p = process.platform; export const a = AbortSignal.any([]);"],
-    ["hashing", `import { createHash, timingSafeEqual } from "node:crypto"; createHash("sha256"); timingSafeEqual;`],
-    ["synchronous compression", `import { deflateRawSync, constants } from "node:zlib"; deflateRawSync("a", constants);`],
+    [
+      "harmless members",
+      "export const m = Math.max(1, 2); export const p = process.platform; export const a = AbortSignal.any([]);",
+    ],
+    [
+      "hashing",
+      `import { createHash, timingSafeEqual } from "node:crypto"; createHash("sha256"); timingSafeEqual;`,
+    ],
+    [
+      "synchronous compression",
+      `import { deflateRawSync, constants } from "node:zlib"; deflateRawSync("a", constants);`,
+    ],
     ["instanceof", "export const is = (x: unknown): boolean => x instanceof AbortSignal;"],
   ])("lets %s pass", (_name, text) => {
     expect(broken(text)).toEqual([]);
   });
 
   it("still sees the global where another scope of the same file has a name of its own", () => {
-    expect(broken("export function f(console: number): number { return console; }\nconsole.log(1);")).toEqual(["console"]);
+    expect(
+      broken("export function f(console: number): number { return console; }\nconsole.log(1);"),
+    ).toEqual(["console"]);
   });
 
   it.each([
@@ -171,13 +222,16 @@ describe("the ban on clocks, timers, randomness, files and sockets in library co
     const [first] = exceptions;
     expect(first?.reason.length).toBeGreaterThan(20);
     const path = "packages/certificates/src/seed.ts";
-    expect(broken(`crypto.subtle.digest("SHA-256", new Uint8Array(1)); setTimeout(() => {}, 1);`, path)).toEqual(["timers"]);
+    expect(
+      broken(`crypto.subtle.digest("SHA-256", new Uint8Array(1)); setTimeout(() => {}, 1);`, path),
+    ).toEqual(["timers"]);
   });
 });
 
 describe("the shape of a file", () => {
   const rules = (text: string, path = library) => inspectSource(path, text).map(({ rule }) => rule);
-  const body = (lines: number) => `export function long(): void {\n${"  void 0;\n".repeat(lines - 2)}}\n`;
+  const body = (lines: number) =>
+    `export function long(): void {\n${"  void 0;\n".repeat(lines - 2)}}\n`;
 
   it("is within 500 lines", () => {
     expect(rules("export {};\n".repeat(500))).toEqual([]);
@@ -187,8 +241,12 @@ describe("the shape of a file", () => {
   it("has functions within 70 lines, whatever their kind", () => {
     expect(rules(body(70))).toEqual([]);
     expect(rules(body(71))).toEqual(["function-length"]);
-    expect(rules(body(71).replace("function long(): void", "const long = (): void =>"))).toEqual(["function-length"]);
-    expect(rules(`export class A {\n${body(71).replace("export function ", "")}}\n`)).toEqual(["function-length"]);
+    expect(rules(body(71).replace("function long(): void", "const long = (): void =>"))).toEqual([
+      "function-length",
+    ]);
+    expect(rules(`export class A {\n${body(71).replace("export function ", "")}}\n`)).toEqual([
+      "function-length",
+    ]);
     expect(rules(body(71), "packages/raft/test/a.test.ts")).toEqual([]);
   });
 
@@ -197,9 +255,13 @@ describe("the shape of a file", () => {
   it.each(marks)("has no %s", (mark) => {
     expect(rules(`// ${mark}: later\nexport {};`)).toEqual(["unfinished"]);
     expect(rules(`export {};\n/* a\n * ${mark} */`)).toEqual(["unfinished"]);
-    expect(rules(`export const f = (a: number /* ${mark} */): number => a;`)).toEqual(["unfinished"]);
+    expect(rules(`export const f = (a: number /* ${mark} */): number => a;`)).toEqual([
+      "unfinished",
+    ]);
     expect(rules(`export const s = "${mark}";`)).toEqual([]);
-    expect(inspectProse("README.md", `a\n${mark} b\n`).map(({ where }) => where)).toEqual(["README.md:2"]);
+    expect(inspectProse("README.md", `a\n${mark} b\n`).map(({ where }) => where)).toEqual([
+      "README.md:2",
+    ]);
   });
 
   it("does not silence the compiler", () => {
@@ -219,7 +281,9 @@ describe("the shape of a file", () => {
   });
 
   it("takes no offence at other things called skip", () => {
-    expect(rules(`it("a", () => { cursor.skip(1); }); reader.only();`, "packages/raft/test/a.test.ts")).toEqual([]);
+    expect(
+      rules(`it("a", () => { cursor.skip(1); }); reader.only();`, "packages/raft/test/a.test.ts"),
+    ).toEqual([]);
   });
 });
 
@@ -233,11 +297,18 @@ describe("packages and documents", () => {
   /** The manifests and configurations of this repository, without its sources. */
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "octopii-tidy-"));
-    const shared = ["LICENSE", "tsconfig.json", "tsconfig.workspace.json", "pnpm-workspace.yaml", ".changeset/config.json"];
+    const shared = [
+      "LICENSE",
+      "tsconfig.json",
+      "tsconfig.workspace.json",
+      "pnpm-workspace.yaml",
+      ".changeset/config.json",
+    ];
     for (const file of shared) copy(file);
     for (const folder of readdirSync(join(repositoryRoot, "packages"))) {
       if (!existsSync(join(repositoryRoot, "packages", folder, "package.json"))) continue;
-      for (const file of ["package.json", "tsconfig.json", "tsup.config.ts"]) copy(`packages/${folder}/${file}`);
+      for (const file of ["package.json", "tsconfig.json", "tsup.config.ts"])
+        copy(`packages/${folder}/${file}`);
       write(`packages/${folder}/LICENSE`, readFileSync(join(root, "LICENSE"), "utf8"));
       write(`packages/${folder}/README.md`, `# @octopii/${folder}\n`);
       write(`packages/${folder}/src/index.ts`, "export {};\n");
@@ -271,7 +342,13 @@ describe("packages and documents", () => {
     ["sideEffects", true],
     ["engines", { node: ">=22" }],
     ["repository", { directory: "packages/walrus" }],
-    ["exports", { ".": { default: "./dist/index.js", types: "./dist/index.d.ts" }, "./package.json": "./package.json" }],
+    [
+      "exports",
+      {
+        ".": { default: "./dist/index.js", types: "./dist/index.d.ts" },
+        "./package.json": "./package.json",
+      },
+    ],
     ["exports", { ".": { types: "./dist/index.d.ts", default: "./dist/index.js" } }],
     ["files", ["dist"]],
     ["publishConfig", {}],
@@ -290,11 +367,18 @@ describe("packages and documents", () => {
     write("packages/raft/LICENSE", "mine");
     write("packages/walrus/README.md", "# Walrus\n");
     rmSync(join(root, "packages/rpc/README.md"));
-    expect(blame().map(({ where }) => where)).toEqual(["packages/raft", "packages/rpc", "packages/walrus"]);
+    expect(blame().map(({ where }) => where)).toEqual([
+      "packages/raft",
+      "packages/rpc",
+      "packages/walrus",
+    ]);
   });
 
   it("wants a reference for each package that a source imports, and each package in the solution", () => {
-    write("packages/raft/src/index.ts", `import type { Walrus } from "@octopii/walrus";\nexport type W = Walrus;\n`);
+    write(
+      "packages/raft/src/index.ts",
+      `import type { Walrus } from "@octopii/walrus";\nexport type W = Walrus;\n`,
+    );
     expect(blame().map(({ where }) => where)).toEqual(["packages/raft/tsconfig.json"]);
     const blamed = blameAfter("tsconfig.json", (config) => {
       config.references = [];
@@ -310,7 +394,10 @@ describe("packages and documents", () => {
   });
 
   it("wants interfaces to be types alone", () => {
-    write("packages/interfaces/src/index.ts", "export interface A { a: 1 }\nexport const code = 1;\n");
+    write(
+      "packages/interfaces/src/index.ts",
+      "export interface A { a: 1 }\nexport const code = 1;\n",
+    );
     expect(blame().map(line)[0]).toMatch(/^packages\/interfaces\/src\/index\.ts:2 types-only/);
   });
 
@@ -321,8 +408,16 @@ describe("packages and documents", () => {
     const document = catalogNames(yaml).map((name) => `| \`${name}\` | The reason for it. |\n`);
     write("docs/DEPENDENCIES.md", document.join(""));
     expect(inspectDependencies(root)).toEqual([]);
-    write("pnpm-workspace.yaml", yaml.replace("catalog:\n", "catalog:\n  left-pad: 1.0.0\n").replace(/^ {2}typescript: .*\n/m, ""));
-    expect(inspectDependencies(root).map(({ message }) => message.split(" ")[0])).toEqual(["left-pad", "typescript"]);
+    write(
+      "pnpm-workspace.yaml",
+      yaml
+        .replace("catalog:\n", "catalog:\n  left-pad: 1.0.0\n")
+        .replace(/^ {2}typescript: .*\n/m, ""),
+    );
+    expect(inspectDependencies(root).map(({ message }) => message.split(" ")[0])).toEqual([
+      "left-pad",
+      "typescript",
+    ]);
   });
 
   it.each([
@@ -335,7 +430,9 @@ describe("packages and documents", () => {
     ["[a](/etc/hosts)", "begins at the root of the machine"],
   ])("refuses the link %s", (text, problem) => {
     write("docs/other.md", "# Other\n");
-    expect(inspectLinks(root, "README.md", text).map(({ message }) => message)).toEqual([expect.stringContaining(problem)]);
+    expect(inspectLinks(root, "README.md", text).map(({ message }) => message)).toEqual([
+      expect.stringContaining(problem),
+    ]);
   });
 
   it("follows the links that lead somewhere", () => {

@@ -10,7 +10,9 @@ it("plants bugs that fit the sources as they are, each under a name of its own",
   expect(bugs.flatMap((bug) => stale(bug).map(({ file }) => `${bug.name}: ${file}`))).toEqual([]);
   expect(new Set(bugs.map(({ name }) => name)).size).toBe(bugs.length);
   expect(bugs.length).toBeGreaterThanOrEqual(40);
-  expect(new Set(bugs.map(({ home }) => home))).toEqual(new Set(["raft", "walrus", "core", "rpc", "lane"]));
+  expect(new Set(bugs.map(({ home }) => home))).toEqual(
+    new Set(["raft", "walrus", "core", "rpc", "lane"]),
+  );
 });
 
 it("plants no bug where it does not fit", () => {
@@ -39,7 +41,10 @@ it("takes no seed for a catch that fails without the bug, too", { timeout: 60_00
   try {
     const options = { seeds: 10, start: 1, workers: 1, timeLimitMs: 30_000 };
     const control = program("control", [3, 7]);
-    expect(await search(program("bug", [3, 5]), control, "swarm", options)).toEqual({ seed: 5, oracle: "commit" });
+    expect(await search(program("bug", [3, 5]), control, "swarm", options)).toEqual({
+      seed: 5,
+      oracle: "commit",
+    });
     expect(await search(program("harmless", [3, 7]), control, "swarm", options)).toBeNull();
     expect(said).toHaveBeenCalledWith("seed 3 of swarm fails without any bug, too: commit\n");
   } finally {

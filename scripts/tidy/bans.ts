@@ -29,9 +29,22 @@ export interface Exception {
 /** Every ban. scripts/test/tidy.test.ts seeds a violation of each. */
 export const bans: readonly Ban[] = [
   { id: "date", instead: "Clock.wallTime() of @octopii/interfaces", globals: ["Date"] },
-  { id: "intl", instead: "Clock.wallTime(), and numbers: a format without an argument tells the time", globals: ["Intl"] },
-  { id: "performance", instead: "Clock.now() of @octopii/interfaces", globals: ["performance"], modules: ["perf_hooks"] },
-  { id: "math-random", instead: "Random.uint32() of @octopii/interfaces", members: { Math: { refused: ["random"] } } },
+  {
+    id: "intl",
+    instead: "Clock.wallTime(), and numbers: a format without an argument tells the time",
+    globals: ["Intl"],
+  },
+  {
+    id: "performance",
+    instead: "Clock.now() of @octopii/interfaces",
+    globals: ["performance"],
+    modules: ["perf_hooks"],
+  },
+  {
+    id: "math-random",
+    instead: "Random.uint32() of @octopii/interfaces",
+    members: { Math: { refused: ["random"] } },
+  },
   {
     id: "timers",
     instead: "Scheduler.setTimer() of @octopii/interfaces",
@@ -50,7 +63,8 @@ export const bans: readonly Ban[] = [
   },
   {
     id: "process",
-    instead: "an option or a port: Scheduler.nextTurn(), Clock.now(), Logger; only the CLI reads the environment",
+    instead:
+      "an option or a port: Scheduler.nextTurn(), Clock.now(), Logger; only the CLI reads the environment",
     members: { process: { allowed: /^(arch|platform|version|versions)$/ } },
     modules: ["process"],
   },
@@ -65,16 +79,38 @@ export const bans: readonly Ban[] = [
     names: {
       crypto: {
         refused: [
-          ...["randomBytes", "randomFill", "randomFillSync", "randomInt", "randomUUID", "randomUUIDv7", "getRandomValues"],
-          ...["generateKey", "generateKeySync", "generateKeyPair", "generateKeyPairSync", "generatePrime", "generatePrimeSync"],
-          ...["createECDH", "createDiffieHellman", "createDiffieHellmanGroup", "getDiffieHellman", "Certificate"],
+          ...[
+            "randomBytes",
+            "randomFill",
+            "randomFillSync",
+            "randomInt",
+            "randomUUID",
+            "randomUUIDv7",
+            "getRandomValues",
+          ],
+          ...[
+            "generateKey",
+            "generateKeySync",
+            "generateKeyPair",
+            "generateKeyPairSync",
+            "generatePrime",
+            "generatePrimeSync",
+          ],
+          ...[
+            "createECDH",
+            "createDiffieHellman",
+            "createDiffieHellmanGroup",
+            "getDiffieHellman",
+            "Certificate",
+          ],
         ],
       },
     },
   },
   {
     id: "crypto-asynchronous",
-    instead: "the synchronous form (scryptSync, pbkdf2Sync, hkdfSync), or a port for what must leave the thread",
+    instead:
+      "the synchronous form (scryptSync, pbkdf2Sync, hkdfSync), or a port for what must leave the thread",
     names: { crypto: { refused: ["scrypt", "pbkdf2", "hkdf", "checkPrime", "argon2"] } },
   },
   {
@@ -85,11 +121,16 @@ export const bans: readonly Ban[] = [
   },
   {
     id: "zlib",
-    instead: "the synchronous form (deflateRawSync), or the Compressor port for what must leave the thread",
+    instead:
+      "the synchronous form (deflateRawSync), or the Compressor port for what must leave the thread",
     globals: ["CompressionStream", "DecompressionStream"],
     names: { zlib: { allowed: /^(\w+Sync|constants|crc32)$/ } },
   },
-  { id: "files", instead: "the FileSystem port of @octopii/interfaces", modules: ["fs", "fs/promises", "sqlite"] },
+  {
+    id: "files",
+    instead: "the FileSystem port of @octopii/interfaces",
+    modules: ["fs", "fs/promises", "sqlite"],
+  },
   {
     id: "network",
     instead: "the Transport port of @octopii/interfaces",
@@ -105,7 +146,17 @@ export const bans: readonly Ban[] = [
   {
     id: "machine",
     instead: "an option, or an adapter",
-    modules: ["child_process", "cluster", "inspector", "module", "os", "v8", "vm", "wasi", "worker_threads"],
+    modules: [
+      "child_process",
+      "cluster",
+      "inspector",
+      "module",
+      "os",
+      "v8",
+      "vm",
+      "wasi",
+      "worker_threads",
+    ],
   },
   {
     id: "garbage-collector",
@@ -122,7 +173,11 @@ export const bans: readonly Ban[] = [
 
 /** Who may use what is banned. A folder `adapters/` needs no entry: crossing over is what it is for. */
 export const exceptions: readonly Exception[] = [
-  { packageFolder: "certificates", ban: "webcrypto", reason: "@peculiar/x509 signs and checks through Web Crypto, and by nothing else" },
+  {
+    packageFolder: "certificates",
+    ban: "webcrypto",
+    reason: "@peculiar/x509 signs and checks through Web Crypto, and by nothing else",
+  },
   {
     packageFolder: "certificates",
     ban: "date",

@@ -7,7 +7,9 @@ import type { Finding } from "./finding.js";
 export function inspectLinks(root: string, path: string, text: string): Finding[] {
   return linksOf(text).flatMap(({ target, line }) => {
     const problem = problemOf(root, path, text, target);
-    return problem === null ? [] : [{ where: `${path}:${line}`, rule: "link", message: `${target} ${problem}` }];
+    return problem === null
+      ? []
+      : [{ where: `${path}:${line}`, rule: "link", message: `${target} ${problem}` }];
   });
 }
 
@@ -38,7 +40,8 @@ function proseLines(text: string): { content: string; line: number }[] {
 
 function problemOf(root: string, path: string, text: string, target: string): string | null {
   const [file = "", anchor] = target.split("#", 2);
-  if (file.startsWith("/")) return "begins at the root of the machine: write it relative to this file";
+  if (file.startsWith("/"))
+    return "begins at the root of the machine: write it relative to this file";
   const decoded = decodeURIComponent(file);
   const linked = decoded === "" ? path : posix.join(posix.dirname(path), decoded);
   if (linked.startsWith("../")) return "leads out of the repository";
@@ -54,7 +57,9 @@ function anchorsOf(text: string): Set<string> {
   const anchors = new Set<string>();
   const counts = new Map<string, number>();
   // Headings are taken from the whole lines: spans of code are part of their names.
-  const headings = text.replace(/^\s*(`{3,}|~{3,})[\s\S]*?^\s*\1.*$/gm, "").matchAll(/^#{1,6}\s+(.+?)\s*#*$/gm);
+  const headings = text
+    .replace(/^\s*(`{3,}|~{3,})[\s\S]*?^\s*\1.*$/gm, "")
+    .matchAll(/^#{1,6}\s+(.+?)\s*#*$/gm);
   for (const [, heading = ""] of headings) {
     const plain = heading.replace(/\[([^\]]*)\]\([^)]*\)/g, "$1");
     const slug = plain
@@ -74,14 +79,26 @@ const reasons = "docs/DEPENDENCIES.md";
 export function inspectDependencies(root: string): Finding[] {
   const catalog = catalogNames(readFileSync(join(root, "pnpm-workspace.yaml"), "utf8"));
   const document = existsSync(join(root, reasons)) ? readFileSync(join(root, reasons), "utf8") : "";
-  const explained = new Set([...document.matchAll(/^\| `([^`]+)` \| .{10,} \|$/gm)].map((match) => match[1] ?? ""));
-  const unexplained = catalog.filter((name) => !explained.has(name)).map((name) => `${name} is in the catalog without a reason here`);
-  const gone = [...explained].filter((name) => !catalog.includes(name)).map((name) => `${name} is not in the catalog: drop its line`);
-  return [...unexplained, ...gone].map((message) => ({ where: reasons, rule: "dependency", message }));
+  const explained = new Set(
+    [...document.matchAll(/^\| `([^`]+)` \| .{10,} \|$/gm)].map((match) => match[1] ?? ""),
+  );
+  const unexplained = catalog
+    .filter((name) => !explained.has(name))
+    .map((name) => `${name} is in the catalog without a reason here`);
+  const gone = [...explained]
+    .filter((name) => !catalog.includes(name))
+    .map((name) => `${name} is not in the catalog: drop its line`);
+  return [...unexplained, ...gone].map((message) => ({
+    where: reasons,
+    rule: "dependency",
+    message,
+  }));
 }
 
 /** The names under `catalog:` in pnpm-workspace.yaml. */
 export function catalogNames(yaml: string): string[] {
   const block = /^catalog:\n((?:[ \t]+.*\n|\s*\n|[ \t]*#.*\n)*)/m.exec(yaml)?.[1] ?? "";
-  return [...block.matchAll(/^\s+(?:"([^"]+)"|'([^']+)'|([^\s:#]+)):\s/gm)].map((match) => match[1] ?? match[2] ?? match[3] ?? "");
+  return [...block.matchAll(/^\s+(?:"([^"]+)"|'([^']+)'|([^\s:#]+)):\s/gm)].map(
+    (match) => match[1] ?? match[2] ?? match[3] ?? "",
+  );
 }

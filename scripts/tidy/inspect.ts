@@ -16,7 +16,10 @@ export function inspectRepository(root: string): Finding[] {
   return [
     ...inspectDeterminism(sources),
     ...[...sources].flatMap(([path, text]) => inspectSource(path, text)),
-    ...documents.flatMap(([path, text]) => [...inspectLinks(root, path, text), ...inspectProse(path, text)]),
+    ...documents.flatMap(([path, text]) => [
+      ...inspectLinks(root, path, text),
+      ...inspectProse(path, text),
+    ]),
     ...inspectPackages(root),
     ...inspectDependencies(root),
   ];

@@ -3,7 +3,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { listFiles } from "../lib/files.js";
-import { type Manifest, readJson, type WorkspacePackage, workspacePackages } from "../lib/workspace.js";
+import {
+  type Manifest,
+  readJson,
+  type WorkspacePackage,
+  workspacePackages,
+} from "../lib/workspace.js";
 import type { Finding } from "./finding.js";
 import { parse, walk } from "./syntax.js";
 
@@ -13,14 +18,22 @@ const nodeRange = ">=20.19";
 export function inspectPackages(root: string): Finding[] {
   const packages = workspacePackages(root);
   return [
-    ...packages.flatMap((one) => [...inspectManifest(one), ...inspectFiles(root, one), ...inspectReferences(root, one)]),
+    ...packages.flatMap((one) => [
+      ...inspectManifest(one),
+      ...inspectFiles(root, one),
+      ...inspectReferences(root, one),
+    ]),
     ...inspectSolution(root, packages),
     ...inspectRelease(root, packages),
     ...inspectInterfaces(root),
   ];
 }
 
-function refusals(where: string, rule: string, checks: readonly (readonly [boolean, string])[]): Finding[] {
+function refusals(
+  where: string,
+  rule: string,
+  checks: readonly (readonly [boolean, string])[],
+): Finding[] {
   return checks.filter(([good]) => !good).map(([, message]) => ({ where, rule, message }));
 }
 
@@ -28,18 +41,29 @@ function inspectManifest({ folder, manifest }: WorkspacePackage): Finding[] {
   const repository = manifest.repository as { directory?: string; url?: string } | undefined;
   const engines = manifest.engines as { node?: string } | undefined;
   const shared: [boolean, string][] = [
-    [manifest.name === `@octopii/${folder}`, `"name" must be "@octopii/${folder}", after its folder`],
+    [
+      manifest.name === `@octopii/${folder}`,
+      `"name" must be "@octopii/${folder}", after its folder`,
+    ],
     [typeof manifest.description === "string", `"description" is missing`],
     [manifest.type === "module", `"type" must be "module"`],
     [manifest.license === "Apache-2.0", `"license" must be "Apache-2.0"`],
     [manifest.sideEffects === false, `"sideEffects" must be false`],
     [engines?.node === nodeRange, `"engines.node" must be "${nodeRange}"`],
-    [repository?.directory === `packages/${folder}`, `"repository.directory" must be "packages/${folder}"`],
+    [
+      repository?.directory === `packages/${folder}`,
+      `"repository.directory" must be "packages/${folder}"`,
+    ],
     [manifest.exports?.["."] !== undefined, `"exports" needs an entry "."`],
     [manifest.exports?.["./package.json"] === "./package.json", `"exports" needs "./package.json"`],
-    [!("main" in manifest || "types" in manifest || "module" in manifest), `"exports" says it all: drop "main", "module" and "types"`],
+    [
+      !("main" in manifest || "types" in manifest || "module" in manifest),
+      `"exports" says it all: drop "main", "module" and "types"`,
+    ],
     ...Object.entries(manifest.exports ?? {}).map(([subpath, target]): [boolean, string] => [
-      typeof target === "string" ? target.endsWith(".json") : Object.keys(target).join() === "types,default",
+      typeof target === "string"
+        ? target.endsWith(".json")
+        : Object.keys(target).join() === "types,default",
       `"exports" of "${subpath}" must be { "types", "default" }, in this order`,
     ]),
   ];
@@ -55,9 +79,15 @@ function publicFields(manifest: Manifest): [boolean, string][] {
   const shipped = ["dist", "!dist/.tsbuildinfo", "src", "README.md", "LICENSE"];
   const publishing = manifest.publishConfig as { access?: string } | undefined;
   return [
-    [Array.isArray(files) && shipped.join() === files.join(), `"files" must be ${JSON.stringify(shipped)}`],
+    [
+      Array.isArray(files) && shipped.join() === files.join(),
+      `"files" must be ${JSON.stringify(shipped)}`,
+    ],
     [publishing?.access === "public", `"publishConfig.access" must be "public"`],
-    [manifest.dependencies?.["@octopii/system"] === undefined, `@octopii/system is built in, not depended upon: make it a devDependency`],
+    [
+      manifest.dependencies?.["@octopii/system"] === undefined,
+      `@octopii/system is built in, not depended upon: make it a devDependency`,
+    ],
   ];
 }
 
@@ -70,7 +100,10 @@ function inspectFiles(root: string, { folder, directory, manifest }: WorkspacePa
       "LICENSE must be a copy of the one at the root",
     ],
     [readme !== null, "README.md is missing"],
-    [readme?.startsWith(`# ${manifest.name}\n`) ?? true, `README.md must begin with "# ${manifest.name}"`],
+    [
+      readme?.startsWith(`# ${manifest.name}\n`) ?? true,
+      `README.md must begin with "# ${manifest.name}"`,
+    ],
     [existsSync(join(directory, "tsup.config.ts")), "tsup.config.ts is missing"],
     [existsSync(join(directory, "tsconfig.json")), "tsconfig.json is missing"],
   ]);
@@ -84,7 +117,11 @@ interface TypeScriptConfig {
 function inspectReferences(root: string, { folder, directory }: WorkspacePackage): Finding[] {
   const config = join(directory, "tsconfig.json");
   if (!existsSync(config)) return [];
-  const named = new Set((readJson<TypeScriptConfig>(config).references ?? []).map(({ path }) => path.replace("../", "")));
+  const named = new Set(
+    (readJson<TypeScriptConfig>(config).references ?? []).map(({ path }) =>
+      path.replace("../", ""),
+    ),
+  );
   const imported = new Set<string>();
   for (const path of listFiles(root, `packages/${folder}/src`, (file) => file.endsWith(".ts"))) {
     for (const specifier of importsOf(path, readFileSync(join(root, path), "utf8"))) {
@@ -102,12 +139,16 @@ function inspectReferences(root: string, { folder, directory }: WorkspacePackage
 
 /** The modules that a file imports, types included. */
 function importsOf(path: string, text: string): string[] {
-  return ts.preProcessFile(text, true, path.endsWith(".js")).importedFiles.map(({ fileName }) => fileName);
+  return ts
+    .preProcessFile(text, true, path.endsWith(".js"))
+    .importedFiles.map(({ fileName }) => fileName);
 }
 
 function inspectSolution(root: string, packages: readonly WorkspacePackage[]): Finding[] {
   return ["tsconfig.json", "tsconfig.workspace.json"].flatMap((file) => {
-    const named = new Set((readJson<TypeScriptConfig>(join(root, file)).references ?? []).map(({ path }) => path));
+    const named = new Set(
+      (readJson<TypeScriptConfig>(join(root, file)).references ?? []).map(({ path }) => path),
+    );
     const checks = packages.map(({ folder }): [boolean, string] => [
       named.has(`packages/${folder}`),
       `add { "path": "packages/${folder}" } to "references"`,
@@ -118,8 +159,11 @@ function inspectSolution(root: string, packages: readonly WorkspacePackage[]): F
 
 /** One version for all: every published package stands in the one fixed group. */
 function inspectRelease(root: string, packages: readonly WorkspacePackage[]): Finding[] {
-  const { fixed = [] } = readJson<{ fixed?: readonly (readonly string[])[] }>(join(root, ".changeset/config.json"));
-  const covers = (pattern: string, name: string) => (pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name);
+  const { fixed = [] } = readJson<{ fixed?: readonly (readonly string[])[] }>(
+    join(root, ".changeset/config.json"),
+  );
+  const covers = (pattern: string, name: string) =>
+    pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
   const published = packages.filter(({ manifest }) => manifest.private !== true);
   return refusals(".changeset/config.json", "release", [
     [fixed.length === 1, `"fixed" must hold one group`],
@@ -140,18 +184,20 @@ const runtimeKinds = new Set([
 ]);
 
 function inspectInterfaces(root: string): Finding[] {
-  return listFiles(root, "packages/interfaces/src", (path) => path.endsWith(".ts")).flatMap((path) => {
-    const findings: Finding[] = [];
-    const file = parse(path, readFileSync(join(root, path), "utf8"));
-    walk(file, (node) => {
-      if (!runtimeKinds.has(node.kind)) return;
-      const line = file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1;
-      findings.push({
-        where: `${path}:${line}`,
-        rule: "types-only",
-        message: "interfaces holds types alone; code belongs to who needs it",
+  return listFiles(root, "packages/interfaces/src", (path) => path.endsWith(".ts")).flatMap(
+    (path) => {
+      const findings: Finding[] = [];
+      const file = parse(path, readFileSync(join(root, path), "utf8"));
+      walk(file, (node) => {
+        if (!runtimeKinds.has(node.kind)) return;
+        const line = file.getLineAndCharacterOfPosition(node.getStart(file)).line + 1;
+        findings.push({
+          where: `${path}:${line}`,
+          rule: "types-only",
+          message: "interfaces holds types alone; code belongs to who needs it",
+        });
       });
-    });
-    return findings;
-  });
+      return findings;
+    },
+  );
 }

@@ -9,7 +9,9 @@ const fileLineLimit = 500;
 const functionLineLimit = 70;
 
 /** Words that mark work as unfinished, and the ways to silence the compiler. Spelled so that this file does not hold them. */
-const unfinished = new RegExp(`\\b(${["TO", "FIX", "X"].map((start, at) => start + ["DO", "ME", "XX"][at]).join("|")})\\b`);
+const unfinished = new RegExp(
+  `\\b(${["TO", "FIX", "X"].map((start, at) => start + ["DO", "ME", "XX"][at]).join("|")})\\b`,
+);
 const silencer = new RegExp(`@ts-(${["ignore", "nocheck", "expect-error"].join("|")})\\b`);
 
 /** Length of the file and of each function in it. Tests may have long functions: theirs are lists of cases. */
@@ -17,7 +19,11 @@ export function inspectSize(path: string, file: ts.SourceFile): Finding[] {
   const findings: Finding[] = [];
   const lines = file.text.split("\n").length - (file.text.endsWith("\n") ? 1 : 0);
   if (lines > fileLineLimit)
-    findings.push({ where: path, rule: "file-length", message: `${lines} lines; split it below ${fileLineLimit}` });
+    findings.push({
+      where: path,
+      rule: "file-length",
+      message: `${lines} lines; split it below ${fileLineLimit}`,
+    });
   if (isTest(path)) return findings;
   walk(file, (node) => {
     if (!ts.isFunctionLike(node) || !("body" in node) || node.body === undefined) return;
@@ -44,8 +50,18 @@ export function inspectComments(path: string, file: ts.SourceFile): Finding[] {
       const word = unfinished.exec(part)?.[0];
       const silenced = silencer.exec(part)?.[0];
       return [
-        ...(word === undefined ? [] : [{ where, rule: "unfinished", message: `${word} in a comment: do it, or open an issue` }]),
-        ...(silenced === undefined ? [] : [{ where, rule: "silenced", message: `${silenced} hides an error: fix the type` }]),
+        ...(word === undefined
+          ? []
+          : [
+              {
+                where,
+                rule: "unfinished",
+                message: `${word} in a comment: do it, or open an issue`,
+              },
+            ]),
+        ...(silenced === undefined
+          ? []
+          : [{ where, rule: "silenced", message: `${silenced} hides an error: fix the type` }]),
       ];
     }),
   );
@@ -57,7 +73,11 @@ export function inspectProse(path: string, text: string): Finding[] {
     const word = unfinished.exec(line)?.[0];
     if (word === undefined) return [];
     return [
-      { where: `${path}:${index + 1}`, rule: "unfinished", message: `${word} in a document: do it, or say plainly what is not there` },
+      {
+        where: `${path}:${index + 1}`,
+        rule: "unfinished",
+        message: `${word} in a document: do it, or say plainly what is not there`,
+      },
     ];
   });
 }
@@ -77,12 +97,18 @@ export function inspectTests(path: string, file: ts.SourceFile): Finding[] {
       message: `${what}: every test runs; fix it or delete it`,
     });
   walk(file, (node) => {
-    if (ts.isPropertyAccessExpression(node) && idle.has(node.name.text) && suites.has(head(node.expression))) {
+    if (
+      ts.isPropertyAccessExpression(node) &&
+      idle.has(node.name.text) &&
+      suites.has(head(node.expression))
+    ) {
       refuse(node.name, `${head(node.expression)}.${node.name.text}`);
     }
     if (!ts.isCallExpression(node)) return;
-    if (ts.isIdentifier(node.expression) && idleAliases.has(node.expression.text)) refuse(node, node.expression.text);
-    if (suites.has(head(node.expression))) for (const option of idleOptions(node)) refuse(option, `{ ${option.getText(file)} }`);
+    if (ts.isIdentifier(node.expression) && idleAliases.has(node.expression.text))
+      refuse(node, node.expression.text);
+    if (suites.has(head(node.expression)))
+      for (const option of idleOptions(node)) refuse(option, `{ ${option.getText(file)} }`);
   });
   return findings;
 }
@@ -90,7 +116,8 @@ export function inspectTests(path: string, file: ts.SourceFile): Finding[] {
 /** `it` of `it.concurrent.each([…])`. */
 function head(expression: ts.Expression): string {
   if (ts.isIdentifier(expression)) return expression.text;
-  if (ts.isPropertyAccessExpression(expression) || ts.isCallExpression(expression)) return head(expression.expression);
+  if (ts.isPropertyAccessExpression(expression) || ts.isCallExpression(expression))
+    return head(expression.expression);
   return "";
 }
 
@@ -98,7 +125,12 @@ function idleOptions(call: ts.CallExpression): ts.Node[] {
   return call.arguments
     .filter(ts.isObjectLiteralExpression)
     .flatMap((literal) => [...literal.properties])
-    .filter((property) => property.name !== undefined && ts.isIdentifier(property.name) && idle.has(property.name.text));
+    .filter(
+      (property) =>
+        property.name !== undefined &&
+        ts.isIdentifier(property.name) &&
+        idle.has(property.name.text),
+    );
 }
 
 function isTest(path: string): boolean {

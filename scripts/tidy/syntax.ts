@@ -13,7 +13,9 @@ export function parse(path: string, text: string): ts.SourceFile {
 
 /** Parses files, path → text, and binds their names. */
 export function bindSources(sources: ReadonlyMap<string, string>): BoundSources {
-  const files = new Map([...sources].map(([path, text]): [string, ts.SourceFile] => [path, parse(path, text)]));
+  const files = new Map(
+    [...sources].map(([path, text]): [string, ts.SourceFile] => [path, parse(path, text)]),
+  );
   const host: ts.CompilerHost = {
     getSourceFile: (path) => files.get(path),
     fileExists: (path) => files.has(path),
@@ -32,7 +34,10 @@ export function bindSources(sources: ReadonlyMap<string, string>): BoundSources 
     target: ts.ScriptTarget.ESNext,
     moduleDetection: ts.ModuleDetectionKind.Force,
   };
-  return { files, checker: ts.createProgram({ rootNames: [...files.keys()], options, host }).getTypeChecker() };
+  return {
+    files,
+    checker: ts.createProgram({ rootNames: [...files.keys()], options, host }).getTypeChecker(),
+  };
 }
 
 /** Calls `visit` for a node and all below it. */

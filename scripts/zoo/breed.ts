@@ -11,7 +11,8 @@ const left = ["@octopii/transport-quic"];
 /** The file with the patches in it. @throws if one does not fit. */
 export function patched(text: string, patches: readonly Patch[]): string {
   return patches.reduce((broken, { file, find, replace }) => {
-    if (broken.split(find).length !== 2) throw new Error(`what is to be replaced does not occur exactly once in ${file}: ${find}`);
+    if (broken.split(find).length !== 2)
+      throw new Error(`what is to be replaced does not occur exactly once in ${file}: ${find}`);
     return broken.replace(find, () => replace);
   }, text);
 }
@@ -58,7 +59,9 @@ export async function breed(bug: Bug, directory: string): Promise<string> {
           });
           pluginBuild.onLoad({ filter: /\.ts$/ }, ({ path }) => {
             const patches = broken.get(path);
-            return patches === undefined ? undefined : { contents: patched(readFileSync(path, "utf8"), patches), loader: "ts" };
+            return patches === undefined
+              ? undefined
+              : { contents: patched(readFileSync(path, "utf8"), patches), loader: "ts" };
           });
         },
       },

@@ -6,4 +6,10 @@ import { rpcBugs } from "./bugs/rpc.js";
 import { walrusBugs } from "./bugs/walrus.js";
 
 /** Every planted bug. */
-export const bugs: readonly Bug[] = [...raftBugs, ...walrusBugs, ...coreBugs, ...rpcBugs, ...laneBugs];
+export const bugs: readonly Bug[] = [
+  ...raftBugs,
+  ...walrusBugs,
+  ...coreBugs,
+  ...rpcBugs,
+  ...laneBugs,
+];

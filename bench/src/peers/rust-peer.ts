@@ -14,16 +14,22 @@ export interface RustPeer {
 /** Starts a peer that was built. */
 export type StartRustPeer = (...args: readonly string[]) => RustPeer;
 
-const pathOf = (relative: string): string => fileURLToPath(new URL(`../../${relative}`, import.meta.url));
+const pathOf = (relative: string): string =>
+  fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
 /**
  * Builds `bench/peers/NAME` with the crates that its lock file names. @returns null where cargo is missing or fails, having said so: published
  * figures have to stand in.
  */
-export function buildRustPeer(name: string, progress: (line: string) => void): StartRustPeer | null {
+export function buildRustPeer(
+  name: string,
+  progress: (line: string) => void,
+): StartRustPeer | null {
   const standIn = "its published figures stand in";
   if (spawnSync("cargo", ["--version"]).status !== 0) {
-    progress(`${name}: there is no cargo to build it with (https://rustup.rs installs it), so ${standIn}`);
+    progress(
+      `${name}: there is no cargo to build it with (https://rustup.rs installs it), so ${standIn}`,
+    );
     return null;
   }
   progress(`${name}: building it with cargo, which takes some minutes the first time`);
@@ -51,7 +57,8 @@ function start(program: string, args: readonly string[]): RustPeer {
     round: async (words) => {
       child.stdin.write(`${words}\n`);
       const answer = await answers.next();
-      if (answer.done === true) throw new Error(`${program} ended without an answer to "${words}".`);
+      if (answer.done === true)
+        throw new Error(`${program} ended without an answer to "${words}".`);
       return (JSON.parse(answer.value) as { readonly perSecond: number }).perSecond;
     },
     close: async () => {

@@ -16,10 +16,20 @@ export async function benchRaftAllocations(progress: (line: string) => void): Pr
     for (const inFlight of [256, 1]) {
       const places = await allocatedBy(group, inFlight);
       const total = [...places.values()].reduce((sum, bytes) => sum + bytes, 0);
-      progress(`raft, ${inFlight} in flight: ${Math.round(total)} bytes for each proposal, of which`);
+      progress(
+        `raft, ${inFlight} in flight: ${Math.round(total)} bytes for each proposal, of which`,
+      );
       const largest = [...places].sort(([, a], [, b]) => b - a).slice(0, maxLines);
-      for (const [place, bytes] of largest) progress(`  ${Math.round(bytes).toString().padStart(6)}  ${place}`);
-      rows.push(rowOf({ name: `raft/bytes-allocated-${inFlight}-in-flight`, unit: "B", better: "less", samples: [total] }));
+      for (const [place, bytes] of largest)
+        progress(`  ${Math.round(bytes).toString().padStart(6)}  ${place}`);
+      rows.push(
+        rowOf({
+          name: `raft/bytes-allocated-${inFlight}-in-flight`,
+          unit: "B",
+          better: "less",
+          samples: [total],
+        }),
+      );
     }
   } finally {
     await group.close();

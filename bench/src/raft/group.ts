@@ -24,7 +24,13 @@ export interface Group {
 export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
   const ids = [1, 2, 3];
   const hub = new MemoryHub();
-  const configuration = { voters: ids, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const configuration = {
+    voters: ids,
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
   const nodes: RaftNode<undefined>[] = [];
   for (const id of ids) {
     const ports = {
@@ -41,7 +47,8 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
   const [leader] = nodes;
   if (leader === undefined) throw new Error("no node");
   leader.campaign();
-  while (leader.leaderId !== 1 || leader.status().commitIndex === 0) await new Promise((next) => setImmediate(next));
+  while (leader.leaderId !== 1 || leader.status().commitIndex === 0)
+    await new Promise((next) => setImmediate(next));
   return {
     leader,
     close: async () => {
@@ -53,7 +60,11 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
 const command = new Uint8Array(0);
 
 /** Keeps `inFlight` proposals on their way for `count` in all. @returns how many were done per second. */
-export async function proposalsPerSecond(group: Group, inFlight: number, count: number): Promise<number> {
+export async function proposalsPerSecond(
+  group: Group,
+  inFlight: number,
+  count: number,
+): Promise<number> {
   const { leader } = group;
   let left = count - inFlight;
   const begun = performance.now();

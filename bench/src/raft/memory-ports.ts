@@ -21,7 +21,12 @@ export class MemoryLog implements LogStorage {
   #base = 0;
 
   load(): Promise<StoredLog> {
-    return Promise.resolve({ hardState: null, compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }] });
+    return Promise.resolve({
+      hardState: null,
+      compactedIndex: 0,
+      lastIndex: 0,
+      terms: [{ firstIndex: 0, term: 0 }],
+    });
   }
 
   append(_group: GroupId, _hardState: HardState | null, entries: readonly Entry[]): undefined {
@@ -33,7 +38,9 @@ export class MemoryLog implements LogStorage {
   }
 
   read(_group: GroupId, from: number, to: number): Promise<readonly Entry[]> {
-    return Promise.resolve(from <= this.#base ? [] : this.#entries.slice(from - this.#base - 1, to - this.#base));
+    return Promise.resolve(
+      from <= this.#base ? [] : this.#entries.slice(from - this.#base - 1, to - this.#base),
+    );
   }
 
   compact(_group: GroupId, index: number): Promise<void> {
@@ -42,7 +49,11 @@ export class MemoryLog implements LogStorage {
     return done;
   }
 
-  install(_group: GroupId, _hardState: HardState | null, snapshot: SnapshotMetadata): Promise<void> {
+  install(
+    _group: GroupId,
+    _hardState: HardState | null,
+    snapshot: SnapshotMetadata,
+  ): Promise<void> {
     this.#entries = [];
     this.#base = snapshot.index;
     return done;
@@ -97,7 +108,12 @@ export class MemoryHub {
     this.#receivers.get(to)?.receive(from, messages);
   }
 
-  async #deliverSnapshot(from: NodeId, to: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async #deliverSnapshot(
+    from: NodeId,
+    to: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
     await this.#receivers.get(to)?.receiveSnapshot(from, message, chunks);
   }
 }

@@ -20,7 +20,9 @@ export async function benchRaft(progress: (line: string) => void): Promise<Row[]
     for (let round = 1; round <= rounds; round++) {
       many.push(await proposalsPerSecond(group, 256, 1_000_000));
       one.push(await proposalsPerSecond(group, 1, 100_000));
-      progress(`raft, round ${round} of ${rounds}: ${show(many)}/s at 256 in flight, ${show(one)}/s at one`);
+      progress(
+        `raft, round ${round} of ${rounds}: ${show(many)}/s at 256 in flight, ${show(one)}/s at one`,
+      );
       if (rival === null) continue;
       // Threads, clients, writes: many clients do best on one thread, one client on two.
       rivals.many.push(await rival.round("1 256 1000000"));
@@ -45,14 +47,21 @@ export async function benchRaft(progress: (line: string) => void): Promise<Row[]
         goal: 100_000,
         peer: measuredOr(published.one, "openraft 0.10", rivals.one),
       }),
-      rowOf({ name: "raft/heap-growth-over-10-million-entries", unit: "MiB", better: "less", samples: [growth], goal: 16 }),
+      rowOf({
+        name: "raft/heap-growth-over-10-million-entries",
+        unit: "MiB",
+        better: "less",
+        samples: [growth],
+        goal: 16,
+      }),
     ];
   } finally {
     await Promise.all([group.close(), rival?.close()]);
   }
 }
 
-const show = (samples: readonly number[]): string => Math.round(samples.at(-1) ?? 0).toLocaleString("en");
+const show = (samples: readonly number[]): string =>
+  Math.round(samples.at(-1) ?? 0).toLocaleString("en");
 
 /** How much more the heap holds after ten million entries than after one million. */
 async function heapGrowth(group: Group, progress: (line: string) => void): Promise<number> {
@@ -60,7 +69,9 @@ async function heapGrowth(group: Group, progress: (line: string) => void): Promi
   const before = heapMiB();
   await proposalsPerSecond(group, 4_096, 10_000_000);
   const after = heapMiB();
-  progress(`raft, heap: ${before.toFixed(1)} MiB before, ${after.toFixed(1)} MiB after ten million entries`);
+  progress(
+    `raft, heap: ${before.toFixed(1)} MiB before, ${after.toFixed(1)} MiB after ten million entries`,
+  );
   return after - before;
 }
 

@@ -27,8 +27,20 @@ export async function benchSimulator(progress: (line: string) => void): Promise<
   }
   return [
     rowOf({ name: "simulator/events-of-a-bare-world", unit: "1/s", better: "more", samples: bare }),
-    rowOf({ name: "simulator/events-of-whole-clusters", unit: "1/s", better: "more", samples: clusters, goal: 250_000 }),
-    rowOf({ name: "simulator/seeds-of-whole-clusters", unit: "1/min", better: "more", samples: seeds, goal: 300 }),
+    rowOf({
+      name: "simulator/events-of-whole-clusters",
+      unit: "1/s",
+      better: "more",
+      samples: clusters,
+      goal: 250_000,
+    }),
+    rowOf({
+      name: "simulator/seeds-of-whole-clusters",
+      unit: "1/min",
+      better: "more",
+      samples: seeds,
+      goal: 300,
+    }),
   ];
 }
 
@@ -44,7 +56,10 @@ async function worldEventsPerSecond(seed: number): Promise<number> {
     step();
   }
   const begun = performance.now();
-  await world.runUntil(() => world.events >= eventsPerRound, { withinMs: Number.MAX_SAFE_INTEGER, maxEvents: 2 * eventsPerRound });
+  await world.runUntil(() => world.events >= eventsPerRound, {
+    withinMs: Number.MAX_SAFE_INTEGER,
+    maxEvents: 2 * eventsPerRound,
+  });
   return world.events / seconds(begun);
 }
 
@@ -53,7 +68,10 @@ async function clusterSeeds(first: number, count: number): Promise<number> {
   let events = 0;
   for (let seed = first; seed < first + count; seed++) {
     const result = await runCluster({ seed, profile: "nightly" });
-    if (result.failure !== null) throw new Error(`Seed ${seed} fails: ${result.failure.message}. Run pnpm sim --seed ${seed}.`);
+    if (result.failure !== null)
+      throw new Error(
+        `Seed ${seed} fails: ${result.failure.message}. Run pnpm sim --seed ${seed}.`,
+      );
     events += result.events;
   }
   return events;

@@ -25,11 +25,31 @@ interface Contender extends Load {
 }
 
 const contenders = {
-  quic: { open: (identities) => openOctopii("quic", identities), bulkBytes: 64 * mebibyte, echoes: 4_000, calls: 10_000 },
-  "native quiche in a bare loop": { open: openNativeLoop, bulkBytes: 64 * mebibyte, echoes: 4_000, calls: 10_000 },
+  quic: {
+    open: (identities) => openOctopii("quic", identities),
+    bulkBytes: 64 * mebibyte,
+    echoes: 4_000,
+    calls: 10_000,
+  },
+  "native quiche in a bare loop": {
+    open: openNativeLoop,
+    bulkBytes: 64 * mebibyte,
+    echoes: 4_000,
+    calls: 10_000,
+  },
   // Its bulk differs by a factor of three from one short transfer to the next.
-  "the API of @matrixai/quic": { open: openMatrixai, bulkBytes: 8 * mebibyte, echoes: 400, calls: 300 },
-  tcp: { open: (identities) => openOctopii("tcp", identities), bulkBytes: 256 * mebibyte, echoes: 4_000, calls: 10_000 },
+  "the API of @matrixai/quic": {
+    open: openMatrixai,
+    bulkBytes: 8 * mebibyte,
+    echoes: 400,
+    calls: 300,
+  },
+  tcp: {
+    open: (identities) => openOctopii("tcp", identities),
+    bulkBytes: 256 * mebibyte,
+    echoes: 4_000,
+    calls: 10_000,
+  },
   "node:tls": { open: openNodeTls, bulkBytes: 256 * mebibyte, echoes: 4_000, calls: 0 },
 } satisfies Record<string, Contender>;
 
@@ -85,7 +105,8 @@ async function compare(
   for (const measure of measures) {
     // The first round is for the compiler.
     for (let round = 0; round <= rounds; round += 1) {
-      for (const [name, wire] of wires) await runMeasure(measure, name, wire, round === 0 ? null : samples.get(name), progress);
+      for (const [name, wire] of wires)
+        await runMeasure(measure, name, wire, round === 0 ? null : samples.get(name), progress);
     }
   }
   for (const wire of wires.values()) await wire.close();
@@ -95,9 +116,11 @@ type Measure = keyof Samples;
 const measures: readonly Measure[] = ["bulk", "echo", "calls"];
 
 const run: Readonly<Record<Measure, (wire: Partly, load: Load) => Promise<number | null>>> = {
-  bulk: async (wire, { bulkBytes }) => bulkBytes / 1e6 / (await seconds(() => wire.bulk(bulkBytes))),
+  bulk: async (wire, { bulkBytes }) =>
+    bulkBytes / 1e6 / (await seconds(() => wire.bulk(bulkBytes))),
   echo: async (wire, { echoes }) => median(await wire.echo(echoes)),
-  calls: async (wire, { calls }) => (wire.calls === undefined ? null : calls / (await seconds(() => wire.calls?.(calls, inFlight)))),
+  calls: async (wire, { calls }) =>
+    wire.calls === undefined ? null : calls / (await seconds(() => wire.calls?.(calls, inFlight))),
 };
 
 const shown: Readonly<Record<Measure, (value: number) => string>> = {
@@ -126,9 +149,23 @@ async function seconds(run: () => Promise<void> | undefined): Promise<number> {
 }
 
 /** A row whose goal is a multiple of what the peer does in the same run. */
-function beside(name: string, unit: string, ours: number[], peer: string, peers: number[], goalRatio: number): Row {
+function beside(
+  name: string,
+  unit: string,
+  ours: number[],
+  peer: string,
+  peers: number[],
+  goalRatio: number,
+): Row {
   const better = unit === "ms" ? "less" : "more";
-  return rowOf({ name: `transport/${name}`, unit, better, samples: ours, goalRatio, peer: { name: peer, samples: peers } });
+  return rowOf({
+    name: `transport/${name}`,
+    unit,
+    better,
+    samples: ours,
+    goalRatio,
+    peer: { name: peer, samples: peers },
+  });
 }
 
 function quicBesideApi(quic: Samples, peer: Samples): Row[] {
@@ -162,5 +199,11 @@ function openStreams(kind: "quic" | "tcp", progress: (line: string) => void): Ro
   });
   const memory = Number.parseFloat(stdout);
   progress(`transport, ${kind}: 10,000 open streams take ${memory.toFixed(1)} MiB`);
-  return rowOf({ name: `transport/${kind}-10000-open-streams`, unit: "MiB", better: "less", samples: [memory], goal: 100 });
+  return rowOf({
+    name: `transport/${kind}-10000-open-streams`,
+    unit: "MiB",
+    better: "less",
+    samples: [memory],
+    goal: 100,
+  });
 }

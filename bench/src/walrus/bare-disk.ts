@@ -7,9 +7,16 @@ const blockBytes = 256;
 const fileBytes = 4 * 1024 * 1024;
 
 /** Flushed writes per second of a loop of asynchronous writes on an `O_DSYNC` descriptor, one at a time, over a zero-filled file. */
-export async function bareAsynchronousLoop(directory: string, milliseconds: number): Promise<number> {
+export async function bareAsynchronousLoop(
+  directory: string,
+  milliseconds: number,
+): Promise<number> {
   const path = `${directory}/bare`;
-  const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC, 0o644);
+  const descriptor = openSync(
+    path,
+    constants.O_RDWR | constants.O_CREAT | constants.O_TRUNC | constants.O_DSYNC,
+    0o644,
+  );
   writeSync(descriptor, new Uint8Array(fileBytes));
   const block = new Uint8Array(blockBytes).fill(7);
   const start = performance.now();
@@ -25,9 +32,18 @@ export async function bareAsynchronousLoop(directory: string, milliseconds: numb
 }
 
 /** Writes per second of `count` asynchronous writes, one at a time, each at the end of a new file: a log that takes no time at all for its entries. */
-export async function bareAppends(directory: string, writeBytes: number, count: number, flush: "always" | "never"): Promise<number> {
+export async function bareAppends(
+  directory: string,
+  writeBytes: number,
+  count: number,
+  flush: "always" | "never",
+): Promise<number> {
   const path = `${directory}/bare`;
-  const descriptor = openSync(path, constants.O_RDWR | constants.O_CREAT | (flush === "always" ? constants.O_DSYNC : 0), 0o644);
+  const descriptor = openSync(
+    path,
+    constants.O_RDWR | constants.O_CREAT | (flush === "always" ? constants.O_DSYNC : 0),
+    0o644,
+  );
   const block = new Uint8Array(writeBytes).fill(7);
   const start = performance.now();
   for (let done = 0; done < count; done++) await writeAt(descriptor, block, done * writeBytes);
@@ -39,7 +55,9 @@ export async function bareAppends(directory: string, writeBytes: number, count: 
 
 function writeAt(descriptor: number, block: Uint8Array, position: number): Promise<void> {
   return new Promise((resolve, reject) => {
-    write(descriptor, block, 0, block.length, position, (error) => (error === null ? resolve() : reject(error)));
+    write(descriptor, block, 0, block.length, position, (error) =>
+      error === null ? resolve() : reject(error),
+    );
   });
 }
 
@@ -72,7 +90,10 @@ export function fioWriteAndSync(directory: string, seconds: number): FioResult |
   const [job] = (JSON.parse(output) as { jobs: readonly FioJob[] }).jobs;
   rmSync(`${directory}/w.0.0`, { force: true });
   if (job === undefined) return null;
-  return { perSecond: job.write.iops, p999Microseconds: (job.sync.lat_ns.percentile?.["99.900000"] ?? Number.NaN) / 1000 };
+  return {
+    perSecond: job.write.iops,
+    p999Microseconds: (job.sync.lat_ns.percentile?.["99.900000"] ?? Number.NaN) / 1000,
+  };
 }
 
 interface FioJob {

@@ -15,7 +15,9 @@ const pieceBytes = 256 * 1024;
  * hashed. docs/WALRUS-FORMAT.md and the README of the package give the reasons.
  */
 export async function benchWalrusChoices(progress: (line: string) => void): Promise<Row[]> {
-  const directory = mkdtempSync(resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-choices-"));
+  const directory = mkdtempSync(
+    resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-choices-"),
+  );
   try {
     return [...(await diskChoices(directory, progress)), ...(await hashChoices())];
   } finally {
@@ -32,11 +34,20 @@ interface Way {
 const fileBytes = 8 * 1024 * 1024;
 
 /** Writes to a file that holds `content` already, if it is to: flushed by `O_DSYNC`, or by fdatasync after each. */
-async function bareFile(path: string, content: "zeros" | "old records" | "a hole" | "nothing", flush: "flag" | "call"): Promise<Way> {
-  const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL | (flush === "flag" ? constants.O_DSYNC : 0);
+async function bareFile(
+  path: string,
+  content: "zeros" | "old records" | "a hole" | "nothing",
+  flush: "flag" | "call",
+): Promise<Way> {
+  const flags =
+    constants.O_RDWR |
+    constants.O_CREAT |
+    constants.O_EXCL |
+    (flush === "flag" ? constants.O_DSYNC : 0);
   const file = await open(path, flags);
   if (content === "a hole") await file.truncate(fileBytes);
-  else if (content !== "nothing") await file.write(new Uint8Array(fileBytes).fill(content === "zeros" ? 0 : 9));
+  else if (content !== "nothing")
+    await file.write(new Uint8Array(fileBytes).fill(content === "zeros" ? 0 : 9));
   await file.datasync();
   const block = new Uint8Array(256).fill(7);
   let position = 0;
@@ -121,12 +132,19 @@ interface Xxhash {
 }
 
 /** The part of the global object that TypeScript knows for browsers only. */
-declare const WebAssembly: { instantiate(code: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }> };
+declare const WebAssembly: {
+  instantiate(code: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }>;
+};
 
 /** The function and its memory, as the log uses them: what is hashed has been copied there in long pieces. */
-async function openXxhash(): Promise<{ readonly memory: Uint8Array; readonly hash: Xxhash["xxh64"] }> {
+async function openXxhash(): Promise<{
+  readonly memory: Uint8Array;
+  readonly hash: Xxhash["xxh64"];
+}> {
   const main = fileURLToPath(import.meta.resolve("xxhash-wasm"));
-  const { instance } = await WebAssembly.instantiate(readFileSync(join(dirname(main), "..", "workerd", "xxhash.wasm")));
+  const { instance } = await WebAssembly.instantiate(
+    readFileSync(join(dirname(main), "..", "workerd", "xxhash.wasm")),
+  );
   const { mem, xxh64 } = instance.exports as Xxhash;
   mem.grow(pieceBytes / 65_536);
   return { memory: new Uint8Array(mem.buffer, mem.buffer.byteLength - pieceBytes), hash: xxh64 };
@@ -157,11 +175,21 @@ async function hashChoices(): Promise<Row[]> {
     }
     // The first rounds are for the compiler.
     const peer = { name: "zlib.crc32 of Node.js, half as wide", samples: crc.slice(rounds) };
-    return rowOf({ name: `walrus/choice-xxhash-${recordBytes}-b`, unit: "GB/s", better: "more", samples: xxhash.slice(rounds), peer });
+    return rowOf({
+      name: `walrus/choice-xxhash-${recordBytes}-b`,
+      unit: "GB/s",
+      better: "more",
+      samples: xxhash.slice(rounds),
+      peer,
+    });
   });
 }
 
-function gigabytesPerSecond(recordBytes: number, begin: () => void, hash: (at: number) => unknown): number {
+function gigabytesPerSecond(
+  recordBytes: number,
+  begin: () => void,
+  hash: (at: number) => unknown,
+): number {
   const start = performance.now();
   let done = 0;
   while (performance.now() - start < 60) {

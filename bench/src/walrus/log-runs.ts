@@ -3,7 +3,11 @@ import { openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { median } from "../row.js";
 
 /** Does something with a log in a directory of its own, which is gone afterwards. */
-async function withLog<T>(directory: string, options: Partial<WalrusOptions>, use: (log: Walrus) => Promise<T>): Promise<T> {
+async function withLog<T>(
+  directory: string,
+  options: Partial<WalrusOptions>,
+  use: (log: Walrus) => Promise<T>,
+): Promise<T> {
   const path = `${directory}/log`;
   rmSync(path, { recursive: true, force: true });
   const log = await openWalrus({ directory: path, ...options });
@@ -68,10 +72,15 @@ export function batchedEntriesPerSecond(
 }
 
 /** Gigabytes per second of reading a topic from front to back, every checksum verified, from the page cache: the median of several times. */
-export function readGigabytesPerSecond(directory: string, bytes: number, total: number): Promise<number> {
+export function readGigabytesPerSecond(
+  directory: string,
+  bytes: number,
+  total: number,
+): Promise<number> {
   return withLog(directory, { flush: "never" }, async (log) => {
     const append = Array.from({ length: 1000 }, () => new Uint8Array(bytes).fill(3));
-    for (let count = 0; count < total; count += append.length) await log.appendBatch([{ topic: "a", append }]);
+    for (let count = 0; count < total; count += append.length)
+      await log.appendBatch([{ topic: "a", append }]);
     await log.flush();
     const samples: number[] = [];
     // The system has to find the memory for the first ones; from then on the collector gives it back.
@@ -92,7 +101,11 @@ async function readAll(log: Walrus): Promise<number> {
 }
 
 /** The 99.9th percentile, in microseconds, of appends that come at a steady rate. */
-export function latencyUnderLoad(directory: string, perSecond: number, milliseconds: number): Promise<number> {
+export function latencyUnderLoad(
+  directory: string,
+  perSecond: number,
+  milliseconds: number,
+): Promise<number> {
   return withLog(directory, {}, async (log) => {
     const payload = new Uint8Array(256).fill(4);
     await log.append("a", payload);
@@ -106,6 +119,8 @@ export function latencyUnderLoad(directory: string, perSecond: number, milliseco
     }
     await Promise.all(pending);
     taken.sort((a, b) => a - b);
-    return (taken[Math.min(taken.length - 1, Math.floor(taken.length * 0.999))] ?? Number.NaN) * 1000;
+    return (
+      (taken[Math.min(taken.length - 1, Math.floor(taken.length * 0.999))] ?? Number.NaN) * 1000
+    );
   });
 }

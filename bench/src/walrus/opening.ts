@@ -9,7 +9,9 @@ const rounds = 5;
 
 /** What opening and reading a large log costs, and the memory of its index. */
 export async function benchWalrusOpening(progress: (line: string) => void): Promise<Row[]> {
-  const directory = mkdtempSync(resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-opening-"));
+  const directory = mkdtempSync(
+    resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-opening-"),
+  );
   try {
     const opening = await openingFigures(directory, 10e9, progress);
     return openingRows(opening, await indexMegabytes(directory));
@@ -20,10 +22,33 @@ export async function benchWalrusOpening(progress: (line: string) => void): Prom
 
 function openingRows(opening: OpeningFigures, memory: number): Row[] {
   return [
-    rowOf({ name: "walrus/recovery-scan", unit: "GB/s", better: "more", samples: opening.recoveryGigabytesPerSecond, goal: 2 }),
-    rowOf({ name: "walrus/verify", unit: "GB/s", better: "more", samples: opening.verifyGigabytesPerSecond }),
-    rowOf({ name: "walrus/open-10-gb", unit: "ms", better: "less", samples: opening.openMilliseconds, goal: 200 }),
-    rowOf({ name: "walrus/index-of-10-million-entries", unit: "MB", better: "less", samples: [memory], goal: 200 }),
+    rowOf({
+      name: "walrus/recovery-scan",
+      unit: "GB/s",
+      better: "more",
+      samples: opening.recoveryGigabytesPerSecond,
+      goal: 2,
+    }),
+    rowOf({
+      name: "walrus/verify",
+      unit: "GB/s",
+      better: "more",
+      samples: opening.verifyGigabytesPerSecond,
+    }),
+    rowOf({
+      name: "walrus/open-10-gb",
+      unit: "ms",
+      better: "less",
+      samples: opening.openMilliseconds,
+      goal: 200,
+    }),
+    rowOf({
+      name: "walrus/index-of-10-million-entries",
+      unit: "MB",
+      better: "less",
+      samples: [memory],
+      goal: 200,
+    }),
   ];
 }
 
@@ -36,7 +61,11 @@ interface OpeningFigures {
 }
 
 /** Makes a log of ten gigabytes, closes it, and opens it again and again. */
-async function openingFigures(directory: string, bytes: number, progress: (line: string) => void): Promise<OpeningFigures> {
+async function openingFigures(
+  directory: string,
+  bytes: number,
+  progress: (line: string) => void,
+): Promise<OpeningFigures> {
   const path = `${directory}/large`;
   rmSync(path, { recursive: true, force: true });
   try {
@@ -66,7 +95,11 @@ async function openingFigures(directory: string, bytes: number, progress: (line:
       await log.close();
       rmSync(`${path}/closed.mark`);
     }
-    return { openMilliseconds, verifyGigabytesPerSecond: verify, recoveryGigabytesPerSecond: recovery };
+    return {
+      openMilliseconds,
+      verifyGigabytesPerSecond: verify,
+      recoveryGigabytesPerSecond: recovery,
+    };
   } finally {
     rmSync(path, { recursive: true, force: true });
   }
@@ -99,12 +132,18 @@ async function indexMegabytes(directory: string): Promise<number> {
     const { heapUsed, arrayBuffers } = process.memoryUsage();
     return (heapUsed + arrayBuffers) / 1e6;
   };
-  const log = await openWalrus({ directory: path, flush: "never", segmentBytes: gib, indexCacheBytes: gib });
+  const log = await openWalrus({
+    directory: path,
+    flush: "never",
+    segmentBytes: gib,
+    indexCacheBytes: gib,
+  });
   try {
     const append = Array.from({ length: 10_000 }, () => new Uint8Array(16));
     await log.appendBatch([{ topic: "a", append }]);
     const before = used();
-    for (let count = append.length; count < 10_000_000; count += append.length) await log.appendBatch([{ topic: "a", append }]);
+    for (let count = append.length; count < 10_000_000; count += append.length)
+      await log.appendBatch([{ topic: "a", append }]);
     return used() - before;
   } finally {
     await log.close();

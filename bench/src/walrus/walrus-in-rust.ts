@@ -13,7 +13,11 @@ export interface RustRun {
  * Entries of 256 bytes per second that Walrus in Rust appends. It never closes a file, and flushes all its life as it did first, so each run gets
  * a process and a directory of its own.
  */
-export async function rustEntriesPerSecond(start: StartRustPeer, directory: string, run: RustRun): Promise<number> {
+export async function rustEntriesPerSecond(
+  start: StartRustPeer,
+  directory: string,
+  run: RustRun,
+): Promise<number> {
   const path = `${directory}/rust`;
   mkdirSync(path);
   const peer = start(path, run.flush);

@@ -3,7 +3,12 @@ import { resolve } from "node:path";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
 import { type Figure, measuredOr, type Row, rowOf } from "../row.js";
 import { bareAppends, bareAsynchronousLoop, type FioResult, fioWriteAndSync } from "./bare-disk.js";
-import { appendsPerSecond, batchedEntriesPerSecond, latencyUnderLoad, readGigabytesPerSecond } from "./log-runs.js";
+import {
+  appendsPerSecond,
+  batchedEntriesPerSecond,
+  latencyUnderLoad,
+  readGigabytesPerSecond,
+} from "./log-runs.js";
 import { rustEntriesPerSecond } from "./walrus-in-rust.js";
 
 const rounds = 5;
@@ -43,7 +48,8 @@ export async function benchWalrusSpeed(progress: (line: string) => void): Promis
   try {
     const samples = Object.fromEntries(measured.map((name) => [name, []])) as unknown as Samples;
     // Compiles what both ways of writing need.
-    for (const blocking of [false, true]) await appendsPerSecond(directory, 1, 256, milliseconds, { blocking });
+    for (const blocking of [false, true])
+      await appendsPerSecond(directory, 1, 256, milliseconds, { blocking });
     for (let round = 1; round <= rounds; round++) {
       await measure(directory, samples);
       if (startRust !== null) await measureRust(startRust, directory, samples);
@@ -62,7 +68,9 @@ async function measure(directory: string, samples: Samples): Promise<void> {
   const bare = await bareAsynchronousLoop(directory, milliseconds);
   const one = await appendsPerSecond(directory, 1, 256, milliseconds);
   const fio: FioResult | null = fioWriteAndSync(directory, milliseconds / 1000);
-  samples.blocking.push(await appendsPerSecond(directory, 1, 256, milliseconds, { blocking: true }));
+  samples.blocking.push(
+    await appendsPerSecond(directory, 1, 256, milliseconds, { blocking: true }),
+  );
   samples.bare.push(bare);
   samples.one.push(one);
   samples.bareMany.push(256 * (await bareAppends(directory, 256 * recordBytes, 2_000, "always")));
@@ -71,7 +79,9 @@ async function measure(directory: string, samples: Samples): Promise<void> {
   samples.most.push(await appendsPerSecond(directory, 4096, 256, milliseconds));
   samples.bareBatches.push(1000 * (await intoPageCache(directory, 1000 * recordBytes, 2_000)));
   samples.batches.push(await batchedEntriesPerSecond(directory, 1000, 256, 2_000_000));
-  samples.flushedBatches.push(await batchedEntriesPerSecond(directory, 1000, 256, 300_000, "always"));
+  samples.flushedBatches.push(
+    await batchedEntriesPerSecond(directory, 1000, 256, 300_000, "always"),
+  );
   samples.bareLong.push((100 * 4096 * (await intoPageCache(directory, 100 * 4096, 1_500))) / 1e9);
   samples.long.push(((await batchedEntriesPerSecond(directory, 100, 4096, 150_000)) * 4096) / 1e9);
   samples.read.push(await readGigabytesPerSecond(directory, 1024, 300_000));
@@ -82,14 +92,26 @@ async function measure(directory: string, samples: Samples): Promise<void> {
 }
 
 /** The second time counts: a virtual machine has to get memory from its host first, which would slow down whoever comes first, the log or its peer. */
-async function intoPageCache(directory: string, writeBytes: number, count: number): Promise<number> {
+async function intoPageCache(
+  directory: string,
+  writeBytes: number,
+  count: number,
+): Promise<number> {
   await bareAppends(directory, writeBytes, count, "never");
   return bareAppends(directory, writeBytes, count, "never");
 }
 
-async function measureRust(start: StartRustPeer, directory: string, samples: Samples): Promise<void> {
-  const run = (flush: "always" | "never", writers: number, batch: number, entries: number): Promise<number> =>
-    rustEntriesPerSecond(start, directory, { flush, writers, batch, entries });
+async function measureRust(
+  start: StartRustPeer,
+  directory: string,
+  samples: Samples,
+): Promise<void> {
+  const run = (
+    flush: "always" | "never",
+    writers: number,
+    batch: number,
+    entries: number,
+  ): Promise<number> => rustEntriesPerSecond(start, directory, { flush, writers, batch, entries });
   samples.rustOne.push(await run("always", 1, 1, 5_000));
   samples.rustFlushedBatches.push(await run("always", 1, 1000, 300_000));
   // Its batches are flushed even under `never`, so what comes near ours are plain appends, on both cores.
@@ -99,8 +121,21 @@ async function measureRust(start: StartRustPeer, directory: string, samples: Sam
 /** Figures whose goal is so many times what the disk gives somebody else in the same run. */
 function diskRows(samples: Samples): Row[] {
   const fio = "fio write + fdatasync, 256 B, in this run";
-  const row = (name: string, ours: readonly number[], goalRatio: number, peer: string, peers: readonly number[]): Row =>
-    rowOf({ name, unit: "1/s", better: "more", samples: ours, goalRatio, peer: { name: peer, samples: peers } });
+  const row = (
+    name: string,
+    ours: readonly number[],
+    goalRatio: number,
+    peer: string,
+    peers: readonly number[],
+  ): Row =>
+    rowOf({
+      name,
+      unit: "1/s",
+      better: "more",
+      samples: ours,
+      goalRatio,
+      peer: { name: peer, samples: peers },
+    });
   const loop = "asynchronous O_DSYNC loop on a zero-filled file, in this run";
   return [
     row("walrus/append-always-1-writer", samples.one, 0.95, loop, samples.bare),
@@ -114,15 +149,27 @@ function diskRows(samples: Samples): Row[] {
       unit: "µs",
       better: "less",
       samples: samples.latency,
-      peer: { name: `${fio}, p99.9 of its syncs`, value: samples.fioLatency.length === 0 ? null : middle(samples.fioLatency) },
+      peer: {
+        name: `${fio}, p99.9 of its syncs`,
+        value: samples.fioLatency.length === 0 ? null : middle(samples.fioLatency),
+      },
     }),
   ];
 }
 
 /** Beside the disk alone: the same bytes, in one write for all writers, with nobody to wait for. */
 function ofTheDisk(writers: string, samples: readonly number[], peers: readonly number[]): Row {
-  const peer = { name: "bare O_DSYNC writes of as many entries at once to a growing file, in this run", samples: peers };
-  return rowOf({ name: `walrus/append-always-${writers}-of-the-disk`, unit: "1/s", better: "more", samples, peer });
+  const peer = {
+    name: "bare O_DSYNC writes of as many entries at once to a growing file, in this run",
+    samples: peers,
+  };
+  return rowOf({
+    name: `walrus/append-always-${writers}-of-the-disk`,
+    unit: "1/s",
+    better: "more",
+    samples,
+    peer,
+  });
 }
 
 function speedRows(samples: Samples): Row[] {
@@ -151,7 +198,13 @@ function speedRows(samples: Samples): Row[] {
       goal: 1.5,
       peer: { name: bare, samples: samples.bareLong },
     }),
-    rowOf({ name: "walrus/read-and-verify-1-kib", unit: "GB/s", better: "more", samples: samples.read, goal: 1.5 }),
+    rowOf({
+      name: "walrus/read-and-verify-1-kib",
+      unit: "GB/s",
+      better: "more",
+      samples: samples.read,
+      goal: 1.5,
+    }),
   ];
 }
 
@@ -159,11 +212,18 @@ function speedRows(samples: Samples): Row[] {
 function rustRows({ blocking, rustOne, flushedBatches, rustFlushedBatches }: Samples): Row[] {
   const row = (name: string, samples: readonly number[], peer: NonNullable<Figure["peer"]>): Row =>
     rowOf({ name: `walrus/${name}-beside-rust`, unit: "1/s", better: "more", samples, peer });
-  const appends = row("append-always-blocking", blocking, measuredOr(4_980, "Walrus in Rust", rustOne));
+  const appends = row(
+    "append-always-blocking",
+    blocking,
+    measuredOr(4_980, "Walrus in Rust", rustOne),
+  );
   if (rustFlushedBatches.length === 0) return [appends];
   return [
     appends,
-    row("append-always-batches-of-1000", flushedBatches, { name: "Walrus in Rust, in this run", samples: rustFlushedBatches }),
+    row("append-always-batches-of-1000", flushedBatches, {
+      name: "Walrus in Rust, in this run",
+      samples: rustFlushedBatches,
+    }),
   ];
 }
 

@@ -9,7 +9,9 @@ const encode = (text: string) => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as unknown;
 
 const directory = await mkdtemp(join(tmpdir(), "octopii-tickets-"));
-const nodes = await startThree(directory, Number(process.env.BASE_PORT ?? 7100), () => ticketOffice(3));
+const nodes = await startThree(directory, Number(process.env.BASE_PORT ?? 7100), () =>
+  ticketOffice(3),
+);
 
 for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) {
   try {
@@ -21,7 +23,10 @@ for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) 
     console.log(`node ${(i % 3) + 1} refused: ${error.message}`);
   }
 }
-for (const node of nodes) console.log(`node ${node.id} holds ${JSON.stringify(decode(await node.query(new Uint8Array(0))))}`);
+for (const node of nodes)
+  console.log(
+    `node ${node.id} holds ${JSON.stringify(decode(await node.query(new Uint8Array(0))))}`,
+  );
 
 await Promise.all(nodes.map((node) => node.close()));
 await rm(directory, { recursive: true });

@@ -8,7 +8,8 @@ export function ticketOffice(seats: number): StateMachine {
   return {
     apply(command) {
       const buyer = new TextDecoder().decode(command);
-      if (buyers.includes(buyer)) throw new Rejection(`${buyer} has seat ${buyers.indexOf(buyer) + 1} already.`);
+      if (buyers.includes(buyer))
+        throw new Rejection(`${buyer} has seat ${buyers.indexOf(buyer) + 1} already.`);
       if (buyers.length === seats) throw new Rejection(`Sold out: ${buyer} gets no seat.`);
       return encode(buyers.push(buyer));
     },

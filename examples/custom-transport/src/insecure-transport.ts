@@ -3,7 +3,13 @@
  * a transport has to do, or where something else protects the wire. Every callback runs in a turn of its own (`later`), so none comes from
  * inside a call or another callback.
  */
-import { type AddressInfo, createServer, connect as netConnect, type Server, type Socket } from "node:net";
+import {
+  type AddressInfo,
+  createServer,
+  connect as netConnect,
+  type Server,
+  type Socket,
+} from "node:net";
 import type * as ports from "@octopii/interfaces";
 
 export interface InsecureTransportOptions {
@@ -16,15 +22,29 @@ export interface InsecureTransportOptions {
 }
 
 /** A frame is type (1 byte), stream (4), length (4), payload; numbers are big-endian. */
-const kinds = { hello: 1, accept: 2, refuse: 3, open: 4, data: 5, end: 6, reset: 7, stop: 8, credit: 9, close: 10, ping: 11 } as const;
+const kinds = {
+  hello: 1,
+  accept: 2,
+  refuse: 3,
+  open: 4,
+  data: 5,
+  end: 6,
+  reset: 7,
+  stop: 8,
+  credit: 9,
+  close: 10,
+  ping: 11,
+} as const;
 const headerBytes = 9;
 /** Checked before anything is kept for a frame. */
 const maxFrameBytes = 64 * 1024;
-const uint32 = (value: number): Buffer => Buffer.from([value >>> 24, value >>> 16, value >>> 8, value]);
+const uint32 = (value: number): Buffer =>
+  Buffer.from([value >>> 24, value >>> 16, value >>> 8, value]);
 /** A turn of its own for each callback, in order; promises settle in between. */
 const later = (callback: () => void): void => void setImmediate(callback);
 function checkCode(code: number): void {
-  if (!Number.isInteger(code) || code < 0 || code > 0xffff_ffff) throw new RangeError(`A code is a whole number below 2^32, not ${code}.`);
+  if (!Number.isInteger(code) || code < 0 || code > 0xffff_ffff)
+    throw new RangeError(`A code is a whole number below 2^32, not ${code}.`);
 }
 
 const version = 1;
@@ -42,10 +62,13 @@ type Who = Required<InsecureTransportOptions>;
 class Deferred<Value> {
   resolve: (value: Value) => void = () => undefined;
   reject: (error: unknown) => void = () => undefined;
-  readonly promise = new Promise<Value>((resolve, reject) => Object.assign(this, { resolve, reject }));
+  readonly promise = new Promise<Value>((resolve, reject) =>
+    Object.assign(this, { resolve, reject }),
+  );
 }
 
-export const createInsecureTransport = (options: InsecureTransportOptions): ports.Transport => new InsecureTransport(options);
+export const createInsecureTransport = (options: InsecureTransportOptions): ports.Transport =>
+  new InsecureTransport(options);
 
 class InsecureTransport implements ports.Transport {
   readonly #who: Who;
@@ -54,7 +77,11 @@ class InsecureTransport implements ports.Transport {
   #closing: Promise<void> | null = null;
 
   constructor({ identity, insecureIdentify, patienceMs = 5_000 }: InsecureTransportOptions) {
-    this.#who = { identity, insecureIdentify: insecureIdentify ?? ((claimed) => sameCluster(claimed, identity)), patienceMs };
+    this.#who = {
+      identity,
+      insecureIdentify: insecureIdentify ?? ((claimed) => sameCluster(claimed, identity)),
+      patienceMs,
+    };
   }
 
   async listen({ address, onConnection }: ports.ListenOptions): Promise<ports.Listener> {
@@ -71,17 +98,26 @@ class InsecureTransport implements ports.Transport {
       server.listen(port, host, resolve);
     });
     this.#servers.add(server);
-    return { address: `${host}:${(server.address() as AddressInfo).port}`, close: async () => void server.close() };
+    return {
+      address: `${host}:${(server.address() as AddressInfo).port}`,
+      close: async () => void server.close(),
+    };
   }
 
-  async connect(address: string, { signal, timeoutMs = this.#who.patienceMs }: ports.ConnectOptions = {}): Promise<ports.Connection> {
+  async connect(
+    address: string,
+    { signal, timeoutMs = this.#who.patienceMs }: ports.ConnectOptions = {},
+  ): Promise<ports.Connection> {
     if (this.#closing !== null) throw new Error("The transport is closed; make another.");
     signal?.throwIfAborted();
     const link = this.#link(netConnect({ ...parseAddress(address), noDelay: true }), true);
     const giveUp = (): void => link.fail(signal?.reason);
     // What does not fit into 32 bits would run at once.
     const waitMs = Math.min(timeoutMs, 2 ** 31 - 1);
-    const timer = setTimeout(() => link.fail(new Error(`${address} did not answer within ${waitMs} ms.`)), waitMs);
+    const timer = setTimeout(
+      () => link.fail(new Error(`${address} did not answer within ${waitMs} ms.`)),
+      waitMs,
+    );
     signal?.addEventListener("abort", giveUp, { once: true });
     await link.ready.finally(() => {
       clearTimeout(timer);
@@ -144,33 +180,57 @@ class Link implements ports.Connection {
     socket.on("data", (chunk) => this.#received(chunk));
     socket.on("error", (error) => this.#broke(error.message));
     socket.on("close", () => this.#broke("the peer went away"));
-    this.#greeting = setTimeout(() => this.fail(new Error("The peer did not greet.")), who.patienceMs);
+    this.#greeting = setTimeout(
+      () => this.fail(new Error("The peer did not greet.")),
+      who.patienceMs,
+    );
     this.#pulse = setInterval(() => this.#beat(), who.patienceMs / 3);
     if (isDialer) this.send(kinds.hello, version, encode(who.identity));
   }
 
-  openStream(protocol: string, { unidirectional = false }: ports.OpenStreamOptions = {}): ports.Stream {
-    if (!/^[\x20-\x7e]{1,64}$/.test(protocol)) throw new RangeError("A protocol's name is 1 to 64 printable ASCII characters.");
+  openStream(
+    protocol: string,
+    { unidirectional = false }: ports.OpenStreamOptions = {},
+  ): ports.Stream {
+    if (!/^[\x20-\x7e]{1,64}$/.test(protocol))
+      throw new RangeError("A protocol's name is 1 to 64 printable ASCII characters.");
     if (this.#state !== "open") throw new Error("The connection is closed.");
     if (this.streams.size >= maxStreams) throw new Error(`${maxStreams} streams are open already.`);
-    const stream = new LinkStream(this, this.#nextId, protocol, { writes: true, reads: !unidirectional });
+    const stream = new LinkStream(this, this.#nextId, protocol, {
+      writes: true,
+      reads: !unidirectional,
+    });
     this.#nextId += 2;
     this.streams.set(stream.id, stream);
-    this.send(kinds.open, stream.id, Buffer.concat([Buffer.from([unidirectional ? 1 : 0]), Buffer.from(protocol)]));
+    this.send(
+      kinds.open,
+      stream.id,
+      Buffer.concat([Buffer.from([unidirectional ? 1 : 0]), Buffer.from(protocol)]),
+    );
     return stream;
   }
 
   close(code: number, reason: string): void {
     checkCode(code);
     if (this.#state === "closed") return;
-    if (this.#state === "open") this.send(kinds.close, 0, Buffer.concat([uint32(code), Buffer.from(reason).subarray(0, 512)]));
+    if (this.#state === "open")
+      this.send(
+        kinds.close,
+        0,
+        Buffer.concat([uint32(code), Buffer.from(reason).subarray(0, 512)]),
+      );
     this.#ready.reject(new Error(`The connection was closed: ${reason}.`));
     this.#end({ by: "local", code, reason });
   }
 
   stats(): ports.ConnectionStats {
     const { bytesWritten, bytesRead } = this.#socket;
-    return { bytesSent: bytesWritten, bytesReceived: bytesRead, roundTripMs: null, openStreams: this.streams.size };
+    return {
+      bytesSent: bytesWritten,
+      bytesReceived: bytesRead,
+      roundTripMs: null,
+      openStreams: this.streams.size,
+    };
   }
 
   /** The handshake does not come to its end. */
@@ -188,14 +248,17 @@ class Link implements ports.Connection {
     if (this.#state === "closed") return;
     // What one turn writes leaves in as few writes as it takes.
     this.#socket.cork();
-    this.#socket.write(Buffer.concat([Buffer.from([kind]), uint32(stream), uint32(payload.length)]));
+    this.#socket.write(
+      Buffer.concat([Buffer.from([kind]), uint32(stream), uint32(payload.length)]),
+    );
     if (payload.length > 0) this.#socket.write(payload);
     process.nextTick(() => this.#socket.uncork());
   }
 
   #beat(): void {
     if (this.#state !== "open") return;
-    if (Date.now() - this.#heardAt > this.#who.patienceMs) this.#end({ by: "timeout", code: brokenCode, reason: "the peer fell silent" });
+    if (Date.now() - this.#heardAt > this.#who.patienceMs)
+      this.#end({ by: "timeout", code: brokenCode, reason: "the peer fell silent" });
     else this.send(kinds.ping, 0);
   }
 
@@ -208,7 +271,8 @@ class Link implements ports.Connection {
       if (length > maxFrameBytes) return this.#broke(`a frame of ${length} bytes`);
       if (bytes.length < headerBytes + length) break;
       const payload = bytes.subarray(headerBytes, headerBytes + length);
-      if (this.#state === "greeting") this.#greeted(bytes.readUInt8(0), bytes.readUInt32BE(1), payload);
+      if (this.#state === "greeting")
+        this.#greeted(bytes.readUInt8(0), bytes.readUInt32BE(1), payload);
       else this.#frame(bytes.readUInt8(0), bytes.readUInt32BE(1), payload);
       bytes = bytes.subarray(headerBytes + length);
     }
@@ -216,10 +280,13 @@ class Link implements ports.Connection {
   }
 
   #greeted(kind: number, theirVersion: number, payload: Buffer): void {
-    if (kind === kinds.refuse) return this.fail(refused({ by: "remote", reason: payload.toString().slice(0, 512) }));
-    if (kind === kinds.accept && !this.#isDialer && this.peer.name !== "nobody yet") return this.#opened();
+    if (kind === kinds.refuse)
+      return this.fail(refused({ by: "remote", reason: payload.toString().slice(0, 512) }));
+    if (kind === kinds.accept && !this.#isDialer && this.peer.name !== "nobody yet")
+      return this.#opened();
     const claimed = kind === kinds.hello && theirVersion === version ? decode(payload) : null;
-    if (claimed === null) return this.fail(new Error(`The peer does not speak version ${version} of this protocol.`));
+    if (claimed === null)
+      return this.fail(new Error(`The peer does not speak version ${version} of this protocol.`));
     const judged = this.#who.insecureIdentify(claimed);
     if (!judged.accepted) {
       this.send(kinds.refuse, 0, Buffer.from(judged.reason).subarray(0, 512));
@@ -241,7 +308,11 @@ class Link implements ports.Connection {
     if (kind === kinds.ping) return;
     if (kind === kinds.open) return this.#peerOpened(id, payload);
     if (kind === kinds.close && payload.length >= 4) {
-      return this.#end({ by: "remote", code: payload.readUInt32BE(0), reason: payload.subarray(4).toString() });
+      return this.#end({
+        by: "remote",
+        code: payload.readUInt32BE(0),
+        reason: payload.subarray(4).toString(),
+      });
     }
     // A stream that we have given up is not known any more; what was on its way is nobody's.
     const problem = this.streams.get(id)?.received(kind, payload) ?? null;
@@ -250,12 +321,20 @@ class Link implements ports.Connection {
 
   #peerOpened(id: number, payload: Buffer): void {
     const isTheirs = id % 2 === (this.#isDialer ? 0 : 1);
-    if (!isTheirs || id <= this.#lastPeerId || payload.length < 2) return this.close(brokenCode, "a stream out of turn");
+    if (!isTheirs || id <= this.#lastPeerId || payload.length < 2)
+      return this.close(brokenCode, "a stream out of turn");
     this.#lastPeerId = id;
-    const stream = new LinkStream(this, id, payload.subarray(1).toString("latin1"), { writes: payload[0] !== 1, reads: true });
+    const stream = new LinkStream(this, id, payload.subarray(1).toString("latin1"), {
+      writes: payload[0] !== 1,
+      reads: true,
+    });
     this.streams.set(id, stream);
     if (this.streams.size > maxStreams) return stream.refuse();
-    later(() => this.#state === "open" && (this.onStream === null ? stream.refuse() : this.onStream(stream)));
+    later(
+      () =>
+        this.#state === "open" &&
+        (this.onStream === null ? stream.refuse() : this.onStream(stream)),
+    );
   }
 
   #broke(reason: string): void {
@@ -268,7 +347,8 @@ class Link implements ports.Connection {
     this.#state = "closed";
     clearInterval(this.#pulse);
     clearTimeout(this.#greeting);
-    for (const stream of [...this.streams.values()]) stream.over({ by: "connection", code: close.code });
+    for (const stream of [...this.streams.values()])
+      stream.over({ by: "connection", code: close.code });
     // What was said last still leaves; a peer that does not take it does not hold the socket for long.
     this.#socket.end();
     setTimeout(() => this.#socket.destroy(), 500).unref();
@@ -302,7 +382,12 @@ class LinkStream implements ports.Stream {
   #endCame = false;
   #readableQueued = false;
 
-  constructor(link: Link, id: number, protocol: string, { writes, reads }: { writes: boolean; reads: boolean }) {
+  constructor(
+    link: Link,
+    id: number,
+    protocol: string,
+    { writes, reads }: { writes: boolean; reads: boolean },
+  ) {
     this.#link = link;
     this.id = id;
     this.protocol = protocol;
@@ -315,11 +400,17 @@ class LinkStream implements ports.Stream {
   }
 
   write(bytes: Uint8Array): boolean {
-    if (!(bytes instanceof Uint8Array)) throw new TypeError("write takes a Uint8Array; encode text with TextEncoder.");
+    if (!(bytes instanceof Uint8Array))
+      throw new TypeError("write takes a Uint8Array; encode text with TextEncoder.");
     if (!this.#writes || this.#ending) {
-      throw Object.assign(new Error("This direction of the stream is over."), { details: { error: this.#writeError } });
+      throw Object.assign(new Error("This direction of the stream is over."), {
+        details: { error: this.#writeError },
+      });
     }
-    if (this.#waitingBytes + bytes.length > maxSendBufferBytes && this.#waitingBytes > windowBytes) {
+    if (
+      this.#waitingBytes + bytes.length > maxSendBufferBytes &&
+      this.#waitingBytes > windowBytes
+    ) {
       throw new Error("The stream does not drain; wait for onDrain after write gave false.");
     }
     if (bytes.length > 0) this.#outbox.push(bytes);
@@ -390,7 +481,8 @@ class LinkStream implements ports.Stream {
 
   #take(payload: Buffer): string | null {
     if (!this.#reads) return null;
-    if (this.#endCame || this.#unreadBytes + payload.length > windowBytes) return "bytes beyond the credit or the end";
+    if (this.#endCame || this.#unreadBytes + payload.length > windowBytes)
+      return "bytes beyond the credit or the end";
     this.#inbox.push(new Uint8Array(payload.buffer, payload.byteOffset, payload.length));
     this.#unreadBytes += payload.length;
     this.#tellReadable();
@@ -415,7 +507,11 @@ class LinkStream implements ports.Stream {
 
   /** Sends what the credit allows; then the end, if that was asked for. */
   #pump(): void {
-    for (let first = this.#outbox[0]; first !== undefined && this.#credit > 0; first = this.#outbox[0]) {
+    for (
+      let first = this.#outbox[0];
+      first !== undefined && this.#credit > 0;
+      first = this.#outbox[0]
+    ) {
       const piece = first.subarray(0, Math.min(this.#credit, maxFrameBytes));
       this.#link.send(kinds.data, this.id, piece);
       this.#credit -= piece.length;
@@ -472,7 +568,10 @@ class LinkStream implements ports.Stream {
 
 function sameCluster(claimed: ports.PeerIdentity, own: ports.PeerIdentity): ports.Identification {
   if (claimed.cluster === own.cluster) return { accepted: true, peer: claimed };
-  return { accepted: false, reason: `${claimed.name} is of cluster ${String(claimed.cluster)}, not ${String(own.cluster)}` };
+  return {
+    accepted: false,
+    reason: `${claimed.name} is of cluster ${String(claimed.cluster)}, not ${String(own.cluster)}`,
+  };
 }
 
 /** Carried where who asks finds it (`details.refusal`), so that a node can tell a refusal from a peer that is down. */
@@ -487,7 +586,8 @@ function decode(payload: Buffer): ports.PeerIdentity | null {
   try {
     const { name, cluster, nodeId } = JSON.parse(payload.toString()) as Partial<ports.PeerIdentity>;
     const isNode = nodeId === null || (Number.isSafeInteger(nodeId) && Number(nodeId) > 0);
-    if (typeof name !== "string" || !(cluster === null || typeof cluster === "string") || !isNode) return null;
+    if (typeof name !== "string" || !(cluster === null || typeof cluster === "string") || !isNode)
+      return null;
     return { name: name.slice(0, 64), cluster, nodeId: nodeId ?? null };
   } catch {
     return null;

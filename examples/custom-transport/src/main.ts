@@ -11,8 +11,13 @@ const members = [1, 2, 3].map((id) => ({ id, address: `127.0.0.1:${basePort + id
 const directory = mkdtempSync(join(tmpdir(), "octopii-custom-transport-"));
 
 const nodes = members.map(({ id }) => {
-  const transport = createInsecureTransport({ identity: { name: `node-${id}`, cluster, nodeId: id } });
-  return createNode({ cluster, id, directory: join(directory, `${id}`), members }, { stateMachine: keyValueStore(), transport });
+  const transport = createInsecureTransport({
+    identity: { name: `node-${id}`, cluster, nodeId: id },
+  });
+  return createNode(
+    { cluster, id, directory: join(directory, `${id}`), members },
+    { stateMachine: keyValueStore(), transport },
+  );
 });
 await Promise.all(nodes.map((node) => node.start()));
 
@@ -38,7 +43,9 @@ const leader = nodes.find((node) => node.status().role === "leader") ?? first;
 await leader.close();
 const [survivor] = nodes.filter((node) => node !== leader) as [(typeof nodes)[number]];
 await write("colour", "blue", survivor);
-console.log(`without node ${leader.id}, node ${survivor.id} reads: ${await read("colour", survivor)}`);
+console.log(
+  `without node ${leader.id}, node ${survivor.id} reads: ${await read("colour", survivor)}`,
+);
 
 await Promise.all(nodes.map((node) => node.close()));
 rmSync(directory, { recursive: true, force: true });

@@ -9,7 +9,11 @@ const run = async (name: string, ...flags: string[]): Promise<string> => {
   // Where this itself runs within Node's test runner, the child is to report like any other.
   delete (env as NodeJS.ProcessEnv).NODE_TEST_CONTEXT;
   const path = fileURLToPath(new URL(name, import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", loader, ...flags, path], { env, timeout: 120_000 });
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--import", loader, ...flags, path],
+    { env, timeout: 120_000 },
+  );
   process.stdout.write(stdout);
   return stdout;
 };
@@ -21,5 +25,6 @@ const cluster = await run("./main.ts");
 for (const line of ["node 1 reads: green", "node 2 reads: green", "node 3 reads: green"]) {
   if (!cluster.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
 }
-if (!/^without node \d, node \d reads: blue$/m.test(cluster)) throw new Error("the cluster did not go on without its leader");
+if (!/^without node \d, node \d reads: blue$/m.test(cluster))
+  throw new Error("the cluster did not go on without its leader");
 console.log("the transport keeps the contract, and carries a cluster");

@@ -3,11 +3,14 @@ import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 
 const cluster = "shop";
-const write = (file: string, pem: string) => writeFileSync(`certificates/${file}`, pem, { mode: 0o600 });
+const write = (file: string, pem: string) =>
+  writeFileSync(`certificates/${file}`, pem, { mode: 0o600 });
 
 if (existsSync("certificates")) {
   // Nodes that have run with them would refuse those of another authority.
-  console.log("certificates/ is there already, and stays as it is; to begin anew, remove it together with data/");
+  console.log(
+    "certificates/ is there already, and stays as it is; to begin anew, remove it together with data/",
+  );
   process.exit();
 }
 mkdirSync("certificates", { recursive: true });

@@ -11,7 +11,11 @@ const node = createNode(
     id,
     directory: `data/${id}`,
     members: [1, 2, 3].map((member) => ({ id: member, address: `127.0.0.1:${basePort + member}` })),
-    credentials: { certificate: read(`node-${id}.pem`), privateKey: read(`node-${id}.key`), authorities: read("authority.pem") },
+    credentials: {
+      certificate: read(`node-${id}.pem`),
+      privateKey: read(`node-${id}.key`),
+      authorities: read("authority.pem"),
+    },
   },
   { stateMachine: keyValueStore() },
 );

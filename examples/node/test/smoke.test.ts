@@ -7,10 +7,16 @@ import { expect, it } from "vitest";
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
 it("runs as its README says", { timeout: 90_000 }, async () => {
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", import.meta.resolve("tsx"), path("../src/smoke.ts")]);
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    "--import",
+    import.meta.resolve("tsx"),
+    path("../src/smoke.ts"),
+  ]);
   expect(stdout).toMatch(/all three nodes read what they wrote/);
 });
 
 it("is what the repository's README shows", () => {
-  expect(readFileSync(path("../../../README.md"), "utf8")).toContain(readFileSync(path("../src/node.ts"), "utf8"));
+  expect(readFileSync(path("../../../README.md"), "utf8")).toContain(
+    readFileSync(path("../src/node.ts"), "utf8"),
+  );
 });

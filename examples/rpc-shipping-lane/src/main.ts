@@ -32,7 +32,8 @@ lane.serve(connection);
 const rpc = createRpc();
 const client = rpc.client(connection);
 
-for (const { name, bytes } of await client.call(list, undefined)) console.log(`the store has ${name}, ${bytes} bytes`);
+for (const { name, bytes } of await client.call(list, undefined))
+  console.log(`the store has ${name}, ${bytes} bytes`);
 
 // The large one is on its way; meanwhile, calls on the same connection are answered.
 let isHere = false;
@@ -46,7 +47,9 @@ while (!isHere) {
 }
 const checksum = await delivery;
 const found = createHash("sha256").update(readFileSync("downloads/image.bin")).digest("hex");
-console.log(`image.bin ${found === checksum ? "is here, and is what the store has" : "IS DAMAGED"}`);
+console.log(
+  `image.bin ${found === checksum ? "is here, and is what the store has" : "IS DAMAGED"}`,
+);
 console.log(`${answered > 1 ? "calls were" : "NO CALL WAS"} answered while it came`);
 
 try {

@@ -7,4 +7,7 @@ export const list = defineMethod("artifacts.list", {
 });
 
 /** Sends the artifact to the caller by the shipping lane; answers with its SHA-256 when it is there. */
-export const deliver = defineMethod("artifacts.deliver", { request: textCodec, response: textCodec });
+export const deliver = defineMethod("artifacts.deliver", {
+  request: textCodec,
+  response: textCodec,
+});

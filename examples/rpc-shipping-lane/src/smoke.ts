@@ -7,13 +7,18 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const source = (name: string) => fileURLToPath(new URL(name, import.meta.url));
-const [, expected = ""] = /```text\n(.*?)```/s.exec(readFileSync(source("../README.md"), "utf8")) ?? [];
+const [, expected = ""] =
+  /```text\n(.*?)```/s.exec(readFileSync(source("../README.md"), "utf8")) ?? [];
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
 try {
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", import.meta.resolve("tsx"), source("./main.ts")], {
-    cwd: directory,
-    timeout: 60_000,
-  });
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--import", import.meta.resolve("tsx"), source("./main.ts")],
+    {
+      cwd: directory,
+      timeout: 60_000,
+    },
+  );
   process.stdout.write(stdout);
 
   if (stdout !== expected) throw new Error(`The README says something else:\n${expected}`);

@@ -11,12 +11,18 @@ export async function openStore(transport: Transport, directory: string) {
   const [rpc, lane] = [createRpc(), createShippingLane()];
   const names = () => readdirSync(directory).sort();
 
-  rpc.router.handle(list, () => names().map((name) => ({ name, bytes: statSync(join(directory, name)).size })));
+  rpc.router.handle(list, () =>
+    names().map((name) => ({ name, bytes: statSync(join(directory, name)).size })),
+  );
 
   rpc.router.handle(deliver, async (name, { connection, signal, peer }) => {
     // What a caller names is looked up, never opened.
-    if (!names().includes(name)) throw new RpcError("NOT_FOUND", `There is no "${name}" here.`, { outcome: "failed" });
-    const { checksum } = await lane.sendFile(connection, join(directory, name), { signal, metadata: { for: peer.name } });
+    if (!names().includes(name))
+      throw new RpcError("NOT_FOUND", `There is no "${name}" here.`, { outcome: "failed" });
+    const { checksum } = await lane.sendFile(connection, join(directory, name), {
+      signal,
+      metadata: { for: peer.name },
+    });
     return checksum;
   });
 
@@ -25,7 +31,8 @@ export async function openStore(transport: Transport, directory: string) {
     onConnection: (connection) => {
       // Each stream names its protocol, and goes to whom it concerns.
       connection.onStream = (stream) => {
-        if (!rpc.acceptStream(stream, connection) && !lane.acceptStream(stream, connection)) stream.reset(1);
+        if (!rpc.acceptStream(stream, connection) && !lane.acceptStream(stream, connection))
+          stream.reset(1);
       };
     },
   });

@@ -1,9 +1,14 @@
 /** Makes an authority, and a certificate for the server and for the client, in `certificates/`. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import { createAuthority, issueClientCertificate, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 
 const cluster = "greetings";
-const write = (file: string, pem: string) => writeFileSync(`certificates/${file}`, pem, { mode: 0o600 });
+const write = (file: string, pem: string) =>
+  writeFileSync(`certificates/${file}`, pem, { mode: 0o600 });
 
 mkdirSync("certificates", { recursive: true });
 const authority = await createAuthority({ cluster });

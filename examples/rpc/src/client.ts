@@ -9,7 +9,9 @@ console.log(`${text} (said to ${to})`);
 
 // A hundred at once, on one stream, while one is stuck: it holds up nobody.
 const stuck = client.call(dream, "of the sea", { timeoutMs: 300 });
-const many = await Promise.all(Array.from({ length: 100 }, (_, i) => client.call(greet, { name: `guest ${i}` })));
+const many = await Promise.all(
+  Array.from({ length: 100 }, (_, i) => client.call(greet, { name: `guest ${i}` })),
+);
 console.log(`${many.length} answers`);
 
 try {

@@ -16,6 +16,13 @@ export const wave = defineOneWay("greeter.wave", textCodec);
 /** A transport that shows `who`'s certificate, and believes those that our authority has signed. */
 export function transportOf(who: "server" | "client") {
   const read = (file: string) => readFileSync(`certificates/${file}`, "utf8");
-  const credentials = { certificate: read(`${who}.pem`), privateKey: read(`${who}.key`), authorities: read("authority.pem") };
-  return createTcpTransport({ credentials, identify: identifyForCluster({ cluster: "greetings" }) });
+  const credentials = {
+    certificate: read(`${who}.pem`),
+    privateKey: read(`${who}.key`),
+    authorities: read("authority.pem"),
+  };
+  return createTcpTransport({
+    credentials,
+    identify: identifyForCluster({ cluster: "greetings" }),
+  });
 }

@@ -14,11 +14,15 @@ const loader = import.meta.resolve("tsx");
 const children: ChildProcess[] = [];
 
 function run(name: string, ...args: string[]): ChildProcess {
-  const child = spawn(process.execPath, ["--import", loader, fileURLToPath(new URL(name, import.meta.url)), ...args], {
-    cwd: directory,
-    env: { ...process.env, PORT: String(port) },
-    stdio: ["ignore", "pipe", "inherit"],
-  });
+  const child = spawn(
+    process.execPath,
+    ["--import", loader, fileURLToPath(new URL(name, import.meta.url)), ...args],
+    {
+      cwd: directory,
+      env: { ...process.env, PORT: String(port) },
+      stdio: ["ignore", "pipe", "inherit"],
+    },
+  );
   child.stdout?.on("data", (chunk: Buffer) => process.stdout.write(chunk));
   children.push(child);
   return child;
@@ -32,7 +36,9 @@ function says(child: ChildProcess, text: string): Promise<void> {
       printed += String(chunk);
       if (printed.includes(text)) resolve();
     });
-    child.once("close", (code) => reject(new Error(`it ended with code ${String(code)} and did not say "${text}"`)));
+    child.once("close", (code) =>
+      reject(new Error(`it ended with code ${String(code)} and did not say "${text}"`)),
+    );
   });
 }
 

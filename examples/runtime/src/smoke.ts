@@ -4,7 +4,11 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 
 const main = fileURLToPath(new URL("./main.ts", import.meta.url));
-const { stdout } = await promisify(execFile)(process.execPath, ["--import", import.meta.resolve("tsx"), main], { timeout: 60_000 });
+const { stdout } = await promisify(execFile)(
+  process.execPath,
+  ["--import", import.meta.resolve("tsx"), main],
+  { timeout: 60_000 },
+);
 process.stdout.write(stdout);
 const expected = [
   "63951 primes below 800000; the heart went on: true",
@@ -14,5 +18,6 @@ const expected = [
   "joined: Error: out of ink",
   "last work: saved, heart: cancelled, abandoned: 0",
 ];
-for (const line of expected) if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
+for (const line of expected)
+  if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
 console.log("tasks, threads and the end were in order");

@@ -24,7 +24,10 @@ receiver.onOffer = async (offer) => {
   } else if (offer.name.endsWith(".exe")) offer.refuse("no programs, please.");
   else await offer.saveTo(`inbox/${offer.name}`, { maxBytes: 100_000_000, replace: true });
 };
-const listener = await transport.listen({ address: "127.0.0.1:0", onConnection: (connection) => receiver.serve(connection) });
+const listener = await transport.listen({
+  address: "127.0.0.1:0",
+  onConnection: (connection) => receiver.serve(connection),
+});
 
 // The sender: a file, bytes from memory, something that is not wanted, and something that it thinks better of.
 writeFileSync("cargo.bin", new Uint8Array(20_000_000).fill(7));
@@ -41,9 +44,13 @@ const { checksum, bytes, peer } = await sender.sendFile(connection, "cargo.bin",
   },
 });
 console.log(`ship: ${bytes} bytes are safe at ${peer.name}, SHA-256 ${checksum.slice(0, 16)}…`);
-if (!readFileSync("cargo.bin").equals(readFileSync("inbox/cargo.bin"))) throw new Error("what came is not what was sent");
+if (!readFileSync("cargo.bin").equals(readFileSync("inbox/cargo.bin")))
+  throw new Error("what came is not what was sent");
 
-await sender.sendBytes(connection, new TextEncoder().encode("mind the eggs"), { name: "note", metadata: { kind: "note" } });
+await sender.sendBytes(connection, new TextEncoder().encode("mind the eggs"), {
+  name: "note",
+  metadata: { kind: "note" },
+});
 
 try {
   await sender.sendBytes(connection, new Uint8Array(10), { name: "game.exe" });

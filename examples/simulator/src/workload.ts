@@ -21,9 +21,15 @@ const model: Model<Found, Wish, Found> = {
 
 /** Clients that scramble for the same few seats, further back as time goes on. */
 export const workload: Workload<Wish, Found> = {
-  next: ({ random, number }) => ({ kind: random.chance(2, 3) ? "buy" : "look", seat: ((number >> 2) + random.below(4)) % 256 }),
+  next: ({ random, number }) => ({
+    kind: random.chance(2, 3) ? "buy" : "look",
+    seat: ((number >> 2) + random.below(4)) % 256,
+  }),
   async call(cluster, { kind, seat }, consistency) {
-    if (kind === "look") return (await cluster.query(Uint8Array.of(seat), { consistency }))[0] === 1 ? "taken" : "free";
+    if (kind === "look")
+      return (await cluster.query(Uint8Array.of(seat), { consistency }))[0] === 1
+        ? "taken"
+        : "free";
     await cluster.propose(Uint8Array.of(seat));
     return "free";
   },

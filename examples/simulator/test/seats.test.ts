@@ -21,7 +21,8 @@ it("sells no seat twice, whatever befalls the cluster", { timeout: 90_000 }, asy
 
 it("finds the planted bug, and again by its seed", { timeout: 90_000 }, async () => {
   let result = await run(1, FaultySeats);
-  while (result.failure === null && result.seed < 30) result = await run(result.seed + 1, FaultySeats);
+  while (result.failure === null && result.seed < 30)
+    result = await run(result.seed + 1, FaultySeats);
   expect(["equal results", "linearizability"]).toContain(result.failure?.oracle);
   expect(await run(result.seed, FaultySeats)).toEqual(result);
 });

@@ -4,7 +4,8 @@ import { openWalrus } from "@octopii/walrus";
 const directory = process.argv[2] ?? "data";
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (payload: Uint8Array) => new TextDecoder().decode(payload);
-const texts = (entries: readonly { payload: Uint8Array }[]) => entries.map(({ payload }) => text(payload)).join(", ");
+const texts = (entries: readonly { payload: Uint8Array }[]) =>
+  entries.map(({ payload }) => text(payload)).join(", ");
 
 // Topics: one log, one flush for all that waits. What is acknowledged is on stable storage.
 let log = await openWalrus({ directory });

@@ -11,9 +11,14 @@ const loader = import.meta.resolve("tsx");
 
 async function tour(expected: readonly string[]): Promise<void> {
   const main = fileURLToPath(new URL("./main.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", loader, main, directory], { timeout: 60_000 });
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    ["--import", loader, main, directory],
+    { timeout: 60_000 },
+  );
   process.stdout.write(stdout);
-  for (const line of expected) if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
+  for (const line of expected)
+    if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
 }
 
 try {
@@ -28,7 +33,12 @@ try {
     "the newest: water",
     "audit: 0, closed cleanly before: true",
   ]);
-  await tour(["5 orders from before", "orders: 10, audit: 2", "billing: tea, coffee", "the newest: water"]);
+  await tour([
+    "5 orders from before",
+    "orders: 10, audit: 2",
+    "billing: tea, coffee",
+    "the newest: water",
+  ]);
   console.log("the log kept everything, and both cursors their places");
 } finally {
   rmSync(directory, { recursive: true, force: true });

@@ -5,6 +5,10 @@ import { expect, it } from "vitest";
 
 it("runs as its README says", { timeout: 90_000 }, async () => {
   const smoke = fileURLToPath(new URL("../src/smoke.ts", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, ["--import", import.meta.resolve("tsx"), smoke]);
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    "--import",
+    import.meta.resolve("tsx"),
+    smoke,
+  ]);
   expect(stdout).toContain("the log kept everything, and both cursors their places");
 });

@@ -1,7 +1,12 @@
 import { createPrivateKey } from "node:crypto";
 import type { Clock, Random } from "@octopii/interfaces";
 import { systemClock, systemRandom } from "@octopii/system";
-import { type CertificateRequest, type IssuedCertificate, issueSelfSigned, issueSigned } from "./adapters/issue.js";
+import {
+  type CertificateRequest,
+  type IssuedCertificate,
+  issueSelfSigned,
+  issueSigned,
+} from "./adapters/issue.js";
 import { type CertificateInfo, parseCertificate, readCertificate } from "./certificate-info.js";
 import { CertificatesError } from "./errors.js";
 import { formatSubject, nodeServerName } from "./names.js";
@@ -42,7 +47,10 @@ function validity(days: number, ports: CertificatePorts): Validity {
  * the operator can read it: whoever has it can join the cluster.
  * @throws RangeError if an option is wrong.
  */
-export async function createAuthority(options: AuthorityOptions, ports: CertificatePorts = {}): Promise<IssuedCertificate> {
+export async function createAuthority(
+  options: AuthorityOptions,
+  ports: CertificatePorts = {},
+): Promise<IssuedCertificate> {
   const { cluster, validityDays = certificateDefaults.authorityValidityDays } = options;
   checkOptions("Authority", { cluster, validityDays });
   return issueSelfSigned({
@@ -111,7 +119,12 @@ export async function issueClientCertificate(
 }
 
 /** Checks that `authority` can sign for `cluster` now, and cuts the validity to the authority's own. */
-function checkAuthority(authority: IssuedCertificate, cluster: string, wanted: Validity, ports: CertificatePorts): Validity {
+function checkAuthority(
+  authority: IssuedCertificate,
+  cluster: string,
+  wanted: Validity,
+  ports: CertificatePorts,
+): Validity {
   const info = readCertificate(authority.certificate);
   if (info.kind !== "authority") {
     const message = `The certificate of ${info.subject} is not an Octopii authority's; use the one that 'createAuthority' made.`;
@@ -119,7 +132,9 @@ function checkAuthority(authority: IssuedCertificate, cluster: string, wanted: V
   }
   if (info.cluster !== cluster) {
     const message = `This authority signs for cluster '${info.cluster}', not '${cluster}'; use the authority of '${cluster}'.`;
-    throw new CertificatesError("OCTOPII_CERTIFICATES_WRONG_CLUSTER", message, { details: { cluster: info.cluster } });
+    throw new CertificatesError("OCTOPII_CERTIFICATES_WRONG_CLUSTER", message, {
+      details: { cluster: info.cluster },
+    });
   }
   checkKey(authority);
   checkAuthorityValidity(info, (ports.clock ?? systemClock).wallTime());
@@ -136,7 +151,11 @@ function checkKey(authority: IssuedCertificate): void {
   try {
     matches = certificate.checkPrivateKey(createPrivateKey(authority.privateKey));
   } catch (cause) {
-    throw new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", "The authority's private key is not an unencrypted PEM key.", { cause });
+    throw new CertificatesError(
+      "OCTOPII_CERTIFICATES_UNREADABLE",
+      "The authority's private key is not an unencrypted PEM key.",
+      { cause },
+    );
   }
   if (matches) return;
   throw new CertificatesError(

@@ -64,7 +64,12 @@ function describe(certificate: X509Certificate): CertificateInfo {
     kind: subject?.kind ?? "other",
     cluster: subject?.cluster ?? null,
     nodeId: subject?.kind === "node" ? subject.nodeId : null,
-    name: subject?.kind === "client" ? subject.name : subject?.kind === "node" ? commonName(certificate.subject) : null,
+    name:
+      subject?.kind === "client"
+        ? subject.name
+        : subject?.kind === "node"
+          ? commonName(certificate.subject)
+          : null,
     serialNumber: certificate.serialNumber,
     subject: certificate.subject.replaceAll("\n", ", "),
     issuer: certificate.issuer.replaceAll("\n", ", "),
@@ -92,8 +97,12 @@ export function parseCertificate(certificate: string | Uint8Array): X509Certific
   try {
     return new X509Certificate(certificate);
   } catch (cause) {
-    throw new CertificatesError("OCTOPII_CERTIFICATES_UNREADABLE", "This is not a PEM or DER certificate; give the file that was issued.", {
-      cause,
-    });
+    throw new CertificatesError(
+      "OCTOPII_CERTIFICATES_UNREADABLE",
+      "This is not a PEM or DER certificate; give the file that was issued.",
+      {
+        cause,
+      },
+    );
   }
 }

@@ -20,7 +20,11 @@ export class CertificatesError extends Error implements CodedError {
   readonly code: CertificatesErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: CertificatesErrorCode, message: string, options: { cause?: unknown; details?: Record<string, unknown> } = {}) {
+  constructor(
+    code: CertificatesErrorCode,
+    message: string,
+    options: { cause?: unknown; details?: Record<string, unknown> } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "CertificatesError";
     this.code = code;
@@ -32,7 +36,10 @@ export class CertificatesError extends Error implements CodedError {
  * Whether `error` is a {@link CertificatesError}, by its shape, so that it holds across copies of this package.
  * @param code - also asks for this code.
  */
-export function isCertificatesError(error: unknown, code?: CertificatesErrorCode): error is CertificatesError {
+export function isCertificatesError(
+  error: unknown,
+  code?: CertificatesErrorCode,
+): error is CertificatesError {
   if (!(error instanceof Error)) return false;
   const actual = (error as Partial<CertificatesError>).code;
   if (typeof actual !== "string" || !actual.startsWith("OCTOPII_CERTIFICATES_")) return false;

@@ -15,7 +15,10 @@ export interface IdentifyByNameOptions {
  */
 export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
   const names = options.names === undefined ? null : new Set(options.names);
-  if (names?.size === 0) throw new RangeError("Identify: names must hold a name, or be left out to accept every certificate.");
+  if (names?.size === 0)
+    throw new RangeError(
+      "Identify: names must hold a name, or be left out to accept every certificate.",
+    );
   return (chain) => {
     const [leaf] = chain;
     if (leaf === undefined) return { accepted: false, reason: "the peer showed no certificate" };
@@ -28,7 +31,10 @@ export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
     const own = [...info.dnsNames, ...info.uris];
     const name = own.find((one) => names === null || names.has(one));
     if (name !== undefined) return { accepted: true, peer: { name, cluster: null, nodeId: null } };
-    const reason = own.length === 0 ? "has no DNS name or URI" : `is for ${own.join(", ")}, and none of these may connect here`;
+    const reason =
+      own.length === 0
+        ? "has no DNS name or URI"
+        : `is for ${own.join(", ")}, and none of these may connect here`;
     return { accepted: false, reason: `the certificate of '${info.subject}' ${reason}` };
   };
 }

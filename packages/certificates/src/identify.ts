@@ -18,7 +18,8 @@ export interface IdentifyOptions {
  */
 export function identifyForCluster(options: IdentifyOptions): Identify {
   const { cluster, accept = ["node", "client"] } = options;
-  if (!isClusterName(cluster)) throw new RangeError(`Identify: cluster must be a cluster's name, not '${cluster}'.`);
+  if (!isClusterName(cluster))
+    throw new RangeError(`Identify: cluster must be a cluster's name, not '${cluster}'.`);
   return (chain) => {
     const [leaf] = chain;
     if (leaf === undefined) return refuse("the peer showed no certificate");
@@ -38,14 +39,23 @@ function refuse(reason: string): Identification {
 
 function judge(info: CertificateInfo, cluster: string, accept: readonly string[]): Identification {
   if (info.kind !== "node" && info.kind !== "client") {
-    return refuse(`the certificate of '${info.subject}' names neither a node nor a client of a cluster`);
+    return refuse(
+      `the certificate of '${info.subject}' names neither a node nor a client of a cluster`,
+    );
   }
-  if (info.name === null) return refuse(`the certificate of '${info.subject}' has no usable common name`);
-  if (info.cluster !== cluster) return refuse(`'${info.name}' belongs to cluster '${info.cluster}', not '${cluster}'`);
+  if (info.name === null)
+    return refuse(`the certificate of '${info.subject}' has no usable common name`);
+  if (info.cluster !== cluster)
+    return refuse(`'${info.name}' belongs to cluster '${info.cluster}', not '${cluster}'`);
   if (!info.clientUse || info.serverUse !== (info.kind === "node")) {
-    return refuse(`the certificate of '${info.name}' may not be used as a ${info.kind}'s: its extended key usage is wrong`);
+    return refuse(
+      `the certificate of '${info.name}' may not be used as a ${info.kind}'s: its extended key usage is wrong`,
+    );
   }
-  if (!accept.includes(info.kind)) return refuse(`'${info.name}' is a ${info.kind}, and only a ${accept.join(" or ")} may connect here`);
+  if (!accept.includes(info.kind))
+    return refuse(
+      `'${info.name}' is a ${info.kind}, and only a ${accept.join(" or ")} may connect here`,
+    );
   const peer: PeerIdentity = { name: info.name, cluster, nodeId: info.nodeId };
   return { accepted: true, peer };
 }

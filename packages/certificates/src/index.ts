@@ -4,11 +4,21 @@
  * @packageDocumentation
  */
 export type { IssuedCertificate } from "./adapters/issue.js";
-export { type CertificatePorts, createAuthority, issueClientCertificate, issueNodeCertificate } from "./authority.js";
+export {
+  type CertificatePorts,
+  createAuthority,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "./authority.js";
 export { type CertificateInfo, readCertificate } from "./certificate-info.js";
 export { CertificatesError, type CertificatesErrorCode, isCertificatesError } from "./errors.js";
 export { type IdentifyOptions, identifyForCluster } from "./identify.js";
 export { type IdentifyByNameOptions, identifyByName } from "./identify-by-name.js";
 export { nodeServerName } from "./names.js";
-export { type AuthorityOptions, type ClientCertificateOptions, certificateDefaults, type NodeCertificateOptions } from "./options.js";
+export {
+  type AuthorityOptions,
+  type ClientCertificateOptions,
+  certificateDefaults,
+  type NodeCertificateOptions,
+} from "./options.js";
 export { checkValidity, type ValidityOptions, type ValidityReport } from "./validity.js";

@@ -16,7 +16,9 @@ const namePattern = "[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?";
 const clusterPattern = "[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?";
 const wholeName = new RegExp(`^${namePattern}$`);
 const wholeCluster = new RegExp(`^${clusterPattern}$`);
-const uriPattern = new RegExp(`^octopii://(${clusterPattern})/(?:(authority)|node/([1-9][0-9]{0,15})|client/(${namePattern}))$`);
+const uriPattern = new RegExp(
+  `^octopii://(${clusterPattern})/(?:(authority)|node/([1-9][0-9]{0,15})|client/(${namePattern}))$`,
+);
 
 /** The scheme of the URIs that name subjects. */
 export const uriScheme: string = "octopii://";

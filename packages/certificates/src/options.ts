@@ -58,10 +58,15 @@ interface Checked {
 /** @throws RangeError that lists every problem at once. */
 export function checkOptions(what: string, options: Checked): void {
   const problems: string[] = [];
-  const nameRule = "must be 1 to 63 letters, digits, '.', '_' or '-', with a letter or digit at both ends";
-  if (!isClusterName(options.cluster)) problems.push("cluster must be 1 to 63 of a-z, 0-9 and '-', with a letter or digit at both ends");
+  const nameRule =
+    "must be 1 to 63 letters, digits, '.', '_' or '-', with a letter or digit at both ends";
+  if (!isClusterName(options.cluster))
+    problems.push(
+      "cluster must be 1 to 63 of a-z, 0-9 and '-', with a letter or digit at both ends",
+    );
   if ("name" in options && !isName(options.name)) problems.push(`name ${nameRule}`);
-  if ("nodeId" in options && !isNodeId(options.nodeId)) problems.push(`nodeId must be a whole number above 0, not ${options.nodeId}`);
+  if ("nodeId" in options && !isNodeId(options.nodeId))
+    problems.push(`nodeId must be a whole number above 0, not ${options.nodeId}`);
   const days = options.validityDays;
   if (!(Number.isFinite(days) && days > 0 && days <= longestValidityDays)) {
     problems.push(`validityDays must be above 0 and at most ${longestValidityDays}, not ${days}`);

@@ -84,36 +84,63 @@ describe("certificates", () => {
 
   it("takes the date and the serial number from its ports", async () => {
     const now = Date.UTC(2030, 0, 15);
-    const random: Random = { uint32: () => 0, bytes: (length) => new Uint8Array(length).fill(0xff), fork: () => random };
-    const issued = await createAuthority({ cluster: "reef", validityDays: 10 }, { clock: clockAt(now), random });
+    const random: Random = {
+      uint32: () => 0,
+      bytes: (length) => new Uint8Array(length).fill(0xff),
+      fork: () => random,
+    };
+    const issued = await createAuthority(
+      { cluster: "reef", validityDays: 10 },
+      { clock: clockAt(now), random },
+    );
     const info = readCertificate(issued.certificate);
     expect(info.serialNumber).toBe(`7F${"FF".repeat(15)}`);
     expect(info.notBeforeMs).toBe(now - hourMs);
     expect(info.notAfterMs).toBe(now + 10 * dayMs);
-    const leaf = await issueNodeCertificate(issued, { cluster: "reef", nodeId: 1, name: "a" }, { clock: clockAt(now + dayMs) });
+    const leaf = await issueNodeCertificate(
+      issued,
+      { cluster: "reef", nodeId: 1, name: "a" },
+      { clock: clockAt(now + dayMs) },
+    );
     expect(readCertificate(leaf.certificate).notAfterMs).toBe(now + 10 * dayMs);
-    const late = issueClientCertificate(issued, { cluster: "reef", name: "a" }, { clock: clockAt(now + 11 * dayMs) });
+    const late = issueClientCertificate(
+      issued,
+      { cluster: "reef", name: "a" },
+      { clock: clockAt(now + 11 * dayMs) },
+    );
     await expect(late).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED" });
   });
 
   it("refuses to sign what is not its own to sign", async () => {
-    const wrongCluster = issueNodeCertificate(authority, { cluster: "lagoon", nodeId: 1, name: "a" });
-    await expect(wrongCluster).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_WRONG_CLUSTER" });
+    const wrongCluster = issueNodeCertificate(authority, {
+      cluster: "lagoon",
+      nodeId: 1,
+      name: "a",
+    });
+    await expect(wrongCluster).rejects.toMatchObject({
+      code: "OCTOPII_CERTIFICATES_WRONG_CLUSTER",
+    });
     const mixed = { certificate: authority.certificate, privateKey: other.privateKey };
     const mismatch = issueNodeCertificate(mixed, { cluster: "reef", nodeId: 1, name: "a" });
     await expect(mismatch).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_KEY_MISMATCH" });
     const byNode = issueNodeCertificate(node, { cluster: "reef", nodeId: 1, name: "a" });
     await expect(byNode).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY" });
-    const nonsense = await issueClientCertificate({ ...authority, privateKey: "x" }, { cluster: "reef", name: "a" }).catch(
-      (e: unknown) => e,
-    );
+    const nonsense = await issueClientCertificate(
+      { ...authority, privateKey: "x" },
+      { cluster: "reef", name: "a" },
+    ).catch((e: unknown) => e);
     expect(isCertificatesError(nonsense, "OCTOPII_CERTIFICATES_UNREADABLE")).toBe(true);
     expect(isCertificatesError(nonsense, "OCTOPII_CERTIFICATES_KEY_MISMATCH")).toBe(false);
     expect(isCertificatesError(new Error("x"))).toBe(false);
   });
 
   it("lists every wrong option at once", async () => {
-    const issued = issueNodeCertificate(authority, { cluster: "no spaces", nodeId: 0, name: "", validityDays: -1 });
+    const issued = issueNodeCertificate(authority, {
+      cluster: "no spaces",
+      nodeId: 0,
+      name: "",
+      validityDays: -1,
+    });
     await expect(issued).rejects.toThrow(/cluster .*; name .*; nodeId .*; validityDays/);
     await expect(createAuthority({ cluster: "a/b" })).rejects.toBeInstanceOf(RangeError);
     expect(() => identifyForCluster({ cluster: "" })).toThrow(RangeError);
@@ -121,12 +148,19 @@ describe("certificates", () => {
 
   it("identifies members and clients of its cluster, and refuses the rest in a sentence", async () => {
     const identify = identifyForCluster({ cluster: "reef" });
-    expect(identify([der(node)])).toEqual({ accepted: true, peer: { name: "alpha", cluster: "reef", nodeId: 7 } });
+    expect(identify([der(node)])).toEqual({
+      accepted: true,
+      peer: { name: "alpha", cluster: "reef", nodeId: 7 },
+    });
     expect(identify([der(client), der(authority)])).toEqual({
       accepted: true,
       peer: { name: "dashboard", cluster: "reef", nodeId: null },
     });
-    const stranger = await issueNodeCertificate(other, { cluster: "lagoon", nodeId: 7, name: "alpha" });
+    const stranger = await issueNodeCertificate(other, {
+      cluster: "lagoon",
+      nodeId: 7,
+      name: "alpha",
+    });
     const refusals: [readonly Uint8Array[], RegExp][] = [
       [[der(stranger)], /belongs to cluster 'lagoon', not 'reef'/],
       [[der(authority)], /names neither a node nor a client/],
@@ -138,7 +172,10 @@ describe("certificates", () => {
     }
     const nodesOnly = identifyForCluster({ cluster: "reef", accept: ["node"] });
     expect(nodesOnly([der(node)]).accepted).toBe(true);
-    expect(nodesOnly([der(client)])).toEqual({ accepted: false, reason: expect.stringMatching(/only a node may connect/) });
+    expect(nodesOnly([der(client)])).toEqual({
+      accepted: false,
+      reason: expect.stringMatching(/only a node may connect/),
+    });
   });
 
   it("warns before the end", () => {
@@ -158,7 +195,11 @@ describe("certificates", () => {
     const cluster = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
     const subject = fc.oneof(
       fc.record({ kind: fc.constant("authority" as const), cluster }),
-      fc.record({ kind: fc.constant("node" as const), cluster, nodeId: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }) }),
+      fc.record({
+        kind: fc.constant("node" as const),
+        cluster,
+        nodeId: fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER }),
+      }),
       fc.record({ kind: fc.constant("client" as const), cluster, name }),
     );
     fc.assert(
@@ -172,11 +213,13 @@ describe("certificates", () => {
         expect(parsed === null || formatSubject(parsed) === `octopii://${text}`).toBe(true);
       }),
     );
-    for (const text of ["", "-a", "a-", "a b", "a/b", "a".repeat(64), "ä"]) expect(isName(text)).toBe(false);
+    for (const text of ["", "-a", "a-", "a b", "a/b", "a".repeat(64), "ä"])
+      expect(isName(text)).toBe(false);
     expect(parseSubject("octopii://reef/node/9007199254740993")).toBeNull();
     expect(parseSubject("octopii://reef/node/07")).toBeNull();
     // What the core would not take as a cluster's name, no certificate bears.
-    for (const text of ["Shop_1", "shop_1", "Shop", "a.b", "-a", "a".repeat(64)]) expect(isClusterName(text)).toBe(false);
+    for (const text of ["Shop_1", "shop_1", "Shop", "a.b", "-a", "a".repeat(64)])
+      expect(isClusterName(text)).toBe(false);
     expect(parseSubject("octopii://Shop_1/node/1")).toBeNull();
   });
 });

@@ -1,22 +1,35 @@
 import { X509Certificate } from "node:crypto";
 import { expect, it } from "vitest";
-import { createAuthority, identifyByName, issueClientCertificate, issueNodeCertificate } from "../src/index.js";
+import {
+  createAuthority,
+  identifyByName,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "../src/index.js";
 
 const authority = await createAuthority({ cluster: "reef" });
-const der = ({ certificate }: { readonly certificate: string }) => new Uint8Array(new X509Certificate(certificate).raw);
-const node = der(await issueNodeCertificate(authority, { cluster: "reef", nodeId: 7, name: "alpha" }));
+const der = ({ certificate }: { readonly certificate: string }) =>
+  new Uint8Array(new X509Certificate(certificate).raw);
+const node = der(
+  await issueNodeCertificate(authority, { cluster: "reef", nodeId: 7, name: "alpha" }),
+);
 const client = der(await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" }));
 const known = (name: string) => ({ accepted: true, peer: { name, cluster: null, nodeId: null } });
 
 it("knows a peer by the names in its certificate", () => {
   expect(identifyByName()([node])).toEqual(known("node.octopii.internal"));
   expect(identifyByName()([client])).toEqual(known("octopii://reef/client/dashboard"));
-  expect(identifyByName({ names: ["octopii://reef/node/7"] })([node])).toEqual(known("octopii://reef/node/7"));
+  expect(identifyByName({ names: ["octopii://reef/node/7"] })([node])).toEqual(
+    known("octopii://reef/node/7"),
+  );
 });
 
 it("refuses every other name, the common name too, and what is no certificate", () => {
   const identify = identifyByName({ names: ["dashboard", "octopii://reef/client/dash"] });
-  expect(identify([client])).toMatchObject({ accepted: false, reason: expect.stringContaining("octopii://reef/client/dashboard") });
+  expect(identify([client])).toMatchObject({
+    accepted: false,
+    reason: expect.stringContaining("octopii://reef/client/dashboard"),
+  });
   expect(identify([])).toMatchObject({ accepted: false });
   expect(identify([new Uint8Array(5)])).toMatchObject({ accepted: false });
   expect(identifyByName()([der(authority)])).toMatchObject({ accepted: true });

@@ -17,14 +17,27 @@ interface Outcome {
 }
 
 /** One handshake over TLS 1.3, both sides verifying: who each side saw, or null where it refused. */
-async function handshake(serverSide: IssuedCertificate, clientSide: IssuedCertificate, authority: IssuedCertificate): Promise<Outcome> {
+async function handshake(
+  serverSide: IssuedCertificate,
+  clientSide: IssuedCertificate,
+  authority: IssuedCertificate,
+): Promise<Outcome> {
   const identify = identifyForCluster({ cluster: "reef" });
   const seen = (socket: TLSSocket) => {
     const result = identify([new Uint8Array(socket.getPeerCertificate().raw)]);
     return result.accepted ? result.peer.name : null;
   };
-  const options = { ca: authority.certificate, minVersion: "TLSv1.3" as const, rejectUnauthorized: true };
-  const server = createServer({ ...options, cert: serverSide.certificate, key: serverSide.privateKey, requestCert: true });
+  const options = {
+    ca: authority.certificate,
+    minVersion: "TLSv1.3" as const,
+    rejectUnauthorized: true,
+  };
+  const server = createServer({
+    ...options,
+    cert: serverSide.certificate,
+    key: serverSide.privateKey,
+    requestCert: true,
+  });
   const accepted = new Promise<string | null>((resolve) => {
     server.once("secureConnection", (socket) => {
       resolve(seen(socket));
@@ -70,13 +83,20 @@ describe("certificates with node:tls", () => {
 
   it("let a client connect, and not serve", async () => {
     const client = await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" });
-    expect(await handshake(alpha, client, authority)).toEqual({ server: "dashboard", client: "alpha" });
+    expect(await handshake(alpha, client, authority)).toEqual({
+      server: "dashboard",
+      client: "alpha",
+    });
     expect(await handshake(client, alpha, authority)).toEqual({ server: null, client: null });
   });
 
   it("are worth nothing under another authority", async () => {
     const other = await createAuthority({ cluster: "reef" });
-    const intruder = await issueNodeCertificate(other, { cluster: "reef", nodeId: 3, name: "intruder" });
+    const intruder = await issueNodeCertificate(other, {
+      cluster: "reef",
+      nodeId: 3,
+      name: "intruder",
+    });
     expect((await handshake(alpha, intruder, authority)).server).toBeNull();
     expect((await handshake(intruder, alpha, authority)).client).toBeNull();
   });

@@ -30,7 +30,12 @@ export async function read<Value>(
   { timeoutMs = patienceMs, signal }: Pick<Change, "timeoutMs" | "signal"> = {},
 ): Promise<Value> {
   try {
-    return await repeatUntilDone(call, { timeoutMs, attemptTimeoutMs: memberMs, effect: "none", ...(signal && { signal }) });
+    return await repeatUntilDone(call, {
+      timeoutMs,
+      attemptTimeoutMs: memberMs,
+      effect: "none",
+      ...(signal && { signal }),
+    });
   } catch (error) {
     throw isOutOfTime(error) ? noQuorum(error, "did not answer", "", timeoutMs) : error;
   }
@@ -46,7 +51,12 @@ export async function change<Value>(
   { what, check, waitsForNewcomer = false, timeoutMs = patienceMs, signal }: Change,
 ): Promise<Value> {
   // The client turns to other members by itself for as long as nothing has happened; cutting it short would only sow doubt.
-  const options: RepeatOptions = { timeoutMs, attemptTimeoutMs: timeoutMs, effect: "once", ...(signal && { signal }) };
+  const options: RepeatOptions = {
+    timeoutMs,
+    attemptTimeoutMs: timeoutMs,
+    effect: "once",
+    ...(signal && { signal }),
+  };
   try {
     return await repeatUntilDone(call, options);
   } catch (error) {
@@ -59,15 +69,24 @@ export async function change<Value>(
       const message = `${error.message} --timeout gives it longer than ${timeoutMs / 1_000} s; "${check}" shows what is there.`;
       throw new CoreError(error.code, message, { outcome: error.outcome, cause: error });
     }
-    throw isOutOfTime(error) ? noQuorum(error, "could not do it", ", and nothing was changed", timeoutMs) : error;
+    throw isOutOfTime(error)
+      ? noQuorum(error, "could not do it", ", and nothing was changed", timeoutMs)
+      : error;
   }
 }
 
 function isOutOfTime(error: unknown): boolean {
-  return isCoreError(error, "OCTOPII_CORE_TIMEOUT") || isCoreError(error, "OCTOPII_CORE_UNAVAILABLE");
+  return (
+    isCoreError(error, "OCTOPII_CORE_TIMEOUT") || isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")
+  );
 }
 
-function noQuorum(cause: unknown, complaint: string, consequence: string, timeoutMs: number): CliError {
+function noQuorum(
+  cause: unknown,
+  complaint: string,
+  consequence: string,
+  timeoutMs: number,
+): CliError {
   const message = `The cluster ${complaint} within ${timeoutMs / 1_000} s${consequence}; see that a majority of its nodes is up.`;
   return new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
 }

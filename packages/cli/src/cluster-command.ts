@@ -1,6 +1,18 @@
 import type { Client } from "@octopii/core";
-import { type Command, type CommandLine, type Io, type Options, parseCommandLine, wholeNumber } from "./command.js";
-import { type ClientConfig, clientConfigDefault, connect, readClientConfig } from "./config/client-config.js";
+import {
+  type Command,
+  type CommandLine,
+  type Io,
+  type Options,
+  parseCommandLine,
+  wholeNumber,
+} from "./command.js";
+import {
+  type ClientConfig,
+  clientConfigDefault,
+  connect,
+  readClientConfig,
+} from "./config/client-config.js";
 
 /** What a command has to ask a running cluster with. */
 export interface ClusterCall {
@@ -26,8 +38,20 @@ interface ClusterCommand<Request> {
 }
 
 /** The command, with a client that is connected before it runs and closed after it. */
-export function clusterCommand<Request>({ name, summary, help, options, parse, run }: ClusterCommand<Request>): Command {
-  const all: Options = { ...options, config: { type: "string" }, timeout: { type: "string" }, json: { type: "boolean" } };
+export function clusterCommand<Request>({
+  name,
+  summary,
+  help,
+  options,
+  parse,
+  run,
+}: ClusterCommand<Request>): Command {
+  const all: Options = {
+    ...options,
+    config: { type: "string" },
+    timeout: { type: "string" },
+    json: { type: "boolean" },
+  };
   return {
     name,
     summary,
@@ -39,7 +63,10 @@ export function clusterCommand<Request>({ name, summary, help, options, parse, r
       }
       const request = parse(line);
       const { config: path, timeout, json } = line.values;
-      const timeoutMs = typeof timeout === "string" ? 1_000 * wholeNumber(name, "timeout", timeout, 1, 86_400) : undefined;
+      const timeoutMs =
+        typeof timeout === "string"
+          ? 1_000 * wholeNumber(name, "timeout", timeout, 1, 86_400)
+          : undefined;
       const config = readClientConfig(typeof path === "string" ? path : clientConfigDefault);
       const client = connect(config);
       try {

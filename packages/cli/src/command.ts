@@ -33,7 +33,12 @@ export interface CommandLine {
  * Reads a command's arguments; every command also takes `--help`.
  * @throws {CliError} `USAGE`, in one sentence.
  */
-export function parseCommandLine(command: string, args: readonly string[], options: Options, allowPositionals = false): CommandLine {
+export function parseCommandLine(
+  command: string,
+  args: readonly string[],
+  options: Options,
+  allowPositionals = false,
+): CommandLine {
   const all: Options = { ...options, help: { type: "boolean", short: "h" } };
   try {
     const { values, positionals } = parseArgs({ args: [...args], options: all, allowPositionals });
@@ -45,7 +50,10 @@ export function parseCommandLine(command: string, args: readonly string[], optio
 
 /** A complaint about the command line that says where to read on. @param complaint - a sentence without its full stop. */
 export function usageError(complaint: string, command: string): CliError {
-  return new CliError("OCTOPII_CLI_USAGE", `${complaint}; see "${["octopii", command].filter(Boolean).join(" ")} --help".`);
+  return new CliError(
+    "OCTOPII_CLI_USAGE",
+    `${complaint}; see "${["octopii", command].filter(Boolean).join(" ")} --help".`,
+  );
 }
 
 /** Node's own messages run to several sentences. */
@@ -55,19 +63,30 @@ function explain(error: unknown, names: readonly string[], allowPositionals: boo
   const { code } = error as NodeJS.ErrnoException;
   if (code === "ERR_PARSE_ARGS_UNKNOWN_OPTION" && option !== undefined) {
     const isShort = !error.message.includes(`--${option}`);
-    if (isShort) return `There is no option -${option}${allowPositionals ? "; write -- before words that begin with a dash" : ""}`;
+    if (isShort)
+      return `There is no option -${option}${allowPositionals ? "; write -- before words that begin with a dash" : ""}`;
     return `There is no option --${option}${suggestion(option, names, "--")}`;
   }
   if (code === "ERR_PARSE_ARGS_INVALID_OPTION_VALUE" && option !== undefined) {
     return `--${option} ${/does not take/.test(error.message) ? "takes no value" : "needs a value"}`;
   }
-  if (code === "ERR_PARSE_ARGS_UNEXPECTED_POSITIONAL" && option !== undefined) return `Unexpected argument "${option}"`;
+  if (code === "ERR_PARSE_ARGS_UNEXPECTED_POSITIONAL" && option !== undefined)
+    return `Unexpected argument "${option}"`;
   return error.message.replace(/\.$/, "");
 }
 
 /** A whole number given to an option. @throws {CliError} `USAGE`. */
-export function wholeNumber(command: string, option: string, text: string, min: number, max: number): number {
+export function wholeNumber(
+  command: string,
+  option: string,
+  text: string,
+  min: number,
+  max: number,
+): number {
   const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
   if (value >= min && value <= max) return value;
-  throw usageError(`--${option} must be a whole number from ${min} to ${max}, not "${text}"`, command);
+  throw usageError(
+    `--${option} must be a whole number from ${min} to ${max}, not "${text}"`,
+    command,
+  );
 }

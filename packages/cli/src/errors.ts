@@ -31,7 +31,11 @@ export class CliError extends Error implements CodedError {
   readonly code: CliErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: CliErrorCode, message: string, options: { cause?: unknown; details?: Readonly<Record<string, unknown>> } = {}) {
+  constructor(
+    code: CliErrorCode,
+    message: string,
+    options: { cause?: unknown; details?: Readonly<Record<string, unknown>> } = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "CliError";
     this.code = code;
@@ -47,7 +51,8 @@ export function isCliError(error: unknown, code?: CliErrorCode): error is CliErr
 
 /** The stable code of an error of any Octopii package; null for all others. */
 function codeOf(error: unknown): string | null {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return null;
+  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
+    return null;
   return error.code.startsWith("OCTOPII_") ? error.code : null;
 }
 

@@ -9,7 +9,8 @@ type Fields = Readonly<Record<string, unknown>>;
 type Format = (time: string, level: LogLevel, message: string, fields: Fields) => string;
 
 /** For people: time, level, sentence, and the fields as `name=value`. */
-export const textLine: Format = (time, level, message, fields) => `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
+export const textLine: Format = (time, level, message, fields) =>
+  `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
 
 /** For programs: one JSON object, in which no field can pass for the time, the level or the sentence. */
 export const jsonLine: Format = (time, level, message, fields) =>
@@ -23,9 +24,16 @@ export function lineLogger(write: (line: string) => void, least: LogLevel, forma
   const from = logLevels.indexOf(least);
   const method = (level: LogLevel) => {
     if (logLevels.indexOf(level) < from) return () => undefined;
-    return (fields: Fields, message: string): void => write(`${format(new Date().toISOString(), level, message, fields)}\n`);
+    return (fields: Fields, message: string): void =>
+      write(`${format(new Date().toISOString(), level, message, fields)}\n`);
   };
-  return { trace: method("trace"), debug: method("debug"), info: method("info"), warn: method("warn"), error: method("error") };
+  return {
+    trace: method("trace"),
+    debug: method("debug"),
+    info: method("info"),
+    warn: method("warn"),
+    error: method("error"),
+  };
 }
 
 function formatFields(fields: Fields): string {
@@ -37,5 +45,10 @@ function formatFields(fields: Fields): string {
 function formatValue(value: unknown): string {
   if (value instanceof Error) return JSON.stringify(value.message);
   if (typeof value === "string") return /^[\w.:/@-]+$/.test(value) ? value : JSON.stringify(value);
-  return inspect(value, { breakLength: Number.POSITIVE_INFINITY, depth: 2, maxArrayLength: 8, maxStringLength: 200 });
+  return inspect(value, {
+    breakLength: Number.POSITIVE_INFINITY,
+    depth: 2,
+    maxArrayLength: 8,
+    maxStringLength: 200,
+  });
 }

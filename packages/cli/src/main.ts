@@ -3,4 +3,9 @@ import { standardOutput } from "./output.js";
 import { run } from "./program.js";
 
 const { stdin, stderr, env } = process;
-process.exitCode = await run(process.argv.slice(2), { stdin, stdout: standardOutput(), stderr, env });
+process.exitCode = await run(process.argv.slice(2), {
+  stdin,
+  stdout: standardOutput(),
+  stderr,
+  env,
+});

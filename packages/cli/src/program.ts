@@ -66,7 +66,9 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     const code = await dispatch(args, io);
     const loss = lossOfOutput();
     if (loss === null) return code;
-    io.stderr.write(`octopii: The output could not be written in full: ${oneLine(loss.message)}.\n`);
+    io.stderr.write(
+      `octopii: The output could not be written in full: ${oneLine(loss.message)}.\n`,
+    );
     return Math.max(code, 1);
   } catch (error) {
     io.stderr.write(`octopii: ${describeError(error)}\n`);
@@ -87,11 +89,14 @@ async function dispatch([name, ...rest]: readonly string[], io: Io): Promise<num
   const wanted = name === "help" ? rest[0] : name;
   const command = commands.find((one) => one.name === wanted);
   const names = commands.map((one) => one.name);
-  if (command === undefined) throw usageError(`There is no command "${wanted}"${suggestion(String(wanted), names)}`, "");
+  if (command === undefined)
+    throw usageError(`There is no command "${wanted}"${suggestion(String(wanted), names)}`, "");
   return command.run(name === "help" ? ["--help"] : rest, io);
 }
 
 function version(): string {
-  const manifest = JSON.parse(readFileSync(new URL("../package.json", import.meta.url), "utf8")) as { version: string };
+  const manifest = JSON.parse(
+    readFileSync(new URL("../package.json", import.meta.url), "utf8"),
+  ) as { version: string };
   return manifest.version;
 }

@@ -37,7 +37,10 @@ const leastAttemptMs = 50;
  * @throws the last error. If any attempt's outcome was unknown, and the call has an effect, the `outcome` of a {@link CoreError} is
  * `unknown` too, whatever became of the later attempts. The signal's reason, when it is aborted.
  */
-export async function repeatUntilDone<Value>(call: (timeoutMs: number) => Promise<Value>, options: RepeatOptions): Promise<Value> {
+export async function repeatUntilDone<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  options: RepeatOptions,
+): Promise<Value> {
   const { effect = "once", signal, onUnknown } = options;
   const deadline = performance.now() + options.timeoutMs;
   let attemptTimeoutMs = options.attemptTimeoutMs;
@@ -52,10 +55,13 @@ export async function repeatUntilDone<Value>(call: (timeoutMs: number) => Promis
         doubt ??= error;
         onUnknown?.(error);
       }
-      const mayPass = repeatable.some((code) => isCoreError(error, code)) && performance.now() + pauseMs + leastAttemptMs < deadline;
+      const mayPass =
+        repeatable.some((code) => isCoreError(error, code)) &&
+        performance.now() + pauseMs + leastAttemptMs < deadline;
       // A member ends an operation a little early, so that its answer arrives: that was all the time there is.
       const isSpent = isCoreError(error, "OCTOPII_CORE_TIMEOUT") && attemptTimeoutMs >= remainingMs;
-      if (!mayPass || isSpent || (doubt !== null && effect === "once")) throw withDoubt(error, doubt);
+      if (!mayPass || isSpent || (doubt !== null && effect === "once"))
+        throw withDoubt(error, doubt);
     }
     attemptTimeoutMs *= 2;
     await new Promise((resolve) => setTimeout(resolve, pauseMs));
@@ -66,5 +72,9 @@ export async function repeatUntilDone<Value>(call: (timeoutMs: number) => Promis
 function withDoubt(last: unknown, doubt: CoreError | null): unknown {
   if (doubt === null || !isCoreError(last) || last.outcome === "unknown") return last;
   const message = `An attempt had an unknown outcome: ${doubt.message} The last one failed: ${last.message}`;
-  return new CoreError(doubt.code, message, { outcome: "unknown", cause: last, details: doubt.details });
+  return new CoreError(doubt.code, message, {
+    outcome: "unknown",
+    cause: last,
+    details: doubt.details,
+  });
 }

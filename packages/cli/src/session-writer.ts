@@ -1,4 +1,12 @@
-import { type CallOptions, type Client, CoreError, isCoreError, type KeyValueClient, keyValueClient, type Session } from "@octopii/core";
+import {
+  type CallOptions,
+  type Client,
+  CoreError,
+  isCoreError,
+  type KeyValueClient,
+  keyValueClient,
+  type Session,
+} from "@octopii/core";
 
 /** How long to wait until the cluster has forgotten a session. If it takes longer, the session goes when others come. */
 const closeMs = 1_000;
@@ -27,7 +35,10 @@ export class SessionWriter {
   /** @throws {CoreError} with an `outcome` of `unknown` only if time has run out: then it has happened once, or not at all, or will. */
   async write<Value>({ timeoutMs, signal }: Limits, change: KeyValueChange<Value>): Promise<Value> {
     const deadline = performance.now() + timeoutMs;
-    const left = (): CallOptions => ({ timeoutMs: Math.max(0, deadline - performance.now()), ...(signal && { signal }) });
+    const left = (): CallOptions => ({
+      timeoutMs: Math.max(0, deadline - performance.now()),
+      ...(signal && { signal }),
+    });
     try {
       return await change(keyValueClient(await this.#open(left())), left());
     } catch (error) {

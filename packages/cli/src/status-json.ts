@@ -26,7 +26,9 @@ export interface ClusterJson {
 
 export function statusJson(cluster: string, rows: readonly NodeRow[]): ClusterJson {
   const commit = leaderCommitOf(rows);
-  const leaders = rows.filter(({ status }) => status?.role === "leader").sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
+  const leaders = rows
+    .filter(({ status }) => status?.role === "leader")
+    .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
   return {
     cluster,
     leader: leaders[0]?.id ?? null,

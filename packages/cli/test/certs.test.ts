@@ -11,16 +11,31 @@ const certs = (...args: string[]) => octopii("certs", ...args);
 
 describe("octopii certs", () => {
   it("makes an authority, certificates of nodes and clients, and rotates them in place", async () => {
-    expect(await certs("init", "--cluster", "reef", "--authority", authority)).toMatchObject({ code: 0 });
+    expect(await certs("init", "--cluster", "reef", "--authority", authority)).toMatchObject({
+      code: 0,
+    });
     expect(statSync(join(authority, "authority.key")).mode & 0o777).toBe(0o600);
-    expect(await certs("issue", "--node", "3", "--authority", authority, "--out", directory)).toMatchObject({ code: 0 });
-    expect(await certs("issue", "--client", "laptop", "--authority", authority, "--out", directory)).toMatchObject({ code: 0 });
+    expect(
+      await certs("issue", "--node", "3", "--authority", authority, "--out", directory),
+    ).toMatchObject({ code: 0 });
+    expect(
+      await certs("issue", "--client", "laptop", "--authority", authority, "--out", directory),
+    ).toMatchObject({ code: 0 });
     const path = join(directory, "node-3.pem");
     const before = readCertificate(readFileSync(path, "utf8"));
     expect(before).toMatchObject({ kind: "node", cluster: "reef", nodeId: 3, name: "node-3" });
     const config = join(directory, "node.json");
-    writeFileSync(config, JSON.stringify({ certificate: "node-3.pem", privateKey: "node-3.key", authorities: "authority/authority.pem" }));
-    expect(await certs("rotate", "--config", config, "--authority", authority, "--days", "90")).toMatchObject({ code: 0 });
+    writeFileSync(
+      config,
+      JSON.stringify({
+        certificate: "node-3.pem",
+        privateKey: "node-3.key",
+        authorities: "authority/authority.pem",
+      }),
+    );
+    expect(
+      await certs("rotate", "--config", config, "--authority", authority, "--days", "90"),
+    ).toMatchObject({ code: 0 });
     const after = readCertificate(readFileSync(path, "utf8"));
     expect(after).toMatchObject({ kind: "node", cluster: "reef", nodeId: 3, name: "node-3" });
     expect(after.serialNumber).not.toBe(before.serialNumber);
@@ -33,40 +48,84 @@ describe("octopii certs", () => {
   it("rotates nothing by an authority that the configuration does not trust, nor into one file for both parts", async () => {
     const other = join(directory, "staging");
     await certs("init", "--cluster", "reef", "--authority", other);
-    const pair = (): string => ["node-3.pem", "node-3.key"].map((name) => readFileSync(join(directory, name), "utf8")).join("");
+    const pair = (): string =>
+      ["node-3.pem", "node-3.key"]
+        .map((name) => readFileSync(join(directory, name), "utf8"))
+        .join("");
     const before = pair();
-    const untrusted = await certs("rotate", "--config", join(directory, "node.json"), "--authority", other);
-    expect(untrusted).toMatchObject({ code: 2, stderr: expect.stringContaining("is not among the authorities") });
+    const untrusted = await certs(
+      "rotate",
+      "--config",
+      join(directory, "node.json"),
+      "--authority",
+      other,
+    );
+    expect(untrusted).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("is not among the authorities"),
+    });
     expect(pair()).toBe(before);
     const [both, config] = [join(directory, "both.pem"), join(directory, "both.json")];
     writeFileSync(both, before);
-    writeFileSync(config, JSON.stringify({ certificate: "both.pem", privateKey: "both.pem", authorities: "authority/authority.pem" }));
-    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({ code: 2 });
+    writeFileSync(
+      config,
+      JSON.stringify({
+        certificate: "both.pem",
+        privateKey: "both.pem",
+        authorities: "authority/authority.pem",
+      }),
+    );
+    expect(await certs("rotate", "--config", config, "--authority", authority)).toMatchObject({
+      code: 2,
+    });
     expect(readFileSync(both, "utf8")).toBe(before);
   });
 
   it("shows as JSON, and by its exit code that one will expire soon", async () => {
-    const made = await certs("issue", "--client", "short", "--days", "7", "--authority", authority, "--out", directory, "--json");
-    expect(JSON.parse(made.stdout)).toEqual({ certificate: join(directory, "short.pem"), privateKey: join(directory, "short.key") });
+    const made = await certs(
+      "issue",
+      "--client",
+      "short",
+      "--days",
+      "7",
+      "--authority",
+      authority,
+      "--out",
+      directory,
+      "--json",
+    );
+    expect(JSON.parse(made.stdout)).toEqual({
+      certificate: join(directory, "short.pem"),
+      privateKey: join(directory, "short.key"),
+    });
     const { code, stdout } = await certs("show", "--json", join(directory, "short.pem"));
     expect(code).toBe(1);
-    expect(JSON.parse(stdout)).toMatchObject([{ kind: "client", state: "expiring", name: "short" }]);
+    expect(JSON.parse(stdout)).toMatchObject([
+      { kind: "client", state: "expiring", name: "short" },
+    ]);
   });
 
   it("shows every certificate of a file, as a cluster has them that moves to a new authority", async () => {
     const both = join(directory, "both.pem");
     writeFileSync(
       both,
-      [join(authority, "authority.pem"), join(directory, "short.pem")].map((path) => readFileSync(path, "utf8")).join(""),
+      [join(authority, "authority.pem"), join(directory, "short.pem")]
+        .map((path) => readFileSync(path, "utf8"))
+        .join(""),
     );
     const { code, stdout } = await certs("show", both);
     expect(code).toBe(1);
-    expect(stdout).toMatch(/^\S*both\.pem: authority of cluster reef.*^\S*both\.pem: client short of cluster reef/ms);
+    expect(stdout).toMatch(
+      /^\S*both\.pem: authority of cluster reef.*^\S*both\.pem: client short of cluster reef/ms,
+    );
   });
 
   it.each([
     [["init", "--cluster", "reef", "--authority", authority], /is there already/],
-    [["init", "--cluster", "reef", "--authority", import.meta.filename], /certs\.test\.ts is no directory; give the path of one/],
+    [
+      ["init", "--cluster", "reef", "--authority", import.meta.filename],
+      /certs\.test\.ts is no directory; give the path of one/,
+    ],
     [
       ["issue", "--node", "5", "--authority", authority, "--out", import.meta.filename],
       /certs\.test\.ts is no directory; give the path of one/,
@@ -79,7 +138,17 @@ describe("octopii certs", () => {
     [["issue", "--node", "3", "--authority", join(directory, "nowhere")], /octopii certs init/],
     [["rotate"], /--config FILE is missing/],
     [
-      ["issue", "--node", "4", "--cluster", "another", "--authority", authority, "--out", directory],
+      [
+        "issue",
+        "--node",
+        "4",
+        "--cluster",
+        "another",
+        "--authority",
+        authority,
+        "--out",
+        directory,
+      ],
       /--cluster does not go with certs issue/,
     ],
     [["show"], /Name the files/],

@@ -33,7 +33,10 @@ const looks = (count: number) => vi.advanceTimersByTimeAsync(count * 2_000);
 beforeEach(() => {
   vi.useFakeTimers();
   [shown.length, warnings.length, refusal] = [0, 0, null];
-  writeFileSync(config, JSON.stringify({ certificate: "own.crt", privateKey: "own.key", authorities: "authority.crt" }));
+  writeFileSync(
+    config,
+    JSON.stringify({ certificate: "own.crt", privateKey: "own.key", authorities: "authority.crt" }),
+  );
   for (const name of ["own.key", "authority.crt"]) writeFileSync(join(directory, name), name);
   put("first");
   watch = new CredentialsWatch(config, readNodeCredentials(config), node, logger);

@@ -22,10 +22,14 @@ describe("the exit code", () => {
 
 describe("the words for an error", () => {
   it("are its sentence, in one line, if it is expected", () => {
-    expect(describeError(new CoreError("OCTOPII_CORE_LOG_MISSING", "One\n  sentence."))).toBe("One sentence.");
+    expect(describeError(new CoreError("OCTOPII_CORE_LOG_MISSING", "One\n  sentence."))).toBe(
+      "One sentence.",
+    );
   });
 
   it("are all there is to know of a bug", () => {
-    expect(describeError(new TypeError("x is not a function"))).toMatch(/TypeError: x is not a function\n +at /);
+    expect(describeError(new TypeError("x is not a function"))).toMatch(
+      /TypeError: x is not a function\n +at /,
+    );
   });
 });

@@ -16,20 +16,29 @@ beforeAll(async () => {
 afterAll(() => node?.close());
 
 describe("octopii kv put --file", () => {
-  const put = (file: string): ReturnType<typeof octopii> => octopii("kv", "put", "key", "--file", file, "--config", node.config);
+  const put = (file: string): ReturnType<typeof octopii> =>
+    octopii("kv", "put", "key", "--file", file, "--config", node.config);
 
   it("stores a file, and standard input", async () => {
     const path = join(directory, "value");
     writeFileSync(path, "from a file");
     expect(await put(path)).toEqual({ code: 0, stdout: "", stderr: "" });
-    expect(await octopii("kv", "get", "key", "--config", node.config)).toMatchObject({ code: 0, stdout: "from a file" });
+    expect(await octopii("kv", "get", "key", "--config", node.config)).toMatchObject({
+      code: 0,
+      stdout: "from a file",
+    });
     const stdin = new PassThrough();
     stdin.end("from a pipe");
-    expect(await octopiiWithInput(stdin, "kv", "put", "key", "--file", "-", "--config", node.config)).toMatchObject({
+    expect(
+      await octopiiWithInput(stdin, "kv", "put", "key", "--file", "-", "--config", node.config),
+    ).toMatchObject({
       code: 0,
       stderr: "",
     });
-    expect(await octopii("kv", "get", "key", "--config", node.config)).toMatchObject({ code: 0, stdout: "from a pipe" });
+    expect(await octopii("kv", "get", "key", "--config", node.config)).toMatchObject({
+      code: 0,
+      stdout: "from a pipe",
+    });
   });
 
   it("refuses a file that cannot be read, in one sentence", async () => {
@@ -40,7 +49,9 @@ describe("octopii kv put --file", () => {
       stdout: "",
       stderr: `octopii: ${path} ${reason}; give --file the path of a file.\n`,
     });
-    expect(await put(join(directory, "gone"))).toEqual(sentence(join(directory, "gone"), "does not exist"));
+    expect(await put(join(directory, "gone"))).toEqual(
+      sentence(join(directory, "gone"), "does not exist"),
+    );
     expect(await put(folder)).toEqual(sentence(folder, "is a directory"));
   });
 
@@ -63,7 +74,16 @@ describe("octopii kv put --file", () => {
     };
     endless.on("drain", feed);
     feed();
-    const { code, stderr } = await octopiiWithInput(endless, "kv", "put", "key", "--file", "-", "--config", node.config);
+    const { code, stderr } = await octopiiWithInput(
+      endless,
+      "kv",
+      "put",
+      "key",
+      "--file",
+      "-",
+      "--config",
+      node.config,
+    );
     expect(stderr).toMatch(tooLarge);
     expect(code).toBe(2);
     expect(chunks).toBeLessThan(100);
@@ -72,16 +92,25 @@ describe("octopii kv put --file", () => {
 
 describe("octopii kv del", () => {
   it("ends with the same code whether it prints JSON or not", async () => {
-    const del = (...more: string[]): ReturnType<typeof octopii> => octopii("kv", "del", "nothing", "--config", node.config, ...more);
+    const del = (...more: string[]): ReturnType<typeof octopii> =>
+      octopii("kv", "del", "nothing", "--config", node.config, ...more);
     const stderr = 'octopii: There is no "nothing".\n';
     expect(await del()).toEqual({ code: 1, stdout: "", stderr });
-    expect(await del("--json")).toEqual({ code: 1, stdout: '{"key":"nothing","existed":false}\n', stderr });
+    expect(await del("--json")).toEqual({
+      code: 1,
+      stdout: '{"key":"nothing","existed":false}\n',
+      stderr,
+    });
   });
 });
 
 it("octopii kv get tells as JSON, too, that there is no such key", async () => {
   const found = await octopii("kv", "get", "nothing", "--config", node.config, "--json");
-  expect(found).toEqual({ code: 1, stdout: '{"key":"nothing","value":null}\n', stderr: 'octopii: There is no "nothing".\n' });
+  expect(found).toEqual({
+    code: 1,
+    stdout: '{"key":"nothing","value":null}\n',
+    stderr: 'octopii: There is no "nothing".\n',
+  });
 });
 
 describe("octopii kv without a cluster", () => {

@@ -21,8 +21,15 @@ const large = new Uint8Array(3_000_000).map((_, at) => (at * 7) >> 2);
 
 /** A configuration that names who we are. */
 function configure(name: string, certificate: string, changes: object = {}): string {
-  const files = { certificate: `${certificate}.pem`, privateKey: `${certificate}.key`, authorities: "authority/authority.pem" };
-  writeFileSync(path(`${name}.json`), JSON.stringify({ cluster: "reef", transport: "tcp", ...files, ...changes }));
+  const files = {
+    certificate: `${certificate}.pem`,
+    privateKey: `${certificate}.key`,
+    authorities: "authority/authority.pem",
+  };
+  writeFileSync(
+    path(`${name}.json`),
+    JSON.stringify({ cluster: "reef", transport: "tcp", ...files, ...changes }),
+  );
   return path(`${name}.json`);
 }
 
@@ -34,8 +41,26 @@ beforeAll(async () => {
     await octopii("certs", "init", "--cluster", cluster, "--authority", path(authority));
   }
   await octopii("certs", "issue", "--node", "9", "--authority", path("authority"), "--out", house);
-  await octopii("certs", "issue", "--client", "laptop", "--authority", path("authority"), "--out", house);
-  await octopii("certs", "issue", "--client", "stranger", "--authority", path("other"), "--out", house);
+  await octopii(
+    "certs",
+    "issue",
+    "--client",
+    "laptop",
+    "--authority",
+    path("authority"),
+    "--out",
+    house,
+  );
+  await octopii(
+    "certs",
+    "issue",
+    "--client",
+    "stranger",
+    "--authority",
+    path("other"),
+    "--out",
+    house,
+  );
   configure("receiver", "node-9");
   configure("client", "laptop");
   configure("stranger", "stranger", { cluster: "shoal", authorities: "other/authority.pem" });
@@ -45,10 +70,17 @@ beforeAll(async () => {
 
 /** Runs `octopii receive` in this process, and gives its address once it has told it. */
 async function receive(...args: string[]) {
-  const streams = { stdout: new PassThrough(), stderr: new PassThrough(), stdin: new PassThrough() };
+  const streams = {
+    stdout: new PassThrough(),
+    stderr: new PassThrough(),
+    stdin: new PassThrough(),
+  };
   const output = { stdout: "", stderr: "" };
   const config = ["--config", path("receiver.json"), "--listen", "127.0.0.1:0", "--json"];
-  const ended = run(["receive", ...config, ...args], { ...streams, env: {} } as unknown as Parameters<typeof run>[1]);
+  const ended = run(["receive", ...config, ...args], {
+    ...streams,
+    env: {},
+  } as unknown as Parameters<typeof run>[1]);
   streams.stderr.on("data", (chunk: Buffer) => {
     output.stderr += chunk.toString();
   });
@@ -75,9 +107,21 @@ describe("octopii send and octopii receive", () => {
     const inbox = path("inbox");
     const receiver = await receive("--directory", inbox, "--count", "3");
     const first = await send(path("small.txt"), path("large.bin"), "--to", receiver.address);
-    expect(first).toMatchObject({ code: 0, stdout: `${sha256(small)}  small.txt\n${sha256(large)}  large.bin\n` });
-    expect(first.stderr).toMatch(/^small\.txt is at node-9: 5 B in .* s\nlarge\.bin is at node-9: 2\.9 MiB in .* s\n$/);
-    const second = await send(path("small.txt"), "--to", receiver.address, "--name", "again.txt", "--json");
+    expect(first).toMatchObject({
+      code: 0,
+      stdout: `${sha256(small)}  small.txt\n${sha256(large)}  large.bin\n`,
+    });
+    expect(first.stderr).toMatch(
+      /^small\.txt is at node-9: 5 B in .* s\nlarge\.bin is at node-9: 2\.9 MiB in .* s\n$/,
+    );
+    const second = await send(
+      path("small.txt"),
+      "--to",
+      receiver.address,
+      "--name",
+      "again.txt",
+      "--json",
+    );
     expect(second.code).toBe(0);
     const told = JSON.parse(second.stdout) as object;
     expect(told).toEqual({
@@ -98,7 +142,13 @@ describe("octopii send and octopii receive", () => {
     expect(receiver.events()).toEqual([
       { event: "listening", address: receiver.address },
       ...["small.txt", "large.bin", "again.txt"].map((name) =>
-        expect.objectContaining({ event: "received", name, peer: "laptop", nodeId: null, path: join(inbox, name) }),
+        expect.objectContaining({
+          event: "received",
+          name,
+          peer: "laptop",
+          nodeId: null,
+          path: join(inbox, name),
+        }),
       ),
     ]);
     expect(receiver.output.stderr).toContain("again.txt came from laptop: 5 B");
@@ -111,12 +161,21 @@ describe("octopii send and octopii receive", () => {
     const receiver = await receive("--directory", inbox, "--max-bytes", "1000", "--count", "1");
     const exists = await send(path("small.txt"), "--to", receiver.address);
     expect(exists).toMatchObject({ code: 1, stdout: "" });
-    expect(exists.stderr).toBe(`octopii: ${path("small.txt")}: node-9 did not take the transfer: a file of that name is there already.\n`);
+    expect(exists.stderr).toBe(
+      `octopii: ${path("small.txt")}: node-9 did not take the transfer: a file of that name is there already.\n`,
+    );
     const { stdout } = await send(path("small.txt"), "--to", receiver.address, "--json");
-    expect(JSON.parse(stdout)).toEqual({ event: "failed", name: "small.txt", code: "OCTOPII_LANE_EXISTS" });
+    expect(JSON.parse(stdout)).toEqual({
+      event: "failed",
+      name: "small.txt",
+      code: "OCTOPII_LANE_EXISTS",
+    });
     const tooLarge = await send(path("large.bin"), "--to", receiver.address);
     expect(tooLarge.stderr).toContain(path("large.bin"));
-    expect(tooLarge).toMatchObject({ code: 1, stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received.") });
+    expect(tooLarge).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("it has 3000000 bytes, and at most 1000 are received."),
+    });
     expect((await send(path("small.txt"), "--to", receiver.address, "--name", "b")).code).toBe(0);
     expect(await receiver.ended).toBe(0);
     expect(receiver.events().slice(2, 4)).toEqual([
@@ -132,9 +191,17 @@ describe("octopii send and octopii receive", () => {
     writeFileSync(join(inbox, "large.bin"), large);
     const receiver = await receive("--directory", inbox, "--count", "1");
     writeFileSync(path("un\u200bseen"), "");
-    const again = await send(path("large.bin"), path("un\u200bseen"), path("small.txt"), "--to", receiver.address);
+    const again = await send(
+      path("large.bin"),
+      path("un\u200bseen"),
+      path("small.txt"),
+      "--to",
+      receiver.address,
+    );
     expect(again).toMatchObject({ code: 1, stdout: `${sha256(small)}  small.txt\n` });
-    expect(again.stderr).toContain(`octopii: ${path("large.bin")}: node-9 did not take the transfer: a file of that name is there`);
+    expect(again.stderr).toContain(
+      `octopii: ${path("large.bin")}: node-9 did not take the transfer: a file of that name is there`,
+    );
     expect(await receiver.ended).toBe(0);
   });
 
@@ -151,22 +218,71 @@ describe("octopii send and octopii receive", () => {
   it("end with 2 for bad input, and with 1 when nobody is there", async () => {
     const [port = 0] = await findFreePorts(1);
     const nobody = await send(path("small.txt"), "--to", `127.0.0.1:${port}`);
-    expect(nobody).toMatchObject({ code: 1, stderr: expect.stringContaining(`Nobody answers at 127.0.0.1:${port}; see that`) });
+    expect(nobody).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining(`Nobody answers at 127.0.0.1:${port}; see that`),
+    });
     expect(await send(path("small.txt"), "--to", "nonsense")).toMatchObject({ code: 2 });
     // Said before anybody is dialled, and before anything is sent.
     const missing = await send(path("small.txt"), path("missing"), "--to", `127.0.0.1:${port}`);
-    expect(missing).toMatchObject({ code: 2, stderr: `octopii: ${path("missing")} does not exist; nothing was sent.\n` });
-    expect(await send(house, "--to", `127.0.0.1:${port}`)).toMatchObject({ code: 2, stderr: expect.stringContaining("is a directory; ") });
+    expect(missing).toMatchObject({
+      code: 2,
+      stderr: `octopii: ${path("missing")} does not exist; nothing was sent.\n`,
+    });
+    expect(await send(house, "--to", `127.0.0.1:${port}`)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("is a directory; "),
+    });
     const receiver = await receive("--directory", path("unused"), "--count", "1");
-    const stranger = await octopii("send", path("small.txt"), "--to", receiver.address, "--config", path("stranger.json"));
+    const stranger = await octopii(
+      "send",
+      path("small.txt"),
+      "--to",
+      receiver.address,
+      "--config",
+      path("stranger.json"),
+    );
     expect(stranger.code).toBe(2);
-    expect(await octopii("send", path("small.txt"), "--to", receiver.address, "--config", path("nowhere.json"))).toMatchObject({ code: 2 });
-    const second = await octopii("receive", "--config", path("receiver.json"), "--listen", receiver.address, "--directory", path("unused"));
-    expect(second).toMatchObject({ code: 2, stderr: expect.stringContaining(`Another program listens on ${receiver.address} already`) });
-    const asClient = await octopii("receive", "--config", path("client.json"), "--listen", "127.0.0.1:0", "--directory", path("unused"));
-    expect(asClient).toMatchObject({ code: 2, stderr: expect.stringContaining("certificate must be a node's") });
+    expect(
+      await octopii(
+        "send",
+        path("small.txt"),
+        "--to",
+        receiver.address,
+        "--config",
+        path("nowhere.json"),
+      ),
+    ).toMatchObject({ code: 2 });
+    const second = await octopii(
+      "receive",
+      "--config",
+      path("receiver.json"),
+      "--listen",
+      receiver.address,
+      "--directory",
+      path("unused"),
+    );
+    expect(second).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(`Another program listens on ${receiver.address} already`),
+    });
+    const asClient = await octopii(
+      "receive",
+      "--config",
+      path("client.json"),
+      "--listen",
+      "127.0.0.1:0",
+      "--directory",
+      path("unused"),
+    );
+    expect(asClient).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("certificate must be a node's"),
+    });
     const notADirectory = ["--listen", "127.0.0.1:0", "--directory", path("small.txt")];
-    expect(await octopii("receive", "--config", path("receiver.json"), ...notADirectory)).toMatchObject({ code: 2 });
+    expect(
+      await octopii("receive", "--config", path("receiver.json"), ...notADirectory),
+    ).toMatchObject({ code: 2 });
     expect((await send(path("small.txt"), "--to", receiver.address)).code).toBe(0);
     expect(await receiver.ended).toBe(0);
   });
@@ -179,7 +295,11 @@ describe("octopii send and octopii receive", () => {
       members: [{ id: 9, address: `127.0.0.1:${port}` }],
       tickMs: 10,
     });
-    const onOffer = await openInbox(path("node-inbox"), { replace: false, maxBytes: null }, () => undefined);
+    const onOffer = await openInbox(
+      path("node-inbox"),
+      { replace: false, maxBytes: null },
+      () => undefined,
+    );
     const node = createNode(readNodeConfig(config), { stateMachine: keyValueStore(), onOffer });
     await node.start();
     try {

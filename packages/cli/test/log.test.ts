@@ -7,13 +7,25 @@ const error = new CoreError("OCTOPII_CORE_TIMEOUT", "It took\ntoo long.", { outc
 
 describe("a node's log", () => {
   it("is for people: a line with what the fields hold", () => {
-    expect(textLine(time, "warn", "A member is away.", { peer: 2, address: "10.0.0.1:7001", why: "no answer", error })).toBe(
+    expect(
+      textLine(time, "warn", "A member is away.", {
+        peer: 2,
+        address: "10.0.0.1:7001",
+        why: "no answer",
+        error,
+      }),
+    ).toBe(
       `${time} warn  A member is away. peer=2 address=10.0.0.1:7001 why="no answer" error="It took\\ntoo long."`,
     );
   });
 
   it("or for programs: an object per line, whose time, level and sentence no field replaces", () => {
-    const line = jsonLine(time, "warn", "A member is away.", { peer: 2, level: 9, bytes: 2n ** 60n, error });
+    const line = jsonLine(time, "warn", "A member is away.", {
+      peer: 2,
+      level: 9,
+      bytes: 2n ** 60n,
+      error,
+    });
     expect(line).not.toContain("\n");
     expect(JSON.parse(line)).toMatchObject({
       time,

@@ -18,7 +18,8 @@ beforeEach(() => {
   node.vanish(false);
 });
 
-const kv = (...words: string[]): ReturnType<typeof octopii> => octopii("kv", ...words, "--config", node.config);
+const kv = (...words: string[]): ReturnType<typeof octopii> =>
+  octopii("kv", ...words, "--config", node.config);
 
 describe("octopii kv, when the answer is lost", () => {
   it("puts once, and gets the answer by asking again", async () => {
@@ -37,14 +38,20 @@ describe("octopii kv, when the answer is lost", () => {
     await kv("put", "a key", "1");
     const before = node.changes;
     node.loseAnswers(1);
-    expect(await kv("del", "a key", "--json")).toEqual({ code: 0, stdout: '{"key":"a key","existed":true}\n', stderr: "" });
+    expect(await kv("del", "a key", "--json")).toEqual({
+      code: 0,
+      stdout: '{"key":"a key","existed":true}\n',
+      stderr: "",
+    });
     expect(node.changes).toBe(before + 1);
   });
 
   it("says that nobody knows if no answer comes in time", async () => {
     node.vanish(true);
     const { code, stdout, stderr } = await kv("put", "a key", "2", "--json", "--timeout", "1");
-    expect(stderr).toMatch(/^octopii: It is unknown whether "a key" was stored: .*"octopii kv get KEY" shows what is there\.\n$/);
+    expect(stderr).toMatch(
+      /^octopii: It is unknown whether "a key" was stored: .*"octopii kv get KEY" shows what is there\.\n$/,
+    );
     expect({ code, stdout }).toEqual({ code: 1, stdout: '{"key":"a key","outcome":"unknown"}\n' });
   });
 });
@@ -58,7 +65,11 @@ describe("the shell, when the answer is lost", () => {
       print: (lines: readonly string[]) => printed.push(...lines),
       status: () => undefined,
     };
-    const cluster = { client: node.client, members: node.members, report: () => [] } as unknown as DevCluster;
+    const cluster = {
+      client: node.client,
+      members: node.members,
+      report: () => [],
+    } as unknown as DevCluster;
     await new Shell(cluster, output, () => undefined).execute(line);
     return printed.join("\n");
   }
@@ -67,9 +78,13 @@ describe("the shell, when the answer is lost", () => {
     await execute("del colour");
     node.loseAnswers(1);
     const before = node.changes;
-    expect(await execute("put colour red")).toMatch(/^ {2}stored 3 B under "colour" {2}[\d.]+ m?s$/);
+    expect(await execute("put colour red")).toMatch(
+      /^ {2}stored 3 B under "colour" {2}[\d.]+ m?s$/,
+    );
     expect(node.changes).toBe(before + 1);
-    expect(await execute("put colour red")).toMatch(/^ {2}replaced 3 B under "colour" {2}[\d.]+ m?s$/);
+    expect(await execute("put colour red")).toMatch(
+      /^ {2}replaced 3 B under "colour" {2}[\d.]+ m?s$/,
+    );
   });
 
   it("removes once, and knows that it was there", async () => {

@@ -17,7 +17,9 @@ function report(id: number, changes: Partial<NodeReport> = {}): NodeReport {
   return { ...base, ...changes } as NodeReport;
 }
 
-const leads = (term: number): Pick<NodeReport, "status"> => ({ status: { role: "leader", term } as NodeStatus });
+const leads = (term: number): Pick<NodeReport, "status"> => ({
+  status: { role: "leader", term } as NodeStatus,
+});
 const follows: Pick<NodeReport, "status"> = { status: { role: "follower", term: 1 } as NodeStatus };
 
 describe("the narrator", () => {
@@ -25,7 +27,8 @@ describe("the narrator", () => {
     let now = 0;
     const narrator = new Narrator(() => now);
     const told: string[] = [];
-    const tell = (...reports: NodeReport[]): void => void told.push(...narrator.tell(reports).map(({ text }) => text));
+    const tell = (...reports: NodeReport[]): void =>
+      void told.push(...narrator.tell(reports).map(({ text }) => text));
     tell(report(1, follows), report(2, follows));
     tell(report(1, leads(1)), report(2, follows));
     tell(report(1, leads(1)), report(2, follows));
@@ -43,22 +46,33 @@ describe("the narrator", () => {
   it("does not take an old leader that has not noticed for the new one", () => {
     const narrator = new Narrator(() => 0);
     narrator.tell([report(1, leads(1)), report(2, follows)]);
-    expect(narrator.tell([report(1, leads(1)), report(2, leads(2))]).map(({ text }) => text)).toEqual(["node 2 leads in term 2"]);
+    expect(
+      narrator.tell([report(1, leads(1)), report(2, leads(2))]).map(({ text }) => text),
+    ).toEqual(["node 2 leads in term 2"]);
     expect(narrator.tell([report(1, follows), report(2, leads(2))])).toEqual([]);
   });
 
   it("tells what ended a node that nobody asked to, and its last words", () => {
     const narrator = new Narrator(() => 0);
     narrator.tell([report(3)]);
-    const dead = report(3, { state: "crashed", pid: null, endedBy: "exit code 1", lastWords: "octopii: Node 3 has stopped: full" });
+    const dead = report(3, {
+      state: "crashed",
+      pid: null,
+      endedBy: "exit code 1",
+      lastWords: "octopii: Node 3 has stopped: full",
+    });
     expect(narrator.tell([dead])).toEqual([
-      { text: "node 3, pid 103, ended unasked by exit code 1, its last words: octopii: Node 3 has stopped: full (log: /d/3)", tone: "bad" },
+      {
+        text: "node 3, pid 103, ended unasked by exit code 1, its last words: octopii: Node 3 has stopped: full (log: /d/3)",
+        tone: "bad",
+      },
     ]);
   });
 
   it("tells of starts, clean ends and refusals", () => {
     const narrator = new Narrator(() => 0);
-    const of = (changes: Partial<NodeReport>): string[] => narrator.tell([report(1, changes)]).map(({ text }) => text);
+    const of = (changes: Partial<NodeReport>): string[] =>
+      narrator.tell([report(1, changes)]).map(({ text }) => text);
     expect(of({ state: "starting" })).toEqual([]);
     expect(of({ state: "up" })).toEqual(["node 1 is up, pid 101"]);
     expect(of({ state: "stopping" })).toEqual([]);

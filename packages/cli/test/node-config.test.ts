@@ -7,7 +7,8 @@ import type { CliError } from "../src/errors.js";
 import { temporaryDirectory } from "./support/directories.js";
 
 const directory = temporaryDirectory();
-for (const name of ["own.crt", "own.key", "authority.crt"]) writeFileSync(join(directory, name), `text of ${name}`);
+for (const name of ["own.crt", "own.key", "authority.crt"])
+  writeFileSync(join(directory, name), `text of ${name}`);
 
 const good = {
   cluster: "shop",
@@ -42,7 +43,14 @@ describe("the configuration of a node", () => {
   it("takes paths relative to the file, and reads the credentials", () => {
     const options = readNodeConfig(write({ ...good, tickMs: 50, preVote: false }));
     const { cluster, id, members } = good;
-    expect(options).toMatchObject({ cluster, id, members, directory: join(directory, "data"), tickMs: 50, preVote: false });
+    expect(options).toMatchObject({
+      cluster,
+      id,
+      members,
+      directory: join(directory, "data"),
+      tickMs: 50,
+      preVote: false,
+    });
     expect(options.credentials).toEqual({
       certificate: "text of own.crt",
       privateKey: "text of own.key",
@@ -75,14 +83,21 @@ describe("the configuration of a node", () => {
     ]);
   });
 
-  it.each([[3], [null], ["x"], [[1]], [[null]], [{ id: 1 }]])("refuses %j as members", (members) => {
-    const problems = problemsOf(() => readNodeConfig(write({ ...good, members })));
-    expect(problems).toHaveLength(1);
-    expect(problems[0]).toMatch(/^members must be a list such as /);
-  });
+  it.each([[3], [null], ["x"], [[1]], [[null]], [{ id: 1 }]])(
+    "refuses %j as members",
+    (members) => {
+      const problems = problemsOf(() => readNodeConfig(write({ ...good, members })));
+      expect(problems).toHaveLength(1);
+      expect(problems[0]).toMatch(/^members must be a list such as /);
+    },
+  );
 
   it("refuses members that contradict each other", () => {
-    const members = [good.members[0], { id: 2, address: "10.0.0.1:7001" }, { id: 2, address: "nowhere" }];
+    const members = [
+      good.members[0],
+      { id: 2, address: "10.0.0.1:7001" },
+      { id: 2, address: "nowhere" },
+    ];
     expect(problemsOf(() => readNodeConfig(write({ ...good, members })))).toEqual([
       'address "10.0.0.1:7001" is listed twice',
       'members[2].address must be host:port, not "nowhere"',
@@ -122,13 +137,25 @@ describe("the configuration of a client", () => {
   };
 
   it("is read", () => {
-    expect(readClientConfig(write(client))).toMatchObject({ cluster: "shop", addresses: ["10.0.0.1:7001"] });
+    expect(readClientConfig(write(client))).toMatchObject({
+      cluster: "shop",
+      addresses: ["10.0.0.1:7001"],
+    });
   });
 
   it("names every problem at once", () => {
     expect(
       problemsOf(() =>
-        readClientConfig(write({ ...client, cluster: 1, addresses: [], connectTimeoutMs: 0, privateKey: undefined, id: 1 })),
+        readClientConfig(
+          write({
+            ...client,
+            cluster: 1,
+            addresses: [],
+            connectTimeoutMs: 0,
+            privateKey: undefined,
+            id: 1,
+          }),
+        ),
       ),
     ).toEqual([
       'there is no option "id"',

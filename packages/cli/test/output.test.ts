@@ -10,7 +10,9 @@ import { checkBuild, program } from "./support/program.js";
 const directory = temporaryDirectory();
 
 async function helpInto(code: string): Promise<{ code: number; stderr: string }> {
-  const stdout = new Writable({ write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })) });
+  const stdout = new Writable({
+    write: (_chunk, _encoding, done) => done(Object.assign(new Error(code), { code })),
+  });
   const stderr = new PassThrough();
   const io = { stdout, stderr, stdin: new PassThrough(), env: {} } as unknown as Io;
   return { code: await run(["--help"], io), stderr: String(stderr.read() ?? "") };
@@ -18,7 +20,10 @@ async function helpInto(code: string): Promise<{ code: number; stderr: string }>
 
 describe("output that does not arrive", () => {
   it("is a failure where the disk is full", async () => {
-    expect(await helpInto("ENOSPC")).toEqual({ code: 1, stderr: "octopii: The output could not be written in full: ENOSPC.\n" });
+    expect(await helpInto("ENOSPC")).toEqual({
+      code: 1,
+      stderr: "octopii: The output could not be written in full: ENOSPC.\n",
+    });
   });
 
   it("is none where its reader has had enough", async () => {
@@ -29,7 +34,14 @@ describe("output that does not arrive", () => {
     skip(process.platform === "win32", "Windows has no limit on the size of a process's files");
     checkBuild();
     const script = 'ulimit -f 1; exec "$0" "$1" kv --help > "$2"';
-    const { status, stderr } = spawnSync("sh", ["-c", script, process.execPath, program, join(directory, "cut")], { encoding: "utf8" });
-    expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringContaining("could not be written in full: EFBIG") });
+    const { status, stderr } = spawnSync(
+      "sh",
+      ["-c", script, process.execPath, program, join(directory, "cut")],
+      { encoding: "utf8" },
+    );
+    expect({ status, stderr }).toEqual({
+      status: 1,
+      stderr: expect.stringContaining("could not be written in full: EFBIG"),
+    });
   });
 });

@@ -16,7 +16,8 @@ const layout = layoutOf(directory);
 const out = temporaryDirectory();
 
 const read = (path: string): Json => JSON.parse(readFileSync(path, "utf8")) as Json;
-const edit = (path: string, changes: Json): void => writeFileSync(path, JSON.stringify({ ...read(path), ...changes }, null, 4));
+const edit = (path: string, changes: Json): void =>
+  writeFileSync(path, JSON.stringify({ ...read(path), ...changes }, null, 4));
 
 beforeAll(async () => {
   expect((await prepareCluster(layout, request)).updates).toBeNull();
@@ -24,9 +25,21 @@ beforeAll(async () => {
 
 describe("preparing a development cluster again", () => {
   it("leaves an authority by which octopii certs issues more certificates", async () => {
-    const issued = await octopii("certs", "issue", "--node", "7", "--authority", join(directory, "authority"), "--out", out);
+    const issued = await octopii(
+      "certs",
+      "issue",
+      "--node",
+      "7",
+      "--authority",
+      join(directory, "authority"),
+      "--out",
+      out,
+    );
     expect(issued).toMatchObject({ code: 0, stderr: "" });
-    expect(readCertificate(readFileSync(join(out, "node-7.pem"), "utf8"))).toMatchObject({ cluster: "dev", nodeId: 7 });
+    expect(readCertificate(readFileSync(join(out, "node-7.pem"), "utf8"))).toMatchObject({
+      cluster: "dev",
+      nodeId: 7,
+    });
   });
 
   it("changes nothing where nothing differs", async () => {
@@ -50,10 +63,23 @@ describe("preparing a development cluster again", () => {
     edit(layout.node(1).config, { electionTicks: 20, directory: "elsewhere" });
     const [basePort = 0] = await findFreePorts(2);
     const { members, updates } = await prepareCluster(layout, { ...request, basePort });
-    expect(updates).toBe("Updated directory and members in node-1/config.json; members in node-2/config.json; addresses in client.json.");
-    expect(members.map(({ address }) => address)).toEqual([`127.0.0.1:${basePort}`, `127.0.0.1:${basePort + 1}`]);
-    expect(read(layout.node(1).config)).toMatchObject({ id: 1, electionTicks: 20, directory: "data", members });
-    expect(read(layout.client.config)).toMatchObject({ addresses: members.map(({ address }) => address), connectTimeoutMs: 1_500 });
+    expect(updates).toBe(
+      "Updated directory and members in node-1/config.json; members in node-2/config.json; addresses in client.json.",
+    );
+    expect(members.map(({ address }) => address)).toEqual([
+      `127.0.0.1:${basePort}`,
+      `127.0.0.1:${basePort + 1}`,
+    ]);
+    expect(read(layout.node(1).config)).toMatchObject({
+      id: 1,
+      electionTicks: 20,
+      directory: "data",
+      members,
+    });
+    expect(read(layout.client.config)).toMatchObject({
+      addresses: members.map(({ address }) => address),
+      connectTimeoutMs: 1_500,
+    });
     expect((await prepareCluster(layout, request)).updates).toBeNull();
   });
 
@@ -71,18 +97,31 @@ describe("preparing a development cluster again", () => {
   });
 
   it.each([
-    ["node-2/config.json", '{ "id": 2,', /it is not JSON.*; mend it, or remove it to have it written anew\.$/],
-    ["client.json", "[]", /it must hold one JSON object; mend it, or remove it to have it written anew\.$/],
-  ])("refuses %s that it cannot read, and leaves everything alone", async (name, text, sentence) => {
-    const path = join(directory, name);
-    const good = readFileSync(path);
-    writeFileSync(path, text);
-    const before = hashOf(directory);
-    const error: unknown = await prepareCluster(layout, { ...request, basePort: "auto" }).catch((reason: unknown) => reason);
-    expect(error).toMatchObject({ code: "OCTOPII_CLI_CONFIGURATION_INVALID" });
-    expect((error as Error).message).toMatch(sentence);
-    expect((error as Error).message).toContain(path);
-    expect(hashOf(directory)).toBe(before);
-    writeFileSync(path, good);
-  });
+    [
+      "node-2/config.json",
+      '{ "id": 2,',
+      /it is not JSON.*; mend it, or remove it to have it written anew\.$/,
+    ],
+    [
+      "client.json",
+      "[]",
+      /it must hold one JSON object; mend it, or remove it to have it written anew\.$/,
+    ],
+  ])(
+    "refuses %s that it cannot read, and leaves everything alone",
+    async (name, text, sentence) => {
+      const path = join(directory, name);
+      const good = readFileSync(path);
+      writeFileSync(path, text);
+      const before = hashOf(directory);
+      const error: unknown = await prepareCluster(layout, { ...request, basePort: "auto" }).catch(
+        (reason: unknown) => reason,
+      );
+      expect(error).toMatchObject({ code: "OCTOPII_CLI_CONFIGURATION_INVALID" });
+      expect((error as Error).message).toMatch(sentence);
+      expect((error as Error).message).toContain(path);
+      expect(hashOf(directory)).toBe(before);
+      writeFileSync(path, good);
+    },
+  );
 });

@@ -19,7 +19,10 @@ it("a survivor is looked at, and refused while it runs; then it goes on alone wi
   const lone = await createLoneNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const untouched = await octopii("recover", "--config", config);
-  expect(untouched).toMatchObject({ code: 2, stderr: expect.stringContaining("holds nothing that a cluster could go on with") });
+  expect(untouched).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("holds nothing that a cluster could go on with"),
+  });
   const node = await started(config);
   await keyValueClient(node).put("colour", bytes("green"));
   const busy = await octopii("recover", "--config", config, "--yes");
@@ -34,7 +37,13 @@ it("a survivor is looked at, and refused while it runs; then it goes on alone wi
     ),
   });
   const done = await octopii("recover", "--config", config, "--yes", "--json");
-  expect(JSON.parse(done.stdout)).toMatchObject({ cluster: "lone", node: 1, lastIndex: 2, lastTerm: 1, recovered: true });
+  expect(JSON.parse(done.stdout)).toMatchObject({
+    cluster: "lone",
+    node: 1,
+    lastIndex: 2,
+    lastTerm: 1,
+    recovered: true,
+  });
   const again = await started(config);
   expect(await keyValueClient(again).get("colour")).toEqual(bytes("green"));
   expect(again.membership()).toHaveLength(1);

@@ -9,7 +9,10 @@ const unavailable = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Nobody leads.");
 const calls = () => vi.fn<(timeoutMs: number) => Promise<string>>();
 
 /** Fails with each of `errors` in turn, the last of them for ever; each attempt takes a moment. */
-function failing(...errors: readonly Error[]): { call: (timeoutMs: number) => Promise<never>; given: number[] } {
+function failing(...errors: readonly Error[]): {
+  call: (timeoutMs: number) => Promise<never>;
+  given: number[];
+} {
   const given: number[] = [];
   const call = async (timeoutMs: number): Promise<never> => {
     const error = errors[Math.min(given.length, errors.length - 1)];
@@ -22,14 +25,20 @@ function failing(...errors: readonly Error[]): { call: (timeoutMs: number) => Pr
 
 describe("repeating until it is done", () => {
   it("goes on through what certainly did not happen, with ever more time per attempt", async () => {
-    const call = calls().mockRejectedValueOnce(unavailable).mockRejectedValueOnce(unavailable).mockResolvedValueOnce("done");
+    const call = calls()
+      .mockRejectedValueOnce(unavailable)
+      .mockRejectedValueOnce(unavailable)
+      .mockResolvedValueOnce("done");
     expect(await repeatUntilDone(call, options)).toBe("done");
     expect(call.mock.calls.map(([timeoutMs]) => timeoutMs)).toEqual([40, 80, 160]);
   });
 
   it("stops by itself at an unknown outcome", async () => {
     const onUnknown = vi.fn<(error: CoreError) => void>();
-    const call = calls().mockRejectedValueOnce(unavailable).mockRejectedValueOnce(unknown).mockResolvedValue("done");
+    const call = calls()
+      .mockRejectedValueOnce(unavailable)
+      .mockRejectedValueOnce(unknown)
+      .mockResolvedValue("done");
     await expect(repeatUntilDone(call, { ...options, onUnknown })).rejects.toBe(unknown);
     expect(call).toHaveBeenCalledTimes(2);
     expect(onUnknown.mock.calls).toEqual([[unknown]]);
@@ -37,8 +46,13 @@ describe("repeating until it is done", () => {
 
   it("goes on through unknown outcomes of what is idempotent, and tells of each", async () => {
     const onUnknown = vi.fn<(error: CoreError) => void>();
-    const call = calls().mockRejectedValueOnce(unknown).mockRejectedValueOnce(unavailable).mockResolvedValue("done");
-    expect(await repeatUntilDone(call, { ...options, effect: "idempotent", onUnknown })).toBe("done");
+    const call = calls()
+      .mockRejectedValueOnce(unknown)
+      .mockRejectedValueOnce(unavailable)
+      .mockResolvedValue("done");
+    expect(await repeatUntilDone(call, { ...options, effect: "idempotent", onUnknown })).toBe(
+      "done",
+    );
     expect(onUnknown.mock.calls).toEqual([[unknown]]);
   });
 
@@ -62,7 +76,9 @@ describe("repeating until it is done", () => {
       controller.abort(new Error("enough"));
       return Promise.reject(unavailable);
     });
-    await expect(repeatUntilDone(call, { ...options, signal: controller.signal })).rejects.toThrow("enough");
+    await expect(repeatUntilDone(call, { ...options, signal: controller.signal })).rejects.toThrow(
+      "enough",
+    );
     expect(call).toHaveBeenCalledTimes(1);
   });
 });
@@ -82,9 +98,16 @@ describe("when time is up, repeating", () => {
 
   it("does not call failed what may have happened in an earlier attempt", async () => {
     const { call, given } = failing(unknown, unavailable);
-    const error: unknown = await repeatUntilDone(call, { ...short, effect: "idempotent" }).catch((reason: unknown) => reason);
+    const error: unknown = await repeatUntilDone(call, { ...short, effect: "idempotent" }).catch(
+      (reason: unknown) => reason,
+    );
     expect(given.length).toBeGreaterThan(1);
-    expect(error).toMatchObject({ name: "CoreError", code: unknown.code, outcome: "unknown", cause: unavailable });
+    expect(error).toMatchObject({
+      name: "CoreError",
+      code: unknown.code,
+      outcome: "unknown",
+      cause: unavailable,
+    });
     expect((error as Error).message).toMatch(/No answer\..*Nobody leads\./);
   });
 

@@ -46,7 +46,12 @@ function open(columns: number, client: object = {}, more: object = {}) {
   };
   const handlers = { line: () => undefined, interrupt: () => undefined, complete: () => [] };
   const streams = [new Keyboard(), terminal] as unknown as [NodeJS.ReadStream, NodeJS.WriteStream];
-  const view = createLiveView(() => cluster as unknown as DevCluster, ...streams, colourful, handlers);
+  const view = createLiveView(
+    () => cluster as unknown as DevCluster,
+    ...streams,
+    colourful,
+    handlers,
+  );
   const shell = new Shell(cluster as unknown as DevCluster, view, () => undefined);
   const rows = (): string[] => terminal.text.split("\n");
   return { terminal, view, shell, reports, rows };
@@ -58,7 +63,11 @@ const unknown = new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "
 describe("restart", () => {
   it("leaves it to the news to tell that the node refused", async () => {
     const refusal = new CliError("OCTOPII_CLI_NODE_REFUSED", "Node 2 did not start: no.");
-    const { shell, rows, view } = open(80, {}, { stop: async () => undefined, start: () => Promise.reject(refusal) });
+    const { shell, rows, view } = open(
+      80,
+      {},
+      { stop: async () => undefined, start: () => Promise.reject(refusal) },
+    );
     await shell.execute("restart 2");
     expect(rows()).toEqual([""]);
     view.close();
@@ -88,12 +97,15 @@ describe("keys and values", () => {
     view.close();
   });
 
-  it.each(['put "my colour green', 'get "my colour', 'put "" green', 'get "my" colour'])("of %s are asked for again", async (line) => {
-    const { shell, rows, view } = open(80);
-    await shell.execute(line);
-    expect(rows().join("\n")).toContain(`Usage: ${line.slice(0, 3)} KEY`);
-    view.close();
-  });
+  it.each(['put "my colour green', 'get "my colour', 'put "" green', 'get "my" colour'])(
+    "of %s are asked for again",
+    async (line) => {
+      const { shell, rows, view } = open(80);
+      await shell.execute(line);
+      expect(rows().join("\n")).toContain(`Usage: ${line.slice(0, 3)} KEY`);
+      view.close();
+    },
+  );
 });
 
 describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
@@ -106,7 +118,13 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     [`put ${"key".repeat(20)} value`, { propose: async () => nothingStored }],
     [`get ${"key".repeat(20)}`, { query: async () => new Uint8Array([0]) }],
     ["get long", { query: async () => found("some words, ".repeat(20)) }],
-    ["get failing", { query: () => Promise.reject(new CoreError("OCTOPII_CORE_TOO_LARGE", "word ".repeat(40).trim())) }],
+    [
+      "get failing",
+      {
+        query: () =>
+          Promise.reject(new CoreError("OCTOPII_CORE_TOO_LARGE", "word ".repeat(40).trim())),
+      },
+    ],
   ])("lets no line of %s run over the edge", async (line, client) => {
     const { shell, rows, view } = open(columns, client);
     await shell.execute(line);
@@ -121,11 +139,22 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
       failed,
       /The cluster could not do it within 10 s, and nothing was changed; see that a majority of its nodes is up\./,
     ],
-    ["get colour", failed, /The cluster did not answer within 10 s; see that a majority of its nodes is up\./],
-    ["del colour", unknown, /It is unknown whether "colour" was removed: .*; "get colour" shows what is there\./],
+    [
+      "get colour",
+      failed,
+      /The cluster did not answer within 10 s; see that a majority of its nodes is up\./,
+    ],
+    [
+      "del colour",
+      unknown,
+      /It is unknown whether "colour" was removed: .*; "get colour" shows what is there\./,
+    ],
   ])("wraps what it says of %s that never succeeds", async (line, error, sentence) => {
     vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
-    const { shell, rows, view } = open(columns, { propose: () => Promise.reject(error), query: () => Promise.reject(error) });
+    const { shell, rows, view } = open(columns, {
+      propose: () => Promise.reject(error),
+      query: () => Promise.reject(error),
+    });
     const executed = shell.execute(line);
     await vi.advanceTimersByTimeAsync(11_000);
     await executed;
@@ -141,9 +170,16 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
   it("is told what happened in lines that do not run over the edge", () => {
     const { view, reports, rows } = open(columns);
     view.update();
-    reports[1] = { ...(reports[1] as NodeReport), state: "crashed", endedBy: "exit code 1", lastWords: "octopii: Node 2 has stopped: why" };
+    reports[1] = {
+      ...(reports[1] as NodeReport),
+      state: "crashed",
+      endedBy: "exit code 1",
+      lastWords: "octopii: Node 2 has stopped: why",
+    };
     view.update();
-    view.say(" Data lies in /some/rather/long/path, what node N says in /some/rather/long/path/node-N/log.txt.");
+    view.say(
+      " Data lies in /some/rather/long/path, what node N says in /some/rather/long/path/node-N/log.txt.",
+    );
     for (const row of rows()) expect(row.length, row).toBeLessThan(columns);
     const [first = "", ...more] = rows();
     expect(first).toMatch(/^\d\d:\d\d:\d\d {2}node 2/);
@@ -180,6 +216,10 @@ describe("a command that waits for the cluster", () => {
   it("is passed by those that tend to the nodes, and by no other", () => {
     const passing = ["kill 1", " restart 2", "status", "help", "quit", "exit"];
     expect(passing.every((line) => Shell.isImmediate(line))).toBe(true);
-    expect(["put kill 1", "get status", "del quit", "killer 1", ""].some((line) => Shell.isImmediate(line))).toBe(false);
+    expect(
+      ["put kill 1", "get status", "del quit", "killer 1", ""].some((line) =>
+        Shell.isImmediate(line),
+      ),
+    ).toBe(false);
   });
 });

@@ -31,7 +31,10 @@ beforeAll(async () => {
   for (const { id } of members) {
     const own = await issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` });
     const credentials = { ...own, authorities: authority.certificate };
-    const transport = createQuicTransport({ credentials, identify: identifyForCluster({ cluster }) });
+    const transport = createQuicTransport({
+      credentials,
+      identify: identifyForCluster({ cluster }),
+    });
     const options = { cluster, id, members, directory: join(directory, `node-${id}`), tickMs: 10 };
     nodes.push(createNode(options, { stateMachine: fragileStore(), transport }));
   }
@@ -52,11 +55,24 @@ it("an operator sees where the nodes have halted, has the entry skipped, and all
   const status = await ask("status");
   expect(status.stdout.match(new RegExp(`halted at ${index}$`, "gm"))).toHaveLength(3);
   const { nodes: rows } = JSON.parse((await ask("status", "--json")).stdout);
-  expect(rows[0]).toMatchObject({ appliedIndex: index - 1, halted: { index, reason: expect.stringContaining("no such thing") } });
+  expect(rows[0]).toMatchObject({
+    appliedIndex: index - 1,
+    halted: { index, reason: expect.stringContaining("no such thing") },
+  });
   const read = await ask("kv", "get", "colour");
-  expect(read).toMatchObject({ code: 1, stderr: expect.stringContaining(`This node's state machine has stopped at entry ${index} `) });
-  expect(await ask("skip", String(index - 1))).toMatchObject({ code: 1, stderr: expect.stringContaining("Nothing is skipped") });
-  expect(await ask("skip", String(index))).toEqual({ code: 0, stdout: `Entry ${index} is skipped.\n`, stderr: "" });
+  expect(read).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining(`This node's state machine has stopped at entry ${index} `),
+  });
+  expect(await ask("skip", String(index - 1))).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("Nothing is skipped"),
+  });
+  expect(await ask("skip", String(index))).toEqual({
+    code: 0,
+    stdout: `Entry ${index} is skipped.\n`,
+    stderr: "",
+  });
   expect(await ask("kv", "get", "colour")).toEqual({ code: 0, stdout: "green", stderr: "" });
   expect(await ask("kv", "put", "colour", "red", "--json")).toMatchObject({
     code: 0,

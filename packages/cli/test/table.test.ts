@@ -5,7 +5,13 @@ import { lagOf, leaderCommitOf, type NodeRow, renderTable } from "../src/dev/tab
 import { colourful, plain, widthOf } from "../src/dev/text.js";
 import { statusJson } from "../src/status-json.js";
 
-function status(id: number, role: NodeStatus["role"], term: number, commitIndex: number, appliedIndex = commitIndex): NodeStatus {
+function status(
+  id: number,
+  role: NodeStatus["role"],
+  term: number,
+  commitIndex: number,
+  appliedIndex = commitIndex,
+): NodeStatus {
   const address = `127.0.0.1:2000${id}`;
   return {
     id,
@@ -26,10 +32,20 @@ function status(id: number, role: NodeStatus["role"], term: number, commitIndex:
 }
 
 function row(id: number, state: NodeRow["state"], of: NodeStatus | null): NodeRow {
-  return { id, address: `127.0.0.1:2000${id}`, state, pid: of === null ? null : 4000 + id, status: of };
+  return {
+    id,
+    address: `127.0.0.1:2000${id}`,
+    state,
+    pid: of === null ? null : 4000 + id,
+    status: of,
+  };
 }
 
-const rows = [row(1, "up", status(1, "leader", 12, 1_234)), row(2, "up", status(2, "follower", 12, 1_230, 1_200)), row(3, "killed", null)];
+const rows = [
+  row(1, "up", status(1, "leader", 12, 1_234)),
+  row(2, "up", status(2, "follower", 12, 1_230, 1_200)),
+  row(3, "killed", null),
+];
 
 describe("the table of the nodes", () => {
   it("aligns its columns", () => {
@@ -51,7 +67,13 @@ describe("the table of the nodes", () => {
   });
 
   it("fits 80 columns with the longest things that it may have to say", () => {
-    const longest = [{ ...row(9, "starting", status(9, "preCandidate", 999, 99_999_999)), address: "127.0.0.1:31999", pid: 4_194_304 }];
+    const longest = [
+      {
+        ...row(9, "starting", status(9, "preCandidate", 999, 99_999_999)),
+        address: "127.0.0.1:31999",
+        pid: 4_194_304,
+      },
+    ];
     const lines = renderTable([...longest, ...rows], 79, plain);
     expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(79);
     expect(lines[0]).toContain("state");
@@ -73,17 +95,25 @@ describe("the table of the nodes", () => {
     const refused = [row(1, "refused", null)];
     expect(renderTable(refused, 79, plain)[1]).toMatch(/^ +1 +- .* - {2}refused$/);
     expect(renderTable(refused, 79, colourful)[1]).toContain("\x1b[31mrefused\x1b[39m");
-    expect(statusJson("dev", refused)).toMatchObject({ leader: null, nodes: [{ state: "refused", role: null }] });
+    expect(statusJson("dev", refused)).toMatchObject({
+      leader: null,
+      nodes: [{ state: "refused", role: null }],
+    });
   });
 
   it("shows a node that does not answer", () => {
-    expect(renderTable([{ ...row(1, "up", null), pid: 77 }], 79, plain)[1]).toMatch(/^ +1 +- .* 77 +silent$/);
+    expect(renderTable([{ ...row(1, "up", null), pid: 77 }], 79, plain)[1]).toMatch(
+      /^ +1 +- .* 77 +silent$/,
+    );
   });
 });
 
 describe("the lag", () => {
   it("is measured by the newest leader", () => {
-    const two = [row(1, "up", status(1, "leader", 3, 900)), row(2, "up", status(2, "leader", 4, 100, 90))];
+    const two = [
+      row(1, "up", status(1, "leader", 3, 900)),
+      row(2, "up", status(2, "leader", 4, 100, 90)),
+    ];
     expect(leaderCommitOf(two)).toBe(100);
     expect(two.map((one) => lagOf(one, leaderCommitOf(two)))).toEqual([0, 10]);
   });
@@ -101,7 +131,15 @@ describe("the status as JSON", () => {
       cluster: "dev",
       leader: 1,
       nodes: [
-        expect.objectContaining({ id: 1, role: "leader", term: 12, commitIndex: 1_234, appliedIndex: 1_234, lag: 0, pid: 4001 }),
+        expect.objectContaining({
+          id: 1,
+          role: "leader",
+          term: 12,
+          commitIndex: 1_234,
+          appliedIndex: 1_234,
+          lag: 0,
+          pid: 4001,
+        }),
         expect.objectContaining({ id: 2, role: "follower", lag: 34 }),
         {
           id: 3,

@@ -1,5 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { cut, formatBytes, formatDuration, showBytes, wantsColour, widthOf, wrap } from "../src/dev/text.js";
+import {
+  cut,
+  formatBytes,
+  formatDuration,
+  showBytes,
+  wantsColour,
+  widthOf,
+  wrap,
+} from "../src/dev/text.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -9,7 +17,9 @@ describe("bytes for a terminal", () => {
   });
 
   it("cannot move the cursor, change colours, or turn the direction of writing", () => {
-    expect(showBytes(bytes("a\x1b[2Jb\x07\r\n\t\u202ec"), 60)).toBe("a\\u{1b}[2Jb\\u{7}\\u{d}\\n\\t\\u{202e}c");
+    expect(showBytes(bytes("a\x1b[2Jb\x07\r\n\t\u202ec"), 60)).toBe(
+      "a\\u{1b}[2Jb\\u{7}\\u{d}\\n\\t\\u{202e}c",
+    );
   });
 
   it("that are not text are counted", () => {
@@ -41,7 +51,11 @@ describe("wrapping", () => {
   it("breaks between words, and keeps the indent", () => {
     expect(wrap("  one two three four", 11)).toEqual(["  one two", "  three", "  four"]);
     expect(wrap("one two three four", 13)).toEqual(["one two three", "four"]);
-    expect(wrap("put KEY  stores it somewhere safe", 20, 9)).toEqual(["put KEY  stores it", "         somewhere", "         safe"]);
+    expect(wrap("put KEY  stores it somewhere safe", 20, 9)).toEqual([
+      "put KEY  stores it",
+      "         somewhere",
+      "         safe",
+    ]);
   });
 
   it("leaves alone what fits, blanks included", () => {
@@ -51,7 +65,12 @@ describe("wrapping", () => {
   });
 
   it("breaks a word only if it is wider than a line, and gives up an indent that leaves no room", () => {
-    expect(wrap("  see /a/very/long/path now", 10)).toEqual(["  see", "  /a/very/", "  long/pat", "  h now"]);
+    expect(wrap("  see /a/very/long/path now", 10)).toEqual([
+      "  see",
+      "  /a/very/",
+      "  long/pat",
+      "  h now",
+    ]);
     expect(wrap("        abcdef ghi", 10, 8)).toEqual(["        ab", "  cdef ghi"]);
     expect(wrap("你好你好", 5)).toEqual(["你好", "你好"]);
   });
@@ -63,7 +82,13 @@ describe("wrapping", () => {
 
 describe("numbers for people", () => {
   it("have units", () => {
-    expect([0, 1_023, 1_024, 10 * 1_024, 3_500_000].map(formatBytes)).toEqual(["0 B", "1023 B", "1.0 KiB", "10 KiB", "3.3 MiB"]);
+    expect([0, 1_023, 1_024, 10 * 1_024, 3_500_000].map(formatBytes)).toEqual([
+      "0 B",
+      "1023 B",
+      "1.0 KiB",
+      "10 KiB",
+      "3.3 MiB",
+    ]);
     expect([1.234, 99.6, 1_540].map(formatDuration)).toEqual(["1.2 ms", "100 ms", "1.5 s"]);
   });
 });

@@ -34,8 +34,14 @@ describe("octopii wal", () => {
     expect(words.code).toBe(0);
     expect(words.stdout).toMatch(/format 2, closed properly/);
     expect(words.stdout).toMatch(/topic "jobs": 12 entries, \[1, 13\), "worker" at 4/);
-    const json = JSON.parse((await octopii("wal", "info", directory, "--json")).stdout) as Record<string, unknown>;
-    expect(json).toMatchObject({ clean: true, topics: [{ name: "jobs", first: 1, next: 13, cursors: { worker: 4 } }] });
+    const json = JSON.parse((await octopii("wal", "info", directory, "--json")).stdout) as Record<
+      string,
+      unknown
+    >;
+    expect(json).toMatchObject({
+      clean: true,
+      topics: [{ name: "jobs", first: 1, next: 13, cursors: { worker: 4 } }],
+    });
     expect(await readdir(directory)).toEqual(before);
   });
 
@@ -44,10 +50,12 @@ describe("octopii wal", () => {
       .trim()
       .split("\n")
       .map((line) => JSON.parse(line) as Record<string, unknown>);
-    expect(lines.filter(({ type }) => type === "append").map(({ index }) => index)).toEqual(Array.from({ length: 12 }, (_, at) => at + 1));
-    expect(lines.filter(({ type, frame }) => type === "cursor" && frame === "commit")).toMatchObject([
-      { topic: "jobs", index: 4, cursor: "worker" },
-    ]);
+    expect(lines.filter(({ type }) => type === "append").map(({ index }) => index)).toEqual(
+      Array.from({ length: 12 }, (_, at) => at + 1),
+    );
+    expect(
+      lines.filter(({ type, frame }) => type === "cursor" && frame === "commit"),
+    ).toMatchObject([{ topic: "jobs", index: 4, cursor: "worker" }]);
     const words = (await octopii("wal", "dump", directory)).stdout;
     expect(words).toMatch(/^1:\d+ append "jobs" 1 900 bytes$/m);
     expect(words).toMatch(/^\d+:\d+ cursor "jobs" 4 "worker"$/m);
@@ -58,7 +66,8 @@ describe("octopii wal", () => {
     const payload = new Uint8Array(16 * 1024 * 1024);
     for (let at = 0; at < 17; at++) await log.append("long", payload);
     await log.close();
-    for (const action of ["verify", "dump"]) expect((await octopii("wal", action, directory)).stderr).toMatch(/^\d+ % of \d+ bytes\n$/);
+    for (const action of ["verify", "dump"])
+      expect((await octopii("wal", action, directory)).stderr).toMatch(/^\d+ % of \d+ bytes\n$/);
   });
 
   it("verify finds a flipped bit in a sealed segment, repair drops what is damaged and says what is lost, and the log opens again", async () => {
@@ -66,15 +75,22 @@ describe("octopii wal", () => {
     await spoil(2, 600);
     const damaged = await octopii("wal", "verify", directory, "--json");
     expect(damaged.code).toBe(1);
-    expect(JSON.parse(damaged.stdout)).toMatchObject({ sound: false, problem: { code: "OCTOPII_WALRUS_CORRUPT", file: segment(2) } });
+    expect(JSON.parse(damaged.stdout)).toMatchObject({
+      sound: false,
+      problem: { code: "OCTOPII_WALRUS_CORRUPT", file: segment(2) },
+    });
     expect((await octopii("wal", "dump", directory)).code).toBe(1);
     const repaired = await octopii("wal", "repair", directory);
     expect(repaired.code).toBe(0);
     expect(repaired.stdout).toMatch(/^lost: entries 1 to 5 of topic "jobs"$/m);
-    expect(repaired.stdout).toMatch(/^The log has a new id, [0-9a-f]{32}, .*replace the member: octopii members replace\.$/m);
+    expect(repaired.stdout).toMatch(
+      /^The log has a new id, [0-9a-f]{32}, .*replace the member: octopii members replace\.$/m,
+    );
     expect(repaired.stdout).toMatch(/repair-backup-1\.$/m);
     expect((await octopii("wal", "verify", directory)).code).toBe(0);
-    expect((await octopii("wal", "repair", directory)).stdout).toMatch(/^The log is sound; nothing was changed\.$/m);
+    expect((await octopii("wal", "repair", directory)).stdout).toMatch(
+      /^The log is sound; nothing was changed\.$/m,
+    );
     const log = await openWalrus({ directory });
     expect(log.bounds("jobs")).toEqual({ first: 6, next: 13 });
     await log.close();
@@ -84,7 +100,9 @@ describe("octopii wal", () => {
     const size = (await readFile(segment(1))).length;
     await spoil(1, size - 30);
     expect((await octopii("wal", "info", directory)).code).toBe(1);
-    const report = JSON.parse((await octopii("wal", "repair", directory, "--json")).stdout) as Record<string, unknown>;
+    const report = JSON.parse(
+      (await octopii("wal", "repair", directory, "--json")).stdout,
+    ) as Record<string, unknown>;
     expect(report).toMatchObject({ changed: true, lost: [], newLogId: null });
     expect((await octopii("wal", "info", directory)).stdout).toMatch(/12 entries/);
   });
@@ -97,22 +115,36 @@ describe("octopii wal", () => {
     await log.close();
     const empty = `${directory}/empty`;
     await mkdir(empty);
-    expect(await octopii("wal", "info", empty)).toMatchObject({ code: 1, stderr: `octopii: There is no log in ${empty}.\n` });
+    expect(await octopii("wal", "info", empty)).toMatchObject({
+      code: 1,
+      stderr: `octopii: There is no log in ${empty}.\n`,
+    });
     for (const action of ["dump", "repair", "tail"]) {
-      expect(await octopii("wal", action, empty)).toMatchObject({ code: 1, stdout: "", stderr: `octopii: There is no log in ${empty}.\n` });
+      expect(await octopii("wal", action, empty)).toMatchObject({
+        code: 1,
+        stdout: "",
+        stderr: `octopii: There is no log in ${empty}.\n`,
+      });
     }
     const nowhere = await octopii("wal", "verify", `${directory}/nowhere`);
-    expect(nowhere).toMatchObject({ code: 1, stderr: `octopii: There is no directory ${directory}/nowhere; check the path.\n` });
+    expect(nowhere).toMatchObject({
+      code: 1,
+      stderr: `octopii: There is no directory ${directory}/nowhere; check the path.\n`,
+    });
   });
 
   it("what tail follows comes in order, through segments that fill up, while another has the log open", async () => {
     const log = await openWalrus({ directory, segmentBytes: 4096 });
     const controller = new AbortController();
     const seen: number[] = [];
-    const following = tailWalrus(directory, ({ type, index }) => void (type === "append" && seen.push(index)), {
-      signal: controller.signal,
-      pollIntervalMs: 5,
-    });
+    const following = tailWalrus(
+      directory,
+      ({ type, index }) => void (type === "append" && seen.push(index)),
+      {
+        signal: controller.signal,
+        pollIntervalMs: 5,
+      },
+    );
     await expect
       .poll(async () => {
         await log.append("jobs", new Uint8Array(700));
@@ -127,11 +159,16 @@ describe("octopii wal", () => {
 });
 
 const failure = (code: string): Error => Object.assign(new Error(code), { code });
-const failing = (code: string): Writable => new Writable({ write: (_, __, done) => done(failure(code)) });
+const failing = (code: string): Writable =>
+  new Writable({ write: (_, __, done) => done(failure(code)) });
 
 describe("octopii wal dump", () => {
   const dumpTo = (stdout: Writable): Promise<number> =>
-    run(["wal", "dump", directory], { stdout, stderr: new PassThrough(), env: {} } as unknown as Io);
+    run(["wal", "dump", directory], {
+      stdout,
+      stderr: new PassThrough(),
+      env: {},
+    } as unknown as Io);
 
   it("keeps the pace of a slow reader", async () => {
     let [text, mostWaiting] = ["", 0];
@@ -163,8 +200,13 @@ describe("octopii wal tail", () => {
   /** Appends until the command ends. */
   async function tailTo(stdout: Writable): Promise<number> {
     const log = await openWalrus({ directory, flush: "never" });
-    const ended = run(["wal", "tail", directory], { stdout, stderr: new PassThrough(), env: {} } as unknown as Io);
-    while ((await Promise.race([ended, Promise.resolve(null)])) === null) await log.append("jobs", new Uint8Array(1));
+    const ended = run(["wal", "tail", directory], {
+      stdout,
+      stderr: new PassThrough(),
+      env: {},
+    } as unknown as Io);
+    while ((await Promise.race([ended, Promise.resolve(null)])) === null)
+      await log.append("jobs", new Uint8Array(1));
     await log.close();
     return ended;
   }

@@ -83,13 +83,18 @@ export function isCoreError(error: unknown, code?: CoreErrorCode): error is Core
 /** One error for any number of problems with the options of a node or client. */
 export function configurationError(problems: readonly string[], cause?: unknown): CoreError {
   const message = `The node cannot start like this: ${problems.join("; ")}.`;
-  return new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { cause, details: { problems } });
+  return new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, {
+    cause,
+    details: { problems },
+  });
 }
 
 /** What is wrong with bytes that a caller gives, for those whom no type checker helps; null if nothing is. */
 export function notBytes(what: string, value: unknown): TypeError | null {
   if (value instanceof Uint8Array) return null;
-  return new TypeError(`${what} is a Uint8Array, not ${Array.isArray(value) ? "an array" : typeof value}; encode it first.`);
+  return new TypeError(
+    `${what} is a Uint8Array, not ${Array.isArray(value) ? "an array" : typeof value}; encode it first.`,
+  );
 }
 
 /** The refusal of a command, or null: said before it is sent anywhere, so that every node says the same. */

@@ -2,7 +2,16 @@ import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, type Node, type NodeEvent } from "../src/index.js";
-import { bytes, identityOf, joining, listening, members, nodeIn, start, text } from "./support/cluster.js";
+import {
+  bytes,
+  identityOf,
+  joining,
+  listening,
+  members,
+  nodeIn,
+  start,
+  text,
+} from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -30,7 +39,8 @@ describe("a voter that comes without its data directory", () => {
             .some((member) => member.id === id),
         );
       const leader = cluster.leader();
-      const forgetful = who === "a founder" ? (voters().find((node) => node !== leader) as Node).id : 4;
+      const forgetful =
+        who === "a founder" ? (voters().find((node) => node !== leader) as Node).id : 4;
       const behind = (voters().find(({ id }) => id !== leader.id && id !== forgetful) as Node).id;
       world.process(`n${behind}`).crash();
       await world.runUntilSettled(keyValueClient(leader).put("k", bytes("acknowledged")));
@@ -38,7 +48,13 @@ describe("a voter that comes without its data directory", () => {
       process.crash();
       process.disk.restore(new Map());
       const events: NodeEvent[] = [];
-      const again = nodeIn(process.restart(), forgetful, keyValueStore(), events, forgetful === 4 ? join : {});
+      const again = nodeIn(
+        process.restart(),
+        forgetful,
+        keyValueStore(),
+        events,
+        forgetful === 4 ? join : {},
+      );
       await world.runUntilSettled(again.start());
       const restart = async (id: number): Promise<Node> => {
         const node = nodeIn(world.process(`n${id}`).restart(), id, keyValueStore());
@@ -51,11 +67,16 @@ describe("a voter that comes without its data directory", () => {
       await world.runFor(5_000);
       expect([lagging.leader, again.leader]).toEqual([null, null]);
       await restart(leader.id);
-      expect(text(await world.runUntilSettled(keyValueClient(lagging).get("k")))).toBe("acknowledged");
+      expect(text(await world.runUntilSettled(keyValueClient(lagging).get("k")))).toBe(
+        "acknowledged",
+      );
       await world.runUntil(() => events.some(({ type }) => type === "stopped"));
       const stopped = events.find(({ type }) => type === "stopped");
       expect(stopped).toMatchObject({
-        error: { code: "OCTOPII_CORE_LOG_MISSING", message: expect.stringContaining("have it join again") },
+        error: {
+          code: "OCTOPII_CORE_LOG_MISSING",
+          message: expect.stringContaining("have it join again"),
+        },
       });
     },
   );
@@ -70,7 +91,10 @@ describe("a voter that comes without its data directory", () => {
     await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
     await world.runUntilSettled(leader().remove(id));
     const address = `n${id}:7000`;
-    const node = nodeIn(process.restart(), id, keyValueStore(), [], { join: `n${leader().id}:7000`, members: [{ id, address }] });
+    const node = nodeIn(process.restart(), id, keyValueStore(), [], {
+      join: `n${leader().id}:7000`,
+      members: [{ id, address }],
+    });
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().addVoter(id, address));
     expect(text(await world.runUntilSettled(keyValueClient(node).get("k")))).toBe("v");
@@ -81,7 +105,10 @@ describe("a member that was removed, and came again under its id with a new disk
   it("is known again by one that was away all the while, though it has a vote by then", async () => {
     const cluster = await start(305);
     const { world, leader, nodes } = cluster;
-    const [away, again] = nodes.filter((node) => node !== leader()).map(({ id }) => id) as [number, number];
+    const [away, again] = nodes.filter((node) => node !== leader()).map(({ id }) => id) as [
+      number,
+      number,
+    ];
     await world.runUntilSettled(joining(cluster, 4).node.start());
     await world.runUntilSettled(leader().addVoter(4, "n4:7000"));
     world.process(`n${away}`).crash();
@@ -112,14 +139,25 @@ it("whoever kept its directory has nothing to do with members that have begun an
   await world.runFor(1_000);
   for (const { id } of nodes) world.process(`n${id}`).crash();
   for (const id of [2, 3]) world.process(`n${id}`).disk.restore(new Map());
-  const again = [1, 2, 3].map((id) => nodeIn(world.process(`n${id}`).restart(), id, keyValueStore(), [], {}, { logger: heard.logger }));
+  const again = [1, 2, 3].map((id) =>
+    nodeIn(
+      world.process(`n${id}`).restart(),
+      id,
+      keyValueStore(),
+      [],
+      {},
+      { logger: heard.logger },
+    ),
+  );
   await world.runUntilSettled(Promise.all(again.map((node) => node.start())));
   const [survivor, ...others] = again as [Node, Node, Node];
   await world.runUntil(() => others.some((node) => node.isLeader));
   await world.runUntilSettled(keyValueClient(others[0] as Node).put("new", bytes("2")));
   await world.runFor(10_000);
   expect(survivor.leader).toBeNull();
-  expect(await world.runUntilSettled(keyValueClient(survivor).get("new", { consistency: "stale" }))).toBeNull();
+  expect(
+    await world.runUntilSettled(keyValueClient(survivor).get("new", { consistency: "stale" })),
+  ).toBeNull();
   expect(await world.runUntilSettled(keyValueClient(others[0] as Node).get("old"))).toBeNull();
   expect(heard.warnings.join("\n")).toMatch(/some of them began anew/);
 });
@@ -167,19 +205,27 @@ it("a learner that comes without its data directory is refused as well: its lead
   process.crash();
   process.disk.restore(new Map());
   const events: NodeEvent[] = [];
-  const again = nodeIn(process.restart(), 4, keyValueStore(), events, { join: true, members: [{ id: 4, address: "n4:7000" }] });
+  const again = nodeIn(process.restart(), 4, keyValueStore(), events, {
+    join: true,
+    members: [{ id: 4, address: "n4:7000" }],
+  });
   await world.runUntilSettled(again.start());
   await world.runUntil(() => events.some(({ type }) => type === "stopped"));
 });
 
 it("a founder whose members were wrong at its first start is one of the others once they are right, with the directory that it has", async () => {
   const world = createSimulation({ seed: 308 });
-  const alone = nodeIn(world.process("n1", identityOf(1)), 1, keyValueStore(), [], { members: members.slice(0, 2) });
+  const alone = nodeIn(world.process("n1", identityOf(1)), 1, keyValueStore(), [], {
+    members: members.slice(0, 2),
+  });
   await world.runUntilSettled(alone.start());
   await world.runFor(1_000);
   await world.runUntilSettled(alone.close());
   world.process("n1").kill();
-  const processes = [world.process("n1").restart(), ...[2, 3].map((id) => world.process(`n${id}`, identityOf(id)))];
+  const processes = [
+    world.process("n1").restart(),
+    ...[2, 3].map((id) => world.process(`n${id}`, identityOf(id))),
+  ];
   const nodes = processes.map((process, at) => nodeIn(process, at + 1, keyValueStore()));
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
   await world.runUntilSettled(keyValueClient(nodes[0] as Node).put("k", bytes("v")));

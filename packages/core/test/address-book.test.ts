@@ -12,7 +12,10 @@ const added = (nodeId: number, context: Uint8Array) => ({
   kind: "configuration" as const,
   index: 1,
   term: 1,
-  data: encodeConfigurationChange({ transition: "auto", changes: [{ type: "addVoter", nodeId, context }] }),
+  data: encodeConfigurationChange({
+    transition: "auto",
+    changes: [{ type: "addVoter", nodeId, context }],
+  }),
 });
 
 async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array> {
@@ -37,7 +40,11 @@ it("what the log says of addresses is the same on every replica, whatever each w
 it("an address that the log names takes the place of the one that was configured", () => {
   const book = new AddressBook(founders);
   expect(book.learn([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(true);
-  expect([book.addressOf(1), book.addressOf(2), book.addressOf(3)]).toEqual(["one:1", "elsewhere:1", null]);
+  expect([book.addressOf(1), book.addressOf(2), book.addressOf(3)]).toEqual([
+    "one:1",
+    "elsewhere:1",
+    null,
+  ]);
   expect(book.learn([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(false);
 });
 

@@ -89,9 +89,16 @@ describe("a client whose leader falls silent", () => {
 
   it("sends later commands elsewhere while one still waits, and that one never again", async () => {
     const { world, client } = await silenced();
-    const waiting = client.propose(bytes("x"), { timeoutMs: 3_000 }).catch((error: unknown) => error);
+    const waiting = client
+      .propose(bytes("x"), { timeoutMs: 3_000 })
+      .catch((error: unknown) => error);
     await world.runFor(2_100);
-    await expect(world.runUntilSettled(client.propose(bytes("y"), { timeoutMs: 500 }))).rejects.toThrow(Rejection);
-    expect(await world.runUntilSettled(waiting)).toMatchObject({ code: "OCTOPII_CORE_TIMEOUT", outcome: "unknown" });
+    await expect(
+      world.runUntilSettled(client.propose(bytes("y"), { timeoutMs: 500 })),
+    ).rejects.toThrow(Rejection);
+    expect(await world.runUntilSettled(waiting)).toMatchObject({
+      code: "OCTOPII_CORE_TIMEOUT",
+      outcome: "unknown",
+    });
   });
 });

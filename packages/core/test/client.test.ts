@@ -35,7 +35,11 @@ class Doors implements Transport {
     return this.#inner.close();
   }
 
-  refuse(refused: readonly string[], by: IdentityRefusal["by"] = "remote", reason = "unknown authority"): void {
+  refuse(
+    refused: readonly string[],
+    by: IdentityRefusal["by"] = "remote",
+    reason = "unknown authority",
+  ): void {
     for (const address of refused) this.refusals.set(address, { by, reason });
   }
 }
@@ -55,7 +59,10 @@ async function lab(seed: number, options: Partial<ClientOptions> = {}): Promise<
   const { transport, clock, scheduler } = world.process("client");
   const doors = new Doors(transport);
   const random = { uint32: () => 0, bytes: (n: number) => new Uint8Array(n), fork: () => random };
-  const client = createClient({ addresses, ...options }, { transport: doors, clock, scheduler, random });
+  const client = createClient(
+    { addresses, ...options },
+    { transport: doors, clock, scheduler, random },
+  );
   const outcome = async (call: Promise<unknown>): Promise<{ error: unknown; tookMs: number }> => {
     const began = world.now();
     const error = await world.runUntilSettled(
@@ -77,7 +84,11 @@ describe("a client whose identity is refused", () => {
     const { doors, client, outcome } = await lab(1);
     doors.refuse(addresses);
     const kv = keyValueClient(client);
-    for (const call of [() => kv.put("k", bytes("v")), () => kv.get("k"), () => kv.get("k", { consistency: "stale" })]) {
+    for (const call of [
+      () => kv.put("k", bytes("v")),
+      () => kv.get("k"),
+      () => kv.get("k", { consistency: "stale" }),
+    ]) {
       const { error, tookMs } = await outcome(call());
       expect(error).toMatchObject({
         code: refusedCode,
@@ -85,7 +96,13 @@ describe("a client whose identity is refused", () => {
         message: expect.stringMatching(
           /^The identity of this client is refused by n1:7000, n2:7000, n3:7000: unknown authority; .*certificate.*\.$/,
         ),
-        details: { refusals: addresses.map((address) => ({ address, by: "remote", reason: "unknown authority" })) },
+        details: {
+          refusals: addresses.map((address) => ({
+            address,
+            by: "remote",
+            reason: "unknown authority",
+          })),
+        },
       });
       expect(tookMs).toBeLessThan(100);
     }
@@ -111,7 +128,9 @@ describe("a client whose identity is refused", () => {
     const { error, tookMs } = await outcome(client.propose(bytes("x")));
     expect(error).toMatchObject({
       code: refusedCode,
-      message: expect.stringMatching(/refused by n1:7000, n3:7000: .*; n2:7000 cannot be reached; /),
+      message: expect.stringMatching(
+        /refused by n1:7000, n3:7000: .*; n2:7000 cannot be reached; /,
+      ),
     });
     expect(tookMs).toBeLessThan(1_500);
   });
@@ -120,7 +139,8 @@ describe("a client whose identity is refused", () => {
     const { doors, client, outcome, world } = await lab(4);
     const { scheduler } = world.process("client");
     doors.refuse(["n1:7000", "n3:7000"]);
-    const after = (delayMs: number): Promise<void> => new Promise((resolve) => scheduler.setTimer(delayMs, resolve));
+    const after = (delayMs: number): Promise<void> =>
+      new Promise((resolve) => scheduler.setTimer(delayMs, resolve));
     doors.slow.set("n2:7000", after(900));
     const impatient = await outcome(client.query(bytes(""), { timeoutMs: 500 }));
     expect(impatient.error).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
@@ -133,7 +153,8 @@ describe("a client whose identity is refused", () => {
       const { doors, client, outcome } = await lab(5);
       doors.refuse([refusing]);
       const kv = keyValueClient(client);
-      for (let i = 0; i < 5; i++) expect((await outcome(kv.put(`k${i}`, bytes("v")))).error).toBeNull();
+      for (let i = 0; i < 5; i++)
+        expect((await outcome(kv.put(`k${i}`, bytes("v")))).error).toBeNull();
       expect((await outcome(client.status(refusing))).error).toMatchObject({ code: refusedCode });
     }
   });
@@ -150,7 +171,9 @@ describe("a client whose identity is refused", () => {
     doors.refuse(addresses);
     expect((await outcome(kv.get("k"))).error).toMatchObject({ code: refusedCode });
     doors.refusals.clear();
-    expect((await outcome(client.query(bytes(""), { consistency: "stale" }))).error).toMatchObject({ code: "OCTOPII_CORE_REJECTED" });
+    expect((await outcome(client.query(bytes(""), { consistency: "stale" }))).error).toMatchObject({
+      code: "OCTOPII_CORE_REJECTED",
+    });
   });
 });
 
@@ -169,12 +192,20 @@ describe("a client among members of which some are down", () => {
 
   it("is served in the end though most do not answer, and its time suffices for a few of them only", async () => {
     const dead = Array.from({ length: 7 }, (_, i) => `dead${i}:7000`);
-    const { doors, client, outcome } = await lab(11, { addresses: [...dead, ...addresses], requestTimeoutMs: 1_000 });
+    const { doors, client, outcome } = await lab(11, {
+      addresses: [...dead, ...addresses],
+      requestTimeoutMs: 1_000,
+    });
     for (const address of dead) doors.slow.set(address, new Promise(() => undefined));
     const kv = keyValueClient(client);
     const errors: unknown[] = [];
-    for (let call = 0; call < 3; call++) errors.push((await outcome(kv.put("k", bytes("v")))).error);
-    expect(errors).toEqual([expect.objectContaining({ code: "OCTOPII_CORE_UNAVAILABLE" }), null, null]);
+    for (let call = 0; call < 3; call++)
+      errors.push((await outcome(kv.put("k", bytes("v")))).error);
+    expect(errors).toEqual([
+      expect.objectContaining({ code: "OCTOPII_CORE_UNAVAILABLE" }),
+      null,
+      null,
+    ]);
   });
 
   it("dials one member only where that one answers", async () => {
@@ -188,9 +219,16 @@ describe("a client among members of which some are down", () => {
   it("says in time that none of them answers, whatever a dial may take", async () => {
     const { client, crash, outcome } = await lab(9, { connectTimeoutMs: 3_000 });
     for (const address of addresses) crash(address);
-    for (const call of [() => client.propose(bytes("x"), { timeoutMs: 400 }), () => client.status("n1:7000", { timeoutMs: 400 })]) {
+    for (const call of [
+      () => client.propose(bytes("x"), { timeoutMs: 400 }),
+      () => client.status("n1:7000", { timeoutMs: 400 }),
+    ]) {
       const { error, tookMs } = await outcome(call());
-      expect(error).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed", message: expect.stringContaining("n1:7000") });
+      expect(error).toMatchObject({
+        code: "OCTOPII_CORE_UNAVAILABLE",
+        outcome: "failed",
+        message: expect.stringContaining("n1:7000"),
+      });
       expect(tookMs).toBeLessThan(401);
     }
   });
@@ -201,7 +239,10 @@ describe("a client among members of which some are down", () => {
     const controller = new AbortController();
     const reason = new Error("changed my mind");
     world.process("client").scheduler.setTimer(100, () => controller.abort(reason));
-    expect(await outcome(client.query(bytes(""), { signal: controller.signal }))).toMatchObject({ error: reason, tookMs: 100 });
+    expect(await outcome(client.query(bytes(""), { signal: controller.signal }))).toMatchObject({
+      error: reason,
+      tookMs: 100,
+    });
     const pending = outcome(Promise.all([client.query(bytes("")), client.query(bytes(""))]));
     const closed = client.close();
     expect((await pending).error).toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });

@@ -1,7 +1,14 @@
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, keyValueClient, keyValueStore, type Node, Rejection, type StateMachine } from "../src/index.js";
+import {
+  createClient,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  Rejection,
+  type StateMachine,
+} from "../src/index.js";
 import { bytes, identityOf, members, nodeIn, start, text } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -11,7 +18,8 @@ describe("a cluster of three nodes", () => {
     const { world, nodes, leader, follower } = await start(1);
     expect(await world.runUntilSettled(keyValueClient(leader()).put("a", bytes("1")))).toBe(false);
     expect(await world.runUntilSettled(keyValueClient(follower()).put("a", bytes("2")))).toBe(true);
-    for (const node of nodes) expect(text(await world.runUntilSettled(keyValueClient(node).get("a")))).toBe("2");
+    for (const node of nodes)
+      expect(text(await world.runUntilSettled(keyValueClient(node).get("a")))).toBe("2");
     expect(
       leader()
         .status()
@@ -76,8 +84,13 @@ describe("a cluster of three nodes", () => {
   it("refuses a command over the limit the same on every node", async () => {
     const { world, nodes } = await start(30);
     for (const node of nodes) {
-      const refused = node.propose(new Uint8Array(17 * 1024 * 1024)).catch((error: unknown) => error);
-      expect(await world.runUntilSettled(refused)).toMatchObject({ code: "OCTOPII_CORE_TOO_LARGE", outcome: "failed" });
+      const refused = node
+        .propose(new Uint8Array(17 * 1024 * 1024))
+        .catch((error: unknown) => error);
+      expect(await world.runUntilSettled(refused)).toMatchObject({
+        code: "OCTOPII_CORE_TOO_LARGE",
+        outcome: "failed",
+      });
     }
   });
 
@@ -97,16 +110,25 @@ describe("a cluster of three nodes", () => {
     const { world, nodes, leader } = await start(3);
     const process = world.process("client");
     const { transport, clock, scheduler, random } = process;
-    const client = createClient({ addresses: members.map(({ address }) => address) }, { transport, clock, scheduler, random });
+    const client = createClient(
+      { addresses: members.map(({ address }) => address) },
+      { transport, clock, scheduler, random },
+    );
     const kv = keyValueClient(client);
     await world.runUntilSettled(kv.put("k", bytes("v")));
     world.process(`n${leader().id}`).crash();
     expect(text(await world.runUntilSettled(kv.get("k")))).toBe("v");
     const alive = nodes.find((node) => world.process(`n${node.id}`).state !== "dead");
     const address = `n${String(alive?.id)}:7000`;
-    expect(await world.runUntilSettled(client.status(address))).toMatchObject({ id: alive?.id, cluster: "test", address });
+    expect(await world.runUntilSettled(client.status(address))).toMatchObject({
+      id: alive?.id,
+      cluster: "test",
+      address,
+    });
     await world.runUntilSettled(client.close());
-    await expect(client.status(address)).rejects.toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
+    await expect(client.status(address)).rejects.toMatchObject({
+      code: "OCTOPII_CORE_NOT_RUNNING",
+    });
   });
 
   it("takes a burst on a follower that is larger than a frame between nodes may be", async () => {
@@ -142,10 +164,16 @@ describe("a cluster of three nodes", () => {
     const node = leader();
     for (const { id } of members) if (id !== node.id) world.process(`n${id}`).crash();
     const doubtful = node.propose(bytes("x"), { timeoutMs: 300 }).catch((error: unknown) => error);
-    expect(await world.runUntilSettled(doubtful)).toMatchObject({ code: "OCTOPII_CORE_TIMEOUT", outcome: "unknown" });
+    expect(await world.runUntilSettled(doubtful)).toMatchObject({
+      code: "OCTOPII_CORE_TIMEOUT",
+      outcome: "unknown",
+    });
     await world.runUntil(() => node.status().leaderId === 0);
     const refused = node.propose(bytes("y"), { timeoutMs: 300 }).catch((error: unknown) => error);
-    expect(await world.runUntilSettled(refused)).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
+    expect(await world.runUntilSettled(refused)).toMatchObject({
+      code: "OCTOPII_CORE_UNAVAILABLE",
+      outcome: "failed",
+    });
   });
 });
 
@@ -173,20 +201,30 @@ describe("a node's start", () => {
     const world = createSimulation({ seed: 10 });
     const process = world.process("n1", identityOf(1));
     // As behind a port that is passed on: the address of others is another program's here.
-    await world.runUntilSettled(process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }));
+    await world.runUntilSettled(
+      process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }),
+    );
     const own = { members: [{ id: 1, address: "n1:7000" }], listenAddress: "n1:7001" };
     const node = nodeIn(process, 1, keyValueStore(), [], own);
     await world.runUntilSettled(node.start());
     const { transport, clock, scheduler, random } = world.process("client");
-    const client = createClient({ addresses: ["n1:7001"] }, { transport, clock, scheduler, random });
-    expect(await world.runUntilSettled(client.status("n1:7001"))).toMatchObject({ id: 1, members: [{ address: "n1:7000" }] });
+    const client = createClient(
+      { addresses: ["n1:7001"] },
+      { transport, clock, scheduler, random },
+    );
+    expect(await world.runUntilSettled(client.status("n1:7001"))).toMatchObject({
+      id: 1,
+      members: [{ address: "n1:7000" }],
+    });
     await world.runUntilSettled(Promise.all([client.close(), node.close()]));
   });
 
   it("refuses an address in use with one sentence, and claims nothing", async () => {
     const world = createSimulation({ seed: 8 });
     const process = world.process("n1", identityOf(1));
-    await world.runUntilSettled(process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }));
+    await world.runUntilSettled(
+      process.createTransport().listen({ address: "n1:7000", onConnection: () => undefined }),
+    );
     const node = nodeIn(process, 1, keyValueStore());
     await expect(world.runUntilSettled(node.start())).rejects.toMatchObject({
       code: "OCTOPII_CORE_ADDRESS_IN_USE",
@@ -197,15 +235,19 @@ describe("a node's start", () => {
 
   it("refuses a damaged log and leaves every byte as it was", async () => {
     const { world, nodes, leader } = await start(9);
-    for (let i = 0; i < 5; i++) await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("value")));
+    for (let i = 0; i < 5; i++)
+      await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("value")));
     await world.runUntilSettled(Promise.all(nodes.map((node) => node.close())));
     const process = world.process("n1");
     process.kill();
-    const path = [...process.disk.durableImage().keys()].find((name) => name.endsWith(".wal")) ?? "";
+    const path =
+      [...process.disk.durableImage().keys()].find((name) => name.endsWith(".wal")) ?? "";
     process.disk.flipByte(path, 200, 0x10);
     const before = process.disk.durableImage();
     const node = nodeIn(process.restart(), 1, keyValueStore());
-    await expect(world.runUntilSettled(node.start())).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT" });
+    await expect(world.runUntilSettled(node.start())).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_CORRUPT",
+    });
     expect(process.disk.durableImage()).toEqual(before);
   });
 });

@@ -1,8 +1,19 @@
 import { createAuthority } from "@octopii/certificates";
-import { createRandom, createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
+import {
+  createRandom,
+  createSimulation,
+  type SimulatedProcess,
+  type World,
+} from "@octopii/testing";
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueClient, keyValueStore, type Node, type NodeEvent } from "../src/index.js";
+import {
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeEvent,
+} from "../src/index.js";
 import { identityOf, nodeIn } from "./support/cluster.js";
 
 const address = "n1:7000";
@@ -28,7 +39,9 @@ class Lab {
 
   constructor(seed = 1) {
     this.world = createSimulation({ seed });
-    this.process = this.world.process("n1", { identity: { name: "n1", cluster: "dev", nodeId: 1 } });
+    this.process = this.world.process("n1", {
+      identity: { name: "n1", cluster: "dev", nodeId: 1 },
+    });
   }
 
   get image(): Image {
@@ -37,13 +50,17 @@ class Lab {
 
   /** What stands in node.json. */
   get recorded(): Record<string, unknown> {
-    return JSON.parse(new TextDecoder().decode(this.image.get("/data/node.json"))) as Record<string, unknown>;
+    return JSON.parse(new TextDecoder().decode(this.image.get("/data/node.json"))) as Record<
+      string,
+      unknown
+    >;
   }
 
   make(authorities: string | null, onEvent: (event: NodeEvent) => void = () => undefined): Node {
     if (this.process.state === "dead") this.process = this.process.restart();
     const { clock, scheduler, random, fileSystem, transport } = this.process;
-    const credentials = authorities === null ? {} : { credentials: { certificate: "", privateKey: "", authorities } };
+    const credentials =
+      authorities === null ? {} : { credentials: { certificate: "", privateKey: "", authorities } };
     const options = {
       id: 1,
       cluster: "dev",
@@ -53,7 +70,15 @@ class Lab {
       logSegmentBytes: 4_096,
       ...credentials,
     };
-    this.node = createNode(options, { stateMachine: keyValueStore(), clock, scheduler, random, fileSystem, transport, onEvent });
+    this.node = createNode(options, {
+      stateMachine: keyValueStore(),
+      clock,
+      scheduler,
+      random,
+      fileSystem,
+      transport,
+      onEvent,
+    });
     return this.node;
   }
 
@@ -65,7 +90,8 @@ class Lab {
   async use(authorities: string | null, writes = 1): Promise<void> {
     await this.start(authorities);
     const kv = keyValueClient(this.node as Node);
-    for (let i = 0; i < writes; i++) await this.world.runUntilSettled(kv.put(`k${i}`, new Uint8Array(3_000)));
+    for (let i = 0; i < writes; i++)
+      await this.world.runUntilSettled(kv.put(`k${i}`, new Uint8Array(3_000)));
     await this.world.runUntilSettled((this.node as Node).close());
     this.process.kill();
   }
@@ -93,14 +119,20 @@ class Lab {
 
 const foreign = "OCTOPII_CORE_DIRECTORY_FOREIGN";
 const missing = "OCTOPII_CORE_LOG_MISSING";
-const logFiles = (image: Image): string[] => [...image.keys()].filter((name) => name.startsWith("/data/log/"));
+const logFiles = (image: Image): string[] =>
+  [...image.keys()].filter((name) => name.startsWith("/data/log/"));
 const fingerprint = expect.stringMatching(/^[0-9a-f]{64}$/);
 
 describe("a data directory, and the authority of its cluster", () => {
   it("is not given to a cluster of the same name under another authority", async () => {
     const lab = new Lab();
     await lab.use(a);
-    expect(lab.recorded).toMatchObject({ format: 1, cluster: "dev", nodeId: 1, authorities: [fingerprint] });
+    expect(lab.recorded).toMatchObject({
+      format: 1,
+      cluster: "dev",
+      nodeId: 1,
+      authorities: [fingerprint],
+    });
     await lab.expectRefusal(
       b,
       foreign,
@@ -162,22 +194,35 @@ describe("a data directory, and the authority of its cluster", () => {
       .make(a + b)
       .start()
       .catch((error: unknown) => error);
-    expect(await lab.world.runUntilSettled(refused)).toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT" });
+    expect(await lab.world.runUntilSettled(refused)).toMatchObject({
+      code: "OCTOPII_WALRUS_CORRUPT",
+    });
     expect(lab.image.get("/data/node.json")).toEqual(before);
   });
 
   it("with a record that makes no sense is damaged", async () => {
-    for (const nonsense of [{ authorities: "x" }, { authorities: [1] }, { log: 7 }, { log: "../etc" }]) {
+    for (const nonsense of [
+      { authorities: "x" },
+      { authorities: [1] },
+      { log: 7 },
+      { log: "../etc" },
+    ]) {
       const lab = new Lab();
       await lab.use(a);
-      lab.tamper((image) => image.set("/data/node.json", bytes(JSON.stringify({ ...lab.recorded, ...nonsense }))));
+      lab.tamper((image) =>
+        image.set("/data/node.json", bytes(JSON.stringify({ ...lab.recorded, ...nonsense }))),
+      );
       await lab.expectRefusal(a, foreign, /^\/data\/node\.json is damaged; restore it/);
     }
   });
 
   it("takes no more authorities than it can record", async () => {
     const lab = new Lab();
-    await lab.expectRefusal(a.repeat(257), "OCTOPII_CORE_CONFIGURATION_INVALID", /authorities .*257/);
+    await lab.expectRefusal(
+      a.repeat(257),
+      "OCTOPII_CORE_CONFIGURATION_INVALID",
+      /authorities .*257/,
+    );
   });
 });
 
@@ -198,7 +243,12 @@ describe("a data directory, and the log in it", () => {
       missing,
       /^The log of node 1/,
     ],
-    ["the segments of a closed log are gone", isSegment, "OCTOPII_WALRUS_CORRUPT", /\/data\/log\/.*missing.*restore/],
+    [
+      "the segments of a closed log are gone",
+      isSegment,
+      "OCTOPII_WALRUS_CORRUPT",
+      /\/data\/log\/.*missing.*restore/,
+    ],
   ] as const)("does not begin anew where %s", async (_what, isGone, code, sentence) => {
     const lab = new Lab();
     await lab.use(a);
@@ -215,7 +265,8 @@ describe("a data directory, and the log in it", () => {
     await other.use(a);
     lab.tamper((image) => {
       for (const name of logFiles(image)) image.delete(name);
-      for (const name of logFiles(other.image)) image.set(name, other.image.get(name) ?? new Uint8Array(0));
+      for (const name of logFiles(other.image))
+        image.set(name, other.image.get(name) ?? new Uint8Array(0));
     });
     await lab.expectRefusal(a, missing, /^The log of node 1 /);
   });
@@ -235,10 +286,17 @@ describe("a data directory, and the log in it", () => {
     });
     lab.process = lab.process.restart();
     const { fileSystem, random } = lab.process;
-    const report = await lab.world.runUntilSettled(repairWalrus("/data/log", {}, { fileSystem, random }));
+    const report = await lab.world.runUntilSettled(
+      repairWalrus("/data/log", {}, { fileSystem, random }),
+    );
     expect(report).toMatchObject({ changed: true, newLogId: hasLost ? expect.any(String) : null });
     lab.process.kill();
-    if (hasLost) await lab.expectRefusal(a, missing, /^The log of node 1 .* in a repair, .*; replace the node .*members replace/);
+    if (hasLost)
+      await lab.expectRefusal(
+        a,
+        missing,
+        /^The log of node 1 .* in a repair, .*; replace the node .*members replace/,
+      );
     else await lab.use(a);
   });
 
@@ -273,7 +331,9 @@ describe("a data directory, and the log in it", () => {
           (error: unknown) => (state = String(error)),
         );
         await lab.world.runFor(lab.world.random.fork(`crash ${seed} ${starts}`).uint32() % 12);
-        outcomes.add(`${state} ${lab.image.has("/data/node.json")} ${lab.image.has("/data/node.json") && "log" in lab.recorded}`);
+        outcomes.add(
+          `${state} ${lab.image.has("/data/node.json")} ${lab.image.has("/data/node.json") && "log" in lab.recorded}`,
+        );
         lab.process.crash();
       }
       await lab.use(a);
@@ -291,8 +351,13 @@ it("gives the logs of two nodes different ids, though their randomness has one s
   const ids = new Set<unknown>();
   for (const id of [1, 2]) {
     const process = world.process(`n${id}`, identityOf(id));
-    await world.runUntilSettled(nodeIn(process, id, keyValueStore(), [], {}, { random: createRandom(7) }).start());
-    ids.add(JSON.parse(Buffer.from(process.disk.durableImage().get("/data/node.json") ?? []).toString()).log);
+    await world.runUntilSettled(
+      nodeIn(process, id, keyValueStore(), [], {}, { random: createRandom(7) }).start(),
+    );
+    ids.add(
+      JSON.parse(Buffer.from(process.disk.durableImage().get("/data/node.json") ?? []).toString())
+        .log,
+    );
   }
   expect(ids.size).toBe(2);
 });

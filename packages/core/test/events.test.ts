@@ -26,16 +26,23 @@ describe("a node's events", () => {
   });
 
   it("tell of snapshots, taken and restored, also to who iterates", async () => {
-    const { world, leader, nodes } = await start(101, keyValueStore, { snapshotEntries: 10, tailEntries: 2 });
+    const { world, leader, nodes } = await start(101, keyValueStore, {
+      snapshotEntries: 10,
+      tailEntries: 2,
+    });
     const away = nodes.find((node) => !node.isLeader) as Node;
     const process = world.process(`n${away.id}`);
     process.crash();
     const aborted = new AbortController();
     const taken: number[] = [];
     const iterated = (async () => {
-      for await (const [{ index }] of on(leader().events, "snapshot:taken", { signal: aborted.signal })) taken.push(index);
+      for await (const [{ index }] of on(leader().events, "snapshot:taken", {
+        signal: aborted.signal,
+      }))
+        taken.push(index);
     })().catch((error: unknown) => error);
-    for (let i = 0; i < 30; i++) await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("v")));
+    for (let i = 0; i < 30; i++)
+      await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("v")));
     const back = nodeIn(process.restart(), away.id, keyValueStore());
     const restored = once(back.events, "snapshot:restored");
     await world.runUntilSettled(back.start());
@@ -87,7 +94,9 @@ describe("a node's events", () => {
     const { world, leader, follower } = await start(103);
     const node = follower();
     const stopped = once(node.events, "node:stopped");
-    world.process(`n${node.id}`).disk.failNext("write", { code: "EIO", times: Number.POSITIVE_INFINITY });
+    world
+      .process(`n${node.id}`)
+      .disk.failNext("write", { code: "EIO", times: Number.POSITIVE_INFINITY });
     await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
     const [{ error }] = await world.runUntilSettled(stopped);
     expect(String(error)).toContain("EIO");

@@ -14,17 +14,34 @@ it("watches a node's certificate as a task: warns twice a day, follows a replace
   const time = createManualTime({ startWallTime });
   const warnings: string[] = [];
   const nothing = (): void => undefined;
-  const logger = { trace: nothing, debug: nothing, info: nothing, error: nothing, warn: (_: unknown, text: string) => warnings.push(text) };
+  const logger = {
+    trace: nothing,
+    debug: nothing,
+    info: nothing,
+    error: nothing,
+    warn: (_: unknown, text: string) => warnings.push(text),
+  };
   const runtime = createRuntime({}, time);
   const tasks = runtime.group("node 1");
   const authority = await createAuthority({ cluster: "reef" });
   const issue = async (validityDays: number) => {
-    const issued = await issueNodeCertificate(authority, { cluster: "reef", nodeId: 1, name: "one", validityDays });
+    const issued = await issueNodeCertificate(authority, {
+      cluster: "reef",
+      nodeId: 1,
+      name: "one",
+      validityDays,
+    });
     return { ...issued, authorities: authority.certificate };
   };
-  const watch = new ExpiryWatch(await issue(1), { clock: time.clock, logger, background: { tasks } });
+  const watch = new ExpiryWatch(await issue(1), {
+    clock: time.clock,
+    logger,
+    background: { tasks },
+  });
   await settle();
-  expect(runtime.tasks()).toEqual([{ group: "node 1", name: "certificate watch", status: "running" }]);
+  expect(runtime.tasks()).toEqual([
+    { group: "node 1", name: "certificate watch", status: "running" },
+  ]);
   expect(warnings).toHaveLength(1);
   time.advance(dayMs / 2);
   await settle();

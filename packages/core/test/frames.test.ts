@@ -19,7 +19,9 @@ describe("frames", () => {
           let position = 0;
           for (let i = 0; position < bytes.length; i++) {
             const end = position + (cuts[i % Math.max(1, cuts.length)] ?? 7);
-            expect(reader.push(bytes.subarray(position, end), (frame) => read.push(frame.slice()))).toBe(true);
+            expect(
+              reader.push(bytes.subarray(position, end), (frame) => read.push(frame.slice())),
+            ).toBe(true);
             position = end;
           }
           expect(read).toEqual(frames);
@@ -30,9 +32,15 @@ describe("frames", () => {
 
   it("refuses a declared length over the limit before it allocates anything", () => {
     const reader = new FrameReader(1000);
-    expect(reader.push(new Uint8Array([255, 255, 255, 255]), () => expect.unreachable())).toBe(false);
-    expect(new FrameReader(1000).push(new Uint8Array([0xe9, 3, 0, 0]), () => expect.unreachable())).toBe(false);
-    expect(new FrameReader(1000).push(new Uint8Array([0xe8, 3, 0, 0]), () => expect.unreachable())).toBe(true);
+    expect(reader.push(new Uint8Array([255, 255, 255, 255]), () => expect.unreachable())).toBe(
+      false,
+    );
+    expect(
+      new FrameReader(1000).push(new Uint8Array([0xe9, 3, 0, 0]), () => expect.unreachable()),
+    ).toBe(false);
+    expect(
+      new FrameReader(1000).push(new Uint8Array([0xe8, 3, 0, 0]), () => expect.unreachable()),
+    ).toBe(true);
   });
 
   it("report a stream that broke while it drained to the next writer", () => {
@@ -53,7 +61,10 @@ describe("frames", () => {
   it("wait for a slow stream, in order, and are dropped whole beyond the limit", () => {
     const written: Uint8Array[] = [];
     let room = 1;
-    const stream = { write: (bytes: Uint8Array) => written.push(bytes) < room, onDrain: null } as unknown as Stream;
+    const stream = {
+      write: (bytes: Uint8Array) => written.push(bytes) < room,
+      onDrain: null,
+    } as unknown as Stream;
     const writer = new FrameWriter(stream, 4);
     expect(writer.write([new Uint8Array([1])])).toBe(true);
     expect(writer.write([new Uint8Array([2]), new Uint8Array([3])])).toBe(true);

@@ -1,8 +1,22 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNetworkFaults, keyValueClient, keyValueStore, type NetworkFaults } from "../src/index.js";
+import {
+  createNetworkFaults,
+  keyValueClient,
+  keyValueStore,
+  type NetworkFaults,
+} from "../src/index.js";
 import { judgeContact } from "../src/node/joining.js";
-import { bytes, identityOf, joining, listening, members, nodeIn, start, text } from "./support/cluster.js";
+import {
+  bytes,
+  identityOf,
+  joining,
+  listening,
+  members,
+  nodeIn,
+  start,
+  text,
+} from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -16,7 +30,9 @@ describe("a newcomer that knows one member's address", () => {
     const { node } = joining(cluster, 4, { join: address(follower().id) });
     await world.runUntilSettled(node.start());
     expect(text(await world.runUntilSettled(keyValueClient(node).get("k")))).toBe("v");
-    expect(node.membership().map(({ id, address: where, membership }) => [id, where, membership])).toEqual([
+    expect(
+      node.membership().map(({ id, address: where, membership }) => [id, where, membership]),
+    ).toEqual([
       [1, "n1:7000", "voter"],
       [2, "n2:7000", "voter"],
       [3, "n3:7000", "voter"],
@@ -39,7 +55,10 @@ describe("a newcomer that knows one member's address", () => {
     await world.runUntilSettled(node.close());
     const process = world.process("n4");
     process.kill();
-    const again = nodeIn(process.restart(), 4, keyValueStore(), [], { ...options, members: [{ id: 4, address: address(4) }] });
+    const again = nodeIn(process.restart(), 4, keyValueStore(), [], {
+      ...options,
+      members: [{ id: 4, address: address(4) }],
+    });
     await world.runUntilSettled(again.start());
     await world.runFor(3_000);
     expect(
@@ -49,22 +68,27 @@ describe("a newcomer that knows one member's address", () => {
     ).toMatchObject({ membership: "voter" });
   });
 
-  it.each([120, 160])("keeps a vote that it is given %i ms after it has begun to ask, by way of a member that is far away", async (ms) => {
-    const cluster = await start(99, undefined, { tickMs: 100 });
-    const { world, leader, follower } = cluster;
-    const contact = `n${follower().id}`;
-    for (const host of ["n1", "n2", "n3", "n4"].filter((name) => name !== contact)) {
-      world.network.configureLink(host, contact, { minDelayMs: 40 });
-      world.network.configureLink(contact, host, { minDelayMs: 40 });
-    }
-    await world.runFor(1_000);
-    const { node } = joining(cluster, 4, { join: `${contact}:7000`, tickMs: 100 });
-    const started = node.start();
-    await world.runFor(ms);
-    await world.runUntilSettled(Promise.all([started, leader().addVoter(4, address(4))]));
-    await world.runFor(3_000);
-    expect(leader().membership()).toContainEqual(expect.objectContaining({ id: 4, membership: "voter" }));
-  });
+  it.each([120, 160])(
+    "keeps a vote that it is given %i ms after it has begun to ask, by way of a member that is far away",
+    async (ms) => {
+      const cluster = await start(99, undefined, { tickMs: 100 });
+      const { world, leader, follower } = cluster;
+      const contact = `n${follower().id}`;
+      for (const host of ["n1", "n2", "n3", "n4"].filter((name) => name !== contact)) {
+        world.network.configureLink(host, contact, { minDelayMs: 40 });
+        world.network.configureLink(contact, host, { minDelayMs: 40 });
+      }
+      await world.runFor(1_000);
+      const { node } = joining(cluster, 4, { join: `${contact}:7000`, tickMs: 100 });
+      const started = node.start();
+      await world.runFor(ms);
+      await world.runUntilSettled(Promise.all([started, leader().addVoter(4, address(4))]));
+      await world.runFor(3_000);
+      expect(leader().membership()).toContainEqual(
+        expect.objectContaining({ id: 4, membership: "voter" }),
+      );
+    },
+  );
 
   it("stays out when it was removed and starts again, says so once, and is taken back by an operator", async () => {
     const cluster = await start(100);
@@ -148,31 +172,43 @@ describe("a newcomer that knows one member's address", () => {
     expect(leader().membership()).toHaveLength(4);
   });
 
-  it.each(["log", "snapshot"])("leaves founders free to move together: their %s does not send them to where they were", async (source) => {
-    const { world, leader, nodes } = await start(98);
-    await world.runUntilSettled(leader().addLearner(4, address(4)));
-    await world.runUntilSettled(leader().remove(4));
-    await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
-    await world.runFor(1_000);
-    if (source === "snapshot") for (const node of nodes) await world.runUntilSettled(node.snapshot());
-    for (const node of nodes) await world.runUntilSettled(node.close());
-    const moved = members.map(({ id }) => ({ id, address: `n${id}:8000` }));
-    const back = moved.map(({ id }) => nodeIn(world.process(`n${id}`).restart(), id, keyValueStore(), [], { members: moved }));
-    await world.runUntilSettled(Promise.all(back.map((node) => node.start())));
-    await world.runUntil(() => back.every((node) => node.leader !== null));
-    expect(back[0]?.membership().map((member) => member.address)).toEqual(moved.map((member) => member.address));
-  });
+  it.each(["log", "snapshot"])(
+    "leaves founders free to move together: their %s does not send them to where they were",
+    async (source) => {
+      const { world, leader, nodes } = await start(98);
+      await world.runUntilSettled(leader().addLearner(4, address(4)));
+      await world.runUntilSettled(leader().remove(4));
+      await world.runUntilSettled(keyValueClient(leader()).put("k", bytes("v")));
+      await world.runFor(1_000);
+      if (source === "snapshot")
+        for (const node of nodes) await world.runUntilSettled(node.snapshot());
+      for (const node of nodes) await world.runUntilSettled(node.close());
+      const moved = members.map(({ id }) => ({ id, address: `n${id}:8000` }));
+      const back = moved.map(({ id }) =>
+        nodeIn(world.process(`n${id}`).restart(), id, keyValueStore(), [], { members: moved }),
+      );
+      await world.runUntilSettled(Promise.all(back.map((node) => node.start())));
+      await world.runUntil(() => back.every((node) => node.leader !== null));
+      expect(back[0]?.membership().map((member) => member.address)).toEqual(
+        moved.map((member) => member.address),
+      );
+    },
+  );
 });
 
 it("a newcomer asks on, and says why, while its contact, cut off, still counts it among the members", async () => {
   const faults = new Map(members.map(({ id }) => [id, createNetworkFaults()]));
-  const cluster = await start(97, keyValueStore, {}, (id) => ({ faults: faults.get(id) as NetworkFaults }));
+  const cluster = await start(97, keyValueStore, {}, (id) => ({
+    faults: faults.get(id) as NetworkFaults,
+  }));
   const { world, leader } = cluster;
   for (const id of [4, 5]) {
     await world.runUntilSettled(joining(cluster, id).node.start());
     await world.runUntilSettled(leader().addVoter(id, address(id)));
   }
-  const [contact, again] = cluster.nodes.filter((node) => node !== leader()).map(({ id }) => id) as [number, number];
+  const [contact, again] = cluster.nodes
+    .filter((node) => node !== leader())
+    .map(({ id }) => id) as [number, number];
   faults.get(contact)?.partition();
   const process = world.process(`n${again}`);
   process.crash();
@@ -184,20 +220,32 @@ it("a newcomer asks on, and says why, while its contact, cut off, still counts i
   await world.runUntilSettled(node.start());
   await world.runFor(40_000);
   expect(node.status().lastIndex).toBe(0);
-  expect(warnings).toEqual([expect.stringContaining(`${address(contact)} answers, but follows no leader`)]);
+  expect(warnings).toEqual([
+    expect.stringContaining(`${address(contact)} answers, but follows no leader`),
+  ]);
   faults.get(contact)?.clear();
-  await world.runUntil(() => node.membership().some(({ id }) => id === again), { withinMs: 30_000 });
+  await world.runUntil(() => node.membership().some(({ id }) => id === again), {
+    withinMs: 30_000,
+  });
 });
 
 it("a newcomer that nobody can reach says so, and is a member once the others know where it is", async () => {
   const cluster = await start(98);
   const { world, leader } = cluster;
   const { warnings, logger } = listening();
-  const options = { join: address(1), listenAddress: "n4:7000", members: [{ id: 4, address: "nowhere:7000" }] };
-  const node = nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger });
+  const options = {
+    join: address(1),
+    listenAddress: "n4:7000",
+    members: [{ id: 4, address: "nowhere:7000" }],
+  };
+  const node = nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, {
+    logger,
+  });
   await world.runUntilSettled(node.start());
   await world.runFor(10_000);
-  expect(warnings).toEqual([expect.stringContaining("see that the others can reach it at nowhere:7000")]);
+  expect(warnings).toEqual([
+    expect.stringContaining("see that the others can reach it at nowhere:7000"),
+  ]);
   await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
   await world.runUntil(() => node.status().lastIndex > 0, { withinMs: 30_000 });
 });
@@ -207,13 +255,23 @@ it("a newcomer whose contact has halted is told so, once, and joins all the same
     throw new Error("a bug");
   };
   const { world, nodes, leader } = await start(103, () => ({ apply, query: apply }));
-  await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({ code: "OCTOPII_CORE_HALTED" });
+  await expect(world.runUntilSettled(leader().propose(bytes("poison")))).rejects.toMatchObject({
+    code: "OCTOPII_CORE_HALTED",
+  });
   await world.runUntil(() => nodes.every((member) => member.status().halted !== null));
   const { warnings, logger } = listening();
-  const options = { join: address(1), listenAddress: address(4), members: [{ id: 4, address: "nowhere:7000" }] };
-  await world.runUntilSettled(nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger }).start());
+  const options = {
+    join: address(1),
+    listenAddress: address(4),
+    members: [{ id: 4, address: "nowhere:7000" }],
+  };
+  await world.runUntilSettled(
+    nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger }).start(),
+  );
   await world.runFor(5_000);
-  expect(warnings).toEqual([expect.stringContaining(`${address(1)} has halted at entry ${leader().status().halted?.index}`)]);
+  expect(warnings).toEqual([
+    expect.stringContaining(`${address(1)} has halted at entry ${leader().status().halted?.index}`),
+  ]);
   expect(leader().membership()).toHaveLength(4);
 });
 
@@ -223,8 +281,13 @@ it("a newcomer whose snapshot takes long is not told that nothing has come", asy
   await world.runUntilSettled(leader().snapshot());
   world.process(`n${leader().id}`).disk.configure({ readLatency: { minMs: 2_000, meanMs: 2_000 } });
   const { warnings, logger } = listening();
-  const options = { join: address((leader().id % 3) + 1), members: [{ id: 4, address: address(4) }] };
-  const node = nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, { logger });
+  const options = {
+    join: address((leader().id % 3) + 1),
+    members: [{ id: 4, address: address(4) }],
+  };
+  const node = nodeIn(world.process("n4", identityOf(4)), 4, keyValueStore(), [], options, {
+    logger,
+  });
   await world.runUntilSettled(node.start());
   await world.runFor(5_000);
   expect(node.status().lastIndex).toBe(0);

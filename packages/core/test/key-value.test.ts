@@ -1,19 +1,31 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { keyValueClient, keyValueStore, Rejection } from "../src/index.js";
-import { decodeKeyValueRequest, encodeKeyValueRequest, type KeyValueRequest } from "../src/state-machine/key-value-codec.js";
+import {
+  decodeKeyValueRequest,
+  encodeKeyValueRequest,
+  type KeyValueRequest,
+} from "../src/state-machine/key-value-codec.js";
 
 const key = fc.string({ unit: "grapheme", maxLength: 20 });
 const request: fc.Arbitrary<KeyValueRequest> = fc.oneof(
-  fc.record({ operation: fc.constant("put" as const), key, value: fc.uint8Array({ maxLength: 100 }) }),
-  fc.record({ operation: fc.constantFrom("delete" as const, "get" as const, "keys" as const), key }),
+  fc.record({
+    operation: fc.constant("put" as const),
+    key,
+    value: fc.uint8Array({ maxLength: 100 }),
+  }),
+  fc.record({
+    operation: fc.constantFrom("delete" as const, "get" as const, "keys" as const),
+    key,
+  }),
 );
 const context = { index: 1, term: 1 };
 
 /** A store with nothing in between. */
 const local = () => {
   const store = keyValueStore();
-  const run = (work: () => Uint8Array): Promise<Uint8Array> => new Promise((resolve) => resolve(work()));
+  const run = (work: () => Uint8Array): Promise<Uint8Array> =>
+    new Promise((resolve) => resolve(work()));
   const kv = keyValueClient({
     propose: (command) => run(() => store.apply(command, context)),
     query: (bytes) => run(() => store.query(bytes)),
@@ -88,14 +100,22 @@ describe("key-value store", () => {
   it("refuses what it cannot read, without a change", () => {
     const { store } = local();
     expect(() => store.apply(new Uint8Array([1]), context)).toThrow(Rejection);
-    expect(() => store.apply(encodeKeyValueRequest({ operation: "get", key: "k" }), context)).toThrow(/send it as a query/);
-    expect(() => store.query(encodeKeyValueRequest({ operation: "delete", key: "k" }))).toThrow(/propose it/);
+    expect(() =>
+      store.apply(encodeKeyValueRequest({ operation: "get", key: "k" }), context),
+    ).toThrow(/send it as a query/);
+    expect(() => store.query(encodeKeyValueRequest({ operation: "delete", key: "k" }))).toThrow(
+      /propose it/,
+    );
     expect(store.size).toBe(0);
   });
 
   it("keeps values of its own: a later change of the command's bytes changes nothing", async () => {
     const { store, kv } = local();
-    const command = encodeKeyValueRequest({ operation: "put", key: "k", value: new Uint8Array([1]) });
+    const command = encodeKeyValueRequest({
+      operation: "put",
+      key: "k",
+      value: new Uint8Array([1]),
+    });
     store.apply(command, context);
     command.fill(9);
     expect(await kv.get("k")).toEqual(new Uint8Array([1]));

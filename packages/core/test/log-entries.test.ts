@@ -5,7 +5,8 @@ import { bytes, members, start, text } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
-const commandsOf = (entries: readonly LogEntry[]) => entries.filter(({ kind }) => kind === "command").map(({ command }) => text(command));
+const commandsOf = (entries: readonly LogEntry[]) =>
+  entries.filter(({ kind }) => kind === "command").map(({ command }) => text(command));
 
 function refusePoison(command: Uint8Array): Uint8Array {
   if (text(command) === "poison") throw new TypeError("This machine has a bug.");
@@ -25,14 +26,17 @@ const sink = () => ({
 describe("the entries of a node's log", () => {
   it("are what was proposed, in order, on every member, beside what the cluster wrote itself", async () => {
     const { world, nodes, leader } = await start(91, sink);
-    for (const command of ["a", "b", "c"]) await world.runUntilSettled(leader().propose(bytes(command)));
+    for (const command of ["a", "b", "c"])
+      await world.runUntilSettled(leader().propose(bytes(command)));
     const session = await world.runUntilSettled(leader().openSession());
     await world.runUntilSettled(session.propose(bytes("d")));
     const { lastIndex } = leader().status();
     await world.runUntil(() => nodes.every((node) => node.status().commitIndex === lastIndex));
     for (const node of nodes) {
       const entries = await world.runUntilSettled(node.logEntries(1));
-      expect(entries.map(({ index }) => index)).toEqual(Array.from({ length: lastIndex }, (_, at) => at + 1));
+      expect(entries.map(({ index }) => index)).toEqual(
+        Array.from({ length: lastIndex }, (_, at) => at + 1),
+      );
       expect(entries[0]).toMatchObject({ kind: "membership", command: null });
       expect(entries.map(({ kind }) => kind)).toContain("session");
       expect(commandsOf(entries)).toEqual(["a", "b", "c", "d"]);
@@ -42,11 +46,18 @@ describe("the entries of a node's log", () => {
   it("tell a command that a session has sent again, and an entry that nobody applies", async () => {
     const links = new Map(members.map(({ id }) => [id, createNetworkFaults()]));
     const partsOf = (id: number) => ({ faults: links.get(id) as NetworkFaults });
-    const { world, leader } = await start(96, () => ({ ...sink(), apply: refusePoison }), {}, partsOf);
+    const { world, leader } = await start(
+      96,
+      () => ({ ...sink(), apply: refusePoison }),
+      {},
+      partsOf,
+    );
     const session = await world.runUntilSettled(leader().openSession());
     // The command is on its way for longer than the session waits.
     for (const link of links.values()) link.delay(15);
-    const doubt = await world.runUntilSettled(session.propose(bytes("pay"), { timeoutMs: 10 }).catch((error: unknown) => error));
+    const doubt = await world.runUntilSettled(
+      session.propose(bytes("pay"), { timeoutMs: 10 }).catch((error: unknown) => error),
+    );
     for (const link of links.values()) link.clear();
     await world.runUntilSettled(session.propose(bytes("pay"), { again: doubt, timeoutMs: 10_000 }));
     await world.runUntilSettled(
@@ -58,22 +69,33 @@ describe("the entries of a node's log", () => {
     await world.runUntilSettled(leader().skipEntry(poison));
     const entries = await world.runUntilSettled(leader().logEntries(1));
     const payments = entries.filter(({ command }) => text(command) === "pay");
-    expect(payments.map((payment) => payment.session)).toEqual([0, 1].map(() => ({ id: session.id, sequence: 1 })));
-    expect(entries.find(({ command }) => text(command) === "poison")).toMatchObject({ index: poison, session: null });
-    expect(entries.filter(({ kind }) => kind === "skip")).toMatchObject([{ skips: poison, command: null }]);
+    expect(payments.map((payment) => payment.session)).toEqual(
+      [0, 1].map(() => ({ id: session.id, sequence: 1 })),
+    );
+    expect(entries.find(({ command }) => text(command) === "poison")).toMatchObject({
+      index: poison,
+      session: null,
+    });
+    expect(entries.filter(({ kind }) => kind === "skip")).toMatchObject([
+      { skips: poison, command: null },
+    ]);
   });
 
   it("come by as many as are asked for, and none that is not committed", async () => {
     const { world, leader } = await start(92, sink);
-    for (let count = 0; count < 20; count++) await world.runUntilSettled(leader().propose(new Uint8Array(1_000)));
+    for (let count = 0; count < 20; count++)
+      await world.runUntilSettled(leader().propose(new Uint8Array(1_000)));
     const { commitIndex } = leader().status();
-    const read = (from: number, options = {}) => world.runUntilSettled(leader().logEntries(from, options));
+    const read = (from: number, options = {}) =>
+      world.runUntilSettled(leader().logEntries(from, options));
     expect((await read(5, { to: 8 })).map(({ index }) => index)).toEqual([5, 6, 7, 8]);
     const some = await read(5, { maxBytes: 3_000 });
     expect(some.length).toBeGreaterThan(0);
     expect(some.length).toBeLessThan(6);
     expect(await read(commitIndex + 1)).toEqual([]);
-    await expect(leader().logEntries(0)).rejects.toThrow("from must be a whole number from 1 on, not 0.");
+    await expect(leader().logEntries(0)).rejects.toThrow(
+      "from must be a whole number from 1 on, not 0.",
+    );
   });
 
   it("begin after the snapshot where the log was compacted", async () => {

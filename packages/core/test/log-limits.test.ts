@@ -11,14 +11,20 @@ describe("the limits of a node's log", () => {
   });
 
   it("take the longest entry, and all that Raft may have under way", () => {
-    const { maxRecordBytes, maxQueuedBytes } = logLimits(200 * mebibyte, { maxUncommittedBytes: 500 * mebibyte });
+    const { maxRecordBytes, maxQueuedBytes } = logLimits(200 * mebibyte, {
+      maxUncommittedBytes: 500 * mebibyte,
+    });
     expect(maxRecordBytes).toBeGreaterThan(200 * mebibyte);
     expect(maxQueuedBytes).toBeGreaterThanOrEqual(700 * mebibyte);
-    expect(logLimits(mebibyte, { maxInflightBytes: 256 * mebibyte }).maxQueuedBytes).toBeGreaterThan(257 * mebibyte);
+    expect(
+      logLimits(mebibyte, { maxInflightBytes: 256 * mebibyte }).maxQueuedBytes,
+    ).toBeGreaterThan(257 * mebibyte);
   });
 
   it("are never more than the log can be set to", () => {
-    const limits = logLimits(Number.MAX_SAFE_INTEGER, { maxUncommittedBytes: Number.MAX_SAFE_INTEGER });
+    const limits = logLimits(Number.MAX_SAFE_INTEGER, {
+      maxUncommittedBytes: Number.MAX_SAFE_INTEGER,
+    });
     expect(() => resolveWalrusOptions({ directory: "/log", ...limits })).not.toThrow();
   });
 });

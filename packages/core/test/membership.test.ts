@@ -10,10 +10,12 @@ type Cluster = Awaited<ReturnType<typeof start>>;
 const snapshots = { snapshotEntries: 5, tailEntries: 2 };
 
 async function fill({ world, leader }: Cluster, from: number, to: number): Promise<void> {
-  for (let i = from; i < to; i++) await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
+  for (let i = from; i < to; i++)
+    await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
 }
 
-const parts = (node: Node): string[] => node.status().members.map(({ id, membership }) => `${id} ${membership}`);
+const parts = (node: Node): string[] =>
+  node.status().members.map(({ id, membership }) => `${id} ${membership}`);
 
 describe("membership", () => {
   it("takes a newcomer from a snapshot to a voter, whom everybody can reach, and lets a founder go", async () => {
@@ -66,7 +68,10 @@ describe("membership", () => {
     for (const pauseMs of [0, 1_000]) {
       await world.runFor(pauseMs);
       const late = keyValueClient(removed).put("late", bytes("1"), { timeoutMs: 3_000 });
-      await expect(world.runUntilSettled(late)).rejects.toMatchObject({ code: "OCTOPII_CORE_NOT_MEMBER", outcome: "failed" });
+      await expect(world.runUntilSettled(late)).rejects.toMatchObject({
+        code: "OCTOPII_CORE_NOT_MEMBER",
+        outcome: "failed",
+      });
     }
     expect(await world.runUntilSettled(keyValueClient(leader()).get("late"))).toBeNull();
   });
@@ -79,7 +84,10 @@ describe("membership", () => {
     await world.runFor(5_000);
     // Two voters would be left, of whom one is dead.
     const change = leader().remove(stays);
-    await expect(world.runUntilSettled(change)).rejects.toMatchObject({ code: "OCTOPII_CORE_CHANGE_REFUSED", outcome: "failed" });
+    await expect(world.runUntilSettled(change)).rejects.toMatchObject({
+      code: "OCTOPII_CORE_CHANGE_REFUSED",
+      outcome: "failed",
+    });
   });
 });
 
@@ -107,7 +115,11 @@ describe("snapshots", () => {
   });
 
   it("are taken on demand", async () => {
-    const cluster = await start(44, keyValueStore, { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 0 });
+    const cluster = await start(44, keyValueStore, {
+      snapshotEntries: 0,
+      snapshotBytes: 0,
+      tailEntries: 0,
+    });
     const { world, leader } = cluster;
     await fill(cluster, 0, 10);
     expect(leader().status().snapshotIndex).toBe(0);

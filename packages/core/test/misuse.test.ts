@@ -12,16 +12,26 @@ beforeAll(() => prepareWalrus());
 
 /** As JavaScript hands it over, which no type checker has seen. */
 const untyped = (value: unknown): Uint8Array => value as Uint8Array;
-const outcomeOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
+const outcomeOf = (call: Promise<unknown>): Promise<unknown> =>
+  call.catch((error: unknown) => error);
 /** Handles what they reject with before any of them is waited for. */
-const outcomesOf = (...calls: Promise<unknown>[]): Promise<unknown[]> => Promise.all(calls.map(outcomeOf));
+const outcomesOf = (...calls: Promise<unknown>[]): Promise<unknown[]> =>
+  Promise.all(calls.map(outcomeOf));
 
 describe("what the types forbid", () => {
   it("commands, queries, keys and values that are no bytes are refused before anything is stored", async () => {
     const { world, leader } = await start(1);
     const node = leader();
     const before = node.status().lastIndex;
-    for (const value of ["hello", [1, 2], new Uint16Array([258]), new ArrayBuffer(3), 7, null, undefined]) {
+    for (const value of [
+      "hello",
+      [1, 2],
+      new Uint16Array([258]),
+      new ArrayBuffer(3),
+      7,
+      null,
+      undefined,
+    ]) {
       const outcomes = outcomesOf(
         node.propose(untyped(value)),
         node.query(untyped(value)),
@@ -41,16 +51,29 @@ describe("what the types forbid", () => {
     ["nothing", () => undefined],
     ["a promise", async () => bytes("later")],
     ["text", () => "text"],
-  ])("a state machine that answers a command with %s halts at the first one, and says why", async (_what, apply) => {
-    const { world, leader } = await start(3, () => ({ apply: () => untyped(apply()), query: () => bytes("") }));
-    expect(await world.runUntilSettled(outcomeOf(leader().propose(bytes("x"))))).toMatchObject({ code: "OCTOPII_CORE_HALTED" });
-    expect(leader().status().halted?.reason).toMatch(/^What apply returns is a Uint8Array, not /);
-  });
+  ])(
+    "a state machine that answers a command with %s halts at the first one, and says why",
+    async (_what, apply) => {
+      const { world, leader } = await start(3, () => ({
+        apply: () => untyped(apply()),
+        query: () => bytes(""),
+      }));
+      expect(await world.runUntilSettled(outcomeOf(leader().propose(bytes("x"))))).toMatchObject({
+        code: "OCTOPII_CORE_HALTED",
+      });
+      expect(leader().status().halted?.reason).toMatch(/^What apply returns is a Uint8Array, not /);
+    },
+  );
 
   it("a deadline that never comes is refused, whatever is called", async () => {
     const { world, leader } = await start(2);
     const node: Node = leader();
-    for (const timeoutMs of [Number.NaN, Number.POSITIVE_INFINITY, -1, "500" as unknown as number]) {
+    for (const timeoutMs of [
+      Number.NaN,
+      Number.POSITIVE_INFINITY,
+      -1,
+      "500" as unknown as number,
+    ]) {
       const options = { timeoutMs };
       const outcomes = outcomesOf(
         node.propose(bytes("x"), options),
@@ -59,7 +82,8 @@ describe("what the types forbid", () => {
         node.addLearner(9, "n9:1", options),
         node.snapshot(options),
       );
-      for (const outcome of await world.runUntilSettled(outcomes)) expect(outcome).toBeInstanceOf(RangeError);
+      for (const outcome of await world.runUntilSettled(outcomes))
+        expect(outcome).toBeInstanceOf(RangeError);
     }
   });
 });
@@ -76,6 +100,8 @@ describe("a data directory that the system refuses", () => {
     const error = await outcomeOf(node.start());
     await rm(parent, { recursive: true });
     expect(error).toMatchObject({ code: "OCTOPII_CORE_DIRECTORY_UNUSABLE", outcome: "failed" });
-    expect(String(error)).toMatch(new RegExp(`The data directory ${directory} cannot be used: .*; give a directory`));
+    expect(String(error)).toMatch(
+      new RegExp(`The data directory ${directory} cannot be used: .*; give a directory`),
+    );
   });
 });

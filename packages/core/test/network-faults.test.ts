@@ -1,14 +1,24 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNetworkFaults, keyValueClient, keyValueStore, type NetworkFaults, type Node } from "../src/index.js";
+import {
+  createNetworkFaults,
+  keyValueClient,
+  keyValueStore,
+  type NetworkFaults,
+  type Node,
+} from "../src/index.js";
 import { bytes, members, start, text } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
 /** A cluster of three, each node with faults of its own. */
 async function faulty(seed: number) {
-  const faults = new Map<number, NetworkFaults>(members.map(({ id }) => [id, createNetworkFaults()]));
-  const cluster = await start(seed, keyValueStore, {}, (id) => ({ faults: faults.get(id) as NetworkFaults }));
+  const faults = new Map<number, NetworkFaults>(
+    members.map(({ id }) => [id, createNetworkFaults()]),
+  );
+  const cluster = await start(seed, keyValueStore, {}, (id) => ({
+    faults: faults.get(id) as NetworkFaults,
+  }));
   return { ...cluster, faultsOf: (node: Node) => faults.get(node.id) as NetworkFaults };
 }
 
@@ -19,11 +29,15 @@ describe("faults that a test gives to a node", () => {
     const { world, nodes, leader, faultsOf } = await faulty(90);
     const lost = leader();
     faultsOf(lost).partition();
-    await world.runUntil(() => nodes.some((node) => node !== lost && node.isLeader) && !lost.isLeader);
+    await world.runUntil(
+      () => nodes.some((node) => node !== lost && node.isLeader) && !lost.isLeader,
+    );
     const other = nodes.find((node) => node !== lost) as Node;
     await world.runUntilSettled(keyValueClient(other).put("k", bytes("v")));
     const called = lost.updateAddress(other.id, "n9:7000", { timeoutMs: 300 });
-    expect(await world.runUntilSettled(failure(called))).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE" });
+    expect(await world.runUntilSettled(failure(called))).toMatchObject({
+      code: "OCTOPII_CORE_UNAVAILABLE",
+    });
     faultsOf(lost).clear();
     expect(text(await world.runUntilSettled(keyValueClient(lost).get("k")))).toBe("v");
   });
@@ -60,14 +74,18 @@ describe("faults that a test gives to a node", () => {
     const keys = Array.from({ length: 30 }, (_, i) => `k${String(i).padStart(2, "0")}`);
     const acknowledged: string[] = [];
     for (const key of keys) {
-      await world.runUntilSettled(failure(store.put(key, bytes(key), { timeoutMs: 500 }).then(() => acknowledged.push(key))));
+      await world.runUntilSettled(
+        failure(store.put(key, bytes(key), { timeoutMs: 500 }).then(() => acknowledged.push(key))),
+      );
     }
     expect(acknowledged.length).toBeGreaterThan(10);
     for (const node of nodes) faultsOf(node).drop(1);
     await world.runUntil(() => nodes.every((node) => !node.isLeader), { withinMs: 2_000 });
     for (const node of nodes) faultsOf(node).clear();
     for (const node of nodes)
-      expect(await world.runUntilSettled(keyValueClient(node).keys())).toEqual(expect.arrayContaining(acknowledged));
+      expect(await world.runUntilSettled(keyValueClient(node).keys())).toEqual(
+        expect.arrayContaining(acknowledged),
+      );
   });
 
   it("are refused where they make no sense", () => {

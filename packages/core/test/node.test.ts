@@ -39,19 +39,28 @@ describe("a query", () => {
 
   it("that may be stale is answered by a node that is cut off, any other is not", async () => {
     const faults = members.map(() => createNetworkFaults());
-    const { world, follower } = await start(112, keyValueStore, {}, (id) => ({ faults: faults[id - 1] as (typeof faults)[0] }));
+    const { world, follower } = await start(112, keyValueStore, {}, (id) => ({
+      faults: faults[id - 1] as (typeof faults)[0],
+    }));
     const node = follower();
     await world.runUntilSettled(keyValueClient(node).put("k", bytes("v")));
     faults[node.id - 1]?.partition();
     await world.runFor(2_000);
-    expect(text(await world.runUntilSettled(keyValueClient(node).get("k", { consistency: "stale" })))).toBe("v");
-    const refused = await world.runUntilSettled(failure(keyValueClient(node).get("k", { timeoutMs: 200 })));
+    expect(
+      text(await world.runUntilSettled(keyValueClient(node).get("k", { consistency: "stale" }))),
+    ).toBe("v");
+    const refused = await world.runUntilSettled(
+      failure(keyValueClient(node).get("k", { timeoutMs: 200 })),
+    );
     expect(refused).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE" });
   });
 });
 
 it("a member that is told to campaign leads soon, though another does", async () => {
-  const { world, leader, follower } = await start(113, keyValueStore, { checkQuorum: false, preVote: false });
+  const { world, leader, follower } = await start(113, keyValueStore, {
+    checkQuorum: false,
+    preVote: false,
+  });
   const [old, next] = [leader(), follower()];
   old.campaign();
   await world.runFor(50);
@@ -64,11 +73,16 @@ it("a client without a quorum hears that its write may have happened, or did not
   const { world, leader, nodes } = await start(114);
   const node = leader();
   const { transport, clock, scheduler, random } = world.process("client");
-  const client = createClient({ addresses: [`n${node.id}:7000`] }, { transport, clock, scheduler, random });
+  const client = createClient(
+    { addresses: [`n${node.id}:7000`] },
+    { transport, clock, scheduler, random },
+  );
   const kv = keyValueClient(client);
   await world.runUntilSettled(kv.put("k", bytes("1")));
   for (const other of nodes as Node[]) if (other !== node) world.process(`n${other.id}`).crash();
-  const doubtful = await world.runUntilSettled(failure(kv.put("k", bytes("2"), { timeoutMs: 100 })));
+  const doubtful = await world.runUntilSettled(
+    failure(kv.put("k", bytes("2"), { timeoutMs: 100 })),
+  );
   expect(doubtful).toMatchObject({ code: "OCTOPII_CORE_TIMEOUT", outcome: "unknown" });
   await world.runUntil(() => node.leader === null);
   const refused = await world.runUntilSettled(failure(kv.put("k", bytes("3"), { timeoutMs: 100 })));
@@ -80,7 +94,10 @@ describe("close", () => {
     const { world, leader, nodes } = await start(115);
     const node = leader();
     const { transport, clock, scheduler, random } = world.process("client");
-    const client = createClient({ addresses: [`n${node.id}:7000`] }, { transport, clock, scheduler, random });
+    const client = createClient(
+      { addresses: [`n${node.id}:7000`] },
+      { transport, clock, scheduler, random },
+    );
     for (const other of nodes as Node[]) if (other !== node) world.process(`n${other.id}`).crash();
     await world.runUntil(() => node.leader === null);
     const own = [
@@ -88,7 +105,9 @@ describe("close", () => {
       node.query(bytes("x")),
       node.addLearner(9, "n9:7000"),
       node.openSession(),
-      node.shippingLane.sendBytes(nodes.find((other) => other !== node)?.id ?? 0, bytes("x"), { name: "x" }),
+      node.shippingLane.sendBytes(nodes.find((other) => other !== node)?.id ?? 0, bytes("x"), {
+        name: "x",
+      }),
     ];
     const ofClient = [client.propose(bytes("x")), client.query(bytes("x")), client.openSession()];
     const outcomes = [...own, ...ofClient].map((call) => failure(call));
@@ -97,21 +116,29 @@ describe("close", () => {
     const ends = await world.runUntilSettled(Promise.all(outcomes));
     // What a client had on its way ends with the connection.
     for (const end of ends)
-      expect(end).toMatchObject({ code: expect.stringMatching(/^OCTOPII_(CORE_NOT_RUNNING|CORE_UNAVAILABLE|LANE_CLOSED)$/) });
+      expect(end).toMatchObject({
+        code: expect.stringMatching(/^OCTOPII_(CORE_NOT_RUNNING|CORE_UNAVAILABLE|LANE_CLOSED)$/),
+      });
   });
 });
 
 it("is refused what cannot work, at once: a state machine without methods, and a call of itself", async () => {
   const options = { id: 1, cluster: "test", directory: "/data", members };
   for (const parts of [{}, undefined, { stateMachine: { query: () => bytes("") } }]) {
-    expect(() => createNode(options, parts as unknown as NodeParts)).toThrow(/needs a stateMachine with the methods apply and query/);
+    expect(() => createNode(options, parts as unknown as NodeParts)).toThrow(
+      /needs a stateMachine with the methods apply and query/,
+    );
   }
   const services = { greet: () => "hello" } as unknown as NonNullable<NodeParts["services"]>;
-  expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(/services must be a router, as createRouter/);
+  expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
+    /services must be a router, as createRouter/,
+  );
   const { world, leader } = await start(117);
   const began = world.now();
   const call = leader().shippingLane.sendBytes(leader().id, bytes("x"), { name: "x" });
-  expect(await world.runUntilSettled(failure(call))).toMatchObject({ message: expect.stringContaining("is this node") });
+  expect(await world.runUntilSettled(failure(call))).toMatchObject({
+    message: expect.stringContaining("is this node"),
+  });
   expect(world.now() - began).toBeLessThan(50);
 });
 
@@ -119,7 +146,10 @@ it("two newcomers are not both added at one address, however close they come", a
   const { world, leader } = await start(118);
   const calls = [7, 8].map((id) => failure(leader().addLearner(id, "n7:7000")));
   const ends = await world.runUntilSettled(Promise.all(calls));
-  expect(ends).toEqual([undefined, expect.objectContaining({ code: "OCTOPII_CORE_CHANGE_REFUSED" })]);
+  expect(ends).toEqual([
+    undefined,
+    expect.objectContaining({ code: "OCTOPII_CORE_CHANGE_REFUSED" }),
+  ]);
   await world.runUntilSettled(leader().remove(7));
   await world.runUntilSettled(leader().addLearner(8, "n7:7000"));
 });
@@ -139,9 +169,14 @@ describe("a client", () => {
       ["stranger", "OCTOPII_CORE_IDENTITY_REFUSED"],
     ] as const) {
       const { transport, clock, scheduler, random } = world.process(name);
-      const client = createClient({ addresses: members.map(({ address }) => address) }, { transport, clock, scheduler, random });
+      const client = createClient(
+        { addresses: members.map(({ address }) => address) },
+        { transport, clock, scheduler, random },
+      );
       const began = world.now();
-      expect(await world.runUntilSettled(failure(client.query(bytes("q"))))).toMatchObject({ code });
+      expect(await world.runUntilSettled(failure(client.query(bytes("q"))))).toMatchObject({
+        code,
+      });
       expect(world.now() - began).toBeLessThan(500);
     }
   });

@@ -1,14 +1,23 @@
 import { createSimulation } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, type KeyValueStore, keyValueClient, keyValueStore, type Node, Rejection, type StateMachine } from "../src/index.js";
+import {
+  createNode,
+  type KeyValueStore,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  Rejection,
+  type StateMachine,
+} from "../src/index.js";
 import { bytes, identityOf, members, nodeIn, start, text } from "./support/cluster.js";
 
 /** Whole clusters in the very situations in which Octopii in Rust loses data, stops, or answers wrongly. docs/PARITY.md names each. */
 
 beforeAll(() => prepareWalrus());
 
-const caught = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
+const caught = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.catch((error: unknown) => error);
 
 /** A ledger of fifteen lines that is nobody's key-value store; it refuses what it cannot read, and breaks on nothing. */
 function ledger(): StateMachine & { readonly lines: string[] } {
@@ -42,7 +51,8 @@ describe("a state machine of one's own", () => {
       return one;
     };
     const { world, nodes } = await start(101, make);
-    for (let i = 0; i < 30; i++) await world.runUntilSettled((nodes[i % 3] as Node).propose(bytes(`line ${i}`)));
+    for (let i = 0; i < 30; i++)
+      await world.runUntilSettled((nodes[i % 3] as Node).propose(bytes(`line ${i}`)));
     const expected = Array.from({ length: 30 }, (_, i) => `line ${i}`);
     for (const node of nodes) {
       const answer = await world.runUntilSettled(node.query(bytes("")));
@@ -63,14 +73,18 @@ describe("a state machine of one's own", () => {
       };
     });
     await world.runUntilSettled(leader().propose(Buffer.from("-ab-").subarray(1, 3)));
-    const answers = await world.runUntilSettled(Promise.all(nodes.map((node) => node.query(Buffer.from("c")))));
+    const answers = await world.runUntilSettled(
+      Promise.all(nodes.map((node) => node.query(Buffer.from("c")))),
+    );
     expect(answers.map(text)).toEqual(Array(3).fill("97,98 99"));
   });
 
   it("that rejects a command is stopped by it at no restart: the result stands, and all go on", async () => {
     const { world, nodes, leader } = await start(102, ledger);
     await world.runUntilSettled(leader().propose(bytes("before")));
-    expect(await world.runUntilSettled(caught(leader().propose(bytes("# poison"))))).toMatchObject({ code: "OCTOPII_CORE_REJECTED" });
+    expect(await world.runUntilSettled(caught(leader().propose(bytes("# poison"))))).toMatchObject({
+      code: "OCTOPII_CORE_REJECTED",
+    });
     await world.runUntilSettled(Promise.all(nodes.map((node) => node.close())));
     const again = members.map(({ id }) => {
       const process = world.process(`n${id}`);
@@ -108,22 +122,34 @@ it("a query changes nothing, whatever bytes it is given: a command among them is
   for (const node of nodes) {
     for (const consistency of ["linearizable", "stale"] as const) {
       expect(command).not.toBeNull();
-      await expect(world.runUntilSettled(node.query((command ?? bytes("")).slice(), { consistency }))).rejects.toThrow(Rejection);
+      await expect(
+        world.runUntilSettled(node.query((command ?? bytes("")).slice(), { consistency })),
+      ).rejects.toThrow(Rejection);
     }
     expect(text(await world.runUntilSettled(keyValueClient(node).get("k")))).toBe("original");
   }
-  expect(stores.map((store) => store.entries().map(([key, value]) => [key, text(value)]))).toEqual(Array(3).fill([["k", "original"]]));
+  expect(stores.map((store) => store.entries().map(([key, value]) => [key, text(value)]))).toEqual(
+    Array(3).fill([["k", "original"]]),
+  );
 });
 
 describe("a snapshot", () => {
   const tuning = { snapshotEntries: 50, tailEntries: 5, logSegmentBytes: 16 * 1024 };
   const value = (i: number): string => `value ${i} ${"x".repeat(200)}`;
-  const write = async (cluster: Awaited<ReturnType<typeof start>>, from: number, to: number): Promise<void> => {
+  const write = async (
+    cluster: Awaited<ReturnType<typeof start>>,
+    from: number,
+    to: number,
+  ): Promise<void> => {
     const kv = keyValueClient(cluster.leader());
-    for (let i = from; i < to; i++) await cluster.world.runUntilSettled(kv.put(`key ${i % 150}`, bytes(value(i))));
+    for (let i = from; i < to; i++)
+      await cluster.world.runUntilSettled(kv.put(`key ${i % 150}`, bytes(value(i))));
   };
-  const contentsOf = (store: KeyValueStore): (string | null)[][] => store.entries().map(([key, bytesOf]) => [key, text(bytesOf)]);
-  const expected = Array.from({ length: 150 }, (_, i) => [`key ${i}`, value(i + 150)]).sort(([a], [b]) => ((a ?? "") < (b ?? "") ? -1 : 1));
+  const contentsOf = (store: KeyValueStore): (string | null)[][] =>
+    store.entries().map(([key, bytesOf]) => [key, text(bytesOf)]);
+  const expected = Array.from({ length: 150 }, (_, i) => [`key ${i}`, value(i + 150)]).sort(
+    ([a], [b]) => ((a ?? "") < (b ?? "") ? -1 : 1),
+  );
 
   it("carries every value to the node that replaces a wiped one, and to one that restarts after it", async () => {
     const cluster = await start(104, keyValueStore, tuning);
@@ -139,14 +165,22 @@ describe("a snapshot", () => {
     const node = nodeIn(world.process("n4", identityOf(4)), 4, fresh, [], join);
     await world.runUntilSettled(node.start());
     await world.runUntilSettled(leader().replaceMember(wiped.id, 4, newcomer.address));
-    await world.runUntil(() => fresh.size === 150 && node.status().appliedIndex >= leader().status().commitIndex);
+    await world.runUntil(
+      () => fresh.size === 150 && node.status().appliedIndex >= leader().status().commitIndex,
+    );
     expect(contentsOf(fresh)).toEqual(expected);
     expect(node.status().compactedIndex).toBeGreaterThan(100);
     const survivor = nodes.find((each) => each !== wiped && each !== leader()) as Node;
     await world.runUntilSettled(survivor.close());
     world.process(`n${survivor.id}`).kill();
     const store = keyValueStore();
-    const restarted = nodeIn(world.process(`n${survivor.id}`).restart(), survivor.id, store, [], tuning);
+    const restarted = nodeIn(
+      world.process(`n${survivor.id}`).restart(),
+      survivor.id,
+      store,
+      [],
+      tuning,
+    );
     await world.runUntilSettled(restarted.start());
     await world.runUntil(() => restarted.status().appliedIndex >= leader().status().commitIndex);
     expect(contentsOf(store)).toEqual(expected);
@@ -156,7 +190,9 @@ describe("a snapshot", () => {
     const cluster = await start(105, keyValueStore, tuning);
     const { world, leader } = cluster;
     const segments = (): number =>
-      [...world.process(`n${leader().id}`).disk.durableImage().keys()].filter((path) => path.endsWith(".wal")).length;
+      [...world.process(`n${leader().id}`).disk.durableImage().keys()].filter((path) =>
+        path.endsWith(".wal"),
+      ).length;
     let most = 0;
     for (let round = 0; round < 10; round++) {
       await write(cluster, round * 100, round * 100 + 100);
@@ -172,9 +208,15 @@ it("ids are whatever the founders say, far apart and on one port, and a node tha
   const odd = [7, 1_000_017, Number.MAX_SAFE_INTEGER].map((id) => ({ id, address: `n${id}:7000` }));
   const world = createSimulation({ seed: 106 });
   const nodes = odd.map(({ id }) => {
-    const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`, identityOf(id));
+    const { clock, scheduler, random, fileSystem, transport } = world.process(
+      `n${id}`,
+      identityOf(id),
+    );
     const ports = { clock, scheduler, random, fileSystem, transport };
-    return createNode({ id, cluster: "test", directory: "/data", members: odd, tickMs: 20 }, { stateMachine: keyValueStore(), ...ports });
+    return createNode(
+      { id, cluster: "test", directory: "/data", members: odd, tickMs: 20 },
+      { stateMachine: keyValueStore(), ...ports },
+    );
   });
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
   await world.runUntil(() => nodes.some((node) => node.status().role === "leader"));
@@ -184,15 +226,25 @@ it("ids are whatever the founders say, far apart and on one port, and a node tha
   const newcomer = { id: 99, address: "n99:7000" };
   // It knows of one member only; the others it learns from the log.
   const known = [newcomer, odd.find(({ id }) => id === leader.id) as (typeof odd)[0]];
-  const late = nodeIn(world.process("n99", identityOf(99)), 99, keyValueStore(), [], { join: true, members: known });
+  const late = nodeIn(world.process("n99", identityOf(99)), 99, keyValueStore(), [], {
+    join: true,
+    members: known,
+  });
   await world.runUntilSettled(late.start());
   await world.runUntilSettled(leader.addVoter(99, newcomer.address));
   expect(text(await world.runUntilSettled(keyValueClient(late).get("k")))).toBe("v");
   await world.runUntil(() => nodes.every((node) => node.status().members.length === 4));
-  for (const node of nodes) expect(node.status().members.find(({ id }) => id === 99)).toMatchObject({ address: "n99:7000" });
+  for (const node of nodes)
+    expect(node.status().members.find(({ id }) => id === 99)).toMatchObject({
+      address: "n99:7000",
+    });
   await world.runUntilSettled(leader.close());
   await world.runUntil(() => ![0, leader.id].includes(late.status().leaderId));
-  await world.runUntilSettled(keyValueClient(late).put("k", bytes("without the only one that it knew"), { timeoutMs: 20_000 }));
+  await world.runUntilSettled(
+    keyValueClient(late).put("k", bytes("without the only one that it knew"), {
+      timeoutMs: 20_000,
+    }),
+  );
 });
 
 it("a member that answers no dial holds nobody up: writes through both others take as long as before", async () => {

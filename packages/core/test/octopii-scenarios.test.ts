@@ -14,12 +14,16 @@ async function expectEverythingEverywhere(cluster: RestlessCluster): Promise<voi
 }
 
 describe("a cluster, as Octopii tests it", () => {
-  it.each([1, 2, 3, 4, 5, 7])("of %i: elects, replicates, and answers on every member", async (size) => {
-    const cluster = await RestlessCluster.open(200 + size, size);
-    await cluster.write(20);
-    await expectEverythingEverywhere(cluster);
-    for (const node of cluster.nodes) expect(text(await cluster.run(keyValueClient(node).get("key 7")))).toBe("value of key 7");
-  });
+  it.each([1, 2, 3, 4, 5, 7])(
+    "of %i: elects, replicates, and answers on every member",
+    async (size) => {
+      const cluster = await RestlessCluster.open(200 + size, size);
+      await cluster.write(20);
+      await expectEverythingEverywhere(cluster);
+      for (const node of cluster.nodes)
+        expect(text(await cluster.run(keyValueClient(node).get("key 7")))).toBe("value of key 7");
+    },
+  );
 
   it("reads its own writes, 20 times, on a member that did not take them", async () => {
     const cluster = await RestlessCluster.open(210, 3);
@@ -85,8 +89,12 @@ describe("a cluster, as Octopii tests it", () => {
     await cluster.write(50);
     cluster.crash(3);
     const [survivor] = cluster.nodes as [Node];
-    const refused = keyValueClient(survivor).put("nobody agrees", new Uint8Array(1), { timeoutMs: 3_000 });
-    await expect(cluster.run(refused)).rejects.toMatchObject({ code: expect.stringMatching(/^OCTOPII_CORE_(TIMEOUT|UNAVAILABLE)$/) });
+    const refused = keyValueClient(survivor).put("nobody agrees", new Uint8Array(1), {
+      timeoutMs: 3_000,
+    });
+    await expect(cluster.run(refused)).rejects.toMatchObject({
+      code: expect.stringMatching(/^OCTOPII_CORE_(TIMEOUT|UNAVAILABLE)$/),
+    });
     cluster.crash(4, 5);
     await cluster.restart(1, 2, 3, 4, 5);
     await cluster.write(10);

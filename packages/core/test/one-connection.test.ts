@@ -8,7 +8,11 @@ const members = ids.map((id) => ({ id, address: `n${id}:7000` }));
 const superseded = 2;
 
 const makeWorld = (seed: number): World =>
-  createSimulation({ seed, network: { minDelayMs: 0.1, meanDelayMs: 5 }, transport: { idleTimeoutMs: 1_000 } });
+  createSimulation({
+    seed,
+    network: { minDelayMs: 0.1, meanDelayMs: 5 },
+    transport: { idleTimeoutMs: 1_000 },
+  });
 
 const participantIn = (process: SimulatedProcess, id: number): Participant =>
   new Participant(id, {
@@ -21,8 +25,11 @@ const participantIn = (process: SimulatedProcess, id: number): Participant =>
 /** Members who listen, and dial each other at moments that the seed decides. */
 async function meet(world: World): Promise<Participant[]> {
   const participants = ids.map((id) => participantIn(world.process(`n${id}`, identityOf(id)), id));
-  await world.runUntilSettled(Promise.all(participants.map((one, i) => one.listen(members[i]?.address ?? ""))));
-  for (const one of participants) world.process(`n${one.id}`).scheduler.setTimer(world.random.below(10), () => one.meet(members));
+  await world.runUntilSettled(
+    Promise.all(participants.map((one, i) => one.listen(members[i]?.address ?? ""))),
+  );
+  for (const one of participants)
+    world.process(`n${one.id}`).scheduler.setTimer(world.random.below(10), () => one.meet(members));
   return participants;
 }
 
@@ -47,10 +54,14 @@ describe("members who dial each other", () => {
       const closes = participants.flatMap((one) => one.closes);
       expect(closes.filter(({ code }) => code !== superseded)).toEqual([]);
       gaveWay += closes.length;
-      byHigher += participants.flatMap((one) => [...one.live.values()].filter(({ dialed, peer }) => dialed && (peer ?? 0) < one.id)).length;
+      byHigher += participants.flatMap((one) =>
+        [...one.live.values()].filter(({ dialed, peer }) => dialed && (peer ?? 0) < one.id),
+      ).length;
       expect(participants.flatMap((one) => one.unreachable)).toEqual([]);
       // What was sent in the last moments is still on its way.
-      const deadline = participants.map((one) => new Map([...one.sent].map(([to, numbers]) => [to, [...numbers]])));
+      const deadline = participants.map(
+        (one) => new Map([...one.sent].map(([to, numbers]) => [to, [...numbers]])),
+      );
       await world.runFor(200);
       for (const [i, one] of participants.entries()) {
         for (const other of participants) {
@@ -79,7 +90,10 @@ describe("members who dial each other", () => {
         const process = world.process(`n${victim + 1}`);
         switch (random.below(3)) {
           case 0: {
-            const fault = world.network.isolate(process.name, random.chance(1, 2) ? "both" : random.chance(1, 2) ? "in" : "out");
+            const fault = world.network.isolate(
+              process.name,
+              random.chance(1, 2) ? "both" : random.chance(1, 2) ? "in" : "out",
+            );
             world.scheduler().setTimer(random.below(3_000), () => fault.heal());
             break;
           }
@@ -90,7 +104,9 @@ describe("members who dial each other", () => {
           default: {
             const restarted = participantIn(process.restart(), victim + 1);
             participants[victim] = restarted;
-            void restarted.listen(members[victim]?.address ?? "").then(() => restarted.meet(members));
+            void restarted
+              .listen(members[victim]?.address ?? "")
+              .then(() => restarted.meet(members));
           }
         }
       }

@@ -7,7 +7,8 @@ import { bytes, joining, members, nodeIn, type Started, start, text } from "./su
 beforeAll(() => prepareWalrus());
 
 const addresses = members.map(({ address }) => address);
-const parts = (node: Node): string[] => node.membership().map(({ id, membership }) => `${id} ${membership}`);
+const parts = (node: Node): string[] =>
+  node.membership().map(({ id, membership }) => `${id} ${membership}`);
 
 function clientOf({ world }: Started) {
   const { transport, clock, scheduler, random } = world.process("client");
@@ -33,13 +34,18 @@ describe("an operation", () => {
     await world.runUntilSettled(keyValueClient(asked).put("k", bytes("v")));
   });
 
-  it.each(["leader", "follower", "client"] as const)("says why its time ran out, if a %s is asked", async (whom) => {
-    const cluster = await start(5);
-    await cluster.world.runUntilSettled(cluster.leader().addLearner(4, "n4:7000"));
-    const promoted = (whom === "client" ? clientOf(cluster) : cluster[whom]()).promote(4, { timeoutMs: 2_000 });
-    const why = { outcome: "failed", message: expect.stringContaining("caught up") };
-    await expect(cluster.world.runUntilSettled(promoted)).rejects.toMatchObject(why);
-  });
+  it.each(["leader", "follower", "client"] as const)(
+    "says why its time ran out, if a %s is asked",
+    async (whom) => {
+      const cluster = await start(5);
+      await cluster.world.runUntilSettled(cluster.leader().addLearner(4, "n4:7000"));
+      const promoted = (whom === "client" ? clientOf(cluster) : cluster[whom]()).promote(4, {
+        timeoutMs: 2_000,
+      });
+      const why = { outcome: "failed", message: expect.stringContaining("caught up") };
+      await expect(cluster.world.runUntilSettled(promoted)).rejects.toMatchObject(why);
+    },
+  );
 
   it("that hands leadership to who has it is done, as when it is repeated after a doubt", async () => {
     const { world, leader, follower } = await start(6);
@@ -48,16 +54,21 @@ describe("an operation", () => {
     expect(leader().id).toBe(id);
   });
 
-  it.each(["transferLeadership", "promote"] as const)("is not done by a leader of the past that finds %s done already", async (what) => {
-    const { world, leader, nodes } = await start(6);
-    const old = leader();
-    const process = world.process(`n${old.id}`);
-    process.pause();
-    world.network.isolate(`n${old.id}`);
-    await world.runUntil(() => nodes.some((node) => node !== old && node.isLeader));
-    process.resume();
-    await expect(world.runUntilSettled(old[what](old.id))).rejects.toMatchObject({ outcome: "failed" });
-  });
+  it.each(["transferLeadership", "promote"] as const)(
+    "is not done by a leader of the past that finds %s done already",
+    async (what) => {
+      const { world, leader, nodes } = await start(6);
+      const old = leader();
+      const process = world.process(`n${old.id}`);
+      process.pause();
+      world.network.isolate(`n${old.id}`);
+      await world.runUntil(() => nodes.some((node) => node !== old && node.isLeader));
+      process.resume();
+      await expect(world.runUntilSettled(old[what](old.id))).rejects.toMatchObject({
+        outcome: "failed",
+      });
+    },
+  );
 
   it("is taken from a client, which finds the leader", async () => {
     const cluster = await start(61);
@@ -87,7 +98,9 @@ describe("an operation", () => {
     await world.runUntilSettled(client.addLearner(5, "n5:7000", hours));
     expect(parts(leader())).toEqual(["1 voter", "2 voter", "3 voter", "4 learner", "5 learner"]);
     expect(await world.runUntilSettled(client.snapshotAt("n1:7000", hours))).toBeGreaterThan(0);
-    await world.runUntilSettled(client.propose(bytes("x"), { timeoutMs: Number.MAX_VALUE }).catch(() => null));
+    await world.runUntilSettled(
+      client.propose(bytes("x"), { timeoutMs: Number.MAX_VALUE }).catch(() => null),
+    );
     await world.runUntilSettled(client.close());
   });
 
@@ -112,7 +125,10 @@ describe("an operation", () => {
     ["to add a learner at another member's address", (node) => node.addLearner(4, "n1:7000")],
     ["to add a voter at another member's address", (node) => node.addVoter(4, "n1:7000")],
     ["to move a member to another one's address", (node) => node.updateAddress(2, "n1:7000")],
-    ["to replace a member by one at a third one's address", (node) => node.replaceMember(2, 4, "n1:7000")],
+    [
+      "to replace a member by one at a third one's address",
+      (node) => node.replaceMember(2, 4, "n1:7000"),
+    ],
   ])("is refused when it is %s, wherever it is asked", async (_what, operation) => {
     const { world, leader, follower } = await start(63);
     for (const node of [leader(), follower()]) {
@@ -133,29 +149,44 @@ describe("an operation", () => {
         .replaceMember(id, 4, address, { timeoutMs: 1_000 })
         .catch(() => undefined),
     );
-    expect(leader().membership()).toContainEqual(expect.objectContaining({ id: 4, membership: "learner", address }));
+    expect(leader().membership()).toContainEqual(
+      expect.objectContaining({ id: 4, membership: "learner", address }),
+    );
   });
 
-  it.each(["a newcomer", "a learner"])("moves %s for good while that still catches up", async (who) => {
-    const cluster = await start(69);
-    const { world, leader } = cluster;
-    if (who === "a learner") await world.runUntilSettled(leader().addLearner(4, "n4:7999"));
-    const added = leader().addVoter(4, "n4:7999", { timeoutMs: 30_000 });
-    await world.runUntil(() => parts(leader()).includes("4 learner"));
-    await world.runFor(100);
-    await world.runUntilSettled(leader().updateAddress(4, "n4:7000"));
-    const { node: newcomer } = joining(cluster, 4);
-    await world.runUntilSettled(newcomer.start());
-    await world.runUntilSettled(added);
-    expect(leader().membership()).toContainEqual(expect.objectContaining({ id: 4, membership: "voter", address: "n4:7000" }));
-  });
+  it.each(["a newcomer", "a learner"])(
+    "moves %s for good while that still catches up",
+    async (who) => {
+      const cluster = await start(69);
+      const { world, leader } = cluster;
+      if (who === "a learner") await world.runUntilSettled(leader().addLearner(4, "n4:7999"));
+      const added = leader().addVoter(4, "n4:7999", { timeoutMs: 30_000 });
+      await world.runUntil(() => parts(leader()).includes("4 learner"));
+      await world.runFor(100);
+      await world.runUntilSettled(leader().updateAddress(4, "n4:7000"));
+      const { node: newcomer } = joining(cluster, 4);
+      await world.runUntilSettled(newcomer.start());
+      await world.runUntilSettled(added);
+      expect(leader().membership()).toContainEqual(
+        expect.objectContaining({ id: 4, membership: "voter", address: "n4:7000" }),
+      );
+    },
+  );
 
   it("moves no member by giving it a vote, which may be asked for again after the member has moved", async () => {
     const { world, leader } = await start(70);
     await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
-    for (const call of [() => leader().addVoter(4, "n4:7999"), () => leader().replaceMember(3, 4, "n4:7999")])
-      await expect(world.runUntilSettled(call())).rejects.toMatchObject({ code: "OCTOPII_CORE_CHANGE_REFUSED", outcome: "failed" });
-    expect(leader().membership()).toContainEqual(expect.objectContaining({ id: 4, membership: "learner", address: "n4:7000" }));
+    for (const call of [
+      () => leader().addVoter(4, "n4:7999"),
+      () => leader().replaceMember(3, 4, "n4:7999"),
+    ])
+      await expect(world.runUntilSettled(call())).rejects.toMatchObject({
+        code: "OCTOPII_CORE_CHANGE_REFUSED",
+        outcome: "failed",
+      });
+    expect(leader().membership()).toContainEqual(
+      expect.objectContaining({ id: 4, membership: "learner", address: "n4:7000" }),
+    );
   });
 
   it("leaves a voter a voter when it is to be promoted", async () => {
@@ -167,7 +198,8 @@ describe("an operation", () => {
   it("leaves a voter its vote when it is added once more, and takes the address that is named", async () => {
     const { world, leader, follower } = await start(71);
     const { id } = follower();
-    const voter = (address: string) => expect.objectContaining({ id, membership: "voter", address });
+    const voter = (address: string) =>
+      expect.objectContaining({ id, membership: "voter", address });
     await world.runUntilSettled(leader().addLearner(id, `n${id}:7000`));
     expect(leader().membership()).toContainEqual(voter(`n${id}:7000`));
     await world.runUntilSettled(leader().addLearner(id, `n${id}:7900`));
@@ -207,15 +239,19 @@ describe("an operation", () => {
     const process = world.process(`n${moved.id}`);
     process.kill();
     const newHome = `n${moved.id}:7900`;
-    const known = members.map((member) => (member.id === moved.id ? { ...member, address: newHome } : member));
+    const known = members.map((member) =>
+      member.id === moved.id ? { ...member, address: newHome } : member,
+    );
     const store = keyValueStore();
     const back = nodeIn(process.restart(), moved.id, store, [], { members: known });
     await world.runUntilSettled(back.start());
     await world.runUntilSettled(leader().updateAddress(moved.id, newHome));
-    const addressOf = (node: Node): string | null | undefined => node.membership().find(({ id }) => id === moved.id)?.address;
+    const addressOf = (node: Node): string | null | undefined =>
+      node.membership().find(({ id }) => id === moved.id)?.address;
     await world.runUntil(() => [back, leader()].every((node) => addressOf(node) === newHome));
     // Into a snapshot with it, and out again: whoever starts with the founders' addresses learns it all the same.
-    for (let i = 0; i < 20; i++) await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
+    for (let i = 0; i < 20; i++)
+      await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
     const other = nodes.find((node) => !node.isLeader && node.id !== moved.id) as Node;
     const otherProcess = world.process(`n${other.id}`);
     otherProcess.kill();
@@ -232,13 +268,23 @@ describe("an operation", () => {
     // Whichever of the two has dialed the other hangs up.
     for (const { id } of [asked, leader()]) {
       await world.runUntilSettled(asked.updateAddress(id, `n${id}:7900`));
-      expect(leader().membership()).toContainEqual(expect.objectContaining({ id, address: `n${id}:7900` }));
+      expect(leader().membership()).toContainEqual(
+        expect.objectContaining({ id, address: `n${id}:7900` }),
+      );
       await world.runUntilSettled(asked.updateAddress(id, `n${id}:7000`));
     }
   });
 
   it("that a peer words wrongly is refused in a sentence", () => {
-    const wrong: unknown[] = [null, 1, "x", {}, { type: "format" }, { type: "remove", id: 1.5 }, { type: "addVoter", id: 1, address: 7 }];
+    const wrong: unknown[] = [
+      null,
+      1,
+      "x",
+      {},
+      { type: "format" },
+      { type: "remove", id: 1.5 },
+      { type: "addVoter", id: 1, address: 7 },
+    ];
     for (const request of [...wrong, { type: "replace", id: 1, address: "a:1" }]) {
       expect(operationProblem(request as OperationRequest)).toMatch(/^[A-Z].*\.$/);
     }
@@ -255,9 +301,12 @@ describe("a node's view", () => {
     expect(follower().peerProgress()).toEqual([]);
     const away = follower();
     world.process(`n${away.id}`).pause();
-    for (let i = 0; i < 3; i++) await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("v")));
+    for (let i = 0; i < 3; i++)
+      await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes("v")));
     const progress = leader().peerProgress();
-    expect(progress.map(({ id }) => id)).toEqual(members.map(({ id }) => id).filter((id) => id !== leader().id));
+    expect(progress.map(({ id }) => id)).toEqual(
+      members.map(({ id }) => id).filter((id) => id !== leader().id),
+    );
     expect(progress.find(({ id }) => id === away.id)?.lag).toBeGreaterThanOrEqual(3);
     expect(progress.find(({ id }) => id !== away.id)).toMatchObject({ state: "replicate" });
     const closed = leader();

@@ -1,5 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { type CoreError, createClient, createNode, isCoreError, keyValueStore, type NodeOptions } from "../src/index.js";
+import {
+  type CoreError,
+  createClient,
+  createNode,
+  isCoreError,
+  keyValueStore,
+  type NodeOptions,
+} from "../src/index.js";
 
 const stateMachine = keyValueStore();
 const members = [{ id: 1, address: "127.0.0.1:7001" }];
@@ -24,7 +31,14 @@ function problemsOf(options: object): unknown {
 describe("node options", () => {
   it("takes sound ones", () => {
     expect(problemsOf(good)).toBeNull();
-    expect(problemsOf({ ...good, members: [{ id: 1, address: "[::1]:7001" }], listenAddress: "0.0.0.0:0", tickMs: 5 })).toBeNull();
+    expect(
+      problemsOf({
+        ...good,
+        members: [{ id: 1, address: "[::1]:7001" }],
+        listenAddress: "0.0.0.0:0",
+        tickMs: 5,
+      }),
+    ).toBeNull();
   });
 
   it("refuses a name that is none, which would be a setting that is not in effect", () => {
@@ -73,7 +87,9 @@ describe("node options", () => {
 
   it("checks a client's addresses", () => {
     const transport = { listen: fail, connect: fail, close: () => Promise.resolve() };
-    expect(() => createClient({ addresses: ["nope"] }, { transport })).toThrow(/nope is not host:port/);
+    expect(() => createClient({ addresses: ["nope"] }, { transport })).toThrow(
+      /nope is not host:port/,
+    );
     expect(() => createClient({ addresses: [] }, { transport })).toThrow(/at least one member/);
   });
 });

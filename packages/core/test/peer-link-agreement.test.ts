@@ -3,10 +3,22 @@ import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { answerHello, type Greeting } from "../src/peers/greeting.js";
 import { PeerLink } from "../src/peers/peer-link.js";
-import { greeting, microtasks, noAcquaintances, ScriptedConnection, ScriptedStream } from "./support/link-peer.js";
+import {
+  greeting,
+  microtasks,
+  noAcquaintances,
+  ScriptedConnection,
+  ScriptedStream,
+} from "./support/link-peer.js";
 
 const nothing = (): void => undefined;
-const logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing } as Logger;
+const logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+} as Logger;
 const superseded = 2;
 const noAnswer = 3;
 
@@ -22,8 +34,18 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
     return connection;
   };
   const failures: number[] = [];
-  const observer = { dialed: nothing, disconnected: () => failures.push(time.clock.now()), isHomeOf: () => false, refused: nothing };
-  const ports = { ...time, transport: { connect } as unknown as Transport, random: createRandom(1), logger };
+  const observer = {
+    dialed: nothing,
+    disconnected: () => failures.push(time.clock.now()),
+    isHomeOf: () => false,
+    refused: nothing,
+  };
+  const ports = {
+    ...time,
+    transport: { connect } as unknown as Transport,
+    random: createRandom(1),
+    logger,
+  };
   const link = new PeerLink(
     peerId,
     "10.0.0.2:7001",
@@ -66,7 +88,9 @@ describe("two members that agree on a connection", () => {
       const answer = link.take(theirs, hello(9, 1));
       expect(answer).toMatchObject({ kind: ownId === 1 ? "yield" : "accept", life: 7, hellos: 1 });
       expect(link.connection).toBe(ownId === 1 ? null : theirs);
-      expect(dialed[0]?.closes).toEqual(ownId === 1 ? [] : [{ code: superseded, reason: "the peer's own connection is used" }]);
+      expect(dialed[0]?.closes).toEqual(
+        ownId === 1 ? [] : [{ code: superseded, reason: "the peer's own connection is used" }],
+      );
       expect(failures).toEqual([]);
     }
   });
@@ -123,9 +147,18 @@ describe("two members that agree on a connection", () => {
   it.each([
     ["never answers", (stream: ScriptedStream | undefined) => void stream],
     ["breaks the stream", (stream: ScriptedStream | undefined) => stream?.break()],
-    ["ends in the middle of the answer", (stream: ScriptedStream | undefined) => stream?.say(Uint8Array.of(1, 2, 3))],
-    ["answers with a question", (stream: ScriptedStream | undefined) => stream?.say(greeting("hello", 9, 1))],
-    ["answers nonsense", (stream: ScriptedStream | undefined) => stream?.say(new Uint8Array(9).fill(99))],
+    [
+      "ends in the middle of the answer",
+      (stream: ScriptedStream | undefined) => stream?.say(Uint8Array.of(1, 2, 3)),
+    ],
+    [
+      "answers with a question",
+      (stream: ScriptedStream | undefined) => stream?.say(greeting("hello", 9, 1)),
+    ],
+    [
+      "answers nonsense",
+      (stream: ScriptedStream | undefined) => stream?.say(new Uint8Array(9).fill(99)),
+    ],
     ["says too much", (stream: ScriptedStream | undefined) => stream?.say(new Uint8Array(10))],
   ])("give a connection up whose peer %s", async (_what, behave) => {
     const { time, link, dialed, failures } = lab(1, null);
@@ -150,7 +183,12 @@ describe("two members that agree on a connection", () => {
   });
 
   it("refuse a stream that does not start with a question", async () => {
-    for (const words of [greeting("accept", 9, 1), new Uint8Array(18).fill(77), Uint8Array.of(0), new Uint8Array(100_000)]) {
+    for (const words of [
+      greeting("accept", 9, 1),
+      new Uint8Array(18).fill(77),
+      Uint8Array.of(0),
+      new Uint8Array(100_000),
+    ]) {
       const stream = new ScriptedStream();
       let asked = 0;
       answerHello(stream, () => {

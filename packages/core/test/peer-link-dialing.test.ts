@@ -5,12 +5,22 @@ import { PeerLink } from "../src/peers/peer-link.js";
 import { greeting, microtasks, noAcquaintances, ScriptedConnection } from "./support/link-peer.js";
 
 const nothing = (): void => undefined;
-const logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing } as Logger;
+const logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+} as Logger;
 
 /** A link whose dials end when, and how, the test says. */
 function lab(seed = 1) {
   const time = createManualTime();
-  const dials: { readonly at: number; fail(): Promise<void>; succeed(): Promise<(close: ConnectionClose) => Promise<void>> }[] = [];
+  const dials: {
+    readonly at: number;
+    fail(): Promise<void>;
+    succeed(): Promise<(close: ConnectionClose) => Promise<void>>;
+  }[] = [];
   const connect = (): Promise<Connection> =>
     new Promise((resolve, reject) => {
       dials.push({
@@ -20,7 +30,10 @@ function lab(seed = 1) {
           await microtasks();
         },
         succeed: async () => {
-          const connection = new ScriptedConnection({ name: "node-2", cluster: null, nodeId: 2 }, greeting("accept", 9, 0));
+          const connection = new ScriptedConnection(
+            { name: "node-2", cluster: null, nodeId: 2 },
+            greeting("accept", 9, 0),
+          );
           resolve(connection);
           await microtasks();
           return async (how) => {
@@ -30,8 +43,18 @@ function lab(seed = 1) {
         },
       });
     });
-  const ports = { ...time, transport: { connect } as unknown as Transport, random: createRandom(seed), logger };
-  const observer = { dialed: nothing, disconnected: nothing, isHomeOf: () => false, refused: nothing };
+  const ports = {
+    ...time,
+    transport: { connect } as unknown as Transport,
+    random: createRandom(seed),
+    logger,
+  };
+  const observer = {
+    dialed: nothing,
+    disconnected: nothing,
+    isHomeOf: () => false,
+    refused: nothing,
+  };
   const link = new PeerLink(
     2,
     "10.0.0.2:7001",

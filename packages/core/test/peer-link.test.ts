@@ -10,7 +10,11 @@ type Outcome = Error | PeerIdentity;
 const node2: PeerIdentity = { name: "node-2", cluster: "test", nodeId: 2 };
 const refused = (by: "local" | "remote", reason: string): Error =>
   Object.assign(new Error("refused"), { details: { refusal: { by, reason } } });
-const unreachable = (): Error => Object.assign(new Error("no answer"), { code: "OCTOPII_QUIC_CONNECT_TIMEOUT", details: { address: "a" } });
+const unreachable = (): Error =>
+  Object.assign(new Error("no answer"), {
+    code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    details: { address: "a" },
+  });
 
 class Lab {
   readonly time = createManualTime();
@@ -23,11 +27,22 @@ class Lab {
   constructor() {
     const note = (_fields: object, message: string): number => this.warnings.push(message);
     const nothing = (): void => undefined;
-    const logger = { trace: nothing, debug: nothing, info: nothing, warn: note, error: note } as Logger;
+    const logger = {
+      trace: nothing,
+      debug: nothing,
+      info: nothing,
+      warn: note,
+      error: note,
+    } as Logger;
     const transport = { connect: () => this.#connect() } as unknown as Transport;
     const { clock, scheduler } = this.time;
     const ports = { transport, clock, scheduler, random: createRandom(1), logger };
-    const observer = { dialed: nothing, disconnected: nothing, isHomeOf: () => false, refused: nothing };
+    const observer = {
+      dialed: nothing,
+      disconnected: nothing,
+      isHomeOf: () => false,
+      refused: nothing,
+    };
     this.#link = new PeerLink(
       2,
       "10.0.0.2:7001",
@@ -70,7 +85,12 @@ describe("a link to a peer", () => {
   it("tells the operator once that an identity was refused, by whom, why, and what to do", async () => {
     const lab = new Lab();
     const reason = "TLS alert 48, unknown authority";
-    await lab.dial(refused("remote", reason), refused("remote", reason), unreachable(), refused("remote", reason));
+    await lab.dial(
+      refused("remote", reason),
+      refused("remote", reason),
+      unreachable(),
+      refused("remote", reason),
+    );
     expect(lab.warnings).toEqual([
       expect.stringMatching(
         /^Node 2 at 10\.0\.0\.2:7001 refuses the identity of this node: TLS alert 48, unknown authority; .*certificate.*\.$/,
@@ -78,7 +98,9 @@ describe("a link to a peer", () => {
     ]);
     await lab.dial(refused("local", reason), refused("local", reason));
     expect(lab.warnings.slice(1)).toEqual([
-      expect.stringMatching(/^This node refuses the identity of node 2 at 10\.0\.0\.2:7001: TLS alert 48, unknown authority; /),
+      expect.stringMatching(
+        /^This node refuses the identity of node 2 at 10\.0\.0\.2:7001: TLS alert 48, unknown authority; /,
+      ),
     ]);
     expect(lab.dials).toBe(6);
   });
@@ -95,7 +117,11 @@ describe("a link to a peer", () => {
     const lab = new Lab();
     const node3 = { ...node2, name: "node-3", nodeId: 3 };
     await lab.dial(node3, node3);
-    expect(lab.warnings).toEqual([expect.stringMatching(/^This node refuses .* node 2 at 10\.0\.0\.2:7001: .*node-3.*; .*members/)]);
+    expect(lab.warnings).toEqual([
+      expect.stringMatching(
+        /^This node refuses .* node 2 at 10\.0\.0\.2:7001: .*node-3.*; .*members/,
+      ),
+    ]);
   });
 
   it("passes nothing of a reason on that could pose as another line of a log", async () => {

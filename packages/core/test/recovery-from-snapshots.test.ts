@@ -1,7 +1,19 @@
-import { createSimulation, type DiskImage, type SimulatedProcess, type World } from "@octopii/testing";
+import {
+  createSimulation,
+  type DiskImage,
+  type SimulatedProcess,
+  type World,
+} from "@octopii/testing";
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node, recoverCluster, type SurvivingLog, surveyNode } from "../src/index.js";
+import {
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  recoverCluster,
+  type SurvivingLog,
+  surveyNode,
+} from "../src/index.js";
 import { bytes, nodeIn } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -26,7 +38,10 @@ class LoneNode {
   }
 
   async run<Value>(use: (node: Node) => Promise<Value>): Promise<Value> {
-    const node = nodeIn(this.process, 9, keyValueStore(), [], { members, tailEntries: this.#tailEntries });
+    const node = nodeIn(this.process, 9, keyValueStore(), [], {
+      members,
+      tailEntries: this.#tailEntries,
+    });
     await this.world.runUntilSettled(node.start());
     const value = await use(node);
     await this.world.runUntilSettled(node.close());
@@ -36,12 +51,15 @@ class LoneNode {
 
   /** Key `at` comes to be in entry `at`. */
   async write(node: Node, from: number, to: number): Promise<void> {
-    for (let at = from; at <= to; at++) await this.world.runUntilSettled(keyValueClient(node).put(`<${at}>`, bytes("value")));
+    for (let at = from; at <= to; at++)
+      await this.world.runUntilSettled(keyValueClient(node).put(`<${at}>`, bytes("value")));
   }
 
   /** The entries whose keys are there, after a start. */
   async kept(): Promise<number[]> {
-    const keys = await this.run((node) => this.world.runUntilSettled(keyValueClient(node).keys("")));
+    const keys = await this.run((node) =>
+      this.world.runUntilSettled(keyValueClient(node).keys("")),
+    );
     return keys.map((key) => Number(key.slice(1, -1))).sort((a, b) => a - b);
   }
 
@@ -51,9 +69,15 @@ class LoneNode {
   }
 
   /** Changes files, or takes them away, and has the log repaired. */
-  async spoil(change: (path: string, content: Uint8Array) => Uint8Array | null): Promise<DiskImage> {
-    const files = [...this.process.disk.durableImage()].map(([path, content]) => [path, change(path, content.slice())] as const);
-    this.process.disk.restore(new Map(files.filter((file): file is [string, Uint8Array] => file[1] !== null)));
+  async spoil(
+    change: (path: string, content: Uint8Array) => Uint8Array | null,
+  ): Promise<DiskImage> {
+    const files = [...this.process.disk.durableImage()].map(
+      ([path, content]) => [path, change(path, content.slice())] as const,
+    );
+    this.process.disk.restore(
+      new Map(files.filter((file): file is [string, Uint8Array] => file[1] !== null)),
+    );
     await this.world.runUntilSettled(repairWalrus("/data/log", {}, this.process));
     this.restart();
     return this.process.disk.durableImage();
@@ -81,7 +105,8 @@ async function compactedNode(seed: number, tailEntries = 8): Promise<LoneNode> {
   return lone;
 }
 
-const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, at) => from + at);
+const range = (from: number, to: number): number[] =>
+  Array.from({ length: to - from + 1 }, (_, at) => from + at);
 
 /** Flips a bit of the key in entry `at`. */
 const damaging = (at: number) => (path: string, content: Uint8Array) => {
@@ -93,7 +118,9 @@ const damaging = (at: number) => (path: string, content: Uint8Array) => {
 describe("a log that a repair has cut, with a snapshot beside it", () => {
   it("goes on behind the snapshot where it ends before it, and what is written from then on stays", async () => {
     const lone = await compactedNode(421);
-    await lone.spoil((path, content) => (isLog(path) ? content.subarray(0, Buffer.from(content.buffer).indexOf("<17>")) : content));
+    await lone.spoil((path, content) =>
+      isLog(path) ? content.subarray(0, Buffer.from(content.buffer).indexOf("<17>")) : content,
+    );
     const found = await lone.survey();
     expect(found).toMatchObject({ lastIndex: 20, lastTerm: 1 });
     expect(await lone.recover()).toEqual(found);
@@ -135,7 +162,8 @@ describe("a log that a repair has cut, with a snapshot beside it", () => {
     for (let skipped = 0; ; skipped++) {
       lone.process.disk.restore(before);
       let changes = 0;
-      lone.process.disk.faults.hook = (operation) => (!harmless.has(operation) && changes++ >= skipped ? "EIO" : null);
+      lone.process.disk.faults.hook = (operation) =>
+        !harmless.has(operation) && changes++ >= skipped ? "EIO" : null;
       const first = await lone.recover().catch((error: unknown) => error);
       lone.process.disk.faults.hook = null;
       if (!(first instanceof Error)) break;
@@ -157,22 +185,35 @@ describe("what nobody can go on with", () => {
   it.each([
     ["a log without its beginning", 431, damaging(17)],
     ["a log that was compacted", 432, (_: string, content: Uint8Array) => content],
-  ])("%s, and no snapshot: refused with the remedy, and nothing is changed", async (_what, seed, damage) => {
-    const lone = await compactedNode(seed);
-    const files = await lone.spoil((path, content) => (isSnapshot(path) ? null : damage(path, content)));
-    for (const call of [() => lone.survey(), () => lone.recover()]) {
-      await expect(call()).rejects.toMatchObject({
-        code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
-        message: expect.stringMatching(/begins after entry \d+, and no snapshot.+take another survivor/),
-      });
-    }
-    expect(lone.process.disk.durableImage().get("/data/node.json")).toEqual(files.get("/data/node.json"));
-  });
+  ])(
+    "%s, and no snapshot: refused with the remedy, and nothing is changed",
+    async (_what, seed, damage) => {
+      const lone = await compactedNode(seed);
+      const files = await lone.spoil((path, content) =>
+        isSnapshot(path) ? null : damage(path, content),
+      );
+      for (const call of [() => lone.survey(), () => lone.recover()]) {
+        await expect(call()).rejects.toMatchObject({
+          code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
+          message: expect.stringMatching(
+            /begins after entry \d+, and no snapshot.+take another survivor/,
+          ),
+        });
+      }
+      expect(lone.process.disk.durableImage().get("/data/node.json")).toEqual(
+        files.get("/data/node.json"),
+      );
+    },
+  );
 
   it("a damaged snapshot: refused until somebody takes it away", async () => {
     const lone = await compactedNode(433, 100);
-    await lone.spoil((path, content) => (isSnapshot(path) ? content.fill(0, content.length / 2, content.length / 2 + 1) : content));
-    await expect(lone.recover()).rejects.toThrow(/snapshot \/data\/snapshots\/.+ is damaged .+ take that snapshot away/);
+    await lone.spoil((path, content) =>
+      isSnapshot(path) ? content.fill(0, content.length / 2, content.length / 2 + 1) : content,
+    );
+    await expect(lone.recover()).rejects.toThrow(
+      /snapshot \/data\/snapshots\/.+ is damaged .+ take that snapshot away/,
+    );
     lone.restart();
     await lone.spoil((path, content) => (isSnapshot(path) ? null : content));
     expect(await lone.recover()).toMatchObject({ lastIndex: 31 });

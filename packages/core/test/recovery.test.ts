@@ -1,15 +1,30 @@
 import type { SimulatedProcess } from "@octopii/testing";
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { keyValueClient, keyValueStore, type Node, type NodeOptions, recoverCluster, surveyNode } from "../src/index.js";
+import {
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeOptions,
+  recoverCluster,
+  surveyNode,
+} from "../src/index.js";
 import { bytes, joining, listening, members, nodeIn, start, text } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
-const optionsOf = (id: number): NodeOptions => ({ id, cluster: "test", directory: "/data", members, tickMs: 20 });
+const optionsOf = (id: number): NodeOptions => ({
+  id,
+  cluster: "test",
+  directory: "/data",
+  members,
+  tickMs: 20,
+});
 
 /** A cluster of which two nodes are gone for ever, and the process in which the third one was. */
-async function lostMajority(seed: number): Promise<Awaited<ReturnType<typeof start>> & { id: number; process: SimulatedProcess }> {
+async function lostMajority(
+  seed: number,
+): Promise<Awaited<ReturnType<typeof start>> & { id: number; process: SimulatedProcess }> {
   const cluster = await start(seed);
   const { world, nodes } = cluster;
   const kv = keyValueClient(cluster.leader());
@@ -41,7 +56,9 @@ describe("a cluster that has lost its quorum for ever", () => {
     }
     process.crash();
     await world.runUntil(() => others.some((node) => node.isLeader));
-    expect(text(await world.runUntilSettled(keyValueClient(others[0] as Node).get("k0")))).toBe("0");
+    expect(text(await world.runUntilSettled(keyValueClient(others[0] as Node).get("k0")))).toBe(
+      "0",
+    );
   });
 
   it("has nothing to do with members of old that turn up again", async () => {
@@ -74,17 +91,23 @@ describe("a cluster that has lost its quorum for ever", () => {
     const alone = { members: [{ id: 9, address: "n9:7000" }] };
     const node = nodeIn(process, 9, keyValueStore(), [], alone);
     await world.runUntilSettled(node.start());
-    for (let i = 0; i < 20; i++) await world.runUntilSettled(keyValueClient(node).put(`k${i}`, bytes(`${i}`)));
+    for (let i = 0; i < 20; i++)
+      await world.runUntilSettled(keyValueClient(node).put(`k${i}`, bytes(`${i}`)));
     await world.runUntilSettled(node.close());
     const files = process.disk.durableImage();
-    const [path = "", log = new Uint8Array(0)] = [...files].find(([name]) => name.endsWith(".wal")) ?? [];
+    const [path = "", log = new Uint8Array(0)] =
+      [...files].find(([name]) => name.endsWith(".wal")) ?? [];
     restart();
     process.disk.restore(new Map(files).set(path, log.slice(0, log.length / 2)));
     await world.runUntilSettled(repairWalrus("/data/log", {}, process));
     const refused = nodeIn(process, 9, keyValueStore(), [], alone);
-    await expect(world.runUntilSettled(refused.start())).rejects.toMatchObject({ code: "OCTOPII_CORE_LOG_MISSING" });
+    await expect(world.runUntilSettled(refused.start())).rejects.toMatchObject({
+      code: "OCTOPII_CORE_LOG_MISSING",
+    });
     restart();
-    const { lastIndex } = await world.runUntilSettled(recoverCluster({ ...optionsOf(9), ...alone }, process));
+    const { lastIndex } = await world.runUntilSettled(
+      recoverCluster({ ...optionsOf(9), ...alone }, process),
+    );
     const again = nodeIn(process, 9, keyValueStore(), [], alone);
     await world.runUntilSettled(again.start());
     expect(await world.runUntilSettled(keyValueClient(again).keys(""))).toHaveLength(lastIndex - 1);
@@ -95,6 +118,8 @@ describe("a cluster that has lost its quorum for ever", () => {
   it("has nothing to go on with in a directory without a log, and says so", async () => {
     const { world } = await start(405);
     const refused = world.runUntilSettled(recoverCluster(optionsOf(1), world.process("n9")));
-    await expect(refused).rejects.toThrow("/data holds nothing that a cluster could go on with; take another survivor");
+    await expect(refused).rejects.toThrow(
+      "/data holds nothing that a cluster could go on with; take another survivor",
+    );
   });
 });

@@ -7,7 +7,10 @@ import { encodeSkip } from "../src/sessions/envelope.js";
 import { SessionTable } from "../src/sessions/session-table.js";
 
 /** A snapshot of one address book and three chunks, which counts how often it was let go of. */
-function snapshot(book: AddressBook): { chunks: AsyncGenerator<Uint8Array>; released: () => number } {
+function snapshot(book: AddressBook): {
+  chunks: AsyncGenerator<Uint8Array>;
+  released: () => number;
+} {
   let released = 0;
   async function* chunks(): AsyncGenerator<Uint8Array> {
     try {
@@ -48,7 +51,11 @@ it.each([
   const book = new AddressBook([{ id: 1, address: "one:1" }]);
   const { chunks, released } = snapshot(book);
   const history = { snapshotIndex: 0, snapshot: () => chunks, read: async () => [] };
-  const events = { addressesChanged: () => undefined, halted: () => undefined, resumed: () => undefined };
+  const events = {
+    addressesChanged: () => undefined,
+    halted: () => undefined,
+    resumed: () => undefined,
+  };
   await new Replica(machine(restore), book, history, events)
     .forRaft()
     .restore?.(chunks)
@@ -57,8 +64,16 @@ it.each([
 });
 
 it("a replica that has applied what the cluster skips, and has no state from before it, says that it must be replaced", async () => {
-  const history = { snapshotIndex: 7, snapshot: () => snapshot(new AddressBook([])).chunks, read: async () => [] };
-  const events = { addressesChanged: () => undefined, halted: () => undefined, resumed: () => undefined };
+  const history = {
+    snapshotIndex: 7,
+    snapshot: () => snapshot(new AddressBook([])).chunks,
+    read: async () => [],
+  };
+  const events = {
+    addressesChanged: () => undefined,
+    halted: () => undefined,
+    resumed: () => undefined,
+  };
   const replica = new Replica(
     machine(async () => undefined),
     new AddressBook([]),
@@ -66,23 +81,40 @@ it("a replica that has applied what the cluster skips, and has no state from bef
     events,
   ).forRaft();
   const decision = { index: 9, term: 1, kind: "command", data: encodeSkip(5) } as const;
-  await expect(replica.apply([decision])).rejects.toThrow("This node has applied entry 5, which the cluster skips");
+  await expect(replica.apply([decision])).rejects.toThrow(
+    "This node has applied entry 5, which the cluster skips",
+  );
 });
 
-it.each(["generator", "async generator"])("a snapshot that an %s gives is of the moment of the call, whenever it is read", async (kind) => {
-  let state = 1;
-  const plain = function* (): Generator<Uint8Array> {
-    yield Uint8Array.of(state);
-  };
-  const asynchronous = async function* (): AsyncGenerator<Uint8Array> {
-    yield Uint8Array.of(state);
-  };
-  const stateMachine = { ...machine(async () => undefined), snapshot: kind === "generator" ? plain : asynchronous };
-  const history = { snapshotIndex: 0, snapshot: () => snapshot(new AddressBook([])).chunks, read: async () => [] };
-  const events = { addressesChanged: () => undefined, halted: () => undefined, resumed: () => undefined };
-  const taken = new Replica(stateMachine, new AddressBook([]), history, events).forRaft().snapshot?.() ?? [];
-  state = 2;
-  const chunks: Uint8Array[] = [];
-  for await (const chunk of taken) chunks.push(chunk);
-  expect(chunks.at(-1)).toEqual(Uint8Array.of(1));
-});
+it.each(["generator", "async generator"])(
+  "a snapshot that an %s gives is of the moment of the call, whenever it is read",
+  async (kind) => {
+    let state = 1;
+    const plain = function* (): Generator<Uint8Array> {
+      yield Uint8Array.of(state);
+    };
+    const asynchronous = async function* (): AsyncGenerator<Uint8Array> {
+      yield Uint8Array.of(state);
+    };
+    const stateMachine = {
+      ...machine(async () => undefined),
+      snapshot: kind === "generator" ? plain : asynchronous,
+    };
+    const history = {
+      snapshotIndex: 0,
+      snapshot: () => snapshot(new AddressBook([])).chunks,
+      read: async () => [],
+    };
+    const events = {
+      addressesChanged: () => undefined,
+      halted: () => undefined,
+      resumed: () => undefined,
+    };
+    const taken =
+      new Replica(stateMachine, new AddressBook([]), history, events).forRaft().snapshot?.() ?? [];
+    state = 2;
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of taken) chunks.push(chunk);
+    expect(chunks.at(-1)).toEqual(Uint8Array.of(1));
+  },
+);

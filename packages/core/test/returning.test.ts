@@ -19,7 +19,10 @@ function join(world: World, id: number, address: string): Node {
 async function returning(seed: number): Promise<{ world: World; first: Node; returned: Node[] }> {
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   for (const { id } of members) world.process(`n${id}`, identityOf(id));
-  const first = nodeIn(world.process("n1"), 1, keyValueStore(), [], { ...tuning, members: members.slice(0, 1) });
+  const first = nodeIn(world.process("n1"), 1, keyValueStore(), [], {
+    ...tuning,
+    members: members.slice(0, 1),
+  });
   await world.runUntilSettled(first.start());
   for (const { id, address } of others) {
     await world.runUntilSettled(join(world, id, address).start());
@@ -37,7 +40,8 @@ async function returning(seed: number): Promise<{ world: World; first: Node; ret
   }
   const returned = others.map(({ id, address }) => join(world, id, address));
   await world.runUntilSettled(Promise.all(returned.map((node) => node.start())));
-  const votes = (node: Node): boolean => node.membership().filter(({ membership }) => membership === "voter").length === 3;
+  const votes = (node: Node): boolean =>
+    node.membership().filter(({ membership }) => membership === "voter").length === 3;
   await world.runUntil(() => returned.every(votes));
   return { world, first, returned };
 }
@@ -45,27 +49,32 @@ async function returning(seed: number): Promise<{ world: World; first: Node; ret
 it.each([
   ["", 311],
   [", restarted in between", 312],
-])("two that come again at the same time, with empty disks, never lead by the configuration of old%s", async (restarted, seed) => {
-  let { world, first, returned } = await returning(seed);
-  const cut = world.network.partition(["n1"], ["n2", "n3"]);
-  if (restarted !== "") {
-    for (const { id } of others) {
-      world.process(`n${id}`).crash();
-      world.process(`n${id}`).restart();
+])(
+  "two that come again at the same time, with empty disks, never lead by the configuration of old%s",
+  async (restarted, seed) => {
+    let { world, first, returned } = await returning(seed);
+    const cut = world.network.partition(["n1"], ["n2", "n3"]);
+    if (restarted !== "") {
+      for (const { id } of others) {
+        world.process(`n${id}`).crash();
+        world.process(`n${id}`).restart();
+      }
+      returned = others.map(({ id, address }) => join(world, id, address));
+      await world.runUntilSettled(Promise.all(returned.map((node) => node.start())));
     }
-    returned = others.map(({ id, address }) => join(world, id, address));
-    await world.runUntilSettled(Promise.all(returned.map((node) => node.start())));
-  }
-  let hasLed = false;
-  for (let i = 0; i < 500; i++) {
-    await world.runFor(10);
-    hasLed ||= returned.some((node) => node.isLeader);
-  }
-  expect(hasLed).toBe(false);
-  await world.runUntilSettled(keyValueClient(first).put("k", bytes("v")));
-  cut.heal();
-  for (const { id, address } of others) await world.runUntilSettled(first.addVoter(id, address));
-  world.process("n1").crash();
-  await world.runUntil(() => returned.some((node) => node.isLeader));
-  expect(text(await world.runUntilSettled(keyValueClient(returned[0] as Node).get("k")))).toBe("v");
-});
+    let hasLed = false;
+    for (let i = 0; i < 500; i++) {
+      await world.runFor(10);
+      hasLed ||= returned.some((node) => node.isLeader);
+    }
+    expect(hasLed).toBe(false);
+    await world.runUntilSettled(keyValueClient(first).put("k", bytes("v")));
+    cut.heal();
+    for (const { id, address } of others) await world.runUntilSettled(first.addVoter(id, address));
+    world.process("n1").crash();
+    await world.runUntil(() => returned.some((node) => node.isLeader));
+    expect(text(await world.runUntilSettled(keyValueClient(returned[0] as Node).get("k")))).toBe(
+      "v",
+    );
+  },
+);

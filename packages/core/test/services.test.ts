@@ -1,5 +1,13 @@
 import type { Connection, PeerIdentity } from "@octopii/interfaces";
-import { createRouter, createRpc, defineMethod, defineOneWay, type RpcClient, RpcError, textCodec } from "@octopii/rpc";
+import {
+  createRouter,
+  createRpc,
+  defineMethod,
+  defineOneWay,
+  type RpcClient,
+  RpcError,
+  textCodec,
+} from "@octopii/rpc";
 import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -10,7 +18,8 @@ beforeAll(() => prepareWalrus());
 
 const greet = defineMethod("app.greet", { request: textCodec, response: textCodec });
 const shout = defineOneWay("app.shout", textCodec);
-const caught = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
+const caught = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.catch((error: unknown) => error);
 
 interface Cluster {
   readonly world: World;
@@ -18,7 +27,10 @@ interface Cluster {
   readonly heard: string[];
   readonly warnings: string[];
   /** A client of node 1's port, as somebody. */
-  client(name: string, identity: Omit<PeerIdentity, "name">): Promise<{ client: RpcClient; connection: Connection }>;
+  client(
+    name: string,
+    identity: Omit<PeerIdentity, "name">,
+  ): Promise<{ client: RpcClient; connection: Connection }>;
 }
 
 /** Three nodes, each with the application's methods on its port. */
@@ -27,11 +39,18 @@ async function start(seed: number, parts: Partial<NodeParts> = {}): Promise<Clus
   const heard: string[] = [];
   const warnings: string[] = [];
   const nothing = (): void => undefined;
-  const logger = { trace: nothing, debug: nothing, info: nothing, error: nothing, warn: (_: unknown, text: string) => warnings.push(text) };
+  const logger = {
+    trace: nothing,
+    debug: nothing,
+    info: nothing,
+    error: nothing,
+    warn: (_: unknown, text: string) => warnings.push(text),
+  };
   const nodes = members.map(({ id }) => {
     const services = createRouter();
     services.handle(greet, (name, { peer }) => {
-      if (peer.cluster !== "test") throw new RpcError("PERMISSION_DENIED", "Only members are greeted.", { outcome: "failed" });
+      if (peer.cluster !== "test")
+        throw new RpcError("PERMISSION_DENIED", "Only members are greeted.", { outcome: "failed" });
       return `node ${id} greets ${name}, who came as ${peer.name}`;
     });
     services.onOneWay(shout, (message, { peer }) => {
@@ -40,16 +59,31 @@ async function start(seed: number, parts: Partial<NodeParts> = {}): Promise<Clus
     // What would take the cluster over, if an application could.
     services.handle("octopii.propose", () => bytes("taken over"));
     services.handle("octopii.made-up", () => bytes("taken over"));
-    const { clock, scheduler, random, fileSystem, transport } = world.process(`n${id}`, identityOf(id));
+    const { clock, scheduler, random, fileSystem, transport } = world.process(
+      `n${id}`,
+      identityOf(id),
+    );
     return createNode(
       { id, cluster: "test", directory: "/data", members, tickMs: 20 },
-      { stateMachine: keyValueStore(), clock, scheduler, random, fileSystem, transport, services, logger, ...parts },
+      {
+        stateMachine: keyValueStore(),
+        clock,
+        scheduler,
+        random,
+        fileSystem,
+        transport,
+        services,
+        logger,
+        ...parts,
+      },
     );
   });
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
   await world.runUntil(() => nodes.every((node) => node.status().leaderId !== 0));
   const client: Cluster["client"] = async (name, identity) => {
-    const { transport, clock, scheduler } = world.process(name, { identity: { name, ...identity } });
+    const { transport, clock, scheduler } = world.process(name, {
+      identity: { name, ...identity },
+    });
     const connection = await world.runUntilSettled(transport.connect("n1:7000"));
     return { client: createRpc({ clock, scheduler }).client(connection), connection };
   };
@@ -60,8 +94,12 @@ describe("an application's methods on a node's port", () => {
   it("are called by other members, with the caller's identity, beside Raft on the same connections", async () => {
     const { world, nodes } = await start(1);
     const [one, two] = nodes as [Node, Node];
-    expect(await world.runUntilSettled(one.call(2, greet, "Ada"))).toBe("node 2 greets Ada, who came as n1");
-    expect(await world.runUntilSettled(two.call(1, greet, "Bob"))).toBe("node 1 greets Bob, who came as n2");
+    expect(await world.runUntilSettled(one.call(2, greet, "Ada"))).toBe(
+      "node 2 greets Ada, who came as n1",
+    );
+    expect(await world.runUntilSettled(two.call(1, greet, "Bob"))).toBe(
+      "node 1 greets Bob, who came as n2",
+    );
     const many = Array.from({ length: 100 }, (_, i) => one.call(2, greet, `${i}`));
     expect(new Set(await world.runUntilSettled(Promise.all(many))).size).toBe(100);
   });
@@ -78,9 +116,14 @@ describe("an application's methods on a node's port", () => {
     const { world, nodes } = await start(3);
     const unknown = defineMethod("app.unknown", { request: textCodec, response: textCodec });
     const [one] = nodes as [Node];
-    expect(await world.runUntilSettled(caught(one.call(2, unknown, "x")))).toMatchObject({ code: "OCTOPII_RPC_UNIMPLEMENTED" });
+    expect(await world.runUntilSettled(caught(one.call(2, unknown, "x")))).toMatchObject({
+      code: "OCTOPII_RPC_UNIMPLEMENTED",
+    });
     const nobody = caught(one.call(9, greet, "x", { timeoutMs: 300 }));
-    expect(await world.runUntilSettled(nobody)).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
+    expect(await world.runUntilSettled(nobody)).toMatchObject({
+      code: "OCTOPII_CORE_UNAVAILABLE",
+      outcome: "failed",
+    });
   });
 
   it("decide by the caller's identity, which is the transport's and not the caller's word", async () => {
@@ -99,18 +142,32 @@ describe("a node's own methods", () => {
     const member = await client("member", { cluster: "test", nodeId: null });
     const status = await world.runUntilSettled(member.client.call("octopii.status", bytes("")));
     expect(status.length).toBeGreaterThan(0);
-    const proposed = caught(member.client.call("octopii.propose", bytes("no command of the store's"))).then(String);
+    const proposed = caught(
+      member.client.call("octopii.propose", bytes("no command of the store's")),
+    ).then(String);
     expect(await world.runUntilSettled(proposed)).not.toContain("taken over");
-    expect(await world.runUntilSettled(caught(member.client.call("octopii.made-up", bytes(""))))).toMatchObject({
+    expect(
+      await world.runUntilSettled(caught(member.client.call("octopii.made-up", bytes("")))),
+    ).toMatchObject({
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
-    expect(warnings.filter((text) => text.includes('"octopii.propose" will never be asked'))).toHaveLength(3);
+    expect(
+      warnings.filter((text) => text.includes('"octopii.propose" will never be asked')),
+    ).toHaveLength(3);
   });
 
   it("are not for peers of another cluster whom the transport lets in, and their Raft is not heard", async () => {
     const { world, client } = await start(6);
-    const { client: stranger, connection } = await client("stranger", { cluster: "elsewhere", nodeId: 2 });
-    for (const method of ["octopii.propose", "octopii.query", "octopii.query-stale", "octopii.status"]) {
+    const { client: stranger, connection } = await client("stranger", {
+      cluster: "elsewhere",
+      nodeId: 2,
+    });
+    for (const method of [
+      "octopii.propose",
+      "octopii.query",
+      "octopii.query-stale",
+      "octopii.status",
+    ]) {
       expect(await world.runUntilSettled(caught(stranger.call(method, bytes("x"))))).toMatchObject({
         code: "OCTOPII_RPC_PERMISSION_DENIED",
         outcome: "failed",

@@ -20,8 +20,12 @@ async function open(seed: number) {
   // The least that may wait is one command: what surrounds it must not make it too much.
   const cluster = await start(seed, verbose, { maxEntryBytes, maxUncommittedBytes: maxEntryBytes });
   const { transport, clock, scheduler, random } = cluster.world.process("client");
-  const client = createClient({ addresses: members.map(({ address }) => address), maxEntryBytes }, { transport, clock, scheduler, random });
-  const settled = (promise: Promise<unknown>): Promise<unknown> => cluster.world.runUntilSettled(promise.catch((error: unknown) => error));
+  const client = createClient(
+    { addresses: members.map(({ address }) => address), maxEntryBytes },
+    { transport, clock, scheduler, random },
+  );
+  const settled = (promise: Promise<unknown>): Promise<unknown> =>
+    cluster.world.runUntilSettled(promise.catch((error: unknown) => error));
   return { ...cluster, client, settled };
 }
 
@@ -35,7 +39,10 @@ describe("what is as large as maxEntryBytes allows", () => {
         expect(await settled(session.propose(command))).toEqual(new Uint8Array(1));
       }
       const tooLarge = await settled(session.propose(new Uint8Array(maxEntryBytes + 1)));
-      expect(tooLarge).toMatchObject({ code: "OCTOPII_CORE_TOO_LARGE", message: expect.stringContaining(`${maxEntryBytes + 1} bytes`) });
+      expect(tooLarge).toMatchObject({
+        code: "OCTOPII_CORE_TOO_LARGE",
+        message: expect.stringContaining(`${maxEntryBytes + 1} bytes`),
+      });
     }
     await world.runUntilSettled(client.close());
   });
@@ -46,11 +53,17 @@ describe("an answer too large for a client", () => {
     const { world, leader, client, settled } = await open(91);
     const session = await world.runUntilSettled(client.openSession());
     const before = leader().status().lastIndex;
-    const applied = { code: "OCTOPII_CORE_ANSWER_TOO_LARGE", outcome: "unknown", message: expect.stringMatching(/applied.*300000 bytes/) };
+    const applied = {
+      code: "OCTOPII_CORE_ANSWER_TOO_LARGE",
+      outcome: "unknown",
+      message: expect.stringMatching(/applied.*300000 bytes/),
+    };
     expect(await settled(client.propose(new Uint8Array(1)))).toMatchObject(applied);
     const error = await settled(session.propose(new Uint8Array(1)));
     expect(error).toMatchObject(applied);
-    expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({ code: "OCTOPII_CORE_NOT_REPEATABLE" });
+    expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({
+      code: "OCTOPII_CORE_NOT_REPEATABLE",
+    });
     expect(leader().status().lastIndex).toBe(before + 2);
     for (const consistency of ["linearizable", "stale"] as const) {
       const asked = await settled(client.query(new Uint8Array(1), { consistency }));

@@ -3,7 +3,15 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, type Node, type StateMachine } from "../src/index.js";
 import { proposeMethod } from "../src/service/methods.js";
 import { encodeSkip } from "../src/sessions/envelope.js";
-import { bytes, identityOf, members, nodeIn, type Started, start, text } from "./support/cluster.js";
+import {
+  bytes,
+  identityOf,
+  members,
+  nodeIn,
+  type Started,
+  start,
+  text,
+} from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
 
@@ -15,7 +23,8 @@ function diary(isMended = false): StateMachine {
   return {
     apply(command) {
       lines = [...lines, decode(command)];
-      if (decode(command) === "poison" && !isMended) throw new TypeError("cannot read properties of undefined");
+      if (decode(command) === "poison" && !isMended)
+        throw new TypeError("cannot read properties of undefined");
       return bytes(String(lines.length));
     },
     query: () => bytes(lines.join(" ")),
@@ -35,7 +44,8 @@ function plainDiary(): StateMachine {
 }
 
 const failure = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
-const read = ({ world }: Started, node: Node): Promise<string> => world.runUntilSettled(node.query(bytes(""))).then(decode);
+const read = ({ world }: Started, node: Node): Promise<string> =>
+  world.runUntilSettled(node.query(bytes(""))).then(decode);
 
 async function write({ world, leader }: Started, ...words: string[]): Promise<void> {
   for (const word of words) await world.runUntilSettled(leader().propose(bytes(word)));
@@ -51,7 +61,11 @@ async function poisoned(cluster: Started): Promise<number> {
   return leader().status().halted?.index ?? 0;
 }
 
-async function restart({ world, nodes }: Started, id: number, machine: StateMachine = diary()): Promise<Node> {
+async function restart(
+  { world, nodes }: Started,
+  id: number,
+  machine: StateMachine = diary(),
+): Promise<Node> {
   const process = world.process(`n${id}`);
   process.crash();
   const node = nodeIn(process.restart(), id, machine);
@@ -65,21 +79,31 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     const cluster = await start(80, diary);
     const { world, nodes, leader } = cluster;
     const heard: unknown[] = [];
-    for (const node of nodes) node.events.on("replica:halted", ({ index, error }) => heard.push([node.id, index, String(error)]));
+    for (const node of nodes)
+      node.events.on("replica:halted", ({ index, error }) =>
+        heard.push([node.id, index, String(error)]),
+      );
     const index = await poisoned(cluster);
     for (const node of nodes) {
       expect(node.status()).toMatchObject({
         appliedIndex: index - 1,
-        halted: { index, reason: expect.stringMatching(/^cannot read properties of undefined\. .*skip/) },
+        halted: {
+          index,
+          reason: expect.stringMatching(/^cannot read properties of undefined\. .*skip/),
+        },
       });
       for (const consistency of ["stale", "linearizable"] as const) {
-        const refused = await world.runUntilSettled(failure(node.query(bytes(""), { consistency })));
+        const refused = await world.runUntilSettled(
+          failure(node.query(bytes(""), { consistency })),
+        );
         expect(refused).toMatchObject({ code: "OCTOPII_CORE_HALTED", details: { index } });
       }
       const refused = await world.runUntilSettled(failure(node.propose(bytes("c"))));
       expect(refused).toMatchObject({ code: "OCTOPII_CORE_HALTED", outcome: "failed" });
     }
-    expect(heard.sort()).toEqual(nodes.map(({ id }) => [id, index, "TypeError: cannot read properties of undefined"]));
+    expect(heard.sort()).toEqual(
+      nodes.map(({ id }) => [id, index, "TypeError: cannot read properties of undefined"]),
+    );
     const next = nodes.find((node) => !node.isLeader) as Node;
     await world.runUntilSettled(leader().transferLeadership(next.id));
     expect(next.isLeader).toBe(true);
@@ -89,7 +113,9 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     const cluster = await start(81, diary);
     const { world, nodes, follower } = cluster;
     const index = await poisoned(cluster);
-    const resumed = nodes.map((node) => new Promise<void>((resolve) => node.events.once("replica:resumed", resolve)));
+    const resumed = nodes.map(
+      (node) => new Promise<void>((resolve) => node.events.once("replica:resumed", resolve)),
+    );
     await world.runUntilSettled(follower().skipEntry(index));
     await world.runUntilSettled(Promise.all(resumed));
     await write(cluster, "c");
@@ -106,13 +132,17 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     await world.runUntilSettled(leader().skipEntry(index));
     await write(cluster, "c");
     const other = cluster.nodes.find((node) => !node.isLeader)?.id ?? 0;
-    for (const machine of [diary(), diary(true)]) expect(await read(cluster, await restart(cluster, other, machine))).toBe("a b c");
+    for (const machine of [diary(), diary(true)])
+      expect(await read(cluster, await restart(cluster, other, machine))).toBe("a b c");
     for (const [id, isMended] of [
       [4, false],
       [5, true],
     ] as const) {
       const own = { id, address: `n${id}:7000` };
-      const node = nodeIn(world.process(`n${id}`, identityOf(id)), id, diary(isMended), [], { members: [own], join: true });
+      const node = nodeIn(world.process(`n${id}`, identityOf(id)), id, diary(isMended), [], {
+        members: [own],
+        join: true,
+      });
       await world.runUntilSettled(node.start());
       await world.runUntilSettled(leader().addLearner(id, own.address));
       expect(await read(cluster, node)).toBe("a b c");
@@ -130,7 +160,10 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     const index = await poisoned(cluster);
     for (const { id } of members) world.process(`n${id}`).crash();
     for (const { id } of members) await restart(cluster, id);
-    await world.runUntil(() => nodes.some((node) => node.isLeader) && nodes.every((node) => node.status().halted !== null));
+    await world.runUntil(
+      () =>
+        nodes.some((node) => node.isLeader) && nodes.every((node) => node.status().halted !== null),
+    );
     await world.runUntilSettled(leader().skipEntry(index));
     await write(cluster, "c");
     for (const node of nodes) expect(await read(cluster, node)).toBe("1 2 3 a b c");
@@ -176,11 +209,19 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
 it("a client cannot put the decision to skip an entry into the log by itself", async () => {
   const { world } = await start(86, diary);
   const { transport, clock, scheduler, random } = world.process("client");
-  const client = createClient({ addresses: members.map(({ address }) => address) }, { transport, clock, scheduler, random });
+  const client = createClient(
+    { addresses: members.map(({ address }) => address) },
+    { transport, clock, scheduler, random },
+  );
   const { createRpc } = await import("@octopii/rpc");
   const connection = await world.runUntilSettled(transport.connect("n1:7000", {}));
   const rpc = createRpc({ clock, scheduler });
-  const forged = await world.runUntilSettled(failure(rpc.client(connection).call(proposeMethod, encodeSkip(2), { timeoutMs: 1_000 })));
-  expect(forged).toMatchObject({ status: "FAILED_PRECONDITION", message: expect.stringContaining("skipEntry") });
+  const forged = await world.runUntilSettled(
+    failure(rpc.client(connection).call(proposeMethod, encodeSkip(2), { timeoutMs: 1_000 })),
+  );
+  expect(forged).toMatchObject({
+    status: "FAILED_PRECONDITION",
+    message: expect.stringContaining("skipEntry"),
+  });
   await world.runUntilSettled(client.close());
 });

@@ -14,8 +14,16 @@ async function warningsOf(members: readonly { id: number; address: string }[]): 
   const logger: Logger = { trace: nothing, debug: nothing, info: nothing, warn, error: nothing };
   const connect = async (): Promise<Connection> =>
     new ScriptedConnection({ name: "node-4", cluster: null, nodeId: 4 }, greeting("accept", 9, 0));
-  const ports = { ...createManualTime(), transport: { connect } as unknown as Transport, random: createRandom(1), logger };
-  const peers = new Peers({ cluster: "test", id: 1 }, createRpc(ports), ports, { minMs: 100, maxMs: 2_000 });
+  const ports = {
+    ...createManualTime(),
+    transport: { connect } as unknown as Transport,
+    random: createRandom(1),
+    logger,
+  };
+  const peers = new Peers({ cluster: "test", id: 1 }, createRpc(ports), ports, {
+    minMs: 100,
+    maxMs: 2_000,
+  });
   peers.introduce(noAcquaintances());
   peers.reach(members);
   await microtasks();
@@ -30,5 +38,7 @@ it("a member's place that a newcomer has taken, its address too, is no reason to
   ];
   expect(await warningsOf(members)).toEqual([]);
   const elsewhere = members.map(({ id }) => ({ id, address: `10.0.0.${id}:7001` }));
-  expect(await warningsOf(elsewhere)).toEqual([expect.stringMatching(/refuses the identity of node 2 at 10\.0\.0\.2:7001/)]);
+  expect(await warningsOf(elsewhere)).toEqual([
+    expect.stringMatching(/refuses the identity of node 2 at 10\.0\.0\.2:7001/),
+  ]);
 });

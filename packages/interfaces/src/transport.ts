@@ -13,7 +13,10 @@ export interface PeerIdentity {
 /** What an {@link Identify} function says of a certificate chain. */
 export type Identification =
   | { readonly accepted: true; readonly peer: PeerIdentity }
-  | { readonly accepted: false /** One sentence that names what is wrong. */; readonly reason: string };
+  | {
+      readonly accepted: false /** One sentence that names what is wrong. */;
+      readonly reason: string;
+    };
 
 /**
  * That a connection did not come about because one side does not accept the other's identity: a certificate that an unknown authority

@@ -3,7 +3,9 @@ export class InvariantError extends Error {
   readonly code = "OCTOPII_RAFT_INVARIANT" as const;
 
   constructor(message: string) {
-    super(`Raft invariant broken: ${message}. This is a bug in @octopii/raft: stop this node, keep its data, and report it.`);
+    super(
+      `Raft invariant broken: ${message}. This is a bug in @octopii/raft: stop this node, keep its data, and report it.`,
+    );
     this.name = "InvariantError";
   }
 }

@@ -31,18 +31,51 @@ export { RaftCore, type RaftCoreStart } from "./core/raft-core.js";
 export { isRaftError, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.js";
 export type { LogStart } from "./log/raft-log.js";
 export type * from "./messages.js";
-export type { ChangeOptions, LearnerOptions, ReadOptions, WaitOptions } from "./node/calls/waiter.js";
-export { type RaftNodeConfig, type RaftNodeOptions, raftNodeDefaults, resolveRaftNodeOptions } from "./node/node-options.js";
+export type {
+  ChangeOptions,
+  LearnerOptions,
+  ReadOptions,
+  WaitOptions,
+} from "./node/calls/waiter.js";
+export {
+  type RaftNodeConfig,
+  type RaftNodeOptions,
+  raftNodeDefaults,
+  resolveRaftNodeOptions,
+} from "./node/node-options.js";
 export type { RaftNodeEvent, RaftNodeIdentity, RaftNodePorts } from "./node/node-ports.js";
 export { openRaftNode } from "./node/open-raft-node.js";
 export { openRaftWitness, type RaftWitness } from "./node/open-raft-witness.js";
 export type { RaftNode } from "./node/raft-node.js";
-export { type GroupStorage, recoverGroup, type SurvivingGroup, surveyGroup } from "./node/recover-group.js";
+export {
+  type GroupStorage,
+  recoverGroup,
+  type SurvivingGroup,
+  surveyGroup,
+} from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
 export { createStateTrace } from "./observability/state-trace.js";
-export type { StateTraceEvent, StateTraceEventName, TracedChange, TracedMessage } from "./observability/state-trace-event.js";
-export { type RaftCoreConfig, type RaftCoreOptions, raftCoreDefaults, resolveRaftCoreOptions } from "./options.js";
-export type { LogStorage, PeerNetwork, PeerReceiver, SnapshotStorage, SnapshotWriter, StateMachine, StoredLog } from "./ports.js";
+export type {
+  StateTraceEvent,
+  StateTraceEventName,
+  TracedChange,
+  TracedMessage,
+} from "./observability/state-trace-event.js";
+export {
+  type RaftCoreConfig,
+  type RaftCoreOptions,
+  raftCoreDefaults,
+  resolveRaftCoreOptions,
+} from "./options.js";
+export type {
+  LogStorage,
+  PeerNetwork,
+  PeerReceiver,
+  SnapshotStorage,
+  SnapshotWriter,
+  StateMachine,
+  StoredLog,
+} from "./ports.js";
 export {
   jointCommittedIndex,
   jointVoteResult,
@@ -52,5 +85,15 @@ export {
   type Zones,
 } from "./quorum/index.js";
 export type * from "./trace.js";
-export type { Entry, EntryKind, GroupId, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "./types.js";
+export type {
+  Entry,
+  EntryKind,
+  GroupId,
+  HardState,
+  Index,
+  Role,
+  SnapshotMetadata,
+  Term,
+  TermRun,
+} from "./types.js";
 export { decodeMessages, encodeMessages, messageFormatVersion } from "./wire/message-codec.js";

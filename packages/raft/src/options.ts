@@ -149,7 +149,8 @@ const clockDriftLimit = 0.5;
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
 export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig {
-  const isOurs = ([name, value]: [string, unknown]): boolean => name in raftCoreDefaults && value !== undefined;
+  const isOurs = ([name, value]: [string, unknown]): boolean =>
+    name in raftCoreDefaults && value !== undefined;
   const given = Object.fromEntries(Object.entries(options).filter(isOurs));
   const config: RaftCoreConfig = { ...raftCoreDefaults, ...given };
   const problems = [...valueProblems(config), ...relationProblems(config)];
@@ -168,34 +169,48 @@ function valueProblems(config: RaftCoreConfig): string[] {
 function problemOf(name: string, value: unknown): string | null {
   if (booleans.includes(name)) return typeof value === "boolean" ? null : "true or false";
   if (name === "zones")
-    return value === null || areZones(value) ? null : 'null, or put nodes into two zones at least, as in { 1: "east", 2: "west" }';
+    return value === null || areZones(value)
+      ? null
+      : 'null, or put nodes into two zones at least, as in { 1: "east", 2: "west" }';
   const isWhole = Number.isSafeInteger(value);
   const number = value as number;
   if (name === "maxClockDrift")
-    return number >= 0 && number <= clockDriftLimit ? null : `from 0 to ${clockDriftLimit}, not ${String(value)}`;
+    return number >= 0 && number <= clockDriftLimit
+      ? null
+      : `from 0 to ${clockDriftLimit}, not ${String(value)}`;
   if (name === "electionDelayTicks") {
     const isFine = isWhole && number >= 0 && number <= maxElectionDelayTicks;
-    return isFine ? null : `a whole number from 0 to ${maxElectionDelayTicks}, not ${String(value)}`;
+    return isFine
+      ? null
+      : `a whole number from 0 to ${maxElectionDelayTicks}, not ${String(value)}`;
   }
-  if (mayBeZero.includes(name)) return isWhole && number >= 0 ? null : `a whole number, 0 or more, not ${String(value)}`;
+  if (mayBeZero.includes(name))
+    return isWhole && number >= 0 ? null : `a whole number, 0 or more, not ${String(value)}`;
   return isWhole && number >= 1 ? null : `a whole number above 0, not ${String(value)}`;
 }
 
 function relationProblems(config: RaftCoreConfig): string[] {
   const problems: string[] = [];
   if (config.electionTicks <= config.heartbeatTicks) {
-    problems.push(`electionTicks (${config.electionTicks}) must exceed heartbeatTicks (${config.heartbeatTicks})`);
+    problems.push(
+      `electionTicks (${config.electionTicks}) must exceed heartbeatTicks (${config.heartbeatTicks})`,
+    );
   }
   if (config.maxEntryBytes > config.maxUncommittedBytes) {
-    problems.push(`maxUncommittedBytes (${config.maxUncommittedBytes}) must be at least maxEntryBytes (${config.maxEntryBytes})`);
+    problems.push(
+      `maxUncommittedBytes (${config.maxUncommittedBytes}) must be at least maxEntryBytes (${config.maxEntryBytes})`,
+    );
   }
-  if (config.leaseReads && !config.checkQuorum) problems.push("leaseReads needs checkQuorum: without it nobody shields the leader");
+  if (config.leaseReads && !config.checkQuorum)
+    problems.push("leaseReads needs checkQuorum: without it nobody shields the leader");
   if (config.quiesceTicks > 0 && config.quiesceTicks < 2 * config.electionTicks) {
     problems.push(
       `quiesceTicks (${config.quiesceTicks}) must be at least twice electionTicks (${config.electionTicks}): so long it takes to miss a member`,
     );
   }
   if (config.quiesceTicks > 0 && !config.preVote)
-    problems.push("quiesceTicks needs preVote: without it a member that restarts deposes the leader");
+    problems.push(
+      "quiesceTicks needs preVote: without it a member that restarts deposes the leader",
+    );
   return problems;
 }

@@ -27,7 +27,11 @@ export interface LogStorage {
    * A rejection, or throw, is final: nothing may be promised on this storage again until it has been reopened.
    * @returns nothing instead of a promise if all of it is durable already, which spares the node a turn: for storage in memory.
    */
-  append(group: GroupId, hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined;
+  append(
+    group: GroupId,
+    hardState: HardState | null,
+    entries: readonly Entry[],
+  ): Promise<void> | undefined;
   /**
    * Entries in `[from, to]`, oldest first: at least one, and no more than about `maxBytes` of data; none if `from` was compacted away. `to` is never
    * beyond what storage has acknowledged.
@@ -85,7 +89,11 @@ export interface PeerReceiver {
    * tells the sender which.
    * @param chunks - rejects from its iteration when the connection breaks.
    */
-  receiveSnapshot(from: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  receiveSnapshot(
+    from: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void>;
   /** What was sent to the peer lately is probably lost. May be called from inside `send`. */
   unreachable(peer: NodeId): void;
 }
@@ -101,7 +109,12 @@ export interface PeerNetwork {
    * Carries a snapshot, apart from the messages, so that it holds none of them up. Pulls `chunks` no faster than the peer takes them.
    * Resolves when the peer's `receiveSnapshot` has; rejects when it rejected, the connection broke, or `signal` was aborted.
    */
-  sendSnapshot(to: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+  sendSnapshot(
+    to: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void>;
   /** Delivers what comes for `group` to `receiver` from now on. @returns a function that ends it. */
   attach(group: GroupId, receiver: PeerReceiver): () => void;
 }

@@ -44,7 +44,14 @@ export type ProgressCause =
   | "unreachable";
 
 /** Why a node did not campaign though it was time, or was told to. */
-export type CampaignObstacle = "leader" | "notVoter" | "witness" | "restoring" | "shielding" | "stalled" | "unappliedChange";
+export type CampaignObstacle =
+  | "leader"
+  | "notVoter"
+  | "witness"
+  | "restoring"
+  | "shielding"
+  | "stalled"
+  | "unappliedChange";
 
 /** What of a node may hang while its heartbeats go on. */
 export type StallingPart = "storage" | "stateMachine";
@@ -59,11 +66,21 @@ export type ElectionEvent =
   /** A follower heard of, or forgot (0), the leader of its term. */
   | { readonly type: "leader"; readonly term: Term; readonly leaderId: NodeId }
   /** This node stands for election: by itself, or because the leader told it to. `term` is the one that it is in before that. */
-  | { readonly type: "campaign"; readonly kind: "timeout" | "transfer"; readonly ballot: Ballot; readonly term: Term }
+  | {
+      readonly type: "campaign";
+      readonly kind: "timeout" | "transfer";
+      readonly ballot: Ballot;
+      readonly term: Term;
+    }
   /** It was time to campaign, or somebody asked for it, and this node did not. */
   | { readonly type: "campaignRefused"; readonly obstacle: CampaignObstacle; readonly term: Term }
   /** The question goes out to one voter. */
-  | { readonly type: "voteRequested"; readonly ballot: Ballot; readonly term: Term; readonly voter: NodeId }
+  | {
+      readonly type: "voteRequested";
+      readonly ballot: Ballot;
+      readonly term: Term;
+      readonly voter: NodeId;
+    }
   /** This node judged a candidate. `votedFor` is what it was before. */
   | {
       readonly type: "vote";
@@ -77,7 +94,11 @@ export type ElectionEvent =
       readonly votedFor: NodeId;
     }
   /** A candidate was not even judged: for so many ticks more, this node shields the leader that it heard from. */
-  | { readonly type: "shielded"; readonly message: RequestVote | PreVote; readonly remainingTicks: number }
+  | {
+      readonly type: "shielded";
+      readonly message: RequestVote | PreVote;
+      readonly remainingTicks: number;
+    }
   /** A candidate counted an answer, its own included. */
   | {
       readonly type: "voteCounted";
@@ -149,7 +170,12 @@ export type ReplicationEvent =
   /** On a leader: so it is from now on, and at most until its role changes; null: all is well again. */
   | { readonly type: "degraded"; readonly cause: Degradation | null }
   /** So many commands, or a change, were not taken: by the core, or before that by its driver. */
-  | { readonly type: "proposalsDropped"; readonly refusal: ForwardRefusal; readonly count: number; readonly term: Term };
+  | {
+      readonly type: "proposalsDropped";
+      readonly refusal: ForwardRefusal;
+      readonly count: number;
+      readonly term: Term;
+    };
 
 /** Membership and snapshots. */
 export type MembershipEvent =
@@ -162,7 +188,12 @@ export type MembershipEvent =
   /** A leader has appended a change of the membership; it is not in effect yet. */
   | { readonly type: "changeProposed"; readonly index: Index; readonly change: ConfigurationChange }
   /** A leader has not appended it. */
-  | { readonly type: "changeRefused"; readonly change: ConfigurationChange; readonly refusal: ChangeRefusal; readonly reason: string }
+  | {
+      readonly type: "changeRefused";
+      readonly change: ConfigurationChange;
+      readonly refusal: ChangeRefusal;
+      readonly reason: string;
+    }
   /** The leader leaves a joint configuration by itself. */
   | { readonly type: "autoLeave"; readonly index: Index; readonly configuration: Configuration }
   | {

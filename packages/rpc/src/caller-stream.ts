@@ -30,7 +30,9 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     this.#endpoint = endpoint;
     this.#owner = owner;
     this.#peerName = peerName;
-    this.#link = new FrameStream(stream, endpoint, this, { readWhileBelowBytes: Number.POSITIVE_INFINITY });
+    this.#link = new FrameStream(stream, endpoint, this, {
+      readWhileBelowBytes: Number.POSITIVE_INFINITY,
+    });
   }
 
   /** Whether calls may start here. */
@@ -81,7 +83,15 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     this.#link.abort(rpcStreamCodes.closed, reason);
   }
 
-  onFrame(type: number, flags: number, extra: number, callId: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null {
+  onFrame(
+    type: number,
+    flags: number,
+    extra: number,
+    callId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null {
     const { counters } = this.#endpoint;
     if (!this.#link.open) return null;
     counters.framesReceived += 1;
@@ -91,7 +101,10 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     }
     const body = type === frameTypes.error ? decodeErrorBody(bytes, start, end) : null;
     if (type === frameTypes.error && body === null) {
-      return { code: rpcStreamCodes.malformedFrame, reason: "An error frame ends within its message." };
+      return {
+        code: rpcStreamCodes.malformedFrame,
+        reason: "An error frame ends within its message.",
+      };
     }
     const call = this.#pending.get(callId);
     if (call === undefined || call.unsent) {
@@ -108,7 +121,13 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
       counters.callsFailed += 1;
       const outcome = (flags & frameFlags.notExecuted) !== 0 ? "failed" : "unknown";
       const details = body.details === undefined ? {} : { details: body.details };
-      call.reject(new RpcError(statusFromNumber(extra), body.message, { outcome, method: call.method, ...details }));
+      call.reject(
+        new RpcError(statusFromNumber(extra), body.message, {
+          outcome,
+          method: call.method,
+          ...details,
+        }),
+      );
     }
     this.#owner.onProgress();
     return null;
@@ -156,7 +175,9 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
   #cancel(call: OutboundCall, why: number): Outcome {
     this.#forget(call);
     if (this.#link.drop(call)) return "failed";
-    this.#link.send(new PlainFrame({ frameType: frameTypes.cancel, extra: why, callId: call.callId }));
+    this.#link.send(
+      new PlainFrame({ frameType: frameTypes.cancel, extra: why, callId: call.callId }),
+    );
     return "unknown";
   }
 
@@ -178,7 +199,10 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
   }
 
   #unavailable(call: OutboundCall, reason: string, outcome: Outcome): RpcError {
-    const advice = outcome === "failed" ? "It was not sent: connect again and repeat it." : "Repeat it only if that does no harm.";
+    const advice =
+      outcome === "failed"
+        ? "It was not sent: connect again and repeat it."
+        : "Repeat it only if that does no harm.";
     const message = `The call of "${call.method}" to ${this.#peerName} has no answer. ${reason} ${advice}`;
     return new RpcError("UNAVAILABLE", message, { outcome, method: call.method });
   }

@@ -21,14 +21,32 @@ export const defaultCborDepth = 64;
  * Plain, standard CBOR: no record extension, shortest map headers, untagged bytes, and decoded bytes that are copies, so that three
  * of them do not keep a whole chunk alive. One instance for all: it holds no state between calls.
  */
-const cbor = new Encoder({ useRecords: false, mapsAsObjects: true, variableMapSize: true, tagUint8Array: false, copyBuffers: true });
+const cbor = new Encoder({
+  useRecords: false,
+  mapsAsObjects: true,
+  variableMapSize: true,
+  tagUint8Array: false,
+  copyBuffers: true,
+});
 
 /** Errors and regular expressions would travel under a tag that no decoder here accepts, so the sender hears of it first. */
 function refuse(kind: string): never {
-  throw new TypeError(`CBOR does not carry ${kind} here; send what you need of it as plain values.`);
+  throw new TypeError(
+    `CBOR does not carry ${kind} here; send what you need of it as plain values.`,
+  );
 }
-addExtension({ Class: Error, tag: 27, encode: () => refuse("errors"), decode: () => refuse("tag 27") });
-addExtension({ Class: RegExp, tag: 27, encode: () => refuse("regular expressions"), decode: () => refuse("tag 27") });
+addExtension({
+  Class: Error,
+  tag: 27,
+  encode: () => refuse("errors"),
+  decode: () => refuse("tag 27"),
+});
+addExtension({
+  Class: RegExp,
+  tag: 27,
+  encode: () => refuse("regular expressions"),
+  decode: () => refuse("tag 27"),
+});
 
 /** The value as CBOR. @throws {TypeError} and others, for values that have none, such as functions and cycles. */
 export function encodeCbor(value: unknown): Uint8Array {

@@ -10,7 +10,9 @@ const maxBigIntegerBytes = 1_024;
 const majorTypes = { bytes: 2, text: 3, array: 4, map: 5, tag: 6, simple: 7 } as const;
 
 /** Typed arrays of RFC 8746 that JavaScript has: big-endian, then little-endian. */
-const typedArrayTags = new Set([64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 77, 78, 79, 81, 82, 85, 86]);
+const typedArrayTags = new Set([
+  64, 65, 66, 67, 68, 69, 70, 71, 72, 73, 74, 75, 77, 78, 79, 81, 82, 85, 86,
+]);
 const dateTag = 1;
 const bigIntegerTags = new Set([2, 3]);
 const setTag = 258;
@@ -48,7 +50,9 @@ class CborWalk {
       }
       this.#closeFinished();
     } while (this.#wanted.length > 0);
-    return this.#position === this.#bytes.length ? null : "There is something behind the CBOR item.";
+    return this.#position === this.#bytes.length
+      ? null
+      : "There is something behind the CBOR item.";
   }
 
   #item(): string | null {
@@ -60,11 +64,15 @@ class CborWalk {
       case majorTypes.array:
         return this.#open(this.#info === 31 ? Number.POSITIVE_INFINITY : this.#argument);
       case majorTypes.map:
-        return this.#info === 31 ? "CBOR maps of unknown length are not accepted." : this.#open(2 * this.#argument);
+        return this.#info === 31
+          ? "CBOR maps of unknown length are not accepted."
+          : this.#open(2 * this.#argument);
       case majorTypes.tag:
         return this.#tag();
       case majorTypes.simple:
-        return this.#info < 20 || this.#info === 24 ? "The CBOR item has a simple value that is not known." : null;
+        return this.#info < 20 || this.#info === 24
+          ? "The CBOR item has a simple value that is not known."
+          : null;
       default:
         return null;
     }
@@ -79,19 +87,22 @@ class CborWalk {
     this.#info = first & 0x1f;
     this.#argument = this.#info;
     if (this.#info < 24) return true;
-    if (this.#info === 31) return this.#major === majorTypes.array || this.#major === majorTypes.map;
+    if (this.#info === 31)
+      return this.#major === majorTypes.array || this.#major === majorTypes.map;
     if (this.#info > 27) return false;
     const size = 1 << (this.#info - 24);
     if (this.#bytes.length - this.#position < size) return false;
     let argument = 0;
-    for (let index = 0; index < size; index++) argument = argument * 256 + (this.#bytes[this.#position + index] ?? 0);
+    for (let index = 0; index < size; index++)
+      argument = argument * 256 + (this.#bytes[this.#position + index] ?? 0);
     this.#argument = argument;
     this.#position += size;
     return true;
   }
 
   #skipString(): string | null {
-    if (this.#info === 31 || this.#argument > this.#bytes.length - this.#position) return "A CBOR string is cut short.";
+    if (this.#info === 31 || this.#argument > this.#bytes.length - this.#position)
+      return "A CBOR string is cut short.";
     this.#position += this.#argument;
     return null;
   }
@@ -99,8 +110,10 @@ class CborWalk {
   #open(items: number): string | null {
     if (items === 0) return null;
     // Each item takes a byte at least, so a count beyond what is left cannot be met; nobody gets to allocate for it.
-    if (items !== Number.POSITIVE_INFINITY && items > this.#bytes.length - this.#position) return "A CBOR array or map is cut short.";
-    if (this.#wanted.length >= this.#maxDepth) return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
+    if (items !== Number.POSITIVE_INFINITY && items > this.#bytes.length - this.#position)
+      return "A CBOR array or map is cut short.";
+    if (this.#wanted.length >= this.#maxDepth)
+      return `The CBOR item nests deeper than ${this.#maxDepth} levels.`;
     this.#wanted.push(items + 1);
     return null;
   }
@@ -110,21 +123,27 @@ class CborWalk {
     const tag = this.#argument;
     const contentAt = this.#position;
     if (!this.#head()) return "The CBOR item is cut short or malformed.";
-    if (!this.#fits(tag)) return `The CBOR item has tag ${tag} on something that is not accepted under it.`;
+    if (!this.#fits(tag))
+      return `The CBOR item has tag ${tag} on something that is not accepted under it.`;
     this.#position = contentAt;
     return this.#open(1);
   }
 
   #fits(tag: number): boolean {
     if (typedArrayTags.has(tag)) return this.#major === majorTypes.bytes;
-    if (bigIntegerTags.has(tag)) return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
-    if (tag === dateTag) return this.#major < majorTypes.bytes || (this.#major === majorTypes.simple && this.#info > 24);
+    if (bigIntegerTags.has(tag))
+      return this.#major === majorTypes.bytes && this.#argument <= maxBigIntegerBytes;
+    if (tag === dateTag)
+      return (
+        this.#major < majorTypes.bytes || (this.#major === majorTypes.simple && this.#info > 24)
+      );
     if (tag === setTag) return this.#major === majorTypes.array;
     return tag === mapTag && this.#major === majorTypes.map;
   }
 
   #atBreak(): boolean {
-    if (this.#wanted.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff) return false;
+    if (this.#wanted.at(-1) !== Number.POSITIVE_INFINITY || this.#bytes[this.#position] !== 0xff)
+      return false;
     this.#position += 1;
     this.#wanted[this.#wanted.length - 1] = 1;
     return true;

@@ -51,7 +51,11 @@ export interface RpcClient {
    * @throws {RangeError} if the method name, the metadata or the timeout is out of range.
    */
   call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
-  call<Request, Response>(method: Method<Request, Response>, request: Request, options?: CallOptions): Promise<Response>;
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: CallOptions,
+  ): Promise<Response>;
   /**
    * Sends a message that nobody answers.
    * @returns false if it was not taken and will never be sent: the client is closed, or too much waits already. True says only that
@@ -60,7 +64,11 @@ export interface RpcClient {
    * @throws {RangeError} if the method name or the metadata is out of range.
    */
   notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
-  notify<Message>(method: OneWayMethod<Message>, message: Message, options?: NotifyOptions): boolean;
+  notify<Message>(
+    method: OneWayMethod<Message>,
+    message: Message,
+    options?: NotifyOptions,
+  ): boolean;
   /** Called once after something was refused because too much waited, when there is room for the largest frame again. Must not throw. */
   onDrain: (() => void) | null;
   /** Refuses new calls, waits for those that are pending, then ends the stream. Repeating the call waits for the same end. */
@@ -79,7 +87,11 @@ export class ConnectionClient implements RpcClient {
   #drain: Drain | null = null;
   #refusedForRoom = false;
 
-  constructor(endpoint: Endpoint, connection: Connection, onClosed: (client: ConnectionClient) => void) {
+  constructor(
+    endpoint: Endpoint,
+    connection: Connection,
+    onClosed: (client: ConnectionClient) => void,
+  ) {
     this.#endpoint = endpoint;
     this.connection = connection;
     this.#onClosed = onClosed;
@@ -92,27 +104,44 @@ export class ConnectionClient implements RpcClient {
   }
 
   call(method: string, payload: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
-  call<Request, Response>(method: Method<Request, Response>, request: Request, options?: CallOptions): Promise<Response>;
+  call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Request,
+    options?: CallOptions,
+  ): Promise<Response>;
   call<Request, Response>(
     method: string | Method<Request, Response>,
     request: Uint8Array | Request,
     options: CallOptions = {},
   ): Promise<Uint8Array | Response> {
     try {
-      if (typeof method === "string") return this.#start(method, request as Uint8Array, options).answer;
+      if (typeof method === "string")
+        return this.#start(method, request as Uint8Array, options).answer;
       const payload = encodeArgument(() => method.request.encode(request as Request), method.name);
-      return this.#start(method.name, payload, options).answer.then((answer) => decodeAnswer(method, answer));
+      return this.#start(method.name, payload, options).answer.then((answer) =>
+        decodeAnswer(method, answer),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
   }
 
   notify(method: string, payload: Uint8Array, options?: NotifyOptions): boolean;
-  notify<Message>(method: OneWayMethod<Message>, message: Message, options?: NotifyOptions): boolean;
-  notify<Message>(method: string | OneWayMethod<Message>, message: Uint8Array | Message, options: NotifyOptions = {}): boolean {
+  notify<Message>(
+    method: OneWayMethod<Message>,
+    message: Message,
+    options?: NotifyOptions,
+  ): boolean;
+  notify<Message>(
+    method: string | OneWayMethod<Message>,
+    message: Uint8Array | Message,
+    options: NotifyOptions = {},
+  ): boolean {
     const name = typeof method === "string" ? method : method.name;
     const payload =
-      typeof method === "string" ? (message as Uint8Array) : encodeArgument(() => method.message.encode(message as Message), name);
+      typeof method === "string"
+        ? (message as Uint8Array)
+        : encodeArgument(() => method.message.encode(message as Message), name);
     checkPayload(name, payload);
     const methodBytes = methodNameBytes(name);
     const metadataBytes = this.#encodeMetadata(options.metadata);
@@ -124,7 +153,9 @@ export class ConnectionClient implements RpcClient {
       return false;
     }
     counters.oneWaySent += 1;
-    stream.send(new PlainFrame({ frameType: frameTypes.oneWay, methodBytes, metadataBytes, payload }));
+    stream.send(
+      new PlainFrame({ frameType: frameTypes.oneWay, methodBytes, metadataBytes, payload }),
+    );
     return true;
   }
 
@@ -170,16 +201,25 @@ export class ConnectionClient implements RpcClient {
     }
     try {
       if (!(timeoutMs <= config.maxTimeoutMs)) {
-        throw new RangeError(`timeoutMs must be a number up to maxTimeoutMs, which is ${config.maxTimeoutMs}, not ${String(timeoutMs)}.`);
+        throw new RangeError(
+          `timeoutMs must be a number up to maxTimeoutMs, which is ${config.maxTimeoutMs}, not ${String(timeoutMs)}.`,
+        );
       }
       checkPayload(method, payload);
       const methodBytes = methodNameBytes(method);
       const metadataBytes = this.#encodeMetadata(options.metadata);
-      const size = this.#checkSize(method, budgetBytes + methodBytes.length + metadataBytes.length + payload.length);
-      if (timeoutMs <= 0) throw refused(method, "DEADLINE_EXCEEDED", `There was no time left to call "${method}".`);
+      const size = this.#checkSize(
+        method,
+        budgetBytes + methodBytes.length + metadataBytes.length + payload.length,
+      );
+      if (timeoutMs <= 0)
+        throw refused(method, "DEADLINE_EXCEEDED", `There was no time left to call "${method}".`);
       const stream = this.#admit(method, size);
       const deadline = clock.now() + timeoutMs;
-      const call = new OutboundCall({ method, methodBytes, metadataBytes, payload, timeoutMs, deadline, signal }, stream);
+      const call = new OutboundCall(
+        { method, methodBytes, metadataBytes, payload, timeoutMs, deadline, signal },
+        stream,
+      );
       stream.start(call);
       return call;
     } catch (error) {
@@ -193,7 +233,12 @@ export class ConnectionClient implements RpcClient {
     const { maxOutboundCalls, maxQueuedBytes } = this.#endpoint.config;
     const stream = this.#findStream();
     if (stream instanceof Error) {
-      throw refused(method, "UNAVAILABLE", `"${method}" was not called on ${this.peer.name}. ${stream.message}`, stream);
+      throw refused(
+        method,
+        "UNAVAILABLE",
+        `"${method}" was not called on ${this.peer.name}. ${stream.message}`,
+        stream,
+      );
     }
     if (stream.pending >= maxOutboundCalls) {
       const message = `"${method}" was not called: ${stream.pending} calls to ${this.peer.name} wait, and maxOutboundCalls is ${maxOutboundCalls}.`;
@@ -210,7 +255,12 @@ export class ConnectionClient implements RpcClient {
     if (this.#gone !== null) return new Error(this.#gone);
     if (this.#stream?.open) return this.#stream;
     try {
-      this.#stream = new CallerStream(this.#endpoint, this.connection.openStream(rpcProtocol), this.peer.name, this);
+      this.#stream = new CallerStream(
+        this.#endpoint,
+        this.connection.openStream(rpcProtocol),
+        this.peer.name,
+        this,
+      );
       return this.#stream;
     } catch (cause) {
       return new Error("The connection does not open a stream; connect again.", { cause });
@@ -225,7 +275,9 @@ export class ConnectionClient implements RpcClient {
   }
 
   #encodeMetadata(metadata: RpcMetadata | undefined): Uint8Array {
-    return metadata === undefined ? noBytes : encodeMetadata(metadata, this.#endpoint.config.maxMetadataBytes);
+    return metadata === undefined
+      ? noBytes
+      : encodeMetadata(metadata, this.#endpoint.config.maxMetadataBytes);
   }
 
   /** @returns the frame's size. @throws {RpcError} if it is over the limit. */
@@ -249,7 +301,9 @@ export class ConnectionClient implements RpcClient {
 export function closeDeadline(endpoint: Endpoint, options: CloseOptions): number {
   const { timeoutMs = endpoint.config.closeTimeoutMs } = options;
   if (!(timeoutMs >= 0 && timeoutMs <= 2_147_483_647)) {
-    throw new RangeError(`The timeoutMs of close must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`);
+    throw new RangeError(
+      `The timeoutMs of close must be a number from 0 to 2147483647, not ${String(timeoutMs)}.`,
+    );
   }
   return endpoint.clock.now() + timeoutMs;
 }
@@ -262,22 +316,35 @@ function refused(method: string, status: RpcStatus, message: string, cause?: unk
 /** For those whom no type checker helps: a string would arrive as so many zeros. */
 function checkPayload(method: string, payload: unknown): void {
   if (payload instanceof Uint8Array) return;
-  throw new TypeError(`"${method}" is sent a Uint8Array, not ${typeof payload}; encode it first, or define the method with a codec.`);
+  throw new TypeError(
+    `"${method}" is sent a Uint8Array, not ${typeof payload}; encode it first, or define the method with a codec.`,
+  );
 }
 
 function encodeArgument(encode: () => Uint8Array, method: string): Uint8Array {
   try {
     return encode();
   } catch (cause) {
-    throw refused(method, "INVALID_ARGUMENT", `What was given to "${method}" could not be encoded.`, cause);
+    throw refused(
+      method,
+      "INVALID_ARGUMENT",
+      `What was given to "${method}" could not be encoded.`,
+      cause,
+    );
   }
 }
 
-function decodeAnswer<Request, Response>(method: Method<Request, Response>, answer: Uint8Array): Response {
+function decodeAnswer<Request, Response>(
+  method: Method<Request, Response>,
+  answer: Uint8Array,
+): Response {
   try {
     return method.response.decode(answer);
   } catch (cause) {
     const why = isRpcError(cause) ? ` ${cause.message}` : "";
-    throw new RpcError("INTERNAL", `The answer of "${method.name}" could not be decoded.${why}`, { method: method.name, cause });
+    throw new RpcError("INTERNAL", `The answer of "${method.name}" could not be decoded.${why}`, {
+      method: method.name,
+      cause,
+    });
   }
 }

@@ -51,7 +51,8 @@ export class DeadlineQueue {
     const last = this.#heap.pop();
     if (last === undefined || last === entry) return;
     const parent = this.#heap[(index - 1) >> 1];
-    if (index > 0 && parent !== undefined && parent.deadline > last.deadline) this.#siftUp(last, index);
+    if (index > 0 && parent !== undefined && parent.deadline > last.deadline)
+      this.#siftUp(last, index);
     else this.#siftDown(last, index);
   }
 
@@ -76,7 +77,11 @@ export class DeadlineQueue {
   #ring(): void {
     this.#timer = null;
     const now = this.#clock.now();
-    for (let first = this.#heap[0]; first !== undefined && first.deadline <= now; first = this.#heap[0]) {
+    for (
+      let first = this.#heap[0];
+      first !== undefined && first.deadline <= now;
+      first = this.#heap[0]
+    ) {
       this.remove(first);
       first.expire();
     }

@@ -20,7 +20,10 @@ const encoder = new TextEncoder();
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
 /** @param onDetailsLost - hears why the details were left out, if they were. */
-export function encodeErrorBody(body: ErrorBody, onDetailsLost: (reason: unknown) => void): Uint8Array {
+export function encodeErrorBody(
+  body: ErrorBody,
+  onDetailsLost: (reason: unknown) => void,
+): Uint8Array {
   const details = encodeDetails(body.details, onDetailsLost);
   const text = new Uint8Array(Math.min(maxMessageBytes, 3 * body.message.length));
   // Stops before a character that does not fit, so what is cut is still UTF-8.
@@ -38,10 +41,16 @@ export function decodeErrorBody(bytes: Uint8Array, start: number, end: number): 
   const messageStart = start + messageLengthBytes;
   const messageEnd = messageStart + readUint16(bytes, start);
   if (messageEnd > end) return null;
-  return { message: decoder.decode(bytes.subarray(messageStart, messageEnd)), details: decodeDetails(bytes.subarray(messageEnd, end)) };
+  return {
+    message: decoder.decode(bytes.subarray(messageStart, messageEnd)),
+    details: decodeDetails(bytes.subarray(messageEnd, end)),
+  };
 }
 
-function encodeDetails(details: ErrorBody["details"], onDetailsLost: (reason: unknown) => void): Uint8Array {
+function encodeDetails(
+  details: ErrorBody["details"],
+  onDetailsLost: (reason: unknown) => void,
+): Uint8Array {
   if (details === undefined) return new Uint8Array(0);
   try {
     const encoded = encodeCbor(details);
@@ -57,7 +66,10 @@ function decodeDetails(bytes: Uint8Array): ErrorBody["details"] {
   if (bytes.length === 0 || bytes.length > maxDetailsBytes) return undefined;
   try {
     const details = decodeCbor(bytes, defaultCborDepth);
-    const isRecord = typeof details === "object" && details !== null && Object.getPrototypeOf(details) === Object.prototype;
+    const isRecord =
+      typeof details === "object" &&
+      details !== null &&
+      Object.getPrototypeOf(details) === Object.prototype;
     return isRecord ? (details as Record<string, unknown>) : undefined;
   } catch {
     return undefined;

@@ -1,4 +1,11 @@
-import { formatVersion, headerBytes, lengthBytes, readUint16, readUint32, rpcStreamCodes } from "./frame-format.js";
+import {
+  formatVersion,
+  headerBytes,
+  lengthBytes,
+  readUint16,
+  readUint32,
+  rpcStreamCodes,
+} from "./frame-format.js";
 
 /** Takes the frames that a {@link FrameDecoder} finds. */
 export interface FrameSink {
@@ -7,7 +14,15 @@ export interface FrameSink {
    * @param extra - the header's type-dependent number.
    * @returns null, or what is wrong with the frame; the decoder then stops for good.
    */
-  onFrame(type: number, flags: number, extra: number, callId: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null;
+  onFrame(
+    type: number,
+    flags: number,
+    extra: number,
+    callId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null;
 }
 
 /** Why a stream cannot go on. */
@@ -50,7 +65,8 @@ export class FrameDecoder {
    */
   push(chunk: Uint8Array): FrameProblem | null {
     let offset = 0;
-    while (this.#problem === null && this.#carried > 0 && offset < chunk.length) offset = this.#continue(chunk, offset);
+    while (this.#problem === null && this.#carried > 0 && offset < chunk.length)
+      offset = this.#continue(chunk, offset);
     while (this.#problem === null && chunk.length - offset >= lengthBytes) {
       const length = readUint32(chunk, offset);
       this.#problem = this.#checkLength(length);
@@ -99,7 +115,10 @@ export class FrameDecoder {
   #reserve(size: number): Uint8Array {
     const old = this.#carry;
     if (old !== null && old.length >= size) return old;
-    const capacity = this.#needed <= trustedBytes ? this.#needed : Math.min(this.#needed, Math.max(trustedBytes, 2 * size));
+    const capacity =
+      this.#needed <= trustedBytes
+        ? this.#needed
+        : Math.min(this.#needed, Math.max(trustedBytes, 2 * size));
     const grown = new Uint8Array(capacity);
     if (old !== null) grown.set(old.subarray(0, this.#carried), 0);
     this.#carry = grown;
@@ -108,7 +127,10 @@ export class FrameDecoder {
 
   #checkLength(length: number): FrameProblem | null {
     if (length < headerBytes) {
-      return { code: rpcStreamCodes.malformedFrame, reason: `A frame of ${length} bytes is shorter than its header of ${headerBytes}.` };
+      return {
+        code: rpcStreamCodes.malformedFrame,
+        reason: `A frame of ${length} bytes is shorter than its header of ${headerBytes}.`,
+      };
     }
     if (length > this.#maxFrameBytes) {
       const reason = `A frame of ${length} bytes is over the limit of ${this.#maxFrameBytes}; give both ends the same maxFrameBytes.`;
@@ -128,6 +150,14 @@ export class FrameDecoder {
     const flags = bytes[start + 1] ?? 0;
     const extra = readUint16(bytes, start + 2);
     const callId = readUint32(bytes, start + 4);
-    this.#problem = this.#sink.onFrame(kind & 0x0f, flags, extra, callId, bytes, start + headerBytes, end);
+    this.#problem = this.#sink.onFrame(
+      kind & 0x0f,
+      flags,
+      extra,
+      callId,
+      bytes,
+      start + headerBytes,
+      end,
+    );
   }
 }

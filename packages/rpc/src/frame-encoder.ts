@@ -1,4 +1,12 @@
-import { budgetBytes, formatVersion, frameFlags, frameTypes, headerBytes, lengthBytes, noBytes } from "./frame-format.js";
+import {
+  budgetBytes,
+  formatVersion,
+  frameFlags,
+  frameTypes,
+  headerBytes,
+  lengthBytes,
+  noBytes,
+} from "./frame-format.js";
 
 /** How far a frame has come. */
 export type FrameState = "idle" | "queued" | "started" | "written" | "dropped";
@@ -31,7 +39,13 @@ export function prefixSize(frame: OutgoingFrame): number {
 }
 
 /** Writes everything of a frame before its payload. @returns where the payload goes. */
-export function encodePrefix(frame: OutgoingFrame, target: Uint8Array, view: DataView, offset: number, now: number): number {
+export function encodePrefix(
+  frame: OutgoingFrame,
+  target: Uint8Array,
+  view: DataView,
+  offset: number,
+  now: number,
+): number {
   const size = prefixSize(frame);
   const { methodBytes, metadataBytes } = frame;
   view.setUint32(offset, size - lengthBytes + frame.payload.length, true);

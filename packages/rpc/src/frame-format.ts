@@ -35,17 +35,24 @@ export const rpcStreamCodes: Readonly<{
   unsupportedVersion: 3;
   /** The connection already has as many streams of this protocol as the receiver takes. */
   tooManyStreams: 4;
-}> = Object.freeze({ closed: 0, malformedFrame: 1, frameTooLarge: 2, unsupportedVersion: 3, tooManyStreams: 4 });
+}> = Object.freeze({
+  closed: 0,
+  malformedFrame: 1,
+  frameTooLarge: 2,
+  unsupportedVersion: 3,
+  tooManyStreams: 4,
+});
 
 export const formatVersion = 1;
 
-export const frameTypes: Readonly<{ request: 1; oneWay: 2; response: 3; error: 4; cancel: 5 }> = Object.freeze({
-  request: 1,
-  oneWay: 2,
-  response: 3,
-  error: 4,
-  cancel: 5,
-});
+export const frameTypes: Readonly<{ request: 1; oneWay: 2; response: 3; error: 4; cancel: 5 }> =
+  Object.freeze({
+    request: 1,
+    oneWay: 2,
+    response: 3,
+    error: 4,
+    cancel: 5,
+  });
 
 export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2 }> = Object.freeze({
   /** REQUEST, ONE_WAY: a metadata block follows the method name. */
@@ -54,7 +61,11 @@ export const frameFlags: Readonly<{ metadata: 1; notExecuted: 2 }> = Object.free
   notExecuted: 2,
 });
 
-export const cancelReasons: Readonly<{ caller: 0; deadline: 1; closed: 2 }> = Object.freeze({ caller: 0, deadline: 1, closed: 2 });
+export const cancelReasons: Readonly<{ caller: 0; deadline: 1; closed: 2 }> = Object.freeze({
+  caller: 0,
+  deadline: 1,
+  closed: 2,
+});
 
 /** The length field. */
 export const lengthBytes = 4;

@@ -37,7 +37,12 @@ export class FrameStream implements FrameWriterOwner {
   #ending = false;
   #peerEnded = false;
 
-  constructor(stream: Stream, endpoint: Endpoint, owner: FrameStreamOwner, options: FrameStreamOptions) {
+  constructor(
+    stream: Stream,
+    endpoint: Endpoint,
+    owner: FrameStreamOwner,
+    options: FrameStreamOptions,
+  ) {
     this.#stream = stream;
     this.#endpoint = endpoint;
     this.#owner = owner;
@@ -96,7 +101,8 @@ export class FrameStream implements FrameWriterOwner {
     this.#reading = false;
     if (this.#open && this.#stream.ended && !this.#peerEnded) this.#endOfInput();
     const { resetCode } = this.#stream;
-    if (this.#open && resetCode !== null) this.abort(rpcStreamCodes.closed, describeClose({ error: { by: "reset", code: resetCode } }));
+    if (this.#open && resetCode !== null)
+      this.abort(rpcStreamCodes.closed, describeClose({ error: { by: "reset", code: resetCode } }));
   }
 
   /** Ends our direction once everything queued has left. */
@@ -139,13 +145,19 @@ export class FrameStream implements FrameWriterOwner {
   #endOfInput(): void {
     this.#peerEnded = true;
     if (this.#decoder.carriedBytes > 0) {
-      this.#malformed({ code: rpcStreamCodes.malformedFrame, reason: "The stream ended within a frame." });
+      this.#malformed({
+        code: rpcStreamCodes.malformedFrame,
+        reason: "The stream ended within a frame.",
+      });
     } else this.#owner.onPeerEnded();
   }
 
   #malformed(problem: FrameProblem): void {
     this.#endpoint.counters.malformedStreams += 1;
-    this.#endpoint.logger?.warn({ code: problem.code, protocol: this.#stream.protocol }, problem.reason);
+    this.#endpoint.logger?.warn(
+      { code: problem.code, protocol: this.#stream.protocol },
+      problem.reason,
+    );
     this.abort(problem.code, problem.reason);
   }
 
@@ -176,5 +188,7 @@ function describeClose(close: StreamClose): string {
   const { by, code } = close.error;
   if (by === "connection") return "The connection was closed.";
   if (by === "local") return "The stream was closed on this side.";
-  return code === rpcStreamCodes.closed ? "The peer has closed." : `The peer gave the stream up with code ${code}.`;
+  return code === rpcStreamCodes.closed
+    ? "The peer has closed."
+    : `The peer gave the stream up with code ${code}.`;
 }

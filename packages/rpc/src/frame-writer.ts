@@ -129,7 +129,11 @@ export class FrameWriter {
   }
 
   /** Chooses the frames of one write: as many as fit, up to the first large payload. */
-  #gather(from: number): { readonly size: number; readonly to: number; readonly large: OutgoingFrame | null } {
+  #gather(from: number): {
+    readonly size: number;
+    readonly to: number;
+    readonly large: OutgoingFrame | null;
+  } {
     let size = 0;
     let to = from;
     while (to < this.#queue.length && size < maxBatchBytes) {

@@ -48,7 +48,13 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   #controller: AbortController | null = null;
   #abortReason: RpcError | null = null;
 
-  constructor(owner: InboundCallOwner, oneWay: boolean, callId: number, body: RequestBody, deadline: number) {
+  constructor(
+    owner: InboundCallOwner,
+    oneWay: boolean,
+    callId: number,
+    body: RequestBody,
+    deadline: number,
+  ) {
     this.owner = owner;
     this.oneWay = oneWay;
     this.callId = callId;
@@ -98,7 +104,13 @@ export class InboundCall implements OutgoingFrame, DeadlineEntry {
   #settle(result: unknown): void {
     if (this.oneWay) this.owner.onResult(this, noBytes);
     else if (result instanceof Uint8Array) this.owner.onResult(this, result);
-    else this.owner.onFailure(this, new TypeError(`The handler of "${this.method}" must answer with a Uint8Array, not ${typeof result}.`));
+    else
+      this.owner.onFailure(
+        this,
+        new TypeError(
+          `The handler of "${this.method}" must answer with a Uint8Array, not ${typeof result}.`,
+        ),
+      );
   }
 }
 

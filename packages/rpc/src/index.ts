@@ -11,7 +11,13 @@ export type { RpcContext } from "./context.js";
 export { isRpcError, RpcError, type RpcErrorCode, type RpcErrorOptions } from "./errors.js";
 export { rpcProtocol, rpcStreamCodes } from "./frame-format.js";
 export type { RpcMetadata } from "./metadata.js";
-export { defineMethod, defineOneWay, type Method, type MethodCodecs, type OneWayMethod } from "./method.js";
+export {
+  defineMethod,
+  defineOneWay,
+  type Method,
+  type MethodCodecs,
+  type OneWayMethod,
+} from "./method.js";
 export { type RpcConfig, type RpcOptions, resolveRpcOptions, rpcDefaults } from "./options.js";
 export { createRouter, type OneWayHandler, type RpcHandler, type RpcRouter } from "./router.js";
 export { createRpc, type Rpc, type RpcPorts } from "./rpc.js";

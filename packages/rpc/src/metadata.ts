@@ -21,9 +21,13 @@ export function encodeMetadata(metadata: RpcMetadata, maxBytes: number): Uint8Ar
   for (const [name, text] of Object.entries(metadata)) {
     const key = encoder.encode(name);
     const value = encoder.encode(text);
-    if (key.length === 0 || key.length > 255) throw new RangeError(`The metadata key "${name}" must have 1 to 255 bytes of UTF-8.`);
+    if (key.length === 0 || key.length > 255)
+      throw new RangeError(`The metadata key "${name}" must have 1 to 255 bytes of UTF-8.`);
     size += 3 + key.length + value.length;
-    if (size > maxBytes) throw new RangeError(`The metadata is over maxMetadataBytes, which is ${maxBytes}; send less.`);
+    if (size > maxBytes)
+      throw new RangeError(
+        `The metadata is over maxMetadataBytes, which is ${maxBytes}; send less.`,
+      );
     parts.push({ key, value });
   }
   if (parts.length === 0) return noBytes;
@@ -59,10 +63,13 @@ export function decodeMetadata(
     for (let at = start + blockLengthBytes; at < next; ) {
       const keyEnd = at + 1 + (bytes[at] ?? 0);
       const valueStart = keyEnd + 2;
-      if (keyEnd === at + 1 || valueStart > next) return "An entry of a frame's metadata is malformed.";
+      if (keyEnd === at + 1 || valueStart > next)
+        return "An entry of a frame's metadata is malformed.";
       const valueEnd = valueStart + readUint16(bytes, keyEnd);
       if (valueEnd > next) return "An entry of a frame's metadata is malformed.";
-      metadata[decoder.decode(bytes.subarray(at + 1, keyEnd))] = decoder.decode(bytes.subarray(valueStart, valueEnd));
+      metadata[decoder.decode(bytes.subarray(at + 1, keyEnd))] = decoder.decode(
+        bytes.subarray(valueStart, valueEnd),
+      );
       at = valueEnd;
     }
   } catch {

@@ -19,7 +19,9 @@ const validName = /^[\x21-\x7e]{1,255}$/;
 /** @throws {RangeError} if `name` is not 1 to 255 printable ASCII characters without spaces. */
 export function checkMethodName(name: string): void {
   if (!validName.test(name)) {
-    throw new RangeError(`The method name ${JSON.stringify(name)} must be 1 to 255 printable ASCII characters without spaces.`);
+    throw new RangeError(
+      `The method name ${JSON.stringify(name)} must be 1 to 255 printable ASCII characters without spaces.`,
+    );
   }
 }
 
@@ -34,7 +36,10 @@ export interface MethodCodecs<Request, Response> {
  * @param name - 1 to 255 printable ASCII characters without spaces, such as `accounts.transfer`.
  * @throws {RangeError} for any other name.
  */
-export function defineMethod<Request, Response>(name: string, codecs: MethodCodecs<Request, Response>): Method<Request, Response> {
+export function defineMethod<Request, Response>(
+  name: string,
+  codecs: MethodCodecs<Request, Response>,
+): Method<Request, Response> {
   checkMethodName(name);
   return Object.freeze({ name, request: codecs.request, response: codecs.response });
 }
@@ -43,7 +48,10 @@ export function defineMethod<Request, Response>(name: string, codecs: MethodCode
  * Describes a one-way method once for both sides.
  * @throws {RangeError} as {@link defineMethod} does.
  */
-export function defineOneWay<Message>(name: string, message: Codec<Message>): OneWayMethod<Message> {
+export function defineOneWay<Message>(
+  name: string,
+  message: Codec<Message>,
+): OneWayMethod<Message> {
   checkMethodName(name);
   return Object.freeze({ name, message });
 }

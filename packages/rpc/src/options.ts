@@ -88,15 +88,20 @@ export function resolveRpcOptions(options: RpcOptions = {}): RpcConfig {
     }
   }
   if (problems.length === 0) problems.push(...findConflicts(config));
-  if (problems.length > 0) throw new RangeError(`The options of createRpc are wrong: ${problems.join("; ")}.`);
+  if (problems.length > 0)
+    throw new RangeError(`The options of createRpc are wrong: ${problems.join("; ")}.`);
   return Object.freeze(config);
 }
 
 function findConflicts(config: RpcConfig): string[] {
   const problems: string[] = [];
-  if (config.defaultTimeoutMs > config.maxTimeoutMs) problems.push("defaultTimeoutMs must not exceed maxTimeoutMs");
-  if (config.maxQueuedBytes < config.maxFrameBytes) problems.push("maxQueuedBytes must hold a frame of maxFrameBytes");
-  if (config.maxInboundBytes < config.maxFrameBytes) problems.push("maxInboundBytes must hold a frame of maxFrameBytes");
-  if (config.maxMetadataBytes > config.maxFrameBytes / 2) problems.push("maxMetadataBytes must not exceed half of maxFrameBytes");
+  if (config.defaultTimeoutMs > config.maxTimeoutMs)
+    problems.push("defaultTimeoutMs must not exceed maxTimeoutMs");
+  if (config.maxQueuedBytes < config.maxFrameBytes)
+    problems.push("maxQueuedBytes must hold a frame of maxFrameBytes");
+  if (config.maxInboundBytes < config.maxFrameBytes)
+    problems.push("maxInboundBytes must hold a frame of maxFrameBytes");
+  if (config.maxMetadataBytes > config.maxFrameBytes / 2)
+    problems.push("maxMetadataBytes must not exceed half of maxFrameBytes");
   return problems;
 }

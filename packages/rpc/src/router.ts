@@ -10,7 +10,10 @@ import { isThenable } from "./thenable.js";
  * `payload` belongs to the handler and may be a view of a larger buffer: copy what is kept for long. The bytes it returns belong to
  * the endpoint from then on.
  */
-export type RpcHandler = (payload: Uint8Array, context: RpcContext) => Uint8Array | Promise<Uint8Array>;
+export type RpcHandler = (
+  payload: Uint8Array,
+  context: RpcContext,
+) => Uint8Array | Promise<Uint8Array>;
 
 /** Takes a one-way message. What it throws is logged. */
 export type OneWayHandler = (payload: Uint8Array, context: RpcContext) => void | Promise<void>;
@@ -31,7 +34,10 @@ export interface RpcRouter {
    * @throws {RangeError} if the name is malformed or taken.
    */
   onOneWay(method: string, handler: OneWayHandler): void;
-  onOneWay<Message>(method: OneWayMethod<Message>, handler: (message: Message, context: RpcContext) => void | Promise<void>): void;
+  onOneWay<Message>(
+    method: OneWayMethod<Message>,
+    handler: (message: Message, context: RpcContext) => void | Promise<void>,
+  ): void;
   /** Forgets the handlers of a name; those that run go on. @returns whether there were any. */
   remove(method: string): boolean;
   /** The handler for calls of a method, if there is one. */
@@ -47,17 +53,29 @@ export function createRouter(): RpcRouter {
   return {
     handle<Request, Response>(
       method: string | Method<Request, Response>,
-      handler: RpcHandler | ((request: Request, context: RpcContext) => Response | Promise<Response>),
+      handler:
+        | RpcHandler
+        | ((request: Request, context: RpcContext) => Response | Promise<Response>),
     ): void {
       if (typeof method === "string") register(handlers, method, handler as RpcHandler);
-      else register(handlers, method.name, withCodecs(method, handler as (request: Request, context: RpcContext) => Response));
+      else
+        register(
+          handlers,
+          method.name,
+          withCodecs(method, handler as (request: Request, context: RpcContext) => Response),
+        );
     },
     onOneWay<Message>(
       method: string | OneWayMethod<Message>,
       handler: OneWayHandler | ((message: Message, context: RpcContext) => void | Promise<void>),
     ): void {
       if (typeof method === "string") register(oneWayHandlers, method, handler as OneWayHandler);
-      else register(oneWayHandlers, method.name, withMessageCodec(method, handler as (message: Message, context: RpcContext) => void));
+      else
+        register(
+          oneWayHandlers,
+          method.name,
+          withMessageCodec(method, handler as (message: Message, context: RpcContext) => void),
+        );
     },
     remove: (method) => {
       const removed = handlers.delete(method);
@@ -70,7 +88,8 @@ export function createRouter(): RpcRouter {
 
 function register<Handler>(handlers: Map<string, Handler>, method: string, handler: Handler): void {
   checkMethodName(method);
-  if (handlers.has(method)) throw new RangeError(`The method "${method}" has a handler already; remove it first.`);
+  if (handlers.has(method))
+    throw new RangeError(`The method "${method}" has a handler already; remove it first.`);
   handlers.set(method, handler);
 }
 
@@ -106,7 +125,15 @@ function decodeArgument<T>(decode: () => T, method: string): T {
   } catch (cause) {
     const { status, message, details } = isRpcError(cause)
       ? cause
-      : { status: "INVALID_ARGUMENT" as const, message: `The payload for "${method}" could not be decoded.`, details: undefined };
-    throw new RpcError(status, message, { outcome: "failed", cause, ...(details === undefined ? {} : { details }) });
+      : {
+          status: "INVALID_ARGUMENT" as const,
+          message: `The payload for "${method}" could not be decoded.`,
+          details: undefined,
+        };
+    throw new RpcError(status, message, {
+      outcome: "failed",
+      cause,
+      ...(details === undefined ? {} : { details }),
+    });
   }
 }

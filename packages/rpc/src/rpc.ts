@@ -49,10 +49,26 @@ export interface Rpc {
  * @throws {RangeError} if options are wrong; it names all that are.
  */
 export function createRpc(ports: RpcPorts = {}, options: RpcOptions = {}): Rpc {
-  const { clock = systemClock, scheduler = systemScheduler, logger = null, router = createRouter() } = ports;
+  const {
+    clock = systemClock,
+    scheduler = systemScheduler,
+    logger = null,
+    router = createRouter(),
+  } = ports;
   const config = resolveRpcOptions(options);
   const deadlines = new DeadlineQueue(clock, scheduler);
-  return new RpcEndpoint({ config, clock, scheduler, logger, counters: createCounters(), deadlines, aborts: new AbortWatch() }, router);
+  return new RpcEndpoint(
+    {
+      config,
+      clock,
+      scheduler,
+      logger,
+      counters: createCounters(),
+      deadlines,
+      aborts: new AbortWatch(),
+    },
+    router,
+  );
 }
 
 class RpcEndpoint implements Rpc {
@@ -79,7 +95,9 @@ class RpcEndpoint implements Rpc {
   }
 
   client(connection: Connection): RpcClient {
-    const client = new ConnectionClient(this.#endpoint, connection, (closed) => this.#clients.delete(closed));
+    const client = new ConnectionClient(this.#endpoint, connection, (closed) =>
+      this.#clients.delete(closed),
+    );
     this.#clients.add(client);
     // After the end: a client that refuses every call says so better than a throw here.
     if (this.#closed !== null) void client.closeBy(this.#endpoint.clock.now());

@@ -49,14 +49,21 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
   readonly #oneWays = new Set<InboundCall>();
   #peerEnded = false;
 
-  constructor(server: ServedStreamOwner, stream: Stream, connection: Connection, load: ConnectionLoad) {
+  constructor(
+    server: ServedStreamOwner,
+    stream: Stream,
+    connection: Connection,
+    load: ConnectionLoad,
+  ) {
     this.#server = server;
     this.endpoint = server.endpoint;
     this.connection = connection;
     this.#router = server.router;
     this.#load = load;
     this.#load.streams += 1;
-    this.#link = new FrameStream(stream, server.endpoint, this, { readWhileBelowBytes: server.endpoint.config.maxQueuedBytes / 4 });
+    this.#link = new FrameStream(stream, server.endpoint, this, {
+      readWhileBelowBytes: server.endpoint.config.maxQueuedBytes / 4,
+    });
   }
 
   /** Reads what came before the stream was handed over. */
@@ -69,7 +76,15 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     return this.#requests.size === 0 && this.#oneWays.size === 0 && this.#link.idle;
   }
 
-  onFrame(type: number, flags: number, extra: number, callId: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null {
+  onFrame(
+    type: number,
+    flags: number,
+    extra: number,
+    callId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null {
     const { counters } = this.endpoint;
     if (!this.#link.open) return null;
     counters.framesReceived += 1;
@@ -79,7 +94,10 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
       const body = decodeRequestBody(type, flags, extra, bytes, start, end);
       if (typeof body === "string") return { code: rpcStreamCodes.malformedFrame, reason: body };
       if ((type === frameTypes.oneWay) !== (callId === 0)) {
-        return { code: rpcStreamCodes.malformedFrame, reason: `A frame of type ${type} has call id ${callId}.` };
+        return {
+          code: rpcStreamCodes.malformedFrame,
+          reason: `A frame of type ${type} has call id ${callId}.`,
+        };
       }
       if (type === frameTypes.oneWay) this.#onOneWay(body, flags);
       else this.#onRequest(callId, body, flags);
@@ -123,7 +141,12 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     if ((call.oneWay || !expected) && !call.over) {
       counters.handlersFailed += 1;
       const fields = { err: error, method: call.method, peer: this.connection.peer.name };
-      logger?.error(fields, call.oneWay ? "The handler of a one-way message failed." : "A handler failed; its caller got INTERNAL.");
+      logger?.error(
+        fields,
+        call.oneWay
+          ? "The handler of a one-way message failed."
+          : "A handler failed; its caller got INTERNAL.",
+      );
     }
     if (call.over) counters.lateResults += call.oneWay ? 0 : 1;
     else if (!call.oneWay) {
@@ -134,7 +157,10 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
   }
 
   onExpired(call: InboundCall): void {
-    const error = new RpcError("DEADLINE_EXCEEDED", `The time for "${call.method}" passed while its handler ran.`);
+    const error = new RpcError(
+      "DEADLINE_EXCEEDED",
+      `The time for "${call.method}" passed while its handler ran.`,
+    );
     if (!call.oneWay) {
       this.endpoint.counters.requestsTimedOut += 1;
       this.#answerError(call, error);
@@ -149,7 +175,11 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     this.#abortAll(error);
     this.#link.flush();
     if (this.#link.idle) this.#link.finish();
-    else this.#link.abort(rpcStreamCodes.closed, "This side closed, and the peer did not take what was left.");
+    else
+      this.#link.abort(
+        rpcStreamCodes.closed,
+        "This side closed, and the peer did not take what was left.",
+      );
   }
 
   #onRequest(callId: number, body: RequestBody, flags: number): void {
@@ -166,7 +196,13 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
       if (refusal !== null) this.#refuse(callId, refusal);
       return;
     }
-    const call = new InboundCall(this, false, callId, body, clock.now() + Math.min(body.budgetMs, config.maxTimeoutMs));
+    const call = new InboundCall(
+      this,
+      false,
+      callId,
+      body,
+      clock.now() + Math.min(body.budgetMs, config.maxTimeoutMs),
+    );
     this.#requests.set(callId, call);
     this.#begin(call);
     call.run(handler, body.payload);
@@ -179,7 +215,10 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     const refusal = this.#findRefusal(body, flags, handler !== undefined, config.defaultTimeoutMs);
     if (refusal !== null || handler === undefined) {
       counters.oneWayDropped += 1;
-      logger?.debug({ method: body.method, peer: this.connection.peer.name, why: refusal?.message }, "A one-way message was dropped.");
+      logger?.debug(
+        { method: body.method, peer: this.connection.peer.name, why: refusal?.message },
+        "A one-way message was dropped.",
+      );
       return;
     }
     const call = new InboundCall(this, true, 0, body, clock.now() + config.defaultTimeoutMs);
@@ -206,16 +245,34 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     const { config, counters } = this.endpoint;
     const load = this.#load;
     if ((flags & ~frameFlags.metadata) !== 0) {
-      return { status: "UNIMPLEMENTED", message: "The request uses a feature that this version does not know; upgrade it." };
+      return {
+        status: "UNIMPLEMENTED",
+        message: "The request uses a feature that this version does not know; upgrade it.",
+      };
     }
-    if (this.#server.closing) return { status: "UNAVAILABLE", message: "This side is closing; call another node, or later." };
-    if (!known) return { status: "UNIMPLEMENTED", message: `There is no handler for "${body.method}".` };
-    if (budgetMs === 0) return { status: "DEADLINE_EXCEEDED", message: `The time for "${body.method}" passed before its handler ran.` };
-    if (load.calls >= config.maxInboundCalls) return overLimit("maxInboundCalls", config.maxInboundCalls);
-    if (load.bytes + body.payload.length > config.maxInboundBytes) return overLimit("maxInboundBytes", config.maxInboundBytes);
-    if (counters.runningHandlers >= config.maxHandlers) return overLimit("maxHandlers", config.maxHandlers);
+    if (this.#server.closing)
+      return {
+        status: "UNAVAILABLE",
+        message: "This side is closing; call another node, or later.",
+      };
+    if (!known)
+      return { status: "UNIMPLEMENTED", message: `There is no handler for "${body.method}".` };
+    if (budgetMs === 0)
+      return {
+        status: "DEADLINE_EXCEEDED",
+        message: `The time for "${body.method}" passed before its handler ran.`,
+      };
+    if (load.calls >= config.maxInboundCalls)
+      return overLimit("maxInboundCalls", config.maxInboundCalls);
+    if (load.bytes + body.payload.length > config.maxInboundBytes)
+      return overLimit("maxInboundBytes", config.maxInboundBytes);
+    if (counters.runningHandlers >= config.maxHandlers)
+      return overLimit("maxHandlers", config.maxHandlers);
     if (body.metadataBytes <= config.maxMetadataBytes) return null;
-    return { status: "RESOURCE_EXHAUSTED", message: `The metadata is over maxMetadataBytes, which is ${config.maxMetadataBytes} here.` };
+    return {
+      status: "RESOURCE_EXHAUSTED",
+      message: `The metadata is over maxMetadataBytes, which is ${config.maxMetadataBytes} here.`,
+    };
   }
 
   #begin(call: InboundCall): void {
@@ -241,10 +298,16 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
     const bytes = prefixSize(call) + call.payload.length;
     const { maxFrameBytes, maxQueuedBytes } = this.endpoint.config;
     if (bytes > maxFrameBytes) {
-      return new RpcError("RESOURCE_EXHAUSTED", `The answer of "${call.method}" is over maxFrameBytes, which is ${maxFrameBytes}.`);
+      return new RpcError(
+        "RESOURCE_EXHAUSTED",
+        `The answer of "${call.method}" is over maxFrameBytes, which is ${maxFrameBytes}.`,
+      );
     }
     if (this.#link.hasRoom(bytes)) return null;
-    return new RpcError("RESOURCE_EXHAUSTED", `Answers over maxQueuedBytes, which is ${maxQueuedBytes}, wait for the caller to read them.`);
+    return new RpcError(
+      "RESOURCE_EXHAUSTED",
+      `Answers over maxQueuedBytes, which is ${maxQueuedBytes}, wait for the caller to read them.`,
+    );
   }
 
   #answerError(call: InboundCall, error: RpcError): void {
@@ -260,12 +323,23 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
   #refuse(callId: number, refusal: Refusal): void {
     const payload = this.#encodeError(refusal.message, undefined);
     const extra = rpcStatusNumbers[refusal.status];
-    this.#link.send(new PlainFrame({ frameType: frameTypes.error, flags: frameFlags.notExecuted, extra, callId, payload }));
+    this.#link.send(
+      new PlainFrame({
+        frameType: frameTypes.error,
+        flags: frameFlags.notExecuted,
+        extra,
+        callId,
+        payload,
+      }),
+    );
   }
 
   #encodeError(message: string, details: RpcError["details"]): Uint8Array {
     return encodeErrorBody({ message, details }, (reason) => {
-      this.endpoint.logger?.warn({ err: reason }, "The details of an RpcError were left out of an answer.");
+      this.endpoint.logger?.warn(
+        { err: reason },
+        "The details of an RpcError were left out of an answer.",
+      );
     });
   }
 
@@ -283,5 +357,8 @@ export class ServedStream implements FrameStreamOwner, InboundCallOwner {
 }
 
 function overLimit(name: string, limit: number): Refusal {
-  return { status: "RESOURCE_EXHAUSTED", message: `This side has reached ${name}, which is ${limit}; try again later.` };
+  return {
+    status: "RESOURCE_EXHAUSTED",
+    message: `This side has reached ${name}, which is ${limit}; try again later.`,
+  };
 }

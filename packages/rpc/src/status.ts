@@ -40,7 +40,9 @@ export const rpcStatusNumbers: Readonly<Record<RpcStatus, number>> = {
 };
 
 const byNumber = new Map<number, RpcStatus>(
-  Object.entries(rpcStatusNumbers).map(([status, number]) => [number, status as RpcStatus] as const),
+  Object.entries(rpcStatusNumbers).map(
+    ([status, number]) => [number, status as RpcStatus] as const,
+  ),
 );
 
 /** The status for a number from the wire; `UNKNOWN` for one that this version does not know, as gRPC asks. */

@@ -19,7 +19,11 @@ describe("calls", () => {
     const { client, server, time } = createHarness();
     server.router.handle("now", (payload) => bytes(`${text(payload)}!`));
     server.router.handle("later", async (payload) => bytes(`${text(payload)}?`));
-    const answers = Promise.all([client.call("now", bytes("a")), client.call("later", bytes("b")), client.call("now", new Uint8Array(0))]);
+    const answers = Promise.all([
+      client.call("now", bytes("a")),
+      client.call("later", bytes("b")),
+      client.call("now", new Uint8Array(0)),
+    ]);
     await time.settle();
     expect((await answers).map(text)).toEqual(["a!", "b?", "!"]);
   });
@@ -28,7 +32,9 @@ describe("calls", () => {
     const { client, server, caller, near, far, time } = createHarness();
     caller.serve(near);
     caller.router.handle("name", () => bytes("near"));
-    server.router.handle("ask-back", async (_, context) => server.client(context.connection).call("name", new Uint8Array(0)));
+    server.router.handle("ask-back", async (_, context) =>
+      server.client(context.connection).call("name", new Uint8Array(0)),
+    );
     const answer = client.call("ask-back", new Uint8Array(0));
     await time.settle();
     expect(text(await answer)).toBe("near");
@@ -44,7 +50,10 @@ describe("calls", () => {
       remaining = context.remainingMs();
       return payload;
     });
-    const answer = client.call("look", bytes("x"), { timeoutMs: 700, metadata: { trace: "17", schlüssel: "wört" } });
+    const answer = client.call("look", bytes("x"), {
+      timeoutMs: 700,
+      metadata: { trace: "17", schlüssel: "wört" },
+    });
     await time.settle();
     await answer;
     expect(seen?.peer).toEqual({ name: "left", cluster: "test", nodeId: 1 });
@@ -62,13 +71,17 @@ describe("calls", () => {
     server.router.handle("slow", () => gate.promise);
     server.router.handle("fast", (payload) => payload);
     const slow = client.call("slow", new Uint8Array(0));
-    const fast = Promise.all(Array.from({ length: 100 }, (_, index) => client.call("fast", new Uint8Array([index]))));
+    const fast = Promise.all(
+      Array.from({ length: 100 }, (_, index) => client.call("fast", new Uint8Array([index]))),
+    );
     let slowDone = false;
     void slow.then(() => {
       slowDone = true;
     });
     await time.settle();
-    expect((await fast).map((answer) => answer[0])).toEqual(Array.from({ length: 100 }, (_, index) => index));
+    expect((await fast).map((answer) => answer[0])).toEqual(
+      Array.from({ length: 100 }, (_, index) => index),
+    );
     expect(slowDone).toBe(false);
     gate.resolve(bytes("done"));
     await time.settle();
@@ -78,9 +91,13 @@ describe("calls", () => {
   it("of one turn leave in one write, and so do their answers", async () => {
     const { client, server, near, far, time } = createHarness();
     server.router.handle("echo", (payload) => payload);
-    const answers = Promise.all(Array.from({ length: 500 }, (_, index) => client.call("echo", bytes(`message ${index}`))));
+    const answers = Promise.all(
+      Array.from({ length: 500 }, (_, index) => client.call("echo", bytes(`message ${index}`))),
+    );
     await time.settle();
-    expect((await answers).map(text)).toEqual(Array.from({ length: 500 }, (_, index) => `message ${index}`));
+    expect((await answers).map(text)).toEqual(
+      Array.from({ length: 500 }, (_, index) => `message ${index}`),
+    );
     expect(near.streams[0]?.written).toHaveLength(1);
     expect(far.streams[0]?.written).toHaveLength(1);
   });
@@ -104,7 +121,12 @@ describe("calls", () => {
   it("survive a stream that delivers byte by byte through a window of one byte", async () => {
     const { client, server, time } = createHarness({ chunkBytes: 1, windowBytes: 1 });
     server.router.handle("echo", (payload) => payload);
-    const payloads = [new Uint8Array(0), bytes("one"), new Uint8Array(20_000).fill(3), bytes("four")];
+    const payloads = [
+      new Uint8Array(0),
+      bytes("one"),
+      new Uint8Array(20_000).fill(3),
+      bytes("four"),
+    ];
     const answers = Promise.all(payloads.map((payload) => client.call("echo", payload)));
     await time.settle();
     expect(await answers).toEqual(payloads);
@@ -145,7 +167,10 @@ describe("calls", () => {
 
   it("carry values by the codecs of their method", async () => {
     const { client, server, time } = createHarness();
-    const add = defineMethod("math.add", { request: cborCodec<{ a: number; b: number }>(), response: cborCodec<number>() });
+    const add = defineMethod("math.add", {
+      request: cborCodec<{ a: number; b: number }>(),
+      response: cborCodec<number>(),
+    });
     const shout = defineMethod("text.shout", { request: textCodec, response: textCodec });
     const touch = defineMethod("touch", { request: voidCodec, response: voidCodec });
     const raw = defineMethod("raw", { request: bytesCodec, response: bytesCodec });
@@ -181,10 +206,14 @@ describe("calls", () => {
   it("find handlers by exact name, and names are checked where they are given", async () => {
     const { client, server } = createHarness();
     server.router.handle("a", (payload) => payload);
-    expect(() => server.router.handle("a", (payload) => payload)).toThrow(/"a" has a handler already/);
+    expect(() => server.router.handle("a", (payload) => payload)).toThrow(
+      /"a" has a handler already/,
+    );
     for (const name of ["", "has space", "grün", "x".repeat(256)]) {
       expect(() => server.router.handle(name, (payload) => payload)).toThrow(RangeError);
-      expect(() => defineMethod(name, { request: textCodec, response: textCodec })).toThrow(RangeError);
+      expect(() => defineMethod(name, { request: textCodec, response: textCodec })).toThrow(
+        RangeError,
+      );
       expect(await rejection(client.call(name, new Uint8Array(0)))).toBeInstanceOf(RangeError);
       expect(() => client.notify(name, new Uint8Array(0))).toThrow(RangeError);
     }
@@ -198,19 +227,29 @@ describe("one-way messages", () => {
   it("reach their handler in order, with the peer's identity, and nothing comes back", async () => {
     const { client, server, far, time } = createHarness();
     const seen: string[] = [];
-    server.router.onOneWay("beat", (payload, context) => void seen.push(`${context.peer.name} ${text(payload)}`));
+    server.router.onOneWay(
+      "beat",
+      (payload, context) => void seen.push(`${context.peer.name} ${text(payload)}`),
+    );
     for (const beat of ["1", "2", "3"]) expect(client.notify("beat", bytes(beat))).toBe(true);
     await time.settle();
     expect(seen).toEqual(["left 1", "left 2", "left 3"]);
     expect(far.streams[0]?.written).toEqual([]);
-    expect(server.stats()).toMatchObject({ oneWayReceived: 3, oneWayDropped: 0, runningHandlers: 0 });
+    expect(server.stats()).toMatchObject({
+      oneWayReceived: 3,
+      oneWayDropped: 0,
+      runningHandlers: 0,
+    });
   });
 
   it("carry values and metadata", async () => {
     const { client, server, time } = createHarness();
     const seen: unknown[] = [];
     const log = defineOneWay("log", cborCodec<{ line: string }>());
-    server.router.onOneWay(log, async ({ line }, context) => void seen.push([line, context.metadata.level]));
+    server.router.onOneWay(
+      log,
+      async ({ line }, context) => void seen.push([line, context.metadata.level]),
+    );
     expect(client.notify(log, { line: "hello" }, { metadata: { level: "info" } })).toBe(true);
     await time.settle();
     expect(seen).toEqual([["hello", "info"]]);
@@ -231,8 +270,14 @@ describe("one-way messages", () => {
     const answer = client.call("echo", bytes("y"));
     await time.settle();
     expect(text(await answer)).toBe("y");
-    expect(server.stats()).toMatchObject({ oneWayDropped: 1, handlersFailed: 2, runningHandlers: 0 });
-    const failed = log.filter(({ level }) => level === "error").map(({ fields }) => [fields.method, fields.peer]);
+    expect(server.stats()).toMatchObject({
+      oneWayDropped: 1,
+      handlersFailed: 2,
+      runningHandlers: 0,
+    });
+    const failed = log
+      .filter(({ level }) => level === "error")
+      .map(({ fields }) => [fields.method, fields.peer]);
     expect(failed.sort()).toEqual([
       ["broken", "left"],
       ["refusing", "left"],

@@ -28,20 +28,34 @@ describe("cborCodec", () => {
       fc.uint8Array(),
       fc.float64Array(),
       fc.int32Array(),
-      fc.date({ noInvalidDate: true, min: new Date(0), max: new Date("2100-01-01") }).map((date) => new Date(Math.floor(date.getTime()))),
+      fc
+        .date({ noInvalidDate: true, min: new Date(0), max: new Date("2100-01-01") })
+        .map((date) => new Date(Math.floor(date.getTime()))),
     );
     const key = fc.string().filter((name) => name !== "__proto__");
     const value = fc.letrec((tie) => ({
-      value: fc.oneof({ depthSize: "small" }, scalar, tie("array"), tie("object"), tie("set"), tie("map")),
+      value: fc.oneof(
+        { depthSize: "small" },
+        scalar,
+        tie("array"),
+        tie("object"),
+        tie("set"),
+        tie("map"),
+      ),
       array: fc.array(tie("value"), { maxLength: 5 }),
       object: fc.dictionary(key, tie("value"), { maxKeys: 5, noNullPrototype: true }),
       set: fc.array(fc.string(), { maxLength: 5 }).map((items) => new Set(items)),
-      map: fc.array(fc.tuple(fc.string(), tie("value")), { maxLength: 5 }).map((entries) => new Map(entries as [string, unknown][])),
+      map: fc
+        .array(fc.tuple(fc.string(), tie("value")), { maxLength: 5 })
+        .map((entries) => new Map(entries as [string, unknown][])),
     })).value;
     fc.assert(
       fc.property(value, (original) => {
         // Zero has one form only, as documented.
-        fc.pre(!Object.is(original, -0) && !JSON.stringify(original, negativeZero)?.includes("negative zero"));
+        fc.pre(
+          !Object.is(original, -0) &&
+            !JSON.stringify(original, negativeZero)?.includes("negative zero"),
+        );
         expect(codec.decode(codec.encode(original))).toEqual(original);
       }),
       { numRuns: 300 },
@@ -49,7 +63,9 @@ describe("cborCodec", () => {
   });
 
   it("writes plain standard CBOR", () => {
-    expect(Buffer.from(codec.encode({ a: 1, b: [true, new Uint8Array([7])] })).toString("hex")).toBe("a2616101616282f54107");
+    expect(
+      Buffer.from(codec.encode({ a: 1, b: [true, new Uint8Array([7])] })).toString("hex"),
+    ).toBe("a2616101616282f54107");
     expect(codec.encode([]).constructor).toBe(Uint8Array);
   });
 
@@ -65,7 +81,10 @@ describe("cborCodec", () => {
   });
 
   it("does not touch the prototype of what it builds", () => {
-    const decoded = codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01")) as Record<string, unknown>;
+    const decoded = codec.decode(hex("a1 69 5f5f70726f746f5f5f a1 61 78 01")) as Record<
+      string,
+      unknown
+    >;
     expect(Object.getPrototypeOf(decoded)).toBe(Object.prototype);
     expect(decoded.x).toBeUndefined();
   });
@@ -104,7 +123,10 @@ describe("cborCodec", () => {
   });
 
   it("refuses what is cut at any byte", () => {
-    const whole = codec.encode({ list: [1, "two", new Uint8Array(3), new Map([["k", 2n ** 70n]])], at: new Date(1_500) });
+    const whole = codec.encode({
+      list: [1, "two", new Uint8Array(3), new Map([["k", 2n ** 70n]])],
+      at: new Date(1_500),
+    });
     for (let end = 0; end < whole.length; end++) refusal(whole.slice(0, end));
   });
 
@@ -159,7 +181,8 @@ describe("cborCodec", () => {
 function negativeZero(_: string, value: unknown): unknown {
   if (Object.is(value, -0)) return "negative zero";
   if (typeof value === "bigint") return value.toString();
-  if (ArrayBuffer.isView(value)) return Array.from(value as Float64Array, (item) => negativeZero("", item));
+  if (ArrayBuffer.isView(value))
+    return Array.from(value as Float64Array, (item) => negativeZero("", item));
   if (value instanceof Map) return [...value.values()];
   return value;
 }

@@ -1,29 +1,61 @@
 import { describe, expect, it } from "vitest";
 import { decodeErrorBody, encodeErrorBody, maxErrorBodyBytes } from "../src/error-body.js";
-import { isRpcError, RpcError, resolveRpcOptions, rpcDefaults, rpcStatusNumbers } from "../src/index.js";
+import {
+  isRpcError,
+  RpcError,
+  resolveRpcOptions,
+  rpcDefaults,
+  rpcStatusNumbers,
+} from "../src/index.js";
 import { statusFromNumber } from "../src/status.js";
 
 describe("RpcError", () => {
   it("carries its status, code and outcome", () => {
-    const error = new RpcError("NOT_FOUND", "There is no such key.", { outcome: "failed", details: { key: "a" } });
-    expect(error).toMatchObject({ name: "RpcError", status: "NOT_FOUND", code: "OCTOPII_RPC_NOT_FOUND", outcome: "failed", method: null });
+    const error = new RpcError("NOT_FOUND", "There is no such key.", {
+      outcome: "failed",
+      details: { key: "a" },
+    });
+    expect(error).toMatchObject({
+      name: "RpcError",
+      status: "NOT_FOUND",
+      code: "OCTOPII_RPC_NOT_FOUND",
+      outcome: "failed",
+      method: null,
+    });
     expect(error.details).toEqual({ key: "a" });
     expect(new RpcError("ABORTED", "x").outcome).toBe("unknown");
   });
 
   it("is told from others by its shape", () => {
-    const foreign = Object.assign(new Error("x"), { status: "ABORTED", code: "OCTOPII_RPC_ABORTED", outcome: "unknown" });
+    const foreign = Object.assign(new Error("x"), {
+      status: "ABORTED",
+      code: "OCTOPII_RPC_ABORTED",
+      outcome: "unknown",
+    });
     expect(isRpcError(foreign)).toBe(true);
     expect(isRpcError(foreign, "OCTOPII_RPC_ABORTED")).toBe(true);
     expect(isRpcError(foreign, "OCTOPII_RPC_INTERNAL")).toBe(false);
-    expect(isRpcError(Object.assign(new Error("x"), { status: "ABORTED", code: "OTHER_ABORTED", outcome: "unknown" }))).toBe(false);
-    expect(isRpcError({ status: "ABORTED", code: "OCTOPII_RPC_ABORTED", outcome: "unknown" })).toBe(false);
+    expect(
+      isRpcError(
+        Object.assign(new Error("x"), {
+          status: "ABORTED",
+          code: "OTHER_ABORTED",
+          outcome: "unknown",
+        }),
+      ),
+    ).toBe(false);
+    expect(isRpcError({ status: "ABORTED", code: "OCTOPII_RPC_ABORTED", outcome: "unknown" })).toBe(
+      false,
+    );
     expect(isRpcError(undefined)).toBe(false);
   });
 
   it("has gRPC's sixteen statuses under gRPC's numbers", () => {
-    expect(Object.values(rpcStatusNumbers)).toEqual(Array.from({ length: 16 }, (_, index) => index + 1));
-    for (const [status, number] of Object.entries(rpcStatusNumbers)) expect(statusFromNumber(number)).toBe(status);
+    expect(Object.values(rpcStatusNumbers)).toEqual(
+      Array.from({ length: 16 }, (_, index) => index + 1),
+    );
+    for (const [status, number] of Object.entries(rpcStatusNumbers))
+      expect(statusFromNumber(number)).toBe(status);
     expect(statusFromNumber(0)).toBe("UNKNOWN");
     expect(statusFromNumber(999)).toBe("UNKNOWN");
   });
@@ -53,7 +85,8 @@ describe("error bodies", () => {
     const large = encode("x", { blob: new Uint8Array(20_000) }, lost);
     const impossible = encode("x", { run: () => 1 }, lost);
     expect(lost).toHaveLength(2);
-    for (const bytes of [large, impossible]) expect(decodeErrorBody(bytes, 0, bytes.length)).toEqual({ message: "x", details: undefined });
+    for (const bytes of [large, impossible])
+      expect(decodeErrorBody(bytes, 0, bytes.length)).toEqual({ message: "x", details: undefined });
   });
 
   it("survive details that are not a map, or no CBOR at all", () => {
@@ -76,9 +109,11 @@ describe("resolveRpcOptions", () => {
 
   it("names everything that is wrong at once", () => {
     const wrong = { maxFrameBytes: 5, defaultTimeoutMs: 1.5, typo: 1 };
-    expect(() => resolveRpcOptions(wrong)).toThrow(/typo is not an option.*defaultTimeoutMs must.*maxFrameBytes must/);
-    expect(() => resolveRpcOptions({ defaultTimeoutMs: 20_000, maxTimeoutMs: 10_000, maxQueuedBytes: 40_000 })).toThrow(
-      /defaultTimeoutMs must not exceed maxTimeoutMs; maxQueuedBytes must hold a frame/,
+    expect(() => resolveRpcOptions(wrong)).toThrow(
+      /typo is not an option.*defaultTimeoutMs must.*maxFrameBytes must/,
     );
+    expect(() =>
+      resolveRpcOptions({ defaultTimeoutMs: 20_000, maxTimeoutMs: 10_000, maxQueuedBytes: 40_000 }),
+    ).toThrow(/defaultTimeoutMs must not exceed maxTimeoutMs; maxQueuedBytes must hold a frame/);
   });
 });

@@ -8,17 +8,34 @@ describe("errors", () => {
   it("that a handler throws reach the caller with status, message, outcome and details", async () => {
     const { client, server, time } = createHarness();
     server.router.handle("sync", () => {
-      throw new RpcError("NOT_FOUND", "There is no such key.", { details: { key: "k", near: [1, 2] } });
+      throw new RpcError("NOT_FOUND", "There is no such key.", {
+        details: { key: "k", near: [1, 2] },
+      });
     });
     server.router.handle("async", async () => {
-      throw new RpcError("FAILED_PRECONDITION", "This node does not lead.", { outcome: "failed", details: { leader: 3 } });
+      throw new RpcError("FAILED_PRECONDITION", "This node does not lead.", {
+        outcome: "failed",
+        details: { leader: 3 },
+      });
     });
-    const errors = Promise.all([rejection(client.call("sync", none)), rejection(client.call("async", none))]);
+    const errors = Promise.all([
+      rejection(client.call("sync", none)),
+      rejection(client.call("async", none)),
+    ]);
     await time.settle();
     const [sync, async] = await errors;
-    expect(sync).toMatchObject({ code: "OCTOPII_RPC_NOT_FOUND", message: "There is no such key.", outcome: "unknown", method: "sync" });
+    expect(sync).toMatchObject({
+      code: "OCTOPII_RPC_NOT_FOUND",
+      message: "There is no such key.",
+      outcome: "unknown",
+      method: "sync",
+    });
     expect(sync).toMatchObject({ details: { key: "k", near: [1, 2] } });
-    expect(async).toMatchObject({ code: "OCTOPII_RPC_FAILED_PRECONDITION", outcome: "failed", details: { leader: 3 } });
+    expect(async).toMatchObject({
+      code: "OCTOPII_RPC_FAILED_PRECONDITION",
+      outcome: "failed",
+      details: { leader: 3 },
+    });
     expect(server.stats().handlersFailed).toBe(0);
   });
 
@@ -38,14 +55,20 @@ describe("errors", () => {
     });
     server.router.handle("rejects", () => Promise.reject("a string"));
     server.router.handle("answers-wrong", () => "text" as unknown as Uint8Array);
-    const errors = Promise.all(["throws", "rejects", "answers-wrong"].map((method) => rejection(client.call(method, none))));
+    const errors = Promise.all(
+      ["throws", "rejects", "answers-wrong"].map((method) => rejection(client.call(method, none))),
+    );
     await time.settle();
     for (const error of await errors) {
       expect(error).toMatchObject({ code: "OCTOPII_RPC_INTERNAL", outcome: "unknown" });
       expect(JSON.stringify(error) + String(error)).not.toMatch(/1234|a string/);
     }
     const logged = log.filter(({ level }) => level === "error");
-    expect(logged.map(({ fields }) => fields.method)).toEqual(["throws", "answers-wrong", "rejects"]);
+    expect(logged.map(({ fields }) => fields.method)).toEqual([
+      "throws",
+      "answers-wrong",
+      "rejects",
+    ]);
     expect(logged[0]?.fields.err).toBe(secret);
     expect(server.stats()).toMatchObject({ handlersFailed: 3, runningHandlers: 0 });
   });
@@ -77,10 +100,16 @@ describe("errors", () => {
   it("of a call inside a handler never claim that the handler did nothing", async () => {
     const { client, server, caller, near, time } = createHarness();
     caller.serve(near);
-    server.router.handle("outer", async (_, context) => server.client(context.connection).call("missing", none));
+    server.router.handle("outer", async (_, context) =>
+      server.client(context.connection).call("missing", none),
+    );
     const error = rejection(client.call("outer", none));
     await time.settle();
-    expect(await error).toMatchObject({ code: "OCTOPII_RPC_UNIMPLEMENTED", outcome: "unknown", method: "outer" });
+    expect(await error).toMatchObject({
+      code: "OCTOPII_RPC_UNIMPLEMENTED",
+      outcome: "unknown",
+      method: "outer",
+    });
   });
 
   it("of codecs name the side that is wrong and whether the handler ran", async () => {
@@ -109,8 +138,16 @@ describe("errors", () => {
     const unreadable = rejection(client.call(misread, 4));
     await time.settle();
     expect(await raw).toMatchObject({ code: "OCTOPII_RPC_INVALID_ARGUMENT", outcome: "failed" });
-    expect(await wrong).toMatchObject({ code: "OCTOPII_RPC_OUT_OF_RANGE", outcome: "failed", message: "It must be a number." });
-    expect(await unencodable).toMatchObject({ code: "OCTOPII_RPC_INVALID_ARGUMENT", outcome: "failed", method: "half" });
+    expect(await wrong).toMatchObject({
+      code: "OCTOPII_RPC_OUT_OF_RANGE",
+      outcome: "failed",
+      message: "It must be a number.",
+    });
+    expect(await unencodable).toMatchObject({
+      code: "OCTOPII_RPC_INVALID_ARGUMENT",
+      outcome: "failed",
+      method: "half",
+    });
     expect(await unreadable).toMatchObject({ code: "OCTOPII_RPC_INTERNAL", outcome: "unknown" });
     expect(runs).toBe(1);
   });
@@ -122,13 +159,19 @@ describe("deadlines", () => {
     let signal: AbortSignal | undefined;
     server.router.handle("hang", (_, context) => {
       signal = context.signal;
-      return new Promise<Uint8Array>((_resolve, reject) => context.signal.addEventListener("abort", () => reject(context.signal.reason)));
+      return new Promise<Uint8Array>((_resolve, reject) =>
+        context.signal.addEventListener("abort", () => reject(context.signal.reason)),
+      );
     });
     const error = rejection(client.call("hang", none, { timeoutMs: 250 }));
     await time.advance(249);
     expect(signal?.aborted).toBe(false);
     await time.advance(1);
-    expect(await error).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown", method: "hang" });
+    expect(await error).toMatchObject({
+      code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
+      outcome: "unknown",
+      method: "hang",
+    });
     expect(String(await error)).toMatch(/right did not answer "hang" within 250 ms/);
     expect(signal?.reason).toMatchObject({ status: "DEADLINE_EXCEEDED" });
     expect(server.stats()).toMatchObject({ runningHandlers: 0, handlersFailed: 0, lateResults: 1 });
@@ -164,14 +207,20 @@ describe("deadlines", () => {
   });
 
   it("that pass before the request could leave leave no doubt", async () => {
-    const { client, server, far, time } = createHarness({ windowBytes: 10, caller: { maxTimeoutMs: 20_000 } });
+    const { client, server, far, time } = createHarness({
+      windowBytes: 10,
+      caller: { maxTimeoutMs: 20_000 },
+    });
     far.onStream = () => undefined;
     const sent = rejection(client.call("a", new Uint8Array(100), { timeoutMs: 300 }));
     await time.settle();
     const unsent = rejection(client.call("b", none, { timeoutMs: 200 }));
     await time.advance(300);
     expect(await sent).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown" });
-    expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "failed" });
+    expect(await unsent).toMatchObject({
+      code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
+      outcome: "failed",
+    });
     expect(String(await unsent)).toMatch(/could not be sent/);
     expect(server.stats().requestsReceived).toBe(0);
   });
@@ -195,7 +244,10 @@ describe("deadlines", () => {
     server.router.handle("hang", () => new Promise(() => undefined));
     const error = rejection(client.call("hang", none, { timeoutMs: 60_000 }));
     await time.advance(10_000);
-    expect(await error).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown" });
+    expect(await error).toMatchObject({
+      code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
+      outcome: "unknown",
+    });
     expect(String(await error)).toMatch(/passed while its handler ran/);
     expect(server.stats()).toMatchObject({ requestsTimedOut: 1, runningHandlers: 1 });
   });
@@ -232,7 +284,9 @@ describe("cancellation", () => {
     const error = rejection(client.call("x", none, { signal: controller.signal }));
     controller.abort();
     expect(await error).toBe(controller.signal.reason);
-    expect(await rejection(client.call("x", none, { signal: controller.signal }))).toBe(controller.signal.reason);
+    expect(await rejection(client.call("x", none, { signal: controller.signal }))).toBe(
+      controller.signal.reason,
+    );
     await time.settle();
     expect(near.streams[0]?.written).toEqual([]);
     expect(server.stats().requestsReceived).toBe(0);
@@ -286,10 +340,14 @@ describe("cancellation", () => {
   });
 
   it("counts each call once where the first to end has its program close the client", async () => {
-    const { client, caller, far, time } = createHarness({ windowBytes: 100, caller: { maxFrameBytes: 32_768, maxQueuedBytes: 40_000 } });
+    const { client, caller, far, time } = createHarness({
+      windowBytes: 100,
+      caller: { maxFrameBytes: 32_768, maxQueuedBytes: 40_000 },
+    });
     far.onStream = () => undefined; // Nobody reads there.
     const controller = new AbortController();
-    const call = (size: number) => rejection(client.call("hang", new Uint8Array(size), { signal: controller.signal }));
+    const call = (size: number) =>
+      rejection(client.call("hang", new Uint8Array(size), { signal: controller.signal }));
     const first = call(200);
     await time.settle();
     const calls = [first, call(20_000), call(10)];
@@ -298,7 +356,12 @@ describe("cancellation", () => {
     controller.abort("enough");
     await time.settle();
     await Promise.all(calls);
-    expect(caller.stats()).toMatchObject({ pendingCalls: 0, callsStarted: 3, callsCancelled: 2, callsFailed: 1 });
+    expect(caller.stats()).toMatchObject({
+      pendingCalls: 0,
+      callsStarted: 3,
+      callsCancelled: 2,
+      callsFailed: 1,
+    });
   });
 
   it("that crosses the answer drops the answer and counts it", async () => {

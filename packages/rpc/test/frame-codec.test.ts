@@ -17,7 +17,15 @@ interface Seen {
 class Recorder implements FrameSink {
   readonly seen: Seen[] = [];
 
-  onFrame(type: number, flags: number, extra: number, callId: number, bytes: Uint8Array, start: number, end: number): FrameProblem | null {
+  onFrame(
+    type: number,
+    flags: number,
+    extra: number,
+    callId: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+  ): FrameProblem | null {
     this.seen.push({ type, flags, extra, callId, body: [...bytes.subarray(start, end)] });
     return null;
   }
@@ -40,7 +48,11 @@ const frames = fc.array(
   { maxLength: 8 },
 );
 
-function feed(decoder: FrameDecoder, stream: Uint8Array, cuts: readonly number[]): FrameProblem | null {
+function feed(
+  decoder: FrameDecoder,
+  stream: Uint8Array,
+  cuts: readonly number[],
+): FrameProblem | null {
   let from = 0;
   let problem: FrameProblem | null = null;
   for (const cut of [...cuts, stream.length]) {
@@ -54,12 +66,20 @@ describe("frames", () => {
   it("come out as they went in, wherever the stream is cut", () => {
     fc.assert(
       fc.property(frames, fc.array(fc.nat(400), { maxLength: 12 }), (list, rawCuts) => {
-        const stream = new Uint8Array(Buffer.concat(list.map((fields) => encode(new PlainFrame(fields)))));
+        const stream = new Uint8Array(
+          Buffer.concat(list.map((fields) => encode(new PlainFrame(fields)))),
+        );
         const cuts = rawCuts.filter((cut) => cut <= stream.length).sort((a, b) => a - b);
         const recorder = new Recorder();
         const decoder = new FrameDecoder(1_000_000, recorder);
         expect(feed(decoder, stream, cuts)).toBeNull();
-        expect(recorder.seen).toEqual(list.map(({ frameType, payload, ...rest }) => ({ type: frameType, ...rest, body: [...payload] })));
+        expect(recorder.seen).toEqual(
+          list.map(({ frameType, payload, ...rest }) => ({
+            type: frameType,
+            ...rest,
+            body: [...payload],
+          })),
+        );
         expect(decoder.carriedBytes).toBe(0);
       }),
     );
@@ -108,15 +128,31 @@ describe("frames", () => {
     const head = new Uint8Array(12);
     new DataView(head.buffer).setUint32(0, 1_000_000_000, true);
     const before = process.memoryUsage().arrayBuffers;
-    for (let count = 0; count < 8; count++) expect(decoder.push(count === 0 ? head : new Uint8Array(1_000))).toBeNull();
+    for (let count = 0; count < 8; count++)
+      expect(decoder.push(count === 0 ? head : new Uint8Array(1_000))).toBeNull();
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(16_777_216);
     expect(decoder.carriedBytes).toBe(7_012);
   });
 
   it.each([
-    ["over the limit", [101, 0, 0, 0], rpcStreamCodes.frameTooLarge, /101 bytes is over the limit of 100.*maxFrameBytes/],
-    ["shorter than a header", [7, 0, 0, 0], rpcStreamCodes.malformedFrame, /shorter than its header/],
-    ["of another version", [8, 0, 0, 0, 0x23, 0, 0, 0, 1, 0, 0, 0], rpcStreamCodes.unsupportedVersion, /version 2.*knows only 1/],
+    [
+      "over the limit",
+      [101, 0, 0, 0],
+      rpcStreamCodes.frameTooLarge,
+      /101 bytes is over the limit of 100.*maxFrameBytes/,
+    ],
+    [
+      "shorter than a header",
+      [7, 0, 0, 0],
+      rpcStreamCodes.malformedFrame,
+      /shorter than its header/,
+    ],
+    [
+      "of another version",
+      [8, 0, 0, 0, 0x23, 0, 0, 0, 1, 0, 0, 0],
+      rpcStreamCodes.unsupportedVersion,
+      /version 2.*knows only 1/,
+    ],
   ])("%s are refused with a code and a sentence, whole or in pieces", (_, bytes, code, reason) => {
     for (const cuts of [[], [1], [2, 3], [4]]) {
       const recorder = new Recorder();
@@ -134,16 +170,25 @@ describe("frames", () => {
       payload: new Uint8Array([9]),
     });
     expect([...encode(request)]).toEqual([11, 0, 0, 0, 0x12, 0, 2, 0, 0, 0, 0, 0, 0x61, 0x62, 9]);
-    const error = new PlainFrame({ frameType: frameTypes.error, flags: 2, extra: 14, callId: 0x01020304 });
+    const error = new PlainFrame({
+      frameType: frameTypes.error,
+      flags: 2,
+      extra: 14,
+      callId: 0x01020304,
+    });
     expect([...encode(error)]).toEqual([8, 0, 0, 0, 0x14, 2, 14, 0, 4, 3, 2, 1]);
   });
 });
 
 describe("metadata", () => {
-  const metadata = fc.dictionary(fc.string({ minLength: 1, maxLength: 20 }), fc.string({ maxLength: 40 }), {
-    maxKeys: 6,
-    noNullPrototype: true,
-  });
+  const metadata = fc.dictionary(
+    fc.string({ minLength: 1, maxLength: 20 }),
+    fc.string({ maxLength: 40 }),
+    {
+      maxKeys: 6,
+      noNullPrototype: true,
+    },
+  );
 
   it("comes back as it was, whatever stands behind it", () => {
     fc.assert(
@@ -168,25 +213,34 @@ describe("metadata", () => {
       }),
     );
     const block = encodeMetadata({ key: "value" }, 100);
-    for (let end = 0; end < block.length; end++) expect(typeof decodeMetadata(block, 0, end)).toBe("string");
+    for (let end = 0; end < block.length; end++)
+      expect(typeof decodeMetadata(block, 0, end)).toBe("string");
   });
 
   it("is refused when a key or the whole is too long", () => {
     expect(() => encodeMetadata({ "": "x" }, 100)).toThrow(/1 to 255 bytes/);
     expect(() => encodeMetadata({ ["k".repeat(256)]: "x" }, 1_000)).toThrow(/1 to 255 bytes/);
-    expect(() => encodeMetadata({ k: "x".repeat(100) }, 100)).toThrow(/maxMetadataBytes, which is 100/);
+    expect(() => encodeMetadata({ k: "x".repeat(100) }, 100)).toThrow(
+      /maxMetadataBytes, which is 100/,
+    );
   });
 });
 
 describe("request bodies", () => {
   it("are read or refused, whatever the bytes", () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 40 }), fc.nat(3), fc.nat(50), fc.constantFrom(1, 2), (bytes, flags, methodLength, type) => {
-        const body = decodeRequestBody(type, flags, methodLength, bytes, 0, bytes.length);
-        if (typeof body === "string") return;
-        expect(body.method).toHaveLength(methodLength);
-        expect(body.payload.length).toBeLessThanOrEqual(bytes.length);
-      }),
+      fc.property(
+        fc.uint8Array({ maxLength: 40 }),
+        fc.nat(3),
+        fc.nat(50),
+        fc.constantFrom(1, 2),
+        (bytes, flags, methodLength, type) => {
+          const body = decodeRequestBody(type, flags, methodLength, bytes, 0, bytes.length);
+          if (typeof body === "string") return;
+          expect(body.method).toHaveLength(methodLength);
+          expect(body.payload.length).toBeLessThanOrEqual(bytes.length);
+        },
+      ),
     );
   });
 

@@ -1,7 +1,15 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { createRpc, rpcStreamCodes } from "../src/index.js";
-import { bytes, createHarness, defer, drainBytes, openRawStream, rejection, text } from "./support/harness.js";
+import {
+  bytes,
+  createHarness,
+  defer,
+  drainBytes,
+  openRawStream,
+  rejection,
+  text,
+} from "./support/harness.js";
 
 const none = new Uint8Array(0);
 const frame = (...body: number[]) => new Uint8Array([body.length, 0, 0, 0, ...body]);
@@ -19,10 +27,19 @@ describe("when the connection is lost", () => {
     const unsent = rejection(client.call("hang", none));
     near.close(7, "going away");
     await time.settle();
-    expect(await sent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "unknown", method: "hang" });
+    expect(await sent).toMatchObject({
+      code: "OCTOPII_RPC_UNAVAILABLE",
+      outcome: "unknown",
+      method: "hang",
+    });
     expect(await unsent).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
     expect(signal?.reason).toMatchObject({ status: "CANCELLED" });
-    expect(caller.stats()).toMatchObject({ pendingCalls: 0, openStreams: 0, queuedBytes: 0, callsFailed: 2 });
+    expect(caller.stats()).toMatchObject({
+      pendingCalls: 0,
+      openStreams: 0,
+      queuedBytes: 0,
+      callsFailed: 2,
+    });
     expect(server.stats()).toMatchObject({ openStreams: 0, queuedBytes: 0 });
   });
 
@@ -202,7 +219,10 @@ describe("close", () => {
     const running = client.call("slow", none);
     await time.settle();
     const closing = client.close();
-    expect(await rejection(client.call("slow", none))).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
+    expect(await rejection(client.call("slow", none))).toMatchObject({
+      code: "OCTOPII_RPC_UNAVAILABLE",
+      outcome: "failed",
+    });
     expect(client.notify("x", none)).toBe(false);
     gate.resolve(bytes("done"));
     await time.settle();
@@ -235,7 +255,10 @@ describe("close", () => {
   it("leaves an endpoint that refuses everything with a reason", async () => {
     const { server, caller, near, far, time } = createHarness();
     await Promise.all([server.close(), caller.close()]);
-    expect(await rejection(caller.client(near).call("x", none))).toMatchObject({ code: "OCTOPII_RPC_UNAVAILABLE", outcome: "failed" });
+    expect(await rejection(caller.client(near).call("x", none))).toMatchObject({
+      code: "OCTOPII_RPC_UNAVAILABLE",
+      outcome: "failed",
+    });
     const other = createRpc({ clock: time, scheduler: time }).client(near);
     const error = rejection(other.call("x", none));
     await time.settle();
@@ -264,10 +287,26 @@ describe("streams of other protocols", () => {
 
 describe("a peer that breaks the protocol", () => {
   it.each([
-    ["a frame without a method", frame(0x11, 0, 0, 0, 1, 0, 0, 0, 9, 0, 0, 0), rpcStreamCodes.malformedFrame],
-    ["a method name beyond its frame", frame(0x12, 0, 9, 0, 0, 0, 0, 0, 0x61), rpcStreamCodes.malformedFrame],
-    ["a request without an id", frame(0x11, 0, 1, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0x61), rpcStreamCodes.malformedFrame],
-    ["metadata beyond its frame", frame(0x12, 1, 1, 0, 0, 0, 0, 0, 0x61, 9, 0), rpcStreamCodes.malformedFrame],
+    [
+      "a frame without a method",
+      frame(0x11, 0, 0, 0, 1, 0, 0, 0, 9, 0, 0, 0),
+      rpcStreamCodes.malformedFrame,
+    ],
+    [
+      "a method name beyond its frame",
+      frame(0x12, 0, 9, 0, 0, 0, 0, 0, 0x61),
+      rpcStreamCodes.malformedFrame,
+    ],
+    [
+      "a request without an id",
+      frame(0x11, 0, 1, 0, 0, 0, 0, 0, 9, 0, 0, 0, 0x61),
+      rpcStreamCodes.malformedFrame,
+    ],
+    [
+      "metadata beyond its frame",
+      frame(0x12, 1, 1, 0, 0, 0, 0, 0, 0x61, 9, 0),
+      rpcStreamCodes.malformedFrame,
+    ],
     ["another version", frame(0x21, 0, 0, 0, 0, 0, 0, 0), rpcStreamCodes.unsupportedVersion],
     ["a huge frame", new Uint8Array([0xff, 0xff, 0xff, 0xff]), rpcStreamCodes.frameTooLarge],
   ])("by %s has its stream reset with a code; the others go on", async (_, bytesSent, code) => {
@@ -278,7 +317,11 @@ describe("a peer that breaks the protocol", () => {
     await time.settle();
     expect(raw.closeError).toMatchObject({ code });
     expect(log.filter(({ level }) => level === "warn")).toHaveLength(1);
-    expect(server.stats()).toMatchObject({ malformedStreams: 1, openStreams: 0, requestsReceived: 0 });
+    expect(server.stats()).toMatchObject({
+      malformedStreams: 1,
+      openStreams: 0,
+      requestsReceived: 0,
+    });
     const answer = client.call("echo", bytes("fine"));
     await time.settle();
     expect(text(await answer)).toBe("fine");
@@ -322,7 +365,11 @@ describe("a peer that breaks the protocol", () => {
     raw.write(frame(0x15, 0, 0, 0, 77, 0, 0, 0));
     await time.settle();
     expect(runs).toBe(1);
-    expect(server.stats()).toMatchObject({ requestsReceived: 1, ignoredFrames: 3, malformedStreams: 0 });
+    expect(server.stats()).toMatchObject({
+      requestsReceived: 1,
+      ignoredFrames: 3,
+      malformedStreams: 0,
+    });
     gate.resolve(bytes("k"));
     await time.settle();
     expect([...drainBytes(raw)]).toEqual([9, 0, 0, 0, 0x13, 0, 0, 0, 5, 0, 0, 0, 0x6b]);
@@ -352,13 +399,26 @@ describe("a peer that breaks the protocol", () => {
     const call = client.call("x", none);
     await time.settle();
     expect(text(await call)).toBe("k");
-    expect(caller.stats()).toMatchObject({ callsSucceeded: 1, lateResponses: 1, ignoredFrames: 3, pendingCalls: 0 });
+    expect(caller.stats()).toMatchObject({
+      callsSucceeded: 1,
+      lateResponses: 1,
+      ignoredFrames: 3,
+      pendingCalls: 0,
+    });
   });
 
   it("cannot make either side throw, whatever it sends", async () => {
-    const head = fc.tuple(fc.constantFrom(0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x21), fc.nat(3), fc.nat(4), fc.constant(0), fc.nat(3));
+    const head = fc.tuple(
+      fc.constantFrom(0x11, 0x12, 0x13, 0x14, 0x15, 0x16, 0x21),
+      fc.nat(3),
+      fc.nat(4),
+      fc.constant(0),
+      fc.nat(3),
+    );
     const body = fc.array(fc.constantFrom(0, 1, 0x61, 0xff), { maxLength: 24 });
-    const plausible = fc.tuple(head, body).map(([fields, rest]) => frame(...fields, 0, 0, 0, ...rest));
+    const plausible = fc
+      .tuple(head, body)
+      .map(([fields, rest]) => frame(...fields, 0, 0, 0, ...rest));
     const chunk = fc.oneof(plausible, plausible, fc.uint8Array({ maxLength: 30 }));
     await fc.assert(
       fc.asyncProperty(fc.array(chunk, { maxLength: 12 }), async (chunks) => {
@@ -380,7 +440,11 @@ describe("a peer that breaks the protocol", () => {
         await time.settle();
         await calls;
         expect(caller.stats()).toMatchObject({ pendingCalls: 0, openStreams: 0, queuedBytes: 0 });
-        expect(server.stats()).toMatchObject({ openStreams: 0, queuedBytes: 0, runningHandlers: 0 });
+        expect(server.stats()).toMatchObject({
+          openStreams: 0,
+          queuedBytes: 0,
+          runningHandlers: 0,
+        });
       }),
       { numRuns: 150 },
     );

@@ -1,6 +1,14 @@
 import { describe, expect, it } from "vitest";
 import { rpcStreamCodes } from "../src/index.js";
-import { bytes, createHarness, defer, drainBytes, openRawStream, rejection, text } from "./support/harness.js";
+import {
+  bytes,
+  createHarness,
+  defer,
+  drainBytes,
+  openRawStream,
+  rejection,
+  text,
+} from "./support/harness.js";
 
 const none = new Uint8Array(0);
 const small = { maxFrameBytes: 32_768, maxQueuedBytes: 131_072, maxInboundBytes: 32_768 };
@@ -11,7 +19,10 @@ describe("limits of the caller", () => {
     const gate = defer<Uint8Array>();
     server.router.handle("slow", () => gate.promise);
     const running = [client.call("slow", none), client.call("slow", none)];
-    expect(await rejection(client.call("slow", none))).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "failed" });
+    expect(await rejection(client.call("slow", none))).toMatchObject({
+      code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+      outcome: "failed",
+    });
     await time.settle();
     gate.resolve(bytes("x"));
     await time.settle();
@@ -37,7 +48,11 @@ describe("limits of the caller", () => {
   });
 
   it("refuse calls and messages when too much waits, and say when there is room again", async () => {
-    const { client, server, caller, far, time } = createHarness({ windowBytes: 1_000, caller: small, server: small });
+    const { client, server, caller, far, time } = createHarness({
+      windowBytes: 1_000,
+      caller: small,
+      server: small,
+    });
     far.onStream = () => undefined;
     let received = 0;
     server.router.onOneWay("fill", () => {
@@ -68,18 +83,28 @@ describe("limits of the caller", () => {
   });
 
   it("do not let calls that time out in a stuck queue pile up", async () => {
-    const { client, caller, far, time } = createHarness({ windowBytes: 10, caller: { maxOutboundCalls: 100 } });
+    const { client, caller, far, time } = createHarness({
+      windowBytes: 10,
+      caller: { maxOutboundCalls: 100 },
+    });
     far.onStream = () => undefined;
     const errors: Promise<unknown>[] = [];
     for (let round = 0; round < 20; round++) {
-      for (let count = 0; count < 100; count++) errors.push(rejection(client.call("x", new Uint8Array(100), { timeoutMs: 10 })));
+      for (let count = 0; count < 100; count++)
+        errors.push(rejection(client.call("x", new Uint8Array(100), { timeoutMs: 10 })));
       await time.advance(10);
     }
-    const outcomes = (await Promise.all(errors)).map((error) => (error as { readonly outcome: string }).outcome);
+    const outcomes = (await Promise.all(errors)).map(
+      (error) => (error as { readonly outcome: string }).outcome,
+    );
     expect(outcomes.filter((outcome) => outcome === "unknown")).toHaveLength(100);
     expect(outcomes.filter((outcome) => outcome === "failed")).toHaveLength(1_900);
     // What is left are the cancellations of the first hundred.
-    expect(caller.stats()).toMatchObject({ pendingCalls: 0, queuedBytes: 1_200, callsTimedOut: 2_000 });
+    expect(caller.stats()).toMatchObject({
+      pendingCalls: 0,
+      queuedBytes: 1_200,
+      callsTimedOut: 2_000,
+    });
   });
 
   it("refuse metadata that is too large", async () => {
@@ -100,18 +125,28 @@ describe("limits of the server", () => {
     const second = client.call("slow", none);
     const third = rejection(client.call("slow", none));
     await time.settle();
-    expect(await third).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "failed" });
+    expect(await third).toMatchObject({
+      code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+      outcome: "failed",
+    });
     controller.abort();
     await first;
     await time.settle();
     // The first handler ignores its signal, so its slot is still taken.
     const fourth = rejection(client.call("slow", none));
     await time.settle();
-    expect(await fourth).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "failed" });
+    expect(await fourth).toMatchObject({
+      code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+      outcome: "failed",
+    });
     gate.resolve(none);
     await time.settle();
     await second;
-    expect(server.stats()).toMatchObject({ requestsReceived: 4, requestsRefused: 2, runningHandlers: 0 });
+    expect(server.stats()).toMatchObject({
+      requestsReceived: 4,
+      requestsRefused: 2,
+      runningHandlers: 0,
+    });
     const fifth = client.call("slow", none);
     await time.settle();
     await fifth;
@@ -139,7 +174,11 @@ describe("limits of the server", () => {
     server.router.onOneWay("slow", () => gate.promise);
     for (let count = 0; count < 3; count++) client.notify("slow", none);
     await time.settle();
-    expect(server.stats()).toMatchObject({ oneWayReceived: 3, oneWayDropped: 2, runningHandlers: 1 });
+    expect(server.stats()).toMatchObject({
+      oneWayReceived: 3,
+      oneWayDropped: 2,
+      runningHandlers: 1,
+    });
     gate.resolve();
     await time.settle();
     expect(server.stats().runningHandlers).toBe(0);
@@ -163,7 +202,10 @@ describe("limits of the server", () => {
     server.router.handle("large", () => new Uint8Array(small.maxFrameBytes));
     const error = rejection(client.call("large", none));
     await time.settle();
-    expect(await error).toMatchObject({ code: "OCTOPII_RPC_RESOURCE_EXHAUSTED", outcome: "unknown" });
+    expect(await error).toMatchObject({
+      code: "OCTOPII_RPC_RESOURCE_EXHAUSTED",
+      outcome: "unknown",
+    });
   });
 
   it("stop reading from a peer that does not take its answers, and go on when it does", async () => {
@@ -174,7 +216,8 @@ describe("limits of the server", () => {
       return new Uint8Array(8_000);
     });
     const raw = openRawStream(near);
-    const request = (id: number) => new Uint8Array([13, 0, 0, 0, 0x11, 0, 1, 0, id, 0, 0, 0, 0xff, 0xff, 0, 0, 0x65]);
+    const request = (id: number) =>
+      new Uint8Array([13, 0, 0, 0, 0x11, 0, 1, 0, id, 0, 0, 0, 0xff, 0xff, 0, 0, 0x65]);
     for (let id = 1; id <= 100; id++) raw.write(request(id));
     await time.settle();
     expect(runs).toBeLessThan(20);
@@ -198,7 +241,8 @@ describe("limits of the server", () => {
     server.router.handle("e", () => gate.promise);
     const raw = openRawStream(near);
     // Sixteen answers fit into maxQueuedBytes; the last has the others written first.
-    for (let id = 1; id <= 17; id++) raw.write(new Uint8Array([13, 0, 0, 0, 0x11, 0, 1, 0, id, 0, 0, 0, 0xff, 0xff, 0, 0, 0x65]));
+    for (let id = 1; id <= 17; id++)
+      raw.write(new Uint8Array([13, 0, 0, 0, 0x11, 0, 1, 0, id, 0, 0, 0, 0xff, 0xff, 0, 0, 0x65]));
     raw.end();
     await time.settle();
     gate.resolve(new Uint8Array(8_000));

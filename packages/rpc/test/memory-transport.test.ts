@@ -2,7 +2,14 @@ import type { Connection, PeerIdentity } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
 import { createMemoryNetwork, createMemoryTransport } from "@octopii/testing";
 import { afterEach, describe, expect, it } from "vitest";
-import { cborCodec, createRpc, defineMethod, defineOneWay, RpcError, textCodec } from "../src/index.js";
+import {
+  cborCodec,
+  createRpc,
+  defineMethod,
+  defineOneWay,
+  RpcError,
+  textCodec,
+} from "../src/index.js";
 import { rejection } from "./support/harness.js";
 
 const cleanups: (() => Promise<void>)[] = [];
@@ -10,7 +17,11 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
 });
 
-const identity = (name: string, nodeId: number | null): PeerIdentity => ({ name, cluster: "test", nodeId });
+const identity = (name: string, nodeId: number | null): PeerIdentity => ({
+  name,
+  cluster: "test",
+  nodeId,
+});
 
 /** Two endpoints on two transports that really queue, window and schedule. */
 async function connectPair() {
@@ -46,7 +57,8 @@ describe("over a transport", () => {
     });
     const heard: string[] = [];
     server.router.handle(greet, ({ name }, context) => {
-      if (name === "") throw new RpcError("INVALID_ARGUMENT", "A name is needed.", { outcome: "failed" });
+      if (name === "")
+        throw new RpcError("INVALID_ARGUMENT", "A name is needed.", { outcome: "failed" });
       return { text: `Hello, ${name}!`, from: context.peer.name };
     });
     const told = new Promise<void>((resolve) => {
@@ -55,8 +67,14 @@ describe("over a transport", () => {
         resolve();
       });
     });
-    expect(await client.call(greet, { name: "Ada" }, { timeoutMs: 1_000 })).toEqual({ text: "Hello, Ada!", from: "visitor" });
-    expect(await rejection(client.call(greet, { name: "" }))).toMatchObject({ code: "OCTOPII_RPC_INVALID_ARGUMENT", outcome: "failed" });
+    expect(await client.call(greet, { name: "Ada" }, { timeoutMs: 1_000 })).toEqual({
+      text: "Hello, Ada!",
+      from: "visitor",
+    });
+    expect(await rejection(client.call(greet, { name: "" }))).toMatchObject({
+      code: "OCTOPII_RPC_INVALID_ARGUMENT",
+      outcome: "failed",
+    });
     expect(client.notify(defineOneWay("log", textCodec), "done")).toBe(true);
     await told;
     expect(heard).toEqual(["done"]);
@@ -65,7 +83,9 @@ describe("over a transport", () => {
   it("many calls at once, with payloads far beyond every window, come back whole", async () => {
     const { server, caller, client } = await connectPair();
     server.router.handle("echo", (payload) => payload);
-    const sizes = Array.from({ length: 400 }, (_, index) => (index % 40 === 0 ? 1_000_000 : index * 7));
+    const sizes = Array.from({ length: 400 }, (_, index) =>
+      index % 40 === 0 ? 1_000_000 : index * 7,
+    );
     const payloads = sizes.map((size, index) => new Uint8Array(size).fill(index));
     const answers = await Promise.all(payloads.map((payload) => client.call("echo", payload)));
     for (const [index, answer] of answers.entries()) {
@@ -73,17 +93,26 @@ describe("over a transport", () => {
       expect(answer.every((byte) => byte === index % 256)).toBe(true);
     }
     expect(caller.stats()).toMatchObject({ callsSucceeded: 400, pendingCalls: 0, queuedBytes: 0 });
-    expect(server.stats()).toMatchObject({ requestsReceived: 400, runningHandlers: 0, queuedBytes: 0 });
+    expect(server.stats()).toMatchObject({
+      requestsReceived: 400,
+      runningHandlers: 0,
+      queuedBytes: 0,
+    });
   });
 
   it("a deadline, an abort and a lost connection each end their call", async () => {
     const { server, caller, client, accepted } = await connectPair();
     server.router.handle(
       "hang",
-      (_, { signal }) => new Promise((_resolve, reject) => signal.addEventListener("abort", () => reject(signal.reason))),
+      (_, { signal }) =>
+        new Promise((_resolve, reject) =>
+          signal.addEventListener("abort", () => reject(signal.reason)),
+        ),
     );
     const nothing = new Uint8Array(0);
-    expect(await rejection(client.call("hang", nothing, { timeoutMs: 20 }))).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED" });
+    expect(await rejection(client.call("hang", nothing, { timeoutMs: 20 }))).toMatchObject({
+      code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
+    });
     const controller = new AbortController();
     const aborted = rejection(client.call("hang", nothing, { signal: controller.signal }));
     controller.abort(new Error("enough"));

@@ -39,7 +39,8 @@ describe("transport and RPC, as Octopii tests them", () => {
     const { rpc, accepted } = await serve(world);
     rpc.router.handle("echo", (payload) => payload);
     const client = await world.runUntilSettled(connect(world, "client"));
-    for (let i = 0; i < 50; i++) expect(text(await world.runUntilSettled(client.call("echo", bytes(`${i}`))))).toBe(`${i}`);
+    for (let i = 0; i < 50; i++)
+      expect(text(await world.runUntilSettled(client.call("echo", bytes(`${i}`))))).toBe(`${i}`);
     expect(accepted).toHaveLength(1);
   });
 
@@ -48,26 +49,38 @@ describe("transport and RPC, as Octopii tests them", () => {
     const { rpc } = await serve(world);
     let isSlow = true;
     rpc.router.handle("work", async (payload) => {
-      if (isSlow) await new Promise<void>((resolve) => world.process("server").scheduler.setTimer(1_000, resolve));
+      if (isSlow)
+        await new Promise<void>((resolve) =>
+          world.process("server").scheduler.setTimer(1_000, resolve),
+        );
       return payload;
     });
     const client = await world.runUntilSettled(connect(world, "client"));
     const startedAt = world.now();
-    const late = await world.runUntilSettled(rejection(client.call("work", bytes("slow"), { timeoutMs: 300 })));
+    const late = await world.runUntilSettled(
+      rejection(client.call("work", bytes("slow"), { timeoutMs: 300 })),
+    );
     expect(late).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED", outcome: "unknown" });
     expect(world.now() - startedAt).toBeGreaterThanOrEqual(300);
     expect(world.now() - startedAt).toBeLessThan(310);
     isSlow = false;
-    expect(text(await world.runUntilSettled(client.call("work", bytes("quick"), { timeoutMs: 300 })))).toBe("quick");
+    expect(
+      text(await world.runUntilSettled(client.call("work", bytes("quick"), { timeoutMs: 300 }))),
+    ).toBe("quick");
     await world.runFor(1_500);
-    expect(text(await world.runUntilSettled(client.call("work", bytes("after the late answer"))))).toBe("after the late answer");
+    expect(
+      text(await world.runUntilSettled(client.call("work", bytes("after the late answer")))),
+    ).toBe("after the late answer");
   });
 
   it("deliver one-way messages to their handler, with who sent them", async () => {
     const world = createSimulation({ seed: 3 });
     const { rpc } = await serve(world);
     const heard: string[] = [];
-    rpc.router.onOneWay("heartbeat", (payload, { peer }) => void heard.push(`${peer.name}: ${text(payload)}`));
+    rpc.router.onOneWay(
+      "heartbeat",
+      (payload, { peer }) => void heard.push(`${peer.name}: ${text(payload)}`),
+    );
     const client = await world.runUntilSettled(connect(world, "client"));
     for (let i = 0; i < 100; i++) expect(client.notify("heartbeat", bytes(`${i}`))).toBe(true);
     await world.runUntil(() => heard.length === 100);
@@ -81,9 +94,15 @@ describe("transport and RPC, as Octopii tests them", () => {
     rpc.router.handle("echo", (payload) => payload);
     const client = await world.runUntilSettled(connect(world, "client"));
     const stuck = rejection(client.call("stuck", bytes(""), { timeoutMs: 5_000 }));
-    const calls = Array.from({ length: 1_000 }, (_, i) => client.call("echo", bytes(`${i}`), { timeoutMs: 1_000 }));
-    expect((await world.runUntilSettled(Promise.all(calls))).map(text)).toEqual(Array.from({ length: 1_000 }, (_, i) => `${i}`));
-    expect(await world.runUntilSettled(stuck)).toMatchObject({ code: "OCTOPII_RPC_DEADLINE_EXCEEDED" });
+    const calls = Array.from({ length: 1_000 }, (_, i) =>
+      client.call("echo", bytes(`${i}`), { timeoutMs: 1_000 }),
+    );
+    expect((await world.runUntilSettled(Promise.all(calls))).map(text)).toEqual(
+      Array.from({ length: 1_000 }, (_, i) => `${i}`),
+    );
+    expect(await world.runUntilSettled(stuck)).toMatchObject({
+      code: "OCTOPII_RPC_DEADLINE_EXCEEDED",
+    });
   });
 });
 
@@ -94,7 +113,10 @@ interface Outcome {
 }
 
 /** 8 clients × 30 calls, 20 % of all messages lost, every tenth call ending in a cut, and a handler that comes and goes. */
-async function storm(seed: number, network: LinkOptions): Promise<{ outcomes: Outcome[]; executed: Map<string, number>; rpc: Rpc }> {
+async function storm(
+  seed: number,
+  network: LinkOptions,
+): Promise<{ outcomes: Outcome[]; executed: Map<string, number>; rpc: Rpc }> {
   const world = createSimulation({ seed, network, transport: { idleTimeoutMs: 2_000 } });
   const { rpc, accepted } = await serve(world);
   const executed = new Map<string, number>();
@@ -155,7 +177,8 @@ describe("a storm of 8 × 30 calls", () => {
       const answered = outcomes.filter(({ outcome }) => outcome === "answered");
       expect(answered.length).toBeGreaterThanOrEqual(50);
       for (const { id } of answered) expect(executed.get(id)).toBe(1);
-      for (const { id, outcome } of outcomes) if (outcome === "failed") expect(executed.get(id)).toBeUndefined();
+      for (const { id, outcome } of outcomes)
+        if (outcome === "failed") expect(executed.get(id)).toBeUndefined();
       for (const times of executed.values()) expect(times).toBe(1);
       expect(new Set(outcomes.map(({ outcome }) => outcome)).size).toBeGreaterThan(1);
       expect(rpc.stats()).toMatchObject({ runningHandlers: 0, malformedStreams: 0 });

@@ -19,5 +19,9 @@ export interface Compressor {
    * at fault. The caller has checked `length` against its limit; nothing longer is ever allocated, whatever the bytes claim.
    * @throws the signal's reason, once it is aborted. Any other rejection says that nothing can be restored here; it says nothing of the bytes.
    */
-  decompress(compressed: Uint8Array, length: number, signal?: AbortSignal): Promise<Uint8Array | null>;
+  decompress(
+    compressed: Uint8Array,
+    length: number,
+    signal?: AbortSignal,
+  ): Promise<Uint8Array | null>;
 }

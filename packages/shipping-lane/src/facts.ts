@@ -8,7 +8,12 @@ export function withFacts(error: unknown, facts: Readonly<Record<string, unknown
 }
 
 /** @param reason - what the peer may know of it; the message and the cause stay on this side. */
-export function localError(code: LaneErrorCode, message: string, reason: string, options: LaneErrorOptions = {}): LaneError {
+export function localError(
+  code: LaneErrorCode,
+  message: string,
+  reason: string,
+  options: LaneErrorOptions = {},
+): LaneError {
   return new LaneError(code, message, { ...options, details: { ...options.details, reason } });
 }
 

@@ -10,7 +10,12 @@ export type { Compressor } from "./compressor.js";
 export { isLaneError, LaneError, type LaneErrorCode, type LaneErrorOptions } from "./errors.js";
 export type { Hasher, RunningHash } from "./hasher.js";
 export { createShippingLane, type ShippingLane, type ShippingLaneStats } from "./lane.js";
-export { resolveShippingLaneOptions, type ShippingLaneConfig, type ShippingLaneOptions, shippingLaneDefaults } from "./options.js";
+export {
+  resolveShippingLaneOptions,
+  type ShippingLaneConfig,
+  type ShippingLaneOptions,
+  shippingLaneDefaults,
+} from "./options.js";
 export type { LaneConnection, ShippingLanePorts } from "./ports.js";
 export { laneProtocol } from "./protocol/frame-format.js";
 export type {

@@ -3,8 +3,18 @@ import { AbortWatch } from "./abort-watch.js";
 import { LaneError } from "./errors.js";
 import { localError, withFacts } from "./facts.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
-import { checkNumber, resolveShippingLaneOptions, type ShippingLaneConfig, type ShippingLaneOptions } from "./options.js";
-import { completePorts, type LaneConnection, type LanePorts, type ShippingLanePorts } from "./ports.js";
+import {
+  checkNumber,
+  resolveShippingLaneOptions,
+  type ShippingLaneConfig,
+  type ShippingLaneOptions,
+} from "./options.js";
+import {
+  completePorts,
+  type LaneConnection,
+  type LanePorts,
+  type ShippingLanePorts,
+} from "./ports.js";
 import { failureNumber } from "./protocol/failure-codes.js";
 import { idBytes, laneProtocol } from "./protocol/frame-format.js";
 import { abortFrame } from "./protocol/incoming-protocol.js";
@@ -38,12 +48,20 @@ export interface ShippingLane {
    * a crash, call it again: what the peer has saved of it does not travel twice.
    * @throws {LaneError} with the codes that the README lists; the signal's reason if it aborts.
    */
-  sendFile(connection: LaneConnection, path: string, options?: SendOptions): Promise<TransferResult>;
+  sendFile(
+    connection: LaneConnection,
+    path: string,
+    options?: SendOptions,
+  ): Promise<TransferResult>;
   /**
    * Sends bytes from memory; as {@link ShippingLane.sendFile}.
    * @param bytes - not copied: leave them alone until the promise settles.
    */
-  sendBytes(connection: LaneConnection, bytes: Uint8Array, options: SendOptions & { readonly name: string }): Promise<TransferResult>;
+  sendBytes(
+    connection: LaneConnection,
+    bytes: Uint8Array,
+    options: SendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
   /**
    * Receives what comes on a stream, if it is of this package's protocol; for whoever owns the connection's `onStream`.
    * @returns false if the stream is of another protocol; it was not touched then.
@@ -70,7 +88,10 @@ export interface ShippingLane {
  * Makes a shipping lane. It does nothing until it is given a connection.
  * @throws {RangeError} if options are wrong; it names all that are.
  */
-export function createShippingLane(ports: ShippingLanePorts = {}, options: ShippingLaneOptions = {}): ShippingLane {
+export function createShippingLane(
+  ports: ShippingLanePorts = {},
+  options: ShippingLaneOptions = {},
+): ShippingLane {
   return new Lane(completePorts(ports), resolveShippingLaneOptions(options));
 }
 
@@ -107,13 +128,32 @@ class Lane implements ShippingLane {
     this.#budget = new MemoryBudget(config.maxMemoryTotalBytes);
   }
 
-  sendFile(connection: LaneConnection, path: string, options: SendOptions = {}): Promise<TransferResult> {
+  sendFile(
+    connection: LaneConnection,
+    path: string,
+    options: SendOptions = {},
+  ): Promise<TransferResult> {
     const { fileSystem, logger } = this.#ports;
-    return this.#send(connection, { name: options.name ?? baseName(path), open: () => openFileSource(fileSystem, path, logger) }, options);
+    return this.#send(
+      connection,
+      {
+        name: options.name ?? baseName(path),
+        open: () => openFileSource(fileSystem, path, logger),
+      },
+      options,
+    );
   }
 
-  sendBytes(connection: LaneConnection, bytes: Uint8Array, options: SendOptions & { readonly name: string }): Promise<TransferResult> {
-    return this.#send(connection, { name: options.name, open: async () => memorySource(bytes) }, options);
+  sendBytes(
+    connection: LaneConnection,
+    bytes: Uint8Array,
+    options: SendOptions & { readonly name: string },
+  ): Promise<TransferResult> {
+    return this.#send(
+      connection,
+      { name: options.name, open: async () => memorySource(bytes) },
+      options,
+    );
   }
 
   acceptStream(stream: Stream, connection: LaneConnection): boolean {
@@ -165,12 +205,20 @@ class Lane implements ShippingLane {
     await Promise.allSettled(this.#running);
   }
 
-  async #send(connection: LaneConnection, cargo: Cargo, options: SendOptions): Promise<TransferResult> {
+  async #send(
+    connection: LaneConnection,
+    cargo: Cargo,
+    options: SendOptions,
+  ): Promise<TransferResult> {
     options.signal?.throwIfAborted();
     if (this.#closed !== null) throw closedError();
     checkName(cargo.name);
     encodeMetadata(options.metadata ?? {});
-    checkNumber("noProgressTimeoutMs", options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs, 1);
+    checkNumber(
+      "noProgressTimeoutMs",
+      options.noProgressTimeoutMs ?? this.#config.noProgressTimeoutMs,
+      1,
+    );
     this.#sending += 1;
     try {
       const result = await this.#track(this.#sendInTurn(connection, cargo, options));
@@ -184,9 +232,15 @@ class Lane implements ShippingLane {
     }
   }
 
-  async #sendInTurn(connection: LaneConnection, cargo: Cargo, options: SendOptions): Promise<TransferResult> {
+  async #sendInTurn(
+    connection: LaneConnection,
+    cargo: Cargo,
+    options: SendOptions,
+  ): Promise<TransferResult> {
     const controller = new AbortController();
-    const ends = [options.signal, this.#closing.signal].map((signal) => this.#aborts.watch(signal, () => controller.abort(signal?.reason)));
+    const ends = [options.signal, this.#closing.signal].map((signal) =>
+      this.#aborts.watch(signal, () => controller.abort(signal?.reason)),
+    );
     const slots = this.#slotsOf(connection);
     try {
       await slots.enter(controller.signal);
@@ -201,17 +255,36 @@ class Lane implements ShippingLane {
     }
   }
 
-  async #sendNow(connection: LaneConnection, cargo: Cargo, options: SendOptions, signal: AbortSignal): Promise<TransferResult> {
+  async #sendNow(
+    connection: LaneConnection,
+    cargo: Cargo,
+    options: SendOptions,
+    signal: AbortSignal,
+  ): Promise<TransferResult> {
     const { peer } = connection;
     const { metadata = {}, noProgressTimeoutMs = this.#config.noProgressTimeoutMs } = options;
     const source = await cargo.open();
     try {
       signal.throwIfAborted();
       const { chunkBytes } = this.#config;
-      const shipment = { id: this.#ports.random.bytes(idBytes), name: cargo.name, size: source.size, chunkBytes, metadata };
+      const shipment = {
+        id: this.#ports.random.bytes(idBytes),
+        name: cargo.name,
+        size: source.size,
+        chunkBytes,
+        metadata,
+      };
       const stream = openStream(connection, cargo.name);
       const onProgress = this.#guarded(options.onProgress);
-      const sender = new Sender({ ports: this.#ports, peer, stream, source, shipment, noProgressTimeoutMs, onProgress });
+      const sender = new Sender({
+        ports: this.#ports,
+        peer,
+        stream,
+        source,
+        shipment,
+        noProgressTimeoutMs,
+        onProgress,
+      });
       return await sender.run(signal);
     } finally {
       await source.close();
@@ -221,7 +294,10 @@ class Lane implements ShippingLane {
   #slotsOf(connection: LaneConnection): Slots {
     const known = this.#slots.get(connection);
     if (known !== undefined) return known;
-    const slots = new Slots(this.#config.maxSendingPerConnection, this.#config.maxWaitingPerConnection);
+    const slots = new Slots(
+      this.#config.maxSendingPerConnection,
+      this.#config.maxWaitingPerConnection,
+    );
     this.#slots.set(connection, slots);
     return slots;
   }
@@ -229,7 +305,8 @@ class Lane implements ShippingLane {
   /** Why nothing is received from a peer now; null if something is. */
   #refusal(peer: PeerIdentity): LaneError | null {
     if (this.#closed !== null) return closedError();
-    if (this.onOffer === null) return new LaneError("OCTOPII_LANE_REFUSED", "Nobody receives here.");
+    if (this.onOffer === null)
+      return new LaneError("OCTOPII_LANE_REFUSED", "Nobody receives here.");
     const { maxReceiving, maxReceivingPerPeer } = this.#config;
     const fromPeer = this.#receivingFrom.get(peer.name) ?? 0;
     if (fromPeer < maxReceivingPerPeer && this.#receiving < maxReceiving) return null;
@@ -241,11 +318,17 @@ class Lane implements ShippingLane {
 
   #turnAway(stream: Stream, peer: PeerIdentity, refusal: LaneError): void {
     this.#turnedAway += 1;
-    this.#ports.logger.warn({ peer: peer.name, error: refusal }, "A transfer that a peer began was turned away.");
+    this.#ports.logger.warn(
+      { peer: peer.name, error: refusal },
+      "A transfer that a peer began was turned away.",
+    );
     try {
       stream.write(abortFrame(refusal));
     } catch (error) {
-      this.#ports.logger.debug({ peer: peer.name, error }, "A peer did not wait to hear that its transfer is turned away.");
+      this.#ports.logger.debug(
+        { peer: peer.name, error },
+        "A peer did not wait to hear that its transfer is turned away.",
+      );
     }
     stream.end();
     stream.stop(failureNumber(refusal));
@@ -305,9 +388,17 @@ function openStream(connection: LaneConnection, name: string): Stream {
     return connection.openStream(laneProtocol);
   } catch (error) {
     const message = `No stream to ${connection.peer.name} could be opened; connect again.`;
-    throw withFacts(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), { peer: connection.peer.name, name, bytes: 0 });
+    throw withFacts(new LaneError("OCTOPII_LANE_DISCONNECTED", message, { cause: error }), {
+      peer: connection.peer.name,
+      name,
+      bytes: 0,
+    });
   }
 }
 
 const closedError = (): LaneError =>
-  localError("OCTOPII_LANE_CLOSED", "The shipping lane was closed; make another one.", "its shipping lane was closed");
+  localError(
+    "OCTOPII_LANE_CLOSED",
+    "The shipping lane was closed; make another one.",
+    "its shipping lane was closed",
+  );

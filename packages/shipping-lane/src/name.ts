@@ -1,6 +1,10 @@
 import { posix, win32 } from "node:path";
 import { LaneError } from "./errors.js";
-import { metadataBytesLimit, metadataFieldsLimit, nameBytesLimit } from "./protocol/frame-format.js";
+import {
+  metadataBytesLimit,
+  metadataFieldsLimit,
+  nameBytesLimit,
+} from "./protocol/frame-format.js";
 
 /** Names of files that are being received begin so; no transfer may be called so. */
 export const temporaryPrefix = ".octopii-lane-";
@@ -19,11 +23,13 @@ const encoder = new TextEncoder();
 export function nameProblem(name: unknown, isWindows: boolean): string | null {
   if (typeof name !== "string") return "it is not a string";
   if (name === "") return "it is empty";
-  if (encoder.encode(name).length > nameBytesLimit) return `it has more than ${nameBytesLimit} bytes`;
+  if (encoder.encode(name).length > nameBytesLimit)
+    return `it has more than ${nameBytesLimit} bytes`;
   if (/[/\\]/.test(name)) return "it contains a separator";
   if (name === "." || name === "..") return "it names a directory";
   if (unseen.test(name)) return "it contains characters that cannot be seen";
-  if (name.startsWith(temporaryPrefix)) return `names that begin with ${temporaryPrefix} are for unfinished files`;
+  if (name.startsWith(temporaryPrefix))
+    return `names that begin with ${temporaryPrefix} are for unfinished files`;
   if (isWindows && windowsOnly.test(name)) return "Windows does not allow it";
   return null;
 }
@@ -37,9 +43,15 @@ export function checkName(name: string): string {
 }
 
 /** The metadata as fields in bytes. @throws {LaneError} `NAME_INVALID` if it is too much. */
-export function encodeMetadata(metadata: Readonly<Record<string, string>>): (readonly [Uint8Array, Uint8Array])[] {
+export function encodeMetadata(
+  metadata: Readonly<Record<string, string>>,
+): (readonly [Uint8Array, Uint8Array])[] {
   const fields = Object.entries(metadata).map(([key, value]) => {
-    if (typeof value !== "string") throw new LaneError("OCTOPII_LANE_NAME_INVALID", `Metadata is text: ${key} is a ${typeof value}.`);
+    if (typeof value !== "string")
+      throw new LaneError(
+        "OCTOPII_LANE_NAME_INVALID",
+        `Metadata is text: ${key} is a ${typeof value}.`,
+      );
     return [encoder.encode(key), encoder.encode(value)] as const;
   });
   let bytes = 0;
@@ -57,6 +69,9 @@ export function baseName(path: string, isWindows: boolean = process.platform ===
 }
 
 /** The directory that a path is in. */
-export function directoryOf(path: string, isWindows: boolean = process.platform === "win32"): string {
+export function directoryOf(
+  path: string,
+  isWindows: boolean = process.platform === "win32",
+): string {
   return (isWindows ? win32 : posix).dirname(path);
 }

@@ -79,7 +79,9 @@ const limits: Readonly<Record<keyof ShippingLaneConfig, readonly [least: number,
  * @throws {RangeError} once, naming all that is wrong.
  */
 export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): ShippingLaneConfig {
-  const config: { -readonly [name in keyof ShippingLaneConfig]: number } = { ...shippingLaneDefaults };
+  const config: { -readonly [name in keyof ShippingLaneConfig]: number } = {
+    ...shippingLaneDefaults,
+  };
   const problems: string[] = [];
   for (const [name, value] of Object.entries(options)) {
     if (!Object.hasOwn(limits, name)) problems.push(`${name} is not an option`);
@@ -91,7 +93,8 @@ export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): S
       problems.push(`${name} must be an integer from ${least} to ${most}, not ${String(value)}`);
     }
   }
-  if (problems.length > 0) throw new RangeError(`The options of createShippingLane are wrong: ${problems.join("; ")}.`);
+  if (problems.length > 0)
+    throw new RangeError(`The options of createShippingLane are wrong: ${problems.join("; ")}.`);
   return Object.freeze(config);
 }
 

@@ -29,7 +29,13 @@ export type LanePorts = Readonly<Required<ShippingLanePorts>>;
 export type LaneConnection = Pick<Connection, "peer" | "openStream" | "closed">;
 
 const nothing = (): void => undefined;
-const silence: Logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing };
+const silence: Logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+};
 
 /** Fills in the system's ports. */
 export function completePorts(ports: ShippingLanePorts): LanePorts {

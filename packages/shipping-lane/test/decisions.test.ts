@@ -7,7 +7,8 @@ describe("the receiver decides", () => {
   it("by refusing, by not deciding, by failing, or by not being there", async () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
-    const send = () => errorOf(lab.wait(lab.sender.sendBytes(connection, content(10), { name: "x" })));
+    const send = () =>
+      errorOf(lab.wait(lab.sender.sendBytes(connection, content(10), { name: "x" })));
     lab.receiver.onOffer = (offer) => offer.refuse("only on Sundays.");
     expect(await send()).toMatchObject({
       code: "OCTOPII_LANE_REFUSED",
@@ -15,7 +16,10 @@ describe("the receiver decides", () => {
       message: "b did not take the transfer: only on Sundays.",
     });
     lab.receiver.onOffer = () => undefined;
-    expect(await send()).toMatchObject({ code: "OCTOPII_LANE_REFUSED", message: expect.stringContaining("nobody here took it") });
+    expect(await send()).toMatchObject({
+      code: "OCTOPII_LANE_REFUSED",
+      message: expect.stringContaining("nobody here took it"),
+    });
     lab.receiver.onOffer = async () => {
       throw new Error("secret");
     };
@@ -23,7 +27,10 @@ describe("the receiver decides", () => {
     expect(failed).toMatchObject({ code: "OCTOPII_LANE_REFUSED" });
     expect((failed as LaneError).message).not.toContain("secret");
     lab.receiver.onOffer = null;
-    expect(await send()).toMatchObject({ code: "OCTOPII_LANE_REFUSED", message: "b did not take the transfer: Nobody receives here." });
+    expect(await send()).toMatchObject({
+      code: "OCTOPII_LANE_REFUSED",
+      message: "b did not take the transfer: Nobody receives here.",
+    });
     expect(lab.receiver.stats()).toMatchObject({ receiving: 0, turnedAway: 1 });
   });
 
@@ -43,9 +50,14 @@ describe("the receiver decides", () => {
   });
 
   it("how much it takes, before anything is allocated or written", async () => {
-    const lab = await LaneLab.open(1, { maxFileBytes: 1_000, maxMemoryBytes: 500, maxMemoryTotalBytes: 800 });
+    const lab = await LaneLab.open(1, {
+      maxFileBytes: 1_000,
+      maxMemoryBytes: 500,
+      maxMemoryTotalBytes: 800,
+    });
     const connection = await lab.connect();
-    const send = (size: number) => errorOf(lab.wait(lab.sender.sendBytes(connection, content(size), { name: "x" })));
+    const send = (size: number) =>
+      errorOf(lab.wait(lab.sender.sendBytes(connection, content(size), { name: "x" })));
     expect(await send(1_001)).toMatchObject({
       code: "OCTOPII_LANE_TOO_LARGE",
       message: expect.stringContaining("1001 bytes, and at most 1000"),
@@ -56,7 +68,11 @@ describe("the receiver decides", () => {
     };
     expect(await send(501)).toMatchObject({ code: "OCTOPII_LANE_TOO_LARGE" });
     expect(await send(500)).toBeNull();
-    const both = await lab.wait(Promise.all([1, 2].map(() => errorOf(lab.sender.sendBytes(connection, content(450), { name: "x" })))));
+    const both = await lab.wait(
+      Promise.all(
+        [1, 2].map(() => errorOf(lab.sender.sendBytes(connection, content(450), { name: "x" }))),
+      ),
+    );
     expect(both.filter((error) => error === null)).toHaveLength(1);
     expect(both.find((error) => error !== null)).toMatchObject({ code: "OCTOPII_LANE_BUSY" });
     // What was taken is free again.
@@ -79,7 +95,8 @@ describe("the receiver decides", () => {
   it("whether an existing file is replaced", async () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
-    const send = (seed: number) => errorOf(lab.wait(lab.sender.sendBytes(connection, content(1_000, seed), { name: "x" })));
+    const send = (seed: number) =>
+      errorOf(lab.wait(lab.sender.sendBytes(connection, content(1_000, seed), { name: "x" })));
     expect(await send(1)).toBeNull();
     expect(await send(2)).toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
     expect(print(lab.cached("/in/x"))).toBe(print(content(1_000, 1)));
@@ -95,7 +112,11 @@ describe("the receiver decides", () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
     const results = await lab.wait(
-      Promise.all([1, 2].map((seed) => errorOf(lab.sender.sendBytes(connection, content(400_000, seed), { name: "x" })))),
+      Promise.all(
+        [1, 2].map((seed) =>
+          errorOf(lab.sender.sendBytes(connection, content(400_000, seed), { name: "x" })),
+        ),
+      ),
     );
     expect(results.filter((error) => error === null)).toHaveLength(1);
     expect(results.find((error) => error !== null)).toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
@@ -107,20 +128,40 @@ describe("the receiver decides", () => {
     lab.receiver.onOffer = async (offer) => {
       await offer.saveTo("/none/x");
     };
-    const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), content(10), { name: "x" })));
-    expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", message: expect.stringContaining("ENOENT") });
+    const error = await errorOf(
+      lab.wait(lab.sender.sendBytes(await lab.connect(), content(10), { name: "x" })),
+    );
+    expect(error).toMatchObject({
+      code: "OCTOPII_LANE_STORAGE_FAILED",
+      message: expect.stringContaining("ENOENT"),
+    });
   });
 });
 
 describe("a name", () => {
-  const bad = ["", ".", "..", "a/b", "../x", "/etc/passwd", "a\\b", "a\0b", "a\nb", "\u202egnp.exe", ".octopii-lane-x", "x".repeat(256)];
+  const bad = [
+    "",
+    ".",
+    "..",
+    "a/b",
+    "../x",
+    "/etc/passwd",
+    "a\\b",
+    "a\0b",
+    "a\nb",
+    "\u202egnp.exe",
+    ".octopii-lane-x",
+    "x".repeat(256),
+  ];
 
   it.each(bad.map((name) => [JSON.stringify(name).slice(0, 30), name]))(
     "%s is refused by the sender, and by the receiver of one who sends it all the same",
     async (_shown, name) => {
       const lab = await LaneLab.open();
       const connection = await lab.connect();
-      expect(await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name })))).toMatchObject({
+      expect(
+        await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name }))),
+      ).toMatchObject({
         code: "OCTOPII_LANE_NAME_INVALID",
       });
       let offered = 0;
@@ -135,19 +176,26 @@ describe("a name", () => {
     },
   );
 
-  it.each(["a", "Bericht für März.pdf", "日本語", "a..b", "...", "x".repeat(255), "-rf", "a:b"])("%s is fine", async (name) => {
-    const lab = await LaneLab.open();
-    await lab.wait(lab.sender.sendBytes(await lab.connect(), content(1), { name }));
-    expect(await lab.names()).toEqual([name]);
-  });
+  it.each(["a", "Bericht für März.pdf", "日本語", "a..b", "...", "x".repeat(255), "-rf", "a:b"])(
+    "%s is fine",
+    async (name) => {
+      const lab = await LaneLab.open();
+      await lab.wait(lab.sender.sendBytes(await lab.connect(), content(1), { name }));
+      expect(await lab.names()).toEqual([name]);
+    },
+  );
 
   it("and metadata have limits", async () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
     const send = (metadata: Record<string, string>) =>
       errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x", metadata })));
-    expect(await send({ a: "x".repeat(17_000) })).toMatchObject({ code: "OCTOPII_LANE_NAME_INVALID" });
-    expect(await send(Object.fromEntries(Array.from({ length: 65 }, (_, i) => [`k${i}`, ""])))).toMatchObject({
+    expect(await send({ a: "x".repeat(17_000) })).toMatchObject({
+      code: "OCTOPII_LANE_NAME_INVALID",
+    });
+    expect(
+      await send(Object.fromEntries(Array.from({ length: 65 }, (_, i) => [`k${i}`, ""]))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_NAME_INVALID",
     });
     let metadata: unknown = null;
@@ -174,16 +222,19 @@ describe("what makes no sense", () => {
     ["a size beyond numbers", offerFrame({ size: 2n ** 60n }), 11],
   ];
 
-  it.each(cases)("%s is refused with a number, and nothing else suffers", async (_what, frame, number) => {
-    const lab = await LaneLab.open();
-    const connection = await lab.connect();
-    const raw = connection.openStream(laneProtocol);
-    raw.write(frame);
-    const answer = await readAll(lab, raw);
-    expect([answer[4], answer[5]]).toEqual([7, number]);
-    await lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" }));
-    expect(lab.receiver.stats().receiving).toBe(0);
-  });
+  it.each(cases)(
+    "%s is refused with a number, and nothing else suffers",
+    async (_what, frame, number) => {
+      const lab = await LaneLab.open();
+      const connection = await lab.connect();
+      const raw = connection.openStream(laneProtocol);
+      raw.write(frame);
+      const answer = await readAll(lab, raw);
+      expect([answer[4], answer[5]]).toEqual([7, number]);
+      await lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" }));
+      expect(lab.receiver.stats().receiving).toBe(0);
+    },
+  );
 
   it("a sender that sends more, or less, than it offered", async () => {
     const { crc32 } = await import("node:zlib");
@@ -225,7 +276,9 @@ describe("what makes no sense", () => {
       const server = pair.accepted[0];
       if (server === undefined) throw new Error("Nothing was accepted.");
       server.onStream = (stream) => void stream.write(new Uint8Array(answer));
-      expect(await errorOf(pair.settle(pair.sender.sendBytes(connection, content(10), { name: "x" })))).toMatchObject({
+      expect(
+        await errorOf(pair.settle(pair.sender.sendBytes(connection, content(10), { name: "x" }))),
+      ).toMatchObject({
         code: "OCTOPII_LANE_PROTOCOL",
       });
     }
@@ -237,7 +290,8 @@ describe("what makes no sense", () => {
     const [server] = pair.accepted;
     const touched: string[] = [];
     const stream = new Proxy({ protocol: "octopii/rpc/1" } as Stream, {
-      get: (target, property) => (property === "protocol" ? target.protocol : touched.push(String(property))),
+      get: (target, property) =>
+        property === "protocol" ? target.protocol : touched.push(String(property)),
       set: (_target, property) => touched.push(String(property)) > 0,
     });
     if (server === undefined) throw new Error("Nothing was accepted.");
@@ -255,7 +309,13 @@ interface OfferFields {
 }
 
 /** An offer by hand, as docs/LANE-FORMAT.md says. */
-function offerFrame({ name = "x", size = 3n, features = 0, hash = 1, chunkBytes = 1_000 }: OfferFields): Uint8Array {
+function offerFrame({
+  name = "x",
+  size = 3n,
+  features = 0,
+  hash = 1,
+  chunkBytes = 1_000,
+}: OfferFields): Uint8Array {
   const text = new TextEncoder().encode(name);
   const frame = new Uint8Array(4 + 1 + 4 + 1 + 4 + 8 + 16 + 2 + 2 + text.length);
   const view = new DataView(frame.buffer);

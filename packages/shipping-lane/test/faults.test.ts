@@ -8,35 +8,45 @@ const bytes = content(45_000);
 
 describe("a byte that changes on the way", () => {
   /** Offer, then head and data of five chunks, then the end. */
-  it.each(Array.from({ length: 12 }, (_, piece) => [piece]))("in piece %i of what is sent is noticed, wherever it is", async (piece) => {
-    for (const place of [0, 4, 5, 9, 14, 0.5, 0.99]) {
-      const lab = await LaneLab.open(piece, { chunkBytes, noProgressTimeoutMs: 2_000 });
-      await lab.put("/out/x", bytes);
-      let published = 0;
-      lab.receiver.onOffer = async (offer) => {
-        await offer.saveTo("/in/x");
-        published += 1;
-      };
-      const connection = tampered(await lab.connect(), (data, index) => {
-        if (index !== piece) return data;
-        const changed = data.slice();
-        const at = place < 1 && place > 0 ? Math.floor(place * data.length) : Math.min(place, data.length - 1);
-        changed[at] = (changed[at] ?? 0) ^ 0x10;
-        return changed;
-      });
-      const error = await errorOf(lab.wait(lab.sender.sendFile(connection, "/out/x")));
-      await lab.world.runFor(5_000);
-      const label = `piece ${piece}, place ${place}`;
-      if (error === null) {
-        // What the offer says of name, id and metadata may change: it is the receiver's to judge. The content is never another.
-        expect([label, piece, print(lab.cached("/in/x"))]).toEqual([label, 0, print(bytes)]);
-      } else {
-        expect([label, (error as LaneError).outcome, published]).toEqual([label, piece === 11 ? expect.anything() : "failed", 0]);
-        expect([label, await lab.names()]).toEqual([label, []]);
+  it.each(Array.from({ length: 12 }, (_, piece) => [piece]))(
+    "in piece %i of what is sent is noticed, wherever it is",
+    async (piece) => {
+      for (const place of [0, 4, 5, 9, 14, 0.5, 0.99]) {
+        const lab = await LaneLab.open(piece, { chunkBytes, noProgressTimeoutMs: 2_000 });
+        await lab.put("/out/x", bytes);
+        let published = 0;
+        lab.receiver.onOffer = async (offer) => {
+          await offer.saveTo("/in/x");
+          published += 1;
+        };
+        const connection = tampered(await lab.connect(), (data, index) => {
+          if (index !== piece) return data;
+          const changed = data.slice();
+          const at =
+            place < 1 && place > 0
+              ? Math.floor(place * data.length)
+              : Math.min(place, data.length - 1);
+          changed[at] = (changed[at] ?? 0) ^ 0x10;
+          return changed;
+        });
+        const error = await errorOf(lab.wait(lab.sender.sendFile(connection, "/out/x")));
+        await lab.world.runFor(5_000);
+        const label = `piece ${piece}, place ${place}`;
+        if (error === null) {
+          // What the offer says of name, id and metadata may change: it is the receiver's to judge. The content is never another.
+          expect([label, piece, print(lab.cached("/in/x"))]).toEqual([label, 0, print(bytes)]);
+        } else {
+          expect([label, (error as LaneError).outcome, published]).toEqual([
+            label,
+            piece === 11 ? expect.anything() : "failed",
+            0,
+          ]);
+          expect([label, await lab.names()]).toEqual([label, []]);
+        }
+        expect([label, lab.receiver.stats().receiving]).toEqual([label, 0]);
       }
-      expect([label, lab.receiver.stats().receiving]).toEqual([label, 0]);
-    }
-  });
+    },
+  );
 
   it("is corruption, and says so: in data, in a checksum, and where even the chunk's checksum was made to fit", async () => {
     const { crc32 } = await import("node:zlib");
@@ -53,7 +63,11 @@ describe("a byte that changes on the way", () => {
           // The data follows: its checksum is made for what it will be.
           const later = bytes.slice(chunkBytes, 2 * chunkBytes);
           later[100] = (later[100] ?? 0) ^ 1;
-          new DataView(changed.buffer).setUint32(14, crc32(later, crc32(changed.subarray(4, 14))), true);
+          new DataView(changed.buffer).setUint32(
+            14,
+            crc32(later, crc32(changed.subarray(4, 14))),
+            true,
+          );
           head = changed;
         }
         if (how === "both" && index === 4) changed[100] = (changed[100] ?? 0) ^ 1;
@@ -96,17 +110,31 @@ describe("a stream that is cut", () => {
         const label = `cut ${cut}, within ${within}`;
         // Pieces 0 to 11 are all there are: only if none of them is lost can it be published.
         const isWhole = cut === 12;
-        if (isWhole) expect([label, error, await lab.names(), print(lab.cached("/in/x"))]).toEqual([label, null, ["x"], print(bytes)]);
+        if (isWhole)
+          expect([label, error, await lab.names(), print(lab.cached("/in/x"))]).toEqual([
+            label,
+            null,
+            ["x"],
+            print(bytes),
+          ]);
         else {
           // Once everything has been given to the stream, nobody here can know how much of it arrived.
           const outcome = wrote >= 11 ? "unknown" : "failed";
           const code = "OCTOPII_LANE_DISCONNECTED";
           expect([label, error]).toEqual([label, expect.objectContaining({ code, outcome })]);
-          if (received !== null) expect([label, received]).toEqual([label, expect.objectContaining({ code, outcome: "failed" })]);
+          if (received !== null)
+            expect([label, received]).toEqual([
+              label,
+              expect.objectContaining({ code, outcome: "failed" }),
+            ]);
           expect([label, received === null]).toEqual([label, cut === 0]);
         }
         expect([label, await lab.published()]).toEqual([label, isWhole ? ["x"] : []]);
-        expect([label, lab.sender.stats().sending, lab.receiver.stats().receiving]).toEqual([label, 0, 0]);
+        expect([label, lab.sender.stats().sending, lab.receiver.stats().receiving]).toEqual([
+          label,
+          0,
+          0,
+        ]);
       }
     }
   });
@@ -119,11 +147,14 @@ describe("a stream that is cut", () => {
         lab.world.scheduler("b").nextTurn(() => stream.reset(77));
         return data.slice(0, 2);
       };
-      const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), bytes, { name: "x" })));
+      const error = await errorOf(
+        lab.wait(lab.sender.sendBytes(await lab.connect(), bytes, { name: "x" })),
+      );
       await lab.world.runFor(5_000);
       expect([cut, error]).toEqual([cut, expect.objectContaining({ name: "LaneError" })]);
       const names = await lab.published();
-      if (names.length > 0) expect([cut, names, print(lab.cached("/in/x"))]).toEqual([cut, ["x"], print(bytes)]);
+      if (names.length > 0)
+        expect([cut, names, print(lab.cached("/in/x"))]).toEqual([cut, ["x"], print(bytes)]);
       expect([cut, lab.receiver.stats().receiving]).toEqual([cut, 0]);
     }
   });
@@ -139,37 +170,44 @@ describe("a disk that fails at the receiver", () => {
     ["close", "EIO", "/in"],
   ] as const;
 
-  it.each(operations)("in %s with %s: a typed error on both sides, and nothing stays", async (operation, code, path) => {
-    for (const skip of operation === "write" ? [0, 1, 4] : [operation === "open" ? 1 : 0]) {
-      const lab = await LaneLab.open(1, { chunkBytes });
-      lab.disk.failNext(operation, { code, path, skip });
-      let received: unknown = null;
-      lab.receiver.onOffer = async (offer) => {
-        received = await errorOf(offer.saveTo("/in/x"));
-      };
-      const connection = await lab.connect();
-      const error = await errorOf(lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" })));
-      const expected = { code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "failed" };
-      expect([skip, error]).toEqual([skip, expect.objectContaining(expected)]);
-      // The peer learns what happened, and not where.
-      expect((error as LaneError).message).toContain(code);
-      expect((error as LaneError).message).not.toContain("/in");
-      await lab.world.runFor(1_000);
-      expect(received).toMatchObject({ ...expected, cause: { code } });
-      expect(await lab.names()).toEqual([]);
-      // And the next one is fine.
-      lab.receiver.onOffer = async (offer) => {
-        await offer.saveTo("/in/x");
-      };
-      await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" }));
-      expect(print(lab.disk.readDurable("/in/x"))).toBe(print(bytes));
-    }
-  });
+  it.each(operations)(
+    "in %s with %s: a typed error on both sides, and nothing stays",
+    async (operation, code, path) => {
+      for (const skip of operation === "write" ? [0, 1, 4] : [operation === "open" ? 1 : 0]) {
+        const lab = await LaneLab.open(1, { chunkBytes });
+        lab.disk.failNext(operation, { code, path, skip });
+        let received: unknown = null;
+        lab.receiver.onOffer = async (offer) => {
+          received = await errorOf(offer.saveTo("/in/x"));
+        };
+        const connection = await lab.connect();
+        const error = await errorOf(
+          lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" })),
+        );
+        const expected = { code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "failed" };
+        expect([skip, error]).toEqual([skip, expect.objectContaining(expected)]);
+        // The peer learns what happened, and not where.
+        expect((error as LaneError).message).toContain(code);
+        expect((error as LaneError).message).not.toContain("/in");
+        await lab.world.runFor(1_000);
+        expect(received).toMatchObject({ ...expected, cause: { code } });
+        expect(await lab.names()).toEqual([]);
+        // And the next one is fine.
+        lab.receiver.onOffer = async (offer) => {
+          await offer.saveTo("/in/x");
+        };
+        await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" }));
+        expect(print(lab.disk.readDurable("/in/x"))).toBe(print(bytes));
+      }
+    },
+  );
 
   it("in flushing the directory: the outcome is unknown, and what is there is whole", async () => {
     const lab = await LaneLab.open(1, { chunkBytes });
     lab.disk.failNext("syncDirectory", { code: "EIO", path: "/in" });
-    const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), bytes, { name: "x" })));
+    const error = await errorOf(
+      lab.wait(lab.sender.sendBytes(await lab.connect(), bytes, { name: "x" })),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "unknown" });
     expect(await lab.names()).toEqual(["x"]);
     expect(print(lab.cached("/in/x"))).toBe(print(bytes));
@@ -183,8 +221,10 @@ describe("a disk that fails at the receiver", () => {
       const connection = await lab.connect();
       const send = async (name: string): Promise<void> => {
         const error = await errorOf(lab.sender.sendBytes(connection, content(10), { name }));
-        if (error === null) expect(print(lab.disk.readDurable(`/in/${name}`))).toBe(print(content(10)));
-        else expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "unknown" });
+        if (error === null)
+          expect(print(lab.disk.readDurable(`/in/${name}`))).toBe(print(content(10)));
+        else
+          expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", outcome: "unknown" });
       };
       await lab.wait(Promise.all(["a", "b", "c", "d"].map(send)));
       await lab.wait(lab.sender.sendBytes(connection, bytes, { name: "later" }));
@@ -208,7 +248,10 @@ describe("a disk that fails at the receiver", () => {
     lab.disk.configure({ capacityBytes: 30_000 });
     const connection = await lab.connect();
     const error = await errorOf(lab.wait(lab.sender.sendBytes(connection, bytes, { name: "x" })));
-    expect(error).toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED", message: expect.stringContaining("ENOSPC") });
+    expect(error).toMatchObject({
+      code: "OCTOPII_LANE_STORAGE_FAILED",
+      message: expect.stringContaining("ENOSPC"),
+    });
     await lab.world.runFor(1_000);
     expect(await lab.names()).toEqual([]);
     await lab.wait(lab.sender.sendBytes(connection, bytes.subarray(0, 25_000), { name: "y" }));
@@ -217,7 +260,12 @@ describe("a disk that fails at the receiver", () => {
 });
 
 describe("a receiver that crashes at any moment", () => {
-  const losses: readonly (PowerLossOptions | null)[] = [null, { unsynced: "lose" }, { unsynced: "prefix" }, { unsynced: "subset" }];
+  const losses: readonly (PowerLossOptions | null)[] = [
+    null,
+    { unsynced: "lose" },
+    { unsynced: "prefix" },
+    { unsynced: "subset" },
+  ];
   const old = content(7_000, 9);
   const replacing: OfferHandler = async (offer) => {
     await offer.saveTo("/in/x", { replace: true });
@@ -245,13 +293,20 @@ describe("a receiver that crashes at any moment", () => {
         await lab.restart(loss);
         const label = `${JSON.stringify(loss)}, event ${events}`;
         const found = print(lab.cached("/in/x"));
-        expect([label, isSent ? [print(bytes)] : [print(old), print(bytes)]]).toEqual([label, expect.arrayContaining([found])]);
+        expect([label, isSent ? [print(bytes)] : [print(old), print(bytes)]]).toEqual([
+          label,
+          expect.arrayContaining([found]),
+        ]);
         // The sender hears of it one way or the other, and what was left goes with its next attempt.
         await lab.wait(sent);
         const again = await lab.connect();
         lab.receiver.onOffer = replacing;
         await lab.wait(lab.sender.sendBytes(again, bytes, { name: "x" }));
-        expect([label, await lab.names(), print(lab.disk.readDurable("/in/x"))]).toEqual([label, ["x"], print(bytes)]);
+        expect([label, await lab.names(), print(lab.disk.readDurable("/in/x"))]).toEqual([
+          label,
+          ["x"],
+          print(bytes),
+        ]);
         if (isOver) expect(events).toBeGreaterThan(20);
       }
     },
@@ -260,13 +315,17 @@ describe("a receiver that crashes at any moment", () => {
 
   it("what a crash left can be cleaned up at the start", async () => {
     const lab = await LaneLab.open(1, { chunkBytes });
-    const sending = errorOf(lab.sender.sendBytes(await lab.connect(), content(3_000_000), { name: "x" }));
+    const sending = errorOf(
+      lab.sender.sendBytes(await lab.connect(), content(3_000_000), { name: "x" }),
+    );
     await lab.world.runFor(5);
     expect(await lab.names()).toHaveLength(1);
     await lab.restart(null);
     expect(await lab.names()).toHaveLength(1);
     expect(await lab.wait(lab.receiver.cleanUp("/in"))).toBe(1);
     expect(await lab.names()).toEqual([]);
-    expect(await lab.wait(sending)).toMatchObject({ code: expect.stringMatching(/DISCONNECTED|TIMEOUT/) });
+    expect(await lab.wait(sending)).toMatchObject({
+      code: expect.stringMatching(/DISCONNECTED|TIMEOUT/),
+    });
   });
 });

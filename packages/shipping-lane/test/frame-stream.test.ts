@@ -6,7 +6,11 @@ import { FrameStream } from "../src/stream/frame-stream.js";
 it("frames that may be left out do not pile up for a peer that does not read", () => {
   const written: number[] = [];
   const stream = { write: (bytes: Uint8Array) => written.push(...bytes) < 2 } as Stream;
-  const frames = new FrameStream(stream, 100, () => new LaneError("OCTOPII_LANE_CLOSED", "Closed."));
+  const frames = new FrameStream(
+    stream,
+    100,
+    () => new LaneError("OCTOPII_LANE_CLOSED", "Closed."),
+  );
   for (const byte of [1, 2, 3, 4]) frames.tryWrite(Uint8Array.of(byte));
   stream.onDrain?.();
   frames.tryWrite(Uint8Array.of(5));

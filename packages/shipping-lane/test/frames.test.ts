@@ -17,7 +17,9 @@ import { FrameReader } from "../src/stream/frame-reader.js";
 
 const utf8 = new TextEncoder();
 // A byte order mark is text like any other.
-const text = fc.tuple(fc.constantFrom("", "\uFEFF"), fc.string({ unit: "grapheme", maxLength: 60 })).map((parts) => parts.join(""));
+const text = fc
+  .tuple(fc.constantFrom("", "\uFEFF"), fc.string({ unit: "grapheme", maxLength: 60 }))
+  .map((parts) => parts.join(""));
 const u32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const size = fc.maxSafeNat();
 const digest = fc.uint8Array({ minLength: 32, maxLength: 32 });
@@ -36,9 +38,17 @@ describe("frames", () => {
     });
     fc.assert(
       fc.property(offer, ({ name, metadata, ...rest }) => {
-        const fields = Object.entries(metadata).map(([key, value]) => [utf8.encode(key), utf8.encode(value)] as const);
-        const decoded = decodeOffer(body(encodeOffer({ ...rest, name: utf8.encode(name), fields })));
-        expect(decoded).toEqual({ ...rest, name, metadata: Object.fromEntries(Object.entries(metadata)) });
+        const fields = Object.entries(metadata).map(
+          ([key, value]) => [utf8.encode(key), utf8.encode(value)] as const,
+        );
+        const decoded = decodeOffer(
+          body(encodeOffer({ ...rest, name: utf8.encode(name), fields })),
+        );
+        expect(decoded).toEqual({
+          ...rest,
+          name,
+          metadata: Object.fromEntries(Object.entries(metadata)),
+        });
       }),
     );
   });
@@ -60,10 +70,24 @@ describe("frames", () => {
     fc.assert(
       fc.property(size, digest, fc.nat(65_535), fc.boolean(), (count, bytes, number, isUnknown) => {
         expect(decodeCount(body(encodeCount("taken", count)))).toBe(BigInt(count));
-        expect(totalFits(body(encodeTotal("end", { size: count, digest: bytes })), { size: count, digest: bytes })).toBe(true);
+        expect(
+          totalFits(body(encodeTotal("end", { size: count, digest: bytes })), {
+            size: count,
+            digest: bytes,
+          }),
+        ).toBe(true);
         const other = bytes.map((byte, at) => (at === count % 32 ? byte ^ 1 : byte));
-        expect(totalFits(body(encodeTotal("end", { size: count, digest: bytes })), { size: count, digest: other })).toBe(false);
-        const abort = { number, outcome: isUnknown ? "unknown" : "failed", sentence: "it was not to be." } as const;
+        expect(
+          totalFits(body(encodeTotal("end", { size: count, digest: bytes })), {
+            size: count,
+            digest: other,
+          }),
+        ).toBe(false);
+        const abort = {
+          number,
+          outcome: isUnknown ? "unknown" : "failed",
+          sentence: "it was not to be.",
+        } as const;
         expect(decodeAbort(body(encodeAbort(abort)))).toEqual(abort);
       }),
     );
@@ -72,14 +96,19 @@ describe("frames", () => {
   it("that are anything at all throw nothing", () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
-        for (const decode of [decodeOffer, decodeChunk, decodeCount, decodeAbort]) expect(() => decode(bytes)).not.toThrow();
+        for (const decode of [decodeOffer, decodeChunk, decodeCount, decodeAbort])
+          expect(() => decode(bytes)).not.toThrow();
         expect(() => totalFits(bytes, { size: 0, digest: new Uint8Array(32) })).not.toThrow();
       }),
     );
   });
 
   it("say nothing that a terminal would obey", () => {
-    const frame = encodeAbort({ number: 1, outcome: "failed", sentence: `\x1b[2J${"x".repeat(9_000)}` });
+    const frame = encodeAbort({
+      number: 1,
+      outcome: "failed",
+      sentence: `\x1b[2J${"x".repeat(9_000)}`,
+    });
     expect(frame.length).toBeLessThan(600);
     expect(decodeAbort(body(frame))?.sentence).toMatch(/^ \[2Jx+$/);
   });
@@ -89,37 +118,66 @@ describe("a byte stream", () => {
   it("is cut into its frames, however it comes in pieces", () => {
     const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 50 }), { maxLength: 20 });
     fc.assert(
-      fc.property(frames, fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (bodies, pieces) => {
-        const stream = Buffer.concat(bodies.flatMap((one) => [new Uint8Array(Uint32Array.of(one.length).buffer), one]));
-        const reader = new FrameReader(50);
-        const found: Uint8Array[] = [];
-        for (let at = 0, next = 0; at < stream.length; next++) {
-          let piece: Uint8Array = stream.subarray(at, at + (pieces[next % pieces.length] ?? 1));
-          at += piece.length;
-          while (piece.length > 0) {
-            const step = reader.take(piece);
-            if (step === null) throw new Error("A frame was refused.");
-            if (step.frame !== null) found.push(step.frame.slice());
-            piece = piece.subarray(step.taken);
+      fc.property(
+        frames,
+        fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
+        (bodies, pieces) => {
+          const stream = Buffer.concat(
+            bodies.flatMap((one) => [new Uint8Array(Uint32Array.of(one.length).buffer), one]),
+          );
+          const reader = new FrameReader(50);
+          const found: Uint8Array[] = [];
+          for (let at = 0, next = 0; at < stream.length; next++) {
+            let piece: Uint8Array = stream.subarray(at, at + (pieces[next % pieces.length] ?? 1));
+            at += piece.length;
+            while (piece.length > 0) {
+              const step = reader.take(piece);
+              if (step === null) throw new Error("A frame was refused.");
+              if (step.frame !== null) found.push(step.frame.slice());
+              piece = piece.subarray(step.taken);
+            }
           }
-        }
-        expect(found.map((one) => [...one])).toEqual(bodies.map((one) => [...one]));
-      }),
+          expect(found.map((one) => [...one])).toEqual(bodies.map((one) => [...one]));
+        },
+      ),
     );
   });
 
   it("with an empty frame, or one that is too long, is refused before anything is kept", () => {
     expect(new FrameReader(50).take(new Uint8Array(4))).toBeNull();
     expect(new FrameReader(50).take(new Uint8Array([51, 0, 0, 0]))).toBeNull();
-    expect(new FrameReader(50).take(new Uint8Array([50, 0, 0, 0]))).toEqual({ taken: 4, frame: null });
+    expect(new FrameReader(50).take(new Uint8Array([50, 0, 0, 0]))).toEqual({
+      taken: 4,
+      frame: null,
+    });
   });
 });
 
 describe("numbers of failures", () => {
   it("are as docs/LANE-FORMAT.md has them, and one that is unknown is a refusal", () => {
-    expect(Array.from({ length: 16 }, (_, at) => failureCode(at + 1).replace("OCTOPII_LANE_", ""))).toEqual([
-      ...["REFUSED", "TOO_LARGE", "EXISTS", "BUSY", "CORRUPT", "STORAGE_FAILED", "TIMEOUT", "CANCELLED"],
-      ...["SOURCE_CHANGED", "SOURCE_FAILED", "PROTOCOL", "UNSUPPORTED", "NAME_INVALID", "CLOSED", "DISCONNECTED", "SOURCE_MISSING"],
+    expect(
+      Array.from({ length: 16 }, (_, at) => failureCode(at + 1).replace("OCTOPII_LANE_", "")),
+    ).toEqual([
+      ...[
+        "REFUSED",
+        "TOO_LARGE",
+        "EXISTS",
+        "BUSY",
+        "CORRUPT",
+        "STORAGE_FAILED",
+        "TIMEOUT",
+        "CANCELLED",
+      ],
+      ...[
+        "SOURCE_CHANGED",
+        "SOURCE_FAILED",
+        "PROTOCOL",
+        "UNSUPPORTED",
+        "NAME_INVALID",
+        "CLOSED",
+        "DISCONNECTED",
+        "SOURCE_MISSING",
+      ],
     ]);
     expect(failureCode(999)).toBe("OCTOPII_LANE_REFUSED");
     expect(failureNumber("somebody's own reason")).toBe(8);

@@ -24,7 +24,8 @@ function closingWhenReadable(connection: Connection): LaneConnection {
         return typeof value === "function" ? value.bind(target) : value;
       },
       set: (target, property, value) => {
-        if (property !== "onReadable" || value === null) return Reflect.set(target, property, value, target);
+        if (property !== "onReadable" || value === null)
+          return Reflect.set(target, property, value, target);
         target.onReadable = () => {
           value();
           connection.close(0, "");
@@ -43,7 +44,9 @@ describe("closing the sender's lane", () => {
       const lab = await LaneLab.open(after, { chunkBytes });
       lab.receiver.onOffer = async (offer) => void (await errorOf(offer.saveTo("/in/x")));
       const connection = await lab.connect();
-      const sending = errorOf(lab.sender.sendBytes(connection, content(2 * chunkBytes), { name: "x" }));
+      const sending = errorOf(
+        lab.sender.sendBytes(connection, content(2 * chunkBytes), { name: "x" }),
+      );
       const start = lab.world.events;
       await lab.world.runUntil(() => lab.world.events - start >= after);
       const closing = lab.sender.close();
@@ -70,14 +73,23 @@ describe("cancelling", () => {
       };
       const controller = new AbortController();
       const connection = await lab.connect();
-      const sending = errorOf(lab.sender.sendBytes(connection, content(3 * MiB), { name: "x", signal: controller.signal }));
+      const sending = errorOf(
+        lab.sender.sendBytes(connection, content(3 * MiB), {
+          name: "x",
+          signal: controller.signal,
+        }),
+      );
       const start = lab.world.events;
       await lab.world.runUntil(() => lab.world.events - start >= after);
       const reason = new Error("enough");
       controller.abort(reason);
       expect([after, await lab.wait(sending)]).toEqual([after, reason]);
       await lab.world.runFor(1_000);
-      if (received !== null) expect(received).toMatchObject({ code: "OCTOPII_LANE_CANCELLED", message: "a cancelled the transfer." });
+      if (received !== null)
+        expect(received).toMatchObject({
+          code: "OCTOPII_LANE_CANCELLED",
+          message: "a cancelled the transfer.",
+        });
       else expect(after).toBeLessThan(50);
       expect(await lab.names()).toEqual([]);
       expect([lab.sender.stats().sending, lab.receiver.stats().receiving]).toEqual([0, 0]);
@@ -94,8 +106,14 @@ describe("cancelling", () => {
       };
       received = await errorOf(offer.saveTo("/in/x", { signal: controller.signal, onProgress }));
     };
-    const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), content(3 * MiB), { name: "x" })));
-    expect(error).toMatchObject({ code: "OCTOPII_LANE_CANCELLED", outcome: "failed", details: { peer: "b", name: "x" } });
+    const error = await errorOf(
+      lab.wait(lab.sender.sendBytes(await lab.connect(), content(3 * MiB), { name: "x" })),
+    );
+    expect(error).toMatchObject({
+      code: "OCTOPII_LANE_CANCELLED",
+      outcome: "failed",
+      details: { peer: "b", name: "x" },
+    });
     expect((error as LaneError).details.bytes).toBeGreaterThan(0);
     await lab.world.runFor(1_000);
     expect(received).toBe("not now");
@@ -107,7 +125,9 @@ describe("cancelling", () => {
     pair.receiver.onOffer = (offer) => offer.refuse("no room.");
     const connection = await pair.connect();
     const closing = closingWhenReadable(connection);
-    const error = await errorOf(pair.settle(pair.sender.sendBytes(closing, content(10), { name: "x" })));
+    const error = await errorOf(
+      pair.settle(pair.sender.sendBytes(closing, content(10), { name: "x" })),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_LANE_REFUSED", details: { reason: "no room." } });
   });
 
@@ -115,12 +135,16 @@ describe("cancelling", () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
     const signal = AbortSignal.abort("early");
-    expect(await errorOf(lab.sender.sendBytes(connection, content(1), { name: "x", signal }))).toBe("early");
+    expect(await errorOf(lab.sender.sendBytes(connection, content(1), { name: "x", signal }))).toBe(
+      "early",
+    );
     let received: unknown = null;
     lab.receiver.onOffer = async (offer) => {
       received = await errorOf(offer.saveTo("/in/x", { signal }));
     };
-    expect(await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" })))).toMatchObject({
+    expect(
+      await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" }))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_CANCELLED",
     });
     expect(received).toBe("early");
@@ -136,7 +160,12 @@ describe("cancelling", () => {
     pair.receiver.onOffer = () => new Promise(() => undefined);
     const controller = new AbortController();
     const sending = Array.from({ length: 30 }, (_, i) =>
-      errorOf(pair.sender.sendBytes(connection, content(10), { name: `x${i}`, signal: controller.signal })),
+      errorOf(
+        pair.sender.sendBytes(connection, content(10), {
+          name: `x${i}`,
+          signal: controller.signal,
+        }),
+      ),
     );
     await pair.rest();
     expect(pair.sender.stats()).toMatchObject({ sending: 16, waiting: 14 });
@@ -160,7 +189,9 @@ describe("when nothing moves", () => {
         });
       });
     const start = lab.world.now();
-    const error = await errorOf(lab.wait(lab.sender.sendBytes(await lab.connect(), content(10), { name: "x" })));
+    const error = await errorOf(
+      lab.wait(lab.sender.sendBytes(await lab.connect(), content(10), { name: "x" })),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT", outcome: "failed" });
     expect(lab.world.now() - start).toBeGreaterThanOrEqual(1_000);
     expect(lab.world.now() - start).toBeLessThan(1_200);
@@ -188,7 +219,9 @@ describe("when nothing moves", () => {
       const onProgress = (): void => lab.disk.stall(3_000);
       received = await errorOf(offer.saveTo("/in/x", { onProgress }));
     };
-    const error = await errorOf(lab.wait(lab.sender.sendBytes(connection, content(MiB), { name: "x" })));
+    const error = await errorOf(
+      lab.wait(lab.sender.sendBytes(connection, content(MiB), { name: "x" })),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
     await lab.world.runFor(10_000);
     expect(received).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
@@ -205,7 +238,9 @@ describe("when nothing moves", () => {
 
   it("a network that is cut ends both sides", async () => {
     const lab = await LaneLab.open(1, { noProgressTimeoutMs: 2_000 });
-    const sending = errorOf(lab.sender.sendBytes(await lab.connect(), content(3 * MiB), { name: "x" }));
+    const sending = errorOf(
+      lab.sender.sendBytes(await lab.connect(), content(3 * MiB), { name: "x" }),
+    );
     await lab.world.runFor(3);
     lab.world.network.partition(["a"], ["b"]);
     expect(await lab.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_TIMEOUT" });
@@ -217,7 +252,10 @@ describe("when nothing moves", () => {
 
 describe("memory", () => {
   it("is constant: a receiver that does not read holds the sender up, and a sender reads no further ahead", async () => {
-    const pair = await Pair.open({ chunkBytes: 64 * 1024 }, { streamWindowBytes: 256 * 1024, sendBufferBytes: 128 * 1024 });
+    const pair = await Pair.open(
+      { chunkBytes: 64 * 1024 },
+      { streamWindowBytes: 256 * 1024, sendBufferBytes: 128 * 1024 },
+    );
     const connection = await pair.connect();
     let proceed: () => void = () => undefined;
     pair.receiver.onOffer = async (offer) => {
@@ -312,15 +350,21 @@ describe("limits", () => {
       await offer.toMemory();
       running -= 1;
     };
-    const sending = Array.from({ length: 6 }, (_, i) => errorOf(pair.sender.sendBytes(connection, content(100_000), { name: `${i}` })));
+    const sending = Array.from({ length: 6 }, (_, i) =>
+      errorOf(pair.sender.sendBytes(connection, content(100_000), { name: `${i}` })),
+    );
     const errors = await pair.settle(Promise.all(sending));
-    expect(errors.filter((error) => error !== null)).toEqual([expect.objectContaining({ code: "OCTOPII_LANE_BUSY", outcome: "failed" })]);
+    expect(errors.filter((error) => error !== null)).toEqual([
+      expect.objectContaining({ code: "OCTOPII_LANE_BUSY", outcome: "failed" }),
+    ]);
     expect(errors.at(5)).not.toBeNull();
     expect(order).toEqual(["0", "1", "2", "3", "4"]);
     expect(most).toBeLessThanOrEqual(2);
     // A slow peer takes nothing from another one.
     const other = await pair.connect("other");
-    expect(await errorOf(pair.settle(pair.sender.sendBytes(other, content(10), { name: "o" })))).toBeNull();
+    expect(
+      await errorOf(pair.settle(pair.sender.sendBytes(other, content(10), { name: "o" }))),
+    ).toBeNull();
   });
 
   it("so many are received at once from one peer, and from all", async () => {
@@ -331,7 +375,8 @@ describe("limits", () => {
       await new Promise<void>((resolve) => resolvers.push(resolve));
       await offer.toMemory();
     };
-    const send = (connection: typeof first, name: string) => errorOf(pair.sender.sendBytes(connection, content(10), { name }));
+    const send = (connection: typeof first, name: string) =>
+      errorOf(pair.sender.sendBytes(connection, content(10), { name }));
     const a = [send(first, "1"), send(first, "2"), send(first, "3")];
     await pair.rest();
     const b = [send(second, "4"), send(second, "5")];
@@ -365,7 +410,9 @@ describe("closing a lane", () => {
     expect(await lab.published()).toEqual([]);
     const message = "b did not take the transfer: its shipping lane was closed.";
     expect(await lab.wait(sending)).toMatchObject({ code: "OCTOPII_LANE_CLOSED", message });
-    expect(await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" })))).toMatchObject({
+    expect(
+      await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" }))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_CLOSED",
     });
     expect(lab.receiver.close()).toBe(lab.receiver.close());
@@ -375,12 +422,16 @@ describe("closing a lane", () => {
     const pair = await Pair.open({ maxSendingPerConnection: 1 });
     const connection = await pair.connect();
     pair.receiver.onOffer = () => new Promise(() => undefined);
-    const sending = [1, 2].map(() => errorOf(pair.sender.sendBytes(connection, content(10), { name: "x" })));
+    const sending = [1, 2].map(() =>
+      errorOf(pair.sender.sendBytes(connection, content(10), { name: "x" })),
+    );
     await pair.rest();
     await pair.settle(pair.sender.close());
     const closed = expect.objectContaining({ code: "OCTOPII_LANE_CLOSED" });
     expect(await Promise.all(sending)).toEqual([closed, closed]);
-    expect(await errorOf(pair.sender.sendBytes(connection, content(10), { name: "x" }))).toEqual(closed);
+    expect(await errorOf(pair.sender.sendBytes(connection, content(10), { name: "x" }))).toEqual(
+      closed,
+    );
   });
 
   it("does not wait for handlers that never settle, before they decide or after", async () => {
@@ -420,21 +471,32 @@ describe("closing a lane", () => {
 
 describe("options and errors", () => {
   it("are checked all at once", () => {
-    expect(() => createShippingLane({}, { chunkBytes: 1, maxReceiving: 0, ...({ colour: "red" } as object) })).toThrow(
+    expect(() =>
+      createShippingLane({}, { chunkBytes: 1, maxReceiving: 0, ...({ colour: "red" } as object) }),
+    ).toThrow(
       /colour is not an option; chunkBytes must be an integer from 1024 to 4194304, not 1; maxReceiving/,
     );
-    expect(resolveShippingLaneOptions({ chunkBytes: 2_048 })).toEqual({ ...shippingLaneDefaults, chunkBytes: 2_048 });
+    expect(resolveShippingLaneOptions({ chunkBytes: 2_048 })).toEqual({
+      ...shippingLaneDefaults,
+      chunkBytes: 2_048,
+    });
   });
 
   it("per transfer, too", async () => {
     const lab = await LaneLab.open();
     const connection = await lab.connect();
-    expect(await errorOf(lab.sender.sendBytes(connection, content(1), { name: "x", noProgressTimeoutMs: 0 }))).toBeInstanceOf(RangeError);
+    expect(
+      await errorOf(
+        lab.sender.sendBytes(connection, content(1), { name: "x", noProgressTimeoutMs: 0 }),
+      ),
+    ).toBeInstanceOf(RangeError);
     let received: unknown = null;
     lab.receiver.onOffer = async (offer) => {
       received = await errorOf(offer.toMemory({ maxBytes: -1 }));
     };
-    expect(await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" })))).toMatchObject({ name: "LaneError" });
+    expect(
+      await errorOf(lab.wait(lab.sender.sendBytes(connection, content(1), { name: "x" }))),
+    ).toMatchObject({ name: "LaneError" });
     expect(received).toBeInstanceOf(RangeError);
   });
 
@@ -443,7 +505,12 @@ describe("options and errors", () => {
     expect(isLaneError(error)).toBe(true);
     expect(isLaneError(error, "OCTOPII_LANE_BUSY")).toBe(true);
     expect(isLaneError(error, "OCTOPII_LANE_EXISTS")).toBe(false);
-    expect(isLaneError(Object.assign(new Error("x"), { name: "LaneError", code: "OCTOPII_LANE_BUSY" }), "OCTOPII_LANE_BUSY")).toBe(true);
+    expect(
+      isLaneError(
+        Object.assign(new Error("x"), { name: "LaneError", code: "OCTOPII_LANE_BUSY" }),
+        "OCTOPII_LANE_BUSY",
+      ),
+    ).toBe(true);
     expect(isLaneError({ name: "LaneError" })).toBe(false);
   });
 });

@@ -16,7 +16,10 @@ describe("a file that is sent again", () => {
     ["a lost connection", (_lab, connection) => connection.close(1, "cut")],
     ["a stall", (lab) => lab.world.runFor(2_000)],
     ["the sender has closed", (lab) => lab.wait(lab.sender.close())],
-    ["the receiver has closed", (lab) => lab.wait(lab.receiver.close()).then(() => lab.restart(null))],
+    [
+      "the receiver has closed",
+      (lab) => lab.wait(lab.receiver.close()).then(() => lab.restart(null)),
+    ],
     ["the receiver was killed", (lab) => lab.restart(null)],
     [
       "a crash of the sender that the receiver has not noticed",
@@ -92,21 +95,28 @@ describe("a file that is sent again", () => {
     expect(await resume(lab)).toBe(20);
   });
 
-  it.each(["a", "b"] as const)("does not time out while the slow disk of %s is compared", async (slow) => {
-    const lab = await openLab();
-    await lab.put("/out/x", whole);
-    await interrupt(lab, 80);
-    lab[slow].disk.configure({ readLatency: { minMs: 100, meanMs: 100 } });
-    const { resumedBytes, durationMs } = await lab.wait(lab.sender.sendFile(await lab.connect(), "/out/x"));
-    expect(resumedBytes).toBe(80 * chunkBytes);
-    expect(durationMs).toBeGreaterThan(5_000);
-  });
+  it.each(["a", "b"] as const)(
+    "does not time out while the slow disk of %s is compared",
+    async (slow) => {
+      const lab = await openLab();
+      await lab.put("/out/x", whole);
+      await interrupt(lab, 80);
+      lab[slow].disk.configure({ readLatency: { minMs: 100, meanMs: 100 } });
+      const { resumedBytes, durationMs } = await lab.wait(
+        lab.sender.sendFile(await lab.connect(), "/out/x"),
+      );
+      expect(resumedBytes).toBe(80 * chunkBytes);
+      expect(durationMs).toBeGreaterThan(5_000);
+    },
+  );
 
   it("by another peer neither ends the first one's transfer, nor is told what that has left", async () => {
     const lab = await openLab();
     const other = lab.world.process("c");
     await sendOnly(lab, 80);
-    await expect(resume(lab, whole, "x", other)).rejects.toMatchObject({ code: "OCTOPII_LANE_EXISTS" });
+    await expect(resume(lab, whole, "x", other)).rejects.toMatchObject({
+      code: "OCTOPII_LANE_EXISTS",
+    });
     await lab.world.runFor(2_000);
     expect(await resume(lab, whole, "x", other)).toBe(0);
   });
@@ -121,24 +131,34 @@ describe("partial files", () => {
     const lab = await openLab(options);
     for (const name of "xyz") await interrupt(lab, 10, whole, name);
     expect(await lab.names()).toHaveLength(expected.filter((chunks) => chunks > 0).length);
-    for (const [at, name] of [..."xyz"].entries()) expect(await resume(lab, whole, name)).toBe(expected[at]);
+    for (const [at, name] of [..."xyz"].entries())
+      expect(await resume(lab, whole, name)).toBe(expected[at]);
   });
 
-  it.each([false, true])("go when they are too old, or of another format (restart: %s)", async (restarts) => {
-    const lab = await openLab({ maxPartialAgeMs: 5_000 });
-    await interrupt(lab, 10);
-    await lab.wait(lab.b.fileSystem.open("/in/.octopii-lane-2-later", { mode: "create" }).then((file) => file.write([whole], 0)));
-    await lab.world.runFor(5_000);
-    if (restarts) await lab.restart(null);
-    await resume(lab, whole, "y");
-    expect(await lab.names()).toEqual(["y"]);
-  });
+  it.each([false, true])(
+    "go when they are too old, or of another format (restart: %s)",
+    async (restarts) => {
+      const lab = await openLab({ maxPartialAgeMs: 5_000 });
+      await interrupt(lab, 10);
+      await lab.wait(
+        lab.b.fileSystem
+          .open("/in/.octopii-lane-2-later", { mode: "create" })
+          .then((file) => file.write([whole], 0)),
+      );
+      await lab.world.runFor(5_000);
+      if (restarts) await lab.restart(null);
+      await resume(lab, whole, "y");
+      expect(await lab.names()).toEqual(["y"]);
+    },
+  );
 
   it("make room when the disk is full", async () => {
     const lab = await openLab();
     lab.disk.configure({ capacityBytes: 150 * chunkBytes });
     await interrupt(lab, 80);
-    await expect(resume(lab, whole, "y")).rejects.toMatchObject({ code: "OCTOPII_LANE_STORAGE_FAILED" });
+    await expect(resume(lab, whole, "y")).rejects.toMatchObject({
+      code: "OCTOPII_LANE_STORAGE_FAILED",
+    });
     await resume(lab, whole, "y");
     expect(await lab.names()).toEqual(["y"]);
   });
@@ -151,7 +171,15 @@ describe("the frames of resumption", () => {
 
   function offered(features: number): IncomingProtocol {
     const protocol = new IncomingProtocol("a");
-    const offer = { id: new Uint8Array(16), name: Uint8Array.of(120), fields: [], size: 5_000, chunkBytes, hash: 1, features };
+    const offer = {
+      id: new Uint8Array(16),
+      name: Uint8Array.of(120),
+      fields: [],
+      size: 5_000,
+      chunkBytes,
+      hash: 1,
+      features,
+    };
     protocol.offer(body(encodeOffer(offer)), false);
     return protocol;
   }
@@ -167,7 +195,11 @@ describe("the frames of resumption", () => {
     expect(() => protocol.arrival(body(encodeCount("copy", 0)))).toThrow(nonsense);
     protocol.have(digest);
     expect(() => protocol.arrival(body(encodeCount("copy", 1)))).toThrow(nonsense);
-    expect(protocol.arrival(body(encodeCount("copy", 0)))).toEqual({ type: "copy", offset: 0, length: chunkBytes });
+    expect(protocol.arrival(body(encodeCount("copy", 0)))).toEqual({
+      type: "copy",
+      offset: 0,
+      length: chunkBytes,
+    });
   });
 
   it("claim no more than was offered, and do not pile up at the sender", () => {

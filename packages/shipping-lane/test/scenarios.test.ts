@@ -38,7 +38,8 @@ function intoFiles({ receiver, directory }: Harbour): void {
 
 const sea = new Uint8Array(101 * MiB);
 const block = content(MiB + 13);
-for (let at = 0; at < sea.length; at += block.length) sea.set(block.subarray(0, sea.length - at), at);
+for (let at = 0; at < sea.length; at += block.length)
+  sea.set(block.subarray(0, sea.length - at), at);
 
 /** Bytes of any length up to 100 MiB that differ from place to place and by seed, which is less than 10,000. They are a view, and are not copied. */
 function filled(length: number, seed: number): Uint8Array {
@@ -68,17 +69,22 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
   it("100 MiB from file to file", { timeout: 120_000 }, async () => {
     const { directory, ...rest } = await prepared(kind);
     await writeFile(join(directory, "source"), large);
-    const result = await rest.lane.sendFile(rest.connection, join(directory, "source"), { name: "large" });
+    const result = await rest.lane.sendFile(rest.connection, join(directory, "source"), {
+      name: "large",
+    });
     expect(result).toMatchObject({ bytes: 100 * MiB, checksum: largeDigest });
     await expectFile(join(directory, "large"), large);
     expect(await readdir(directory)).toEqual(["large", "source"]);
   });
 
-  it("10 MiB of memory, a file into memory, and sizes around 64 KiB and below 512 bytes", { timeout: 60_000 }, async () => {
+  it("10 MiB of memory, a file into memory, and sizes around 64 KiB and below 512 bytes", {
+    timeout: 60_000,
+  }, async () => {
     const { lane, connection, harbour: here } = await prepared(kind);
     const received = intoMemory(here);
     const sizes = [10 * MiB, 1, 2, 100, 256, 511, 64 * KiB - 1, 64 * KiB, 64 * KiB + 1];
-    for (const [i, size] of sizes.entries()) await lane.sendBytes(connection, filled(size, i), { name: `m${size}` });
+    for (const [i, size] of sizes.entries())
+      await lane.sendBytes(connection, filled(size, i), { name: `m${size}` });
     for (const [i, size] of sizes.entries()) expectSame(received.get(`m${size}`), filled(size, i));
     await writeFile(join(here.directory, "f"), filled(MiB, 5));
     await lane.sendFile(connection, join(here.directory, "f"));
@@ -94,7 +100,9 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       await lane.sendBytes(connection, filled(32 * KiB, i), { name: `r${i}` });
       connection.close(0, "next");
       await connection.closed;
-      expect(await errorOf(lane.sendBytes(connection, filled(1, 1), { name: "late" }))).toMatchObject({
+      expect(
+        await errorOf(lane.sendBytes(connection, filled(1, 1), { name: "late" })),
+      ).toMatchObject({
         code: "OCTOPII_LANE_DISCONNECTED",
       });
     }
@@ -118,22 +126,31 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
       };
       const error = await errorOf(lane.sendBytes(connection, bytes, { name: `d${i}`, onProgress }));
       if (error === null) results += 1;
-      else expect(error).toMatchObject({ code: "OCTOPII_LANE_DISCONNECTED", details: { name: `d${i}` } });
+      else
+        expect(error).toMatchObject({
+          code: "OCTOPII_LANE_DISCONNECTED",
+          details: { name: `d${i}` },
+        });
       connection.close(0, "next");
     }
     expect(results).toBe(4);
-    while (here.receiver.stats().receiving > 0) await new Promise((resolve) => setTimeout(resolve, 10));
+    while (here.receiver.stats().receiving > 0)
+      await new Promise((resolve) => setTimeout(resolve, 10));
     await here.receiver.cleanUp(here.directory);
     expect(await readdir(here.directory)).toEqual(["d0", "d2", "d3", "d5"]);
   });
 
-  it("a peer that nobody reaches, a file that is not there, and an empty one", { timeout: 60_000 }, async () => {
+  it("a peer that nobody reaches, a file that is not there, and an empty one", {
+    timeout: 60_000,
+  }, async () => {
     const { lane, connection, directory, harbour: here } = await prepared(kind);
     const transport = await here.transport();
     const startedAt = performance.now();
     expect(await errorOf(transport.connect("127.0.0.1:1", { timeoutMs: 2_000 }))).not.toBeNull();
     expect(performance.now() - startedAt).toBeLessThan(8_000);
-    expect(await errorOf(lane.sendFile(connection, join(directory, "none")))).toMatchObject({ code: "OCTOPII_LANE_SOURCE_MISSING" });
+    expect(await errorOf(lane.sendFile(connection, join(directory, "none")))).toMatchObject({
+      code: "OCTOPII_LANE_SOURCE_MISSING",
+    });
     await writeFile(join(directory, "empty"), "");
     await lane.sendFile(connection, join(directory, "empty"), { name: "empty too" });
     expect((await stat(join(directory, "empty too"))).size).toBe(0);
@@ -145,13 +162,19 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     const results: Promise<TransferResult>[] = [];
     for (let peer = 0; peer < 5; peer++) {
       const [connection, lane] = [await here.dial(), here.lane()];
-      for (let i = 0; i < 10; i++) results.push(lane.sendBytes(connection, filled(32 * KiB, peer * 10 + i), { name: `${peer}-${i}` }));
+      for (let i = 0; i < 10; i++)
+        results.push(
+          lane.sendBytes(connection, filled(32 * KiB, peer * 10 + i), { name: `${peer}-${i}` }),
+        );
     }
     const names = (await Promise.all(results)).map(({ name }) => name);
     expect(new Set(names).size).toBe(50);
     for (let peer = 0; peer < 5; peer++) {
       for (let i = 0; i < 10; i++) {
-        expectSame(await readFile(join(here.directory, `${peer}-${i}`)), filled(32 * KiB, peer * 10 + i));
+        expectSame(
+          await readFile(join(here.directory, `${peer}-${i}`)),
+          filled(32 * KiB, peer * 10 + i),
+        );
       }
     }
   });
@@ -160,7 +183,12 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
 async function prepared(kind: Kind) {
   const here = await open(kind);
   intoFiles(here);
-  return { harbour: here, directory: here.directory, lane: here.lane(), connection: await here.dial() };
+  return {
+    harbour: here,
+    directory: here.directory,
+    lane: here.lane(),
+    connection: await here.dial(),
+  };
 }
 
 describe("in memory", () => {
@@ -181,12 +209,18 @@ describe("in memory", () => {
     const left = sizes.map((size, at) => ({ name: `n${at}`, bytes: filled(size, at + 1) }));
     const originals = [...left];
     const send = async (): Promise<void> => {
-      for (let next = left.shift(); next !== undefined; next = left.shift()) await lane.sendBytes(connection, next.bytes, next);
+      for (let next = left.shift(); next !== undefined; next = left.shift())
+        await lane.sendBytes(connection, next.bytes, next);
     };
     await Promise.all(Array.from({ length: atOnce }, send));
     expect(received.size).toBe(sizes.length);
     for (const { name, bytes } of originals) expectSame(received.get(name), bytes);
-    expect(lane.stats()).toMatchObject({ sending: 0, waiting: 0, sent: sizes.length, sendFailures: 0 });
+    expect(lane.stats()).toMatchObject({
+      sending: 0,
+      waiting: 0,
+      sent: sizes.length,
+      sendFailures: 0,
+    });
   });
 
   it("three bursts, each of five times 3 MiB", { timeout: 60_000 }, async () => {
@@ -195,8 +229,13 @@ describe("in memory", () => {
     const [connection, lane] = [await here.dial(), here.lane()];
     for (let burst = 0; burst < 3; burst++) {
       const names = Array.from({ length: 5 }, (_, i) => `${burst}-${i}`);
-      await Promise.all(names.map((name, i) => lane.sendBytes(connection, filled(3 * MiB, burst * 5 + i), { name })));
-      for (const [i, name] of names.entries()) expectSame(received.get(name), filled(3 * MiB, burst * 5 + i));
+      await Promise.all(
+        names.map((name, i) =>
+          lane.sendBytes(connection, filled(3 * MiB, burst * 5 + i), { name }),
+        ),
+      );
+      for (const [i, name] of names.entries())
+        expectSame(received.get(name), filled(3 * MiB, burst * 5 + i));
     }
   });
 

@@ -10,13 +10,30 @@ describe("a transfer", () => {
     await lab.put("/out/data.bin", bytes);
     let received: unknown = null;
     lab.receiver.onOffer = async (offer) => {
-      expect(offer).toMatchObject({ name: "data.bin", size: 1_000_000, metadata: { kind: "test" } });
+      expect(offer).toMatchObject({
+        name: "data.bin",
+        size: 1_000_000,
+        metadata: { kind: "test" },
+      });
       received = await offer.saveTo(`/in/${offer.name}`);
     };
     const connection = await lab.connect();
-    const sent = await lab.wait(lab.sender.sendFile(connection, "/out/data.bin", { metadata: { kind: "test" } }));
-    expect(sent).toMatchObject({ name: "data.bin", bytes: 1_000_000, checksum: sha256(bytes), peer: { name: "b" } });
-    expect(received).toMatchObject({ id: sent.id, bytes: 1_000_000, checksum: sha256(bytes), peer: { name: "a" }, path: "/in/data.bin" });
+    const sent = await lab.wait(
+      lab.sender.sendFile(connection, "/out/data.bin", { metadata: { kind: "test" } }),
+    );
+    expect(sent).toMatchObject({
+      name: "data.bin",
+      bytes: 1_000_000,
+      checksum: sha256(bytes),
+      peer: { name: "b" },
+    });
+    expect(received).toMatchObject({
+      id: sent.id,
+      bytes: 1_000_000,
+      checksum: sha256(bytes),
+      peer: { name: "a" },
+      path: "/in/data.bin",
+    });
     expect(sent.durationMs).toBeGreaterThan(0);
     expect(print(lab.cached("/in/data.bin"))).toBe(print(bytes));
     // It was durable before anybody was told.
@@ -44,25 +61,30 @@ describe("a transfer", () => {
     expect(print(lab.cached("/in/elsewhere"))).toBe(print(bytes));
   });
 
-  it.each([0, 1, 2, 3, 255, 256, 511, 512, 65_535, 65_536, 65_537, 262_143, 262_144, 262_145])("may have %i bytes", async (size) => {
-    const pair = await Pair.open();
-    const bytes = content(size, size + 1);
-    let data: Uint8Array | null = null;
-    pair.receiver.onOffer = async (offer) => {
-      data = (await offer.toMemory()).data;
-    };
-    const connection = await pair.connect();
-    const result = await pair.settle(pair.sender.sendBytes(connection, bytes, { name: "edge" }));
-    expect(result).toMatchObject({ bytes: size, checksum: sha256(bytes) });
-    expect(print(data)).toBe(print(bytes));
-  });
+  it.each([0, 1, 2, 3, 255, 256, 511, 512, 65_535, 65_536, 65_537, 262_143, 262_144, 262_145])(
+    "may have %i bytes",
+    async (size) => {
+      const pair = await Pair.open();
+      const bytes = content(size, size + 1);
+      let data: Uint8Array | null = null;
+      pair.receiver.onOffer = async (offer) => {
+        data = (await offer.toMemory()).data;
+      };
+      const connection = await pair.connect();
+      const result = await pair.settle(pair.sender.sendBytes(connection, bytes, { name: "edge" }));
+      expect(result).toMatchObject({ bytes: size, checksum: sha256(bytes) });
+      expect(print(data)).toBe(print(bytes));
+    },
+  );
 
   it("of nothing is a file, too", async () => {
     const lab = await LaneLab.open();
     await lab.put("/out/empty", new Uint8Array(0));
     const connection = await lab.connect();
     const progress: TransferProgress[] = [];
-    await lab.wait(lab.sender.sendFile(connection, "/out/empty", { onProgress: (one) => progress.push(one) }));
+    await lab.wait(
+      lab.sender.sendFile(connection, "/out/empty", { onProgress: (one) => progress.push(one) }),
+    );
     expect(lab.disk.readDurable("/in/empty")).toEqual(new Uint8Array(0));
     expect(progress).toEqual([{ transferredBytes: 0, totalBytes: 0 }]);
   });
@@ -79,7 +101,8 @@ describe("a transfer", () => {
       await offer.saveTo("/in/x", { onProgress });
     };
     const connection = await lab.connect();
-    const onProgress = ({ transferredBytes }: TransferProgress): number => here.push(transferredBytes);
+    const onProgress = ({ transferredBytes }: TransferProgress): number =>
+      here.push(transferredBytes);
     await lab.wait(lab.sender.sendBytes(connection, content(45_000), { name: "x", onProgress }));
     expect(there).toEqual([10_000, 20_000, 30_000, 40_000, 45_000]);
     expect(here.at(-1)).toBe(45_000);
@@ -97,7 +120,10 @@ describe("a transfer", () => {
       const fileSystem = { open: async () => pipe } as unknown as FileSystem;
       const lane = createShippingLane({ ...lab.a, fileSystem });
       const error = await errorOf(lab.wait(lane.sendFile(connection, "/dev/fd/63")));
-      expect(error).toMatchObject({ code: "OCTOPII_LANE_SOURCE_FAILED", message: expect.stringContaining("send a copy of it") });
+      expect(error).toMatchObject({
+        code: "OCTOPII_LANE_SOURCE_FAILED",
+        message: expect.stringContaining("send a copy of it"),
+      });
     }
     expect(await lab.names()).toEqual([]);
   });
@@ -136,7 +162,9 @@ describe("a file that changes while it is sent", () => {
     const onProgress = (): void => {
       changed ??= writer.truncate(size);
     };
-    const error = await errorOf(lab.wait(lab.sender.sendFile(connection, "/out/log", { onProgress })));
+    const error = await errorOf(
+      lab.wait(lab.sender.sendFile(connection, "/out/log", { onProgress })),
+    );
     expect(changed).not.toBeNull();
     expect(error).toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED", outcome: "failed" });
     await lab.world.runFor(1_000);
@@ -154,6 +182,9 @@ describe("a file that changes while it is sent", () => {
     const onProgress = (): void => void writer.truncate(400_000);
     await errorOf(lab.wait(lab.sender.sendFile(await lab.connect(), "/out/log", { onProgress })));
     await lab.world.runFor(1_000);
-    expect(heard).toMatchObject({ code: "OCTOPII_LANE_SOURCE_CHANGED", message: expect.stringContaining("its file changed") });
+    expect(heard).toMatchObject({
+      code: "OCTOPII_LANE_SOURCE_CHANGED",
+      message: expect.stringContaining("its file changed"),
+    });
   });
 });

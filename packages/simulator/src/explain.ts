@@ -29,8 +29,14 @@ export async function explain<Input, Output>(
   const { onTrace: _trace, onHistory: _history, ...quiet } = options;
   const limits = { attempts, isOver: () => false };
   const shrunk =
-    failure === null || attempts === 0 ? null : await shrink(plan, failure, (smaller) => simulate({ ...quiet, plan: smaller }), limits);
+    failure === null || attempts === 0
+      ? null
+      : await shrink(plan, failure, (smaller) => simulate({ ...quiet, plan: smaller }), limits);
   const records: TraceRecord[] = [];
-  const result = await simulate({ ...quiet, plan: shrunk?.plan ?? plan, onTrace: (record) => records.push(record) });
+  const result = await simulate({
+    ...quiet,
+    plan: shrunk?.plan ?? plan,
+    onTrace: (record) => records.push(record),
+  });
   return { result, page: renderPage({ result, records }) };
 }

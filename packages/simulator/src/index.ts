@@ -15,7 +15,13 @@ export { type Profile, profiles } from "./plan/profiles.js";
 export { planOf, runCluster } from "./run/cluster-run.js";
 export type { RunRecord } from "./run/narrator.js";
 export type { ClusterRunOptions, ClusterRunResult, RunFailure } from "./run/options.js";
-export { type Attempt, type ShrinkLimits, type Shrunk, shrink, type Trial } from "./runner/shrink.js";
+export {
+  type Attempt,
+  type ShrinkLimits,
+  type Shrunk,
+  shrink,
+  type Trial,
+} from "./runner/shrink.js";
 export type { DrawContext, Workload } from "./service/service.js";
 export { type SimulateOptions, simulate } from "./simulate.js";
 export { type PageContent, renderPage } from "./viewer/page.js";

@@ -50,17 +50,46 @@ export interface SimulateOptions<Input, Output> {
  * says; heals it, and checks that every promise of Raft, of the log and of linearizability was kept. For a test runner: one call per seed.
  * Never throws for what the cluster did: that is `failure` in the result. @throws {RangeError} for options that make no sense.
  */
-export async function simulate<Input, Output>(options: SimulateOptions<Input, Output>): Promise<ClusterRunResult> {
+export async function simulate<Input, Output>(
+  options: SimulateOptions<Input, Output>,
+): Promise<ClusterRunResult> {
   checkOptions(options);
-  const { seed, stateMachine, workload, digest, comparesSnapshots = false, onTrace, onHistory } = options;
-  const run = { seed, ...(onTrace !== undefined && { onTrace }), ...(onHistory !== undefined && { onHistory }) };
+  const {
+    seed,
+    stateMachine,
+    workload,
+    digest,
+    comparesSnapshots = false,
+    onTrace,
+    onHistory,
+  } = options;
+  const run = {
+    seed,
+    ...(onTrace !== undefined && { onTrace }),
+    ...(onHistory !== undefined && { onHistory }),
+  };
   const plan = planOf({ seed, plan: { ...given(options), ...options.plan } });
-  return runService(run, plan, { stateMachine, workload, comparesSnapshots, isGuarded: true, ...(digest !== undefined && { digest }) });
+  return runService(run, plan, {
+    stateMachine,
+    workload,
+    comparesSnapshots,
+    isGuarded: true,
+    ...(digest !== undefined && { digest }),
+  });
 }
 
-function given<Input, Output>({ seed, nodes, operations, faults, changes, plan }: SimulateOptions<Input, Output>): Partial<ClusterPlan> {
-  const drawsMembership = (plan?.changes ?? changes) === undefined && planOf({ seed }).changes.some(touchesVoters);
-  const mild = drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !isDamaging(kind)) : [];
+function given<Input, Output>({
+  seed,
+  nodes,
+  operations,
+  faults,
+  changes,
+  plan,
+}: SimulateOptions<Input, Output>): Partial<ClusterPlan> {
+  const drawsMembership =
+    (plan?.changes ?? changes) === undefined && planOf({ seed }).changes.some(touchesVoters);
+  const mild =
+    drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !isDamaging(kind)) : [];
   return {
     // How many operations at once a model can judge, only its author knows.
     maxBurst: 1,

@@ -4,7 +4,9 @@ import { runCluster } from "../src/index.js";
 const plan = { operations: 60 };
 
 describe("a simulated cluster", () => {
-  it("gives the same run for the same seed, and another for another", { timeout: 60_000 }, async () => {
+  it("gives the same run for the same seed, and another for another", {
+    timeout: 60_000,
+  }, async () => {
     const first = await runCluster({ seed: 7, plan });
     expect(first.failure).toBeNull();
     expect(first.acknowledged).toBeGreaterThan(0);
@@ -14,29 +16,62 @@ describe("a simulated cluster", () => {
 
   it("meets a fault however short its workload is", { timeout: 60_000 }, async () => {
     for (let seed = 1; seed <= 5; seed++) {
-      const { faults, failure } = await runCluster({ seed, plan: { nodes: 3, operations: 10, meanMsBetweenFaults: 100_000 } });
+      const { faults, failure } = await runCluster({
+        seed,
+        plan: { nodes: 3, operations: 10, meanMsBetweenFaults: 100_000 },
+      });
       expect(failure).toBeNull();
       expect(faults).not.toEqual({});
     }
   });
 
   it("spends no operation before a node is up", { timeout: 60_000 }, async () => {
-    const calm = { nodes: 1, learners: 0, remoteClients: 0, operations: 20, flushMs: 10, faults: [], changes: [] };
+    const calm = {
+      nodes: 1,
+      learners: 0,
+      remoteClients: 0,
+      operations: 20,
+      flushMs: 10,
+      faults: [],
+      changes: [],
+    };
     const { operations, acknowledged } = await runCluster({ seed: 1, plan: calm });
     expect(acknowledged).toBe(operations);
   });
 
-  it("does all operations, though the faults leave no time for them", { timeout: 60_000 }, async () => {
-    const harsh = { nodes: 3, clients: 1, operations: 50, faults: ["isolate" as const], meanMsBetweenFaults: 30 };
-    expect(await runCluster({ seed: 1, plan: harsh })).toMatchObject({ last: { operations: 50 }, failure: null });
+  it("does all operations, though the faults leave no time for them", {
+    timeout: 60_000,
+  }, async () => {
+    const harsh = {
+      nodes: 3,
+      clients: 1,
+      operations: 50,
+      faults: ["isolate" as const],
+      meanMsBetweenFaults: 30,
+    };
+    expect(await runCluster({ seed: 1, plan: harsh })).toMatchObject({
+      last: { operations: 50 },
+      failure: null,
+    });
   });
 
-  it("has a core get along alone though the voters have changed, and calls only the smallest minimal", { timeout: 120_000 }, async () => {
-    const changing = { nodes: 5, spares: 2, operations: 20, valueBytes: 0, meanMsBetweenChanges: 100 };
+  it("has a core get along alone though the voters have changed, and calls only the smallest minimal", {
+    timeout: 120_000,
+  }, async () => {
+    const changing = {
+      nodes: 5,
+      spares: 2,
+      operations: 20,
+      valueBytes: 0,
+      meanMsBetweenChanges: 100,
+    };
     const minimal = new Set<number>();
     let changes = 0;
     for (let seed = 1; seed <= 12 && (minimal.size < 2 || changes === 0); seed++) {
-      const { reached, failure } = await runCluster({ seed, plan: { ...changing, faults: ["kill"], changes: ["replace"] } });
+      const { reached, failure } = await runCluster({
+        seed,
+        plan: { ...changing, faults: ["kill"], changes: ["replace"] },
+      });
       expect([failure, reached["a core converged"]]).toEqual([null, 1]);
       minimal.add(reached["a minimal core converged"] ?? 0);
       changes += reached["joint configurations left"] ?? 0;
@@ -44,22 +79,33 @@ describe("a simulated cluster", () => {
     expect([minimal.size, changes > 0]).toEqual([2, true]);
   });
 
-  it("keeps its promises with three nodes that are crashed and cut off by the seed", { timeout: 60_000 }, async () => {
+  it("keeps its promises with three nodes that are crashed and cut off by the seed", {
+    timeout: 60_000,
+  }, async () => {
     for (let seed = 100; seed < 110; seed++)
-      expect(await runCluster({ seed, plan: { nodes: 3, operations: 80 } })).toMatchObject({ seed, failure: null });
+      expect(await runCluster({ seed, plan: { nodes: 3, operations: 80 } })).toMatchObject({
+        seed,
+        failure: null,
+      });
   });
 });
 
-it("finds no fault with a transfer to who leads already (handovers, seed 1)", { timeout: 60_000 }, async () => {
+it("finds no fault with a transfer to who leads already (handovers, seed 1)", {
+  timeout: 60_000,
+}, async () => {
   const { failure, changes } = await runCluster({ seed: 1, profile: "handovers" });
   expect(failure).toBeNull();
   expect(changes["transfer done"]).toBeGreaterThan(0);
 });
 
-it("takes packets that wait to be sent again for no leak (nightly, seed 98750)", { timeout: 60_000 }, async () => {
+it("takes packets that wait to be sent again for no leak (nightly, seed 98750)", {
+  timeout: 60_000,
+}, async () => {
   expect((await runCluster({ seed: 98_750, profile: "nightly" })).failure).toBeNull();
 });
 
-it("comes to the end of its clients though leaders are deposed one after the other (swarm, seed 50983)", { timeout: 60_000 }, async () => {
+it("comes to the end of its clients though leaders are deposed one after the other (swarm, seed 50983)", {
+  timeout: 60_000,
+}, async () => {
   expect((await runCluster({ seed: 50_983 })).failure).toBeNull();
 });

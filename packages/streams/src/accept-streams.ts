@@ -14,10 +14,14 @@ export interface AcceptStreamsOptions {
  * The streams that the peer opens, in order and taken over by {@link asyncStream} as they come; sets `onStream`. The iteration ends when the connection does. Leaving the loop refuses what
  * waits, and every stream from then on. For one loop at a time.
  */
-export function acceptStreams(connection: Connection, options: AcceptStreamsOptions = {}): AsyncIterable<AsyncStream> {
+export function acceptStreams(
+  connection: Connection,
+  options: AcceptStreamsOptions = {},
+): AsyncIterable<AsyncStream> {
   const { maxWaiting = 64, refusalCode = 0 } = options;
   const problems: string[] = [];
-  if (!(Number.isSafeInteger(maxWaiting) && maxWaiting > 0)) problems.push(`maxWaiting must be an integer above 0, not ${maxWaiting}`);
+  if (!(Number.isSafeInteger(maxWaiting) && maxWaiting > 0))
+    problems.push(`maxWaiting must be an integer above 0, not ${maxWaiting}`);
   if (!(Number.isInteger(refusalCode) && refusalCode >= 0 && refusalCode < 2 ** 32)) {
     problems.push(`refusalCode must be an integer from 0 to 2^32-1, not ${refusalCode}`);
   }

@@ -80,9 +80,13 @@ class StreamView implements AsyncStream {
   async read(options: WaitOptions = {}): Promise<Uint8Array | null> {
     options.signal?.throwIfAborted();
     if (this.#reader !== null) {
-      throw new StreamError("OCTOPII_STREAM_BUSY", `The stream '${this.protocol}' is being read already; await that read first.`, {
-        protocol: this.protocol,
-      });
+      throw new StreamError(
+        "OCTOPII_STREAM_BUSY",
+        `The stream '${this.protocol}' is being read already; await that read first.`,
+        {
+          protocol: this.protocol,
+        },
+      );
     }
     const next = this.#next();
     if (next !== undefined) return next;
@@ -95,7 +99,8 @@ class StreamView implements AsyncStream {
 
   async write(bytes: Uint8Array, options: WaitOptions = {}): Promise<void> {
     options.signal?.throwIfAborted();
-    if (!(bytes instanceof Uint8Array)) throw new TypeError("A stream takes bytes: give write() a Uint8Array.");
+    if (!(bytes instanceof Uint8Array))
+      throw new TypeError("A stream takes bytes: give write() a Uint8Array.");
     if (this.#writeFailure !== null) throw this.#writeFailure;
     if (this.#isEnding) throw this.#givenUp("was ended on this side");
     if (this.#writers.length === 0 && !this.#isFull) return this.#write(bytes);
@@ -125,7 +130,9 @@ class StreamView implements AsyncStream {
   stop(code: number): void {
     this.#stream.stop(code);
     if (this.#stream.ended) return;
-    this.#failReader(this.#givenUp(`is not read on this side any more, which said code ${code}`, code));
+    this.#failReader(
+      this.#givenUp(`is not read on this side any more, which said code ${code}`, code),
+    );
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array, void, void> {
@@ -147,7 +154,8 @@ class StreamView implements AsyncStream {
     if (bytes !== null) return bytes;
     if (this.#stream.ended) return null;
     const { resetCode } = this.#stream;
-    if (resetCode !== null) this.#readFailure ??= errorOfClose(this.protocol, { by: "reset", code: resetCode });
+    if (resetCode !== null)
+      this.#readFailure ??= errorOfClose(this.protocol, { by: "reset", code: resetCode });
     const closedBy = this.#closedBy?.error ?? null;
     if (closedBy !== null) this.#readFailure ??= this.#lost(closedBy);
     if (this.#readFailure !== null) throw this.#readFailure;
@@ -237,6 +245,10 @@ class StreamView implements AsyncStream {
 
   #givenUp(what: string, streamCode?: number): StreamError {
     const details = { protocol: this.protocol, ...(streamCode !== undefined && { streamCode }) };
-    return new StreamError("OCTOPII_STREAM_GIVEN_UP", `The stream '${this.protocol}' ${what}.`, details);
+    return new StreamError(
+      "OCTOPII_STREAM_GIVEN_UP",
+      `The stream '${this.protocol}' ${what}.`,
+      details,
+    );
   }
 }

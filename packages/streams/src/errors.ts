@@ -20,7 +20,12 @@ export class StreamError extends Error implements CodedError {
   /** `streamCode`: the code that came with a reset, stop or close, where one did. */
   readonly details: { readonly protocol: string; readonly streamCode?: number };
 
-  constructor(code: StreamErrorCode, message: string, details: StreamError["details"], cause?: unknown) {
+  constructor(
+    code: StreamErrorCode,
+    message: string,
+    details: StreamError["details"],
+    cause?: unknown,
+  ) {
     super(message, cause === undefined ? undefined : { cause });
     this.name = "StreamError";
     this.code = code;
@@ -40,12 +45,21 @@ export function isStreamError(error: unknown, code?: StreamErrorCode): error is 
 }
 
 /** The error for what a stream said of its end. */
-export function errorOfClose(protocol: string, error: NonNullable<StreamClose["error"]>, cause?: unknown): StreamError {
+export function errorOfClose(
+  protocol: string,
+  error: NonNullable<StreamClose["error"]>,
+  cause?: unknown,
+): StreamError {
   const details = { protocol, streamCode: error.code };
   const name = `The stream '${protocol}'`;
   switch (error.by) {
     case "reset":
-      return new StreamError("OCTOPII_STREAM_RESET", `${name} was given up by its sender, with code ${error.code}.`, details, cause);
+      return new StreamError(
+        "OCTOPII_STREAM_RESET",
+        `${name} was given up by its sender, with code ${error.code}.`,
+        details,
+        cause,
+      );
     case "stopped":
       return new StreamError(
         "OCTOPII_STREAM_STOPPED",
@@ -54,8 +68,18 @@ export function errorOfClose(protocol: string, error: NonNullable<StreamClose["e
         cause,
       );
     case "connection":
-      return new StreamError("OCTOPII_STREAM_CONNECTION_CLOSED", `${name} went with its connection; connect again.`, details, cause);
+      return new StreamError(
+        "OCTOPII_STREAM_CONNECTION_CLOSED",
+        `${name} went with its connection; connect again.`,
+        details,
+        cause,
+      );
     case "local":
-      return new StreamError("OCTOPII_STREAM_GIVEN_UP", `${name} was given up on this side, with code ${error.code}.`, details, cause);
+      return new StreamError(
+        "OCTOPII_STREAM_GIVEN_UP",
+        `${name} was given up on this side, with code ${error.code}.`,
+        details,
+        cause,
+      );
   }
 }

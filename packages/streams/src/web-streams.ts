@@ -1,4 +1,8 @@
-import { ReadableStream, WritableStream, type WritableStreamDefaultController } from "node:stream/web";
+import {
+  ReadableStream,
+  WritableStream,
+  type WritableStreamDefaultController,
+} from "node:stream/web";
 import type { AsyncStream } from "./async-stream.js";
 
 /** The two directions of a stream, as the web platform has them. Made by {@link webStreams}. */

@@ -22,7 +22,9 @@ describe("streams that the peer opens", () => {
 
   it("are refused beyond the limit, and when the loop is left", () =>
     withPair(async ({ client, server }) => {
-      const loop = acceptStreams(server, { maxWaiting: 2, refusalCode: 11 })[Symbol.asyncIterator]();
+      const loop = acceptStreams(server, { maxWaiting: 2, refusalCode: 11 })[
+        Symbol.asyncIterator
+      ]();
       const opened = [1, 2, 3].map((i) => asyncStream(client.openStream(`s/${i}`)));
       expect(await reason((opened[2] as (typeof opened)[number]).read())).toMatchObject({
         code: "OCTOPII_STREAM_RESET",
@@ -34,14 +36,19 @@ describe("streams that the peer opens", () => {
         code: "OCTOPII_STREAM_RESET",
         details: { streamCode: 11 },
       });
-      expect([server.onStream, await loop.next()]).toEqual([null, { done: true, value: undefined }]);
+      expect([server.onStream, await loop.next()]).toEqual([
+        null,
+        { done: true, value: undefined },
+      ]);
     }));
 
   it("have one owner, and options that make sense", () =>
     withPair(async ({ server }) => {
       acceptStreams(server)[Symbol.asyncIterator]();
       expect(() => acceptStreams(server)[Symbol.asyncIterator]()).toThrow("one owner");
-      expect(() => acceptStreams(server, { maxWaiting: 0, refusalCode: -1 })).toThrow(/maxWaiting .* 0; refusalCode .* -1/);
+      expect(() => acceptStreams(server, { maxWaiting: 0, refusalCode: -1 })).toThrow(
+        /maxWaiting .* 0; refusalCode .* -1/,
+      );
     }));
 });
 

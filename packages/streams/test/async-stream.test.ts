@@ -12,7 +12,11 @@ describe("a stream with promises", () => {
       await far.write(bytes("answer"));
       far.end();
       expect(await readAll(near)).toBe("answer");
-      expect([await near.read(), await near.closed, await far.closed]).toEqual([null, { error: null }, { error: null }]);
+      expect([await near.read(), await near.closed, await far.closed]).toEqual([
+        null,
+        { error: null },
+        { error: null },
+      ]);
     }));
 
   it("makes a writer wait for a reader, and loses nothing", () =>
@@ -26,7 +30,9 @@ describe("a stream with promises", () => {
         }
         near.end();
       })();
-      await new Promise((resolve) => pair.world.scheduler().setTimer(60_000, () => resolve(undefined)));
+      await new Promise((resolve) =>
+        pair.world.scheduler().setTimer(60_000, () => resolve(undefined)),
+      );
       expect(written).toBeLessThan(256);
       let received = 0;
       for await (const chunk of far) received += chunk.length;
@@ -39,11 +45,16 @@ describe("a stream with promises", () => {
       const { near, far } = await openPair(pair);
       const reading = reason(far.read());
       near.reset(7);
-      expect(await reading).toMatchObject({ code: "OCTOPII_STREAM_RESET", details: { protocol: "test/1", streamCode: 7 } });
+      expect(await reading).toMatchObject({
+        code: "OCTOPII_STREAM_RESET",
+        details: { protocol: "test/1", streamCode: 7 },
+      });
       expect(isStreamError(await reason(far.read()), "OCTOPII_STREAM_RESET")).toBe(true);
       await far.write(bytes("still here"));
       expect(text(await near.read())).toBe("still here");
-      expect(await reason(near.write(bytes("x")))).toMatchObject({ code: "OCTOPII_STREAM_GIVEN_UP" });
+      expect(await reason(near.write(bytes("x")))).toMatchObject({
+        code: "OCTOPII_STREAM_GIVEN_UP",
+      });
     }));
 
   it("gives a stop to a writer that waits", () =>
@@ -56,7 +67,10 @@ describe("a stream with promises", () => {
       );
       for await (const chunk of far) if (chunk.length > 0) break;
       expect(await writing).toMatchObject({ code: "OCTOPII_STREAM_STOPPED" });
-      expect(await reason(far.read())).toMatchObject({ code: "OCTOPII_STREAM_GIVEN_UP", details: { streamCode: 0 } });
+      expect(await reason(far.read())).toMatchObject({
+        code: "OCTOPII_STREAM_GIVEN_UP",
+        details: { streamCode: 0 },
+      });
     }));
 
   it("settles everything when the connection goes", () =>
@@ -64,8 +78,14 @@ describe("a stream with promises", () => {
       const { near, far } = await openPair(pair);
       const waits = [reason(near.read()), reason(far.read())];
       pair.client.close(9, "done");
-      for (const wait of waits) expect(await wait).toMatchObject({ code: "OCTOPII_STREAM_CONNECTION_CLOSED", details: { streamCode: 9 } });
-      expect(await reason(near.write(bytes("x")))).toMatchObject({ code: "OCTOPII_STREAM_CONNECTION_CLOSED" });
+      for (const wait of waits)
+        expect(await wait).toMatchObject({
+          code: "OCTOPII_STREAM_CONNECTION_CLOSED",
+          details: { streamCode: 9 },
+        });
+      expect(await reason(near.write(bytes("x")))).toMatchObject({
+        code: "OCTOPII_STREAM_CONNECTION_CLOSED",
+      });
       expect(await far.closed).toEqual({ error: { by: "connection", code: 9 } });
     }));
 });
@@ -78,7 +98,9 @@ describe("a read", () => {
     const reading = reason(view.read({ signal: controller.signal }));
     controller.abort(new Error("enough"));
     expect(await reading).toMatchObject({ message: "enough" });
-    expect(await reason(view.read({ signal: controller.signal }))).toMatchObject({ message: "enough" });
+    expect(await reason(view.read({ signal: controller.signal }))).toMatchObject({
+      message: "enough",
+    });
     const again = view.read();
     stream.readable.push(bytes("late"));
     stream.onReadable?.();
@@ -145,7 +167,10 @@ describe("writes", () => {
   it("that wait are refused by a reset and by the close", async () => {
     for (const [cut, code] of [
       [(view: ReturnType<typeof asyncStream>) => view.reset(5), "OCTOPII_STREAM_GIVEN_UP"],
-      [(_: unknown, stream: HandStream) => stream.close({ by: "stopped", code: 5 }), "OCTOPII_STREAM_STOPPED"],
+      [
+        (_: unknown, stream: HandStream) => stream.close({ by: "stopped", code: 5 }),
+        "OCTOPII_STREAM_STOPPED",
+      ],
     ] as const) {
       const stream = new HandStream();
       const view = asyncStream(stream);
@@ -160,6 +185,8 @@ describe("writes", () => {
   });
 
   it("of what is no bytes are refused", async () => {
-    expect(await reason(asyncStream(new HandStream()).write("text" as unknown as Uint8Array))).toBeInstanceOf(TypeError);
+    expect(
+      await reason(asyncStream(new HandStream()).write("text" as unknown as Uint8Array)),
+    ).toBeInstanceOf(TypeError);
   });
 });

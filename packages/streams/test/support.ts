@@ -10,12 +10,19 @@ export interface Pair {
   readonly server: Connection;
 }
 
-export async function connect(server: Transport, client: Transport, address: string): Promise<Omit<Pair, "world">> {
+export async function connect(
+  server: Transport,
+  client: Transport,
+  address: string,
+): Promise<Omit<Pair, "world">> {
   let accepted: (connection: Connection) => void = () => undefined;
   const atServer = new Promise<Connection>((resolve) => {
     accepted = resolve;
   });
-  const listener = await server.listen({ address, onConnection: (connection) => accepted(connection) });
+  const listener = await server.listen({
+    address,
+    onConnection: (connection) => accepted(connection),
+  });
   return { client: await client.connect(listener.address), server: await atServer };
 }
 
@@ -23,7 +30,10 @@ export async function connect(server: Transport, client: Transport, address: str
 export async function withPair(body: (pair: Pair) => Promise<void>): Promise<void> {
   const world = createSimulation({ seed: 1 });
   const run = async (): Promise<void> => {
-    const [server, client] = ["server", "client"].map((name) => world.process(name).transport) as [Transport, Transport];
+    const [server, client] = ["server", "client"].map((name) => world.process(name).transport) as [
+      Transport,
+      Transport,
+    ];
     await body({ world, ...(await connect(server, client, "server:0")) });
   };
   await world.runUntilSettled(run());
@@ -42,7 +52,8 @@ export async function openPair({
 }
 
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-export const text = (chunk: Uint8Array | null): string | null => (chunk === null ? null : new TextDecoder().decode(chunk));
+export const text = (chunk: Uint8Array | null): string | null =>
+  chunk === null ? null : new TextDecoder().decode(chunk);
 
 /** Everything up to the end, as text. */
 export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<string> {
@@ -81,7 +92,8 @@ export class HandStream implements Stream {
   }
 
   write(chunk: Uint8Array): boolean {
-    if (this.cut !== null) throw Object.assign(new Error("It takes no more."), { details: { error: this.cut } });
+    if (this.cut !== null)
+      throw Object.assign(new Error("It takes no more."), { details: { error: this.cut } });
     this.calls.push(`write ${text(chunk)}`);
     return this.hasRoom;
   }

@@ -1,11 +1,25 @@
-import { CompressionStream, DecompressionStream, ReadableStream, TransformStream } from "node:stream/web";
+import {
+  CompressionStream,
+  DecompressionStream,
+  ReadableStream,
+  TransformStream,
+} from "node:stream/web";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import type { Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import { describe, expect, it } from "vitest";
 import { asyncStream, webStreams } from "../src/index.js";
-import { bytes, connect, HandStream, openPair, readAll, reason, text, withPair } from "./support.js";
+import {
+  bytes,
+  connect,
+  HandStream,
+  openPair,
+  readAll,
+  reason,
+  text,
+  withPair,
+} from "./support.js";
 
 describe("a stream as web streams", () => {
   it("goes through pipes, and comes to its end in both directions", () =>
@@ -25,7 +39,9 @@ describe("a stream as web streams", () => {
           controller.enqueue(chunk);
         },
       });
-      expect(await readAll(readable.pipeThrough(counter))).toBe(chunks.map((chunk) => text(chunk)).join(""));
+      expect(await readAll(readable.pipeThrough(counter))).toBe(
+        chunks.map((chunk) => text(chunk)).join(""),
+      );
       await Promise.all([sending, echoing]);
       expect(received).toBe(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
       expect(await near.closed).toEqual({ error: null });
@@ -57,7 +73,8 @@ describe("a stream as web streams", () => {
     const idle = reason(writer.closed);
     const reading = reason(readable.getReader().read());
     stream.close({ by: "connection", code: 2 });
-    for (const wait of [idle, reading]) expect(await wait).toMatchObject({ code: "OCTOPII_STREAM_CONNECTION_CLOSED" });
+    for (const wait of [idle, reading])
+      expect(await wait).toMatchObject({ code: "OCTOPII_STREAM_CONNECTION_CLOSED" });
   });
 });
 
@@ -68,8 +85,15 @@ describe("over a real transport", () => {
   ] as const)("a stream of a %s connection is piped back, whole", async (_, create) => {
     const authority = await createAuthority({ cluster: "orders" });
     const transportOf = async (nodeId: number): Promise<Transport> => {
-      const node = await issueNodeCertificate(authority, { cluster: "orders", nodeId, name: `node-${nodeId}` });
-      return create({ credentials: { ...node, authorities: authority.certificate }, identify: identifyForCluster({ cluster: "orders" }) });
+      const node = await issueNodeCertificate(authority, {
+        cluster: "orders",
+        nodeId,
+        name: `node-${nodeId}`,
+      });
+      return create({
+        credentials: { ...node, authorities: authority.certificate },
+        identify: identifyForCluster({ cluster: "orders" }),
+      });
     };
     const [server, client] = await Promise.all([transportOf(1), transportOf(2)]);
     try {
@@ -79,7 +103,10 @@ describe("over a real transport", () => {
       const echoing = back.readable.pipeTo(back.writable);
       const line = "0123456789".repeat(100_000);
       const { readable, writable } = webStreams(near);
-      const sending = new Blob([line]).stream().pipeThrough(new CompressionStream("gzip")).pipeTo(writable);
+      const sending = new Blob([line])
+        .stream()
+        .pipeThrough(new CompressionStream("gzip"))
+        .pipeTo(writable);
       expect(await readAll(readable.pipeThrough(new DecompressionStream("gzip")))).toBe(line);
       await Promise.all([sending, echoing]);
     } finally {
@@ -97,7 +124,10 @@ describe("a peer that reads nothing", () => {
     const waiting = reason(writer.write(bytes("waits")));
     await writer.abort(new Error("no more"));
     expect(stream.calls).toEqual(["write taken", "reset 4"]);
-    expect(await waiting).toMatchObject({ code: "OCTOPII_STREAM_GIVEN_UP", details: { streamCode: 4 } });
+    expect(await waiting).toMatchObject({
+      code: "OCTOPII_STREAM_GIVEN_UP",
+      details: { streamCode: 4 },
+    });
   });
 
   it("is told apart from one that gave up sending", async () => {
@@ -108,6 +138,9 @@ describe("a peer that reads nothing", () => {
     stream.onReadable?.();
     stream.cut = { by: "stopped", code: 6 };
     stream.onClose?.({ error: { by: "reset", code: 5 } });
-    expect(await closed).toMatchObject({ code: "OCTOPII_STREAM_STOPPED", details: { streamCode: 6 } });
+    expect(await closed).toMatchObject({
+      code: "OCTOPII_STREAM_STOPPED",
+      details: { streamCode: 6 },
+    });
   });
 });

@@ -18,7 +18,8 @@ import { syncDirectory } from "./file-system/sync-directory.js";
  */
 export const nodeFileSystem: FileSystem = {
   open: openNodeFile,
-  readDirectory: async (path) => (await settleValue<string[]>((done) => readdir(path, done))).sort(),
+  readDirectory: async (path) =>
+    (await settleValue<string[]>((done) => readdir(path, done))).sort(),
   rename: (from, to) => settleVoid((done) => rename(from, to, done)),
   remove: (path) => settleVoid((done) => unlink(path, done)),
   makeDirectory,

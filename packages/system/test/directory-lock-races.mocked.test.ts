@@ -96,7 +96,8 @@ vi.mock("node:fs/promises", () => {
     open: (path: string) =>
       box().step(() => {
         put(path, "");
-        const writeFile = (text: string): Promise<void> => box().step(() => void box().files.set(name(path), text));
+        const writeFile = (text: string): Promise<void> =>
+          box().step(() => void box().files.set(name(path), text));
         return { writeFile, sync: async () => undefined, close: async () => undefined };
       }),
   };
@@ -117,13 +118,21 @@ interface Outcome {
 }
 
 /** Claims, perhaps confirms, and releases, a few times over. `holders` are those that were told that the directory is theirs. */
-async function live(box: Sandbox, claimant: Claimant, holders: Set<Claimant>, outcome: Outcome): Promise<void> {
+async function live(
+  box: Sandbox,
+  claimant: Claimant,
+  holders: Set<Claimant>,
+  outcome: Outcome,
+): Promise<void> {
   for (let round = 0; round < 3; round++) {
     let lock: FileLock;
     try {
       lock = await lockDirectory("directory");
     } catch (error) {
-      expect(error).toMatchObject({ code: "ELOCKED", message: expect.stringMatching(/process \d+/) });
+      expect(error).toMatchObject({
+        code: "ELOCKED",
+        message: expect.stringMatching(/process \d+/),
+      });
       outcome.refused++;
       continue;
     }
@@ -151,7 +160,8 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
   };
   const dead = { version: 1, bootId: null, startTime: null };
   if (seed % 3 > 0) box.files.set("lock", JSON.stringify({ ...dead, pid: 1, nonce: "a" }));
-  if (seed % 3 > 1) box.files.set("lock.takeover.a", JSON.stringify({ ...dead, pid: 2, nonce: "b" }));
+  if (seed % 3 > 1)
+    box.files.set("lock.takeover.a", JSON.stringify({ ...dead, pid: 2, nonce: "b" }));
   // Pids are never used again: a killed one would still be in the shared table.
   const pids = [1, 2, 3].map((at) => 100 * seed + at);
   for (const pid of pids) begin(pid);
@@ -170,7 +180,8 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
   });
   expect(failures).toEqual([]);
   // Who lives to the end clears up.
-  for (const pid of box.living) expect([...box.files.values()].join()).not.toContain(`"pid":${pid},`);
+  for (const pid of box.living)
+    expect([...box.files.values()].join()).not.toContain(`"pid":${pid},`);
   // Whatever is left, the next process can have the directory, and leaves it as it was or clean.
   box.living.clear();
   for (const isConfirmed of [false, true]) {
@@ -190,11 +201,15 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
   }
 }
 
-test("however their steps interleave, and wherever they are killed, no two processes hold a directory", { timeout: 60_000 }, async () => {
+test("however their steps interleave, and wherever they are killed, no two processes hold a directory", {
+  timeout: 60_000,
+}, async () => {
   const outcome: Outcome = { held: 0, refused: 0, killed: 0, restored: 0 };
   for (let seed = 1; seed <= 400; seed++) {
     await race(seed, outcome).catch((error: unknown) => {
-      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, {
+        cause: error,
+      });
     });
   }
   expect(outcome.held).toBeGreaterThan(500);

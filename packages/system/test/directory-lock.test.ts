@@ -18,7 +18,10 @@ afterEach(async () => {
 });
 
 async function writeClaim(name: string, fields: Record<string, unknown>): Promise<void> {
-  await writeFile(`${directory}/${name}`, JSON.stringify({ version: 1, ...ownIdentity(), nonce: "1234", ...fields }));
+  await writeFile(
+    `${directory}/${name}`,
+    JSON.stringify({ version: 1, ...ownIdentity(), nonce: "1234", ...fields }),
+  );
 }
 
 /** The pid of a process that is no more. */
@@ -42,7 +45,10 @@ async function ownerPid(): Promise<unknown> {
 
 test("a directory is held once, released, and taken again", async () => {
   const lock = await fileSystem.lock(directory);
-  await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message: expect.stringContaining(`${process.pid}`) });
+  await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+    code: "ELOCKED",
+    message: expect.stringContaining(`${process.pid}`),
+  });
   await symlink(directory, `${directory}/same`);
   await expect(fileSystem.lock(`${directory}/same`)).rejects.toMatchObject({ code: "ELOCKED" });
   await lock.release();
@@ -70,7 +76,10 @@ test("a live process's lock is respected, and nothing is written beside it", asy
   const before = await stat(directory, { bigint: true });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
   await writeClaim("lock", { pid: 1, startTime: null, thread: null });
-  await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message: expect.stringContaining("process 1;") });
+  await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+    code: "ELOCKED",
+    message: expect.stringContaining("process 1;"),
+  });
   expect(await readdir(directory)).toEqual(["lock"]);
   expect((await stat(directory, { bigint: true })).mtimeNs).toBe(before.mtimeNs);
 });
@@ -79,26 +88,41 @@ test.each<[string, () => Record<string, unknown>]>([
   ["a dead process", () => ({ pid: deadPid() })],
   ["a process whose pid another has now", () => ({ startTime: "1" })],
   ["a time before the last boot", () => ({ bootId: "another boot" })],
-])("the lock of %s stays until the new one is confirmed, and then makes room for it", async (_, fields) => {
-  await writeClaim("lock", fields());
-  const before = await snapshot();
-  for (let round = 0; round < 2; round++) {
-    const refused = await fileSystem.lock(directory);
-    expect(await snapshot()).toMatchObject(before);
-    await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message: expect.stringContaining(`${process.pid}`) });
-    await refused.release();
-    expect(await snapshot()).toEqual(before);
-  }
-  const lock = await fileSystem.lock(directory);
-  await lock.confirm();
-  expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({ ...ownIdentity(), version: 1 });
-  expect(await readdir(directory)).toEqual(["lock"]);
-  await lock.release();
-  expect(await readdir(directory)).toEqual([]);
-});
+])(
+  "the lock of %s stays until the new one is confirmed, and then makes room for it",
+  async (_, fields) => {
+    await writeClaim("lock", fields());
+    const before = await snapshot();
+    for (let round = 0; round < 2; round++) {
+      const refused = await fileSystem.lock(directory);
+      expect(await snapshot()).toMatchObject(before);
+      await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+        code: "ELOCKED",
+        message: expect.stringContaining(`${process.pid}`),
+      });
+      await refused.release();
+      expect(await snapshot()).toEqual(before);
+    }
+    const lock = await fileSystem.lock(directory);
+    await lock.confirm();
+    expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
+      ...ownIdentity(),
+      version: 1,
+    });
+    expect(await readdir(directory)).toEqual(["lock"]);
+    await lock.release();
+    expect(await readdir(directory)).toEqual([]);
+  },
+);
 
 test("a lock that cannot be read is respected, and the message says what to do", async () => {
-  for (const text of ["", "{", "[]", '{"version":1}', '{"version":2,"pid":1,"nonce":"1","bootId":null,"startTime":null}']) {
+  for (const text of [
+    "",
+    "{",
+    "[]",
+    '{"version":1}',
+    '{"version":2,"pid":1,"nonce":"1","bootId":null,"startTime":null}',
+  ]) {
     await writeFile(`${directory}/lock`, text);
     await expect(fileSystem.lock(directory)).rejects.toMatchObject({
       code: "ELOCKED",
@@ -119,7 +143,9 @@ test("what killed claimants left stays too until the lock is confirmed", async (
   await (await fileSystem.lock(directory)).release();
   expect(await snapshot()).toEqual(before);
   const lock = await fileSystem.lock(directory);
-  expect(Object.keys(await snapshot())).toEqual([...Object.keys(before), "lock.takeover.cc"].sort());
+  expect(Object.keys(await snapshot())).toEqual(
+    [...Object.keys(before), "lock.takeover.cc"].sort(),
+  );
   await lock.confirm();
   expect(await readdir(directory)).toEqual(["lock"]);
   await lock.release();
@@ -129,12 +155,16 @@ test("what killed claimants left stays too until the lock is confirmed", async (
 test("of more killed claimants than are kept only the lock itself stays, and a circle of them is refused", async () => {
   const pid = deadPid();
   await writeClaim("lock", { pid, nonce: "0" });
-  for (let at = 0; at < 20; at++) await writeClaim(`lock.takeover.${at}`, { pid, nonce: `${at + 1}` });
+  for (let at = 0; at < 20; at++)
+    await writeClaim(`lock.takeover.${at}`, { pid, nonce: `${at + 1}` });
   const { lock: former } = await snapshot();
   await (await fileSystem.lock(directory)).release();
   expect(await snapshot()).toEqual({ lock: former });
   await writeClaim("lock.takeover.0", { pid, nonce: "0" });
-  await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message: expect.stringContaining("lock.*") });
+  await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+    code: "ELOCKED",
+    message: expect.stringContaining("lock.*"),
+  });
   expect(await readdir(directory)).toEqual(["lock", "lock.takeover.0"]);
 });
 
@@ -190,7 +220,9 @@ async function startLockers(count: number): Promise<Locker[]> {
   return lockers;
 }
 
-test("of many processes that want a dead one's directory at the same time one gets it", { timeout: 30_000 }, async () => {
+test("of many processes that want a dead one's directory at the same time one gets it", {
+  timeout: 30_000,
+}, async () => {
   const lockers = await startLockers(4);
   for (let round = 0; round < 30; round++) {
     await writeClaim("lock", { pid: deadPid(), nonce: `${round}` });
@@ -201,7 +233,10 @@ test("of many processes that want a dead one's directory at the same time one ge
     const isConfirmed = round % 3 !== 0;
     if (isConfirmed) {
       // The others try again all the while, at any step of it.
-      const [confirmed, ...others] = await Promise.all([winner.tell("confirm"), ...lockers.map((locker) => locker.tell("lock"))]);
+      const [confirmed, ...others] = await Promise.all([
+        winner.tell("confirm"),
+        ...lockers.map((locker) => locker.tell("lock")),
+      ]);
       expect([confirmed, ...new Set(others)]).toEqual(["confirmed", "ELOCKED"]);
       expect(await ownerPid()).toBe(winner.pid);
     }
@@ -211,9 +246,14 @@ test("of many processes that want a dead one's directory at the same time one ge
   await Promise.all(lockers.map((locker) => locker.kill()));
 });
 
-test("a process that is killed before or after it confirmed leaves what the next one can take or leave", { timeout: 30_000 }, async () => {
+test("a process that is killed before or after it confirmed leaves what the next one can take or leave", {
+  timeout: 30_000,
+}, async () => {
   const [first, second] = await startLockers(2);
-  expect([await first?.tell("lock"), await first?.tell("confirm")]).toEqual(["locked", "confirmed"]);
+  expect([await first?.tell("lock"), await first?.tell("confirm")]).toEqual([
+    "locked",
+    "confirmed",
+  ]);
   await first?.kill();
   expect(await readdir(directory)).toEqual(["lock"]);
   expect(await second?.tell("lock")).toBe("locked");
@@ -232,10 +272,19 @@ test("a worker thread's directory is refused to the others of its process, and f
   timeout: 30_000,
 }, async () => {
   const locker = new URL("./support/child/locker.ts", import.meta.url).href;
-  const env = { ...process.env, TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)) };
+  const env = {
+    ...process.env,
+    TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+  };
   // A worker does not take over the loader of TypeScript by `--import`.
   const program = `import("tsx/esm/api").then(({ register }) => { register(); return import(${JSON.stringify(locker)}); })`;
-  const worker = new Worker(program, { eval: true, argv: [directory], stdin: true, stdout: true, env });
+  const worker = new Worker(program, {
+    eval: true,
+    argv: [directory],
+    stdin: true,
+    stdout: true,
+    env,
+  });
   const lines = linesOf(worker);
   const tell = async (line: string): Promise<unknown> => {
     worker.stdin?.write(`${line}\n`);
@@ -261,7 +310,8 @@ test.runIf(process.platform === "linux")(
   async () => {
     // The shell becomes a program that never waits for its child.
     const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
-    const statOf = (pid: number | undefined) => expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
+    const statOf = (pid: number | undefined) =>
+      expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
     try {
       const pid = Number(String(await once(parent.stdout, "data")));
       await statOf(parent.pid).toContain("(sleep)");

@@ -5,7 +5,8 @@ const short = vi.hoisted(() => ({ now: false }));
 vi.mock("node:fs", async (original) => {
   const fs = await original<typeof import("node:fs")>();
   const readFileSync = (path: string, encoding: "utf8"): string => {
-    if (short.now && path.includes("/task/")) throw Object.assign(new Error("EMFILE"), { code: "EMFILE" });
+    if (short.now && path.includes("/task/"))
+      throw Object.assign(new Error("EMFILE"), { code: "EMFILE" });
     return fs.readFileSync(path, encoding);
   };
   return { ...fs, readFileSync };

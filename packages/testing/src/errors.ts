@@ -55,6 +55,7 @@ export class TestingError extends Error implements CodedError {
 
 /** Whether `error` is a {@link TestingError}, with the given code if there is one. Works across copies of this package. */
 export function isTestingError(error: unknown, code?: TestingErrorCode): error is TestingError {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return false;
+  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
+    return false;
   return code === undefined ? error.code.startsWith("OCTOPII_TESTING_") : error.code === code;
 }

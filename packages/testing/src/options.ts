@@ -28,7 +28,8 @@ export class OptionProblems {
 
   /** Notes each name in `given` that is not among `known`. */
   names(given: object, known: readonly string[]): void {
-    for (const name of Object.keys(given)) this.check(known.includes(name), `there is no option ${name}`);
+    for (const name of Object.keys(given))
+      this.check(known.includes(name), `there is no option ${name}`);
   }
 
   /** Notes what `resolve` throws of options that are nested in these. */
@@ -44,8 +45,12 @@ export class OptionProblems {
   /** @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS` with every problem that was noted, if there is one. */
   throwIfAny(): void {
     if (this.#problems.length === 0) return;
-    throw new TestingError("OCTOPII_TESTING_INVALID_OPTIONS", `${this.#subject}: ${this.#problems.join("; ")}.`, {
-      details: { problems: [...this.#problems] },
-    });
+    throw new TestingError(
+      "OCTOPII_TESTING_INVALID_OPTIONS",
+      `${this.#subject}: ${this.#problems.join("; ")}.`,
+      {
+        details: { problems: [...this.#problems] },
+      },
+    );
   }
 }

@@ -33,7 +33,9 @@ export const maxApplicationCode: number = 2 ** 32 - 1;
 /** @throws RangeError unless `code` is an application's. */
 export function checkApplicationCode(code: number): void {
   if (Number.isInteger(code) && code >= 0 && code <= maxApplicationCode) return;
-  throw new RangeError(`A close or stream code must be a whole number from 0 to ${maxApplicationCode}, not ${code}.`);
+  throw new RangeError(
+    `A close or stream code must be a whole number from 0 to ${maxApplicationCode}, not ${code}.`,
+  );
 }
 
 /** QUIC carries a TLS alert as a transport error code: this plus the alert (RFC 9001 section 4.8). */
@@ -67,6 +69,7 @@ export function isIdentityAlert(code: number): boolean {
 /** Words for a QUIC transport error code (RFC 9000 section 20.1). */
 export function describeTransportCode(code: number): string {
   const alert = code - alertBase;
-  if (alert >= 0 && alert <= 0xff) return `TLS alert ${alert}, ${alerts[alert] ?? "see RFC 8446 section 6"}`;
+  if (alert >= 0 && alert <= 0xff)
+    return `TLS alert ${alert}, ${alerts[alert] ?? "see RFC 8446 section 6"}`;
   return `QUIC transport error 0x${code.toString(16)}`;
 }

@@ -1,11 +1,21 @@
-import type { Connection, ConnectionClose, ConnectOptions, Scheduler, Timer } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectOptions,
+  Scheduler,
+  Timer,
+} from "@octopii/interfaces";
 import { quicCodes } from "./codes.js";
 import { QuicTransportError } from "./errors.js";
 import { dialError } from "./session/close.js";
 import type { DialHandler } from "./session/endpoint.js";
 import type { QuicConnection } from "./session/quic-connection.js";
 
-const abandoned: ConnectionClose = { by: "local", code: quicCodes.transportClosed, reason: "the dial was given up" };
+const abandoned: ConnectionClose = {
+  by: "local",
+  code: quicCodes.transportClosed,
+  reason: "the dial was given up",
+};
 
 /** How long an address has for an answer of any kind before the name's next one is tried, too (RFC 8305 section 5). */
 const nextAddressMs = 250;
@@ -27,7 +37,13 @@ export class Dial implements DialHandler {
   #pause: Timer | null = null;
   #settled = false;
 
-  constructor(address: string, options: ConnectOptions, timeoutMs: number, scheduler: Scheduler, onEnd: (dial: Dial) => void) {
+  constructor(
+    address: string,
+    options: ConnectOptions,
+    timeoutMs: number,
+    scheduler: Scheduler,
+    onEnd: (dial: Dial) => void,
+  ) {
     this.#address = address;
     this.#scheduler = scheduler;
     this.#signal = options.signal;
@@ -38,7 +54,11 @@ export class Dial implements DialHandler {
     });
     this.#timer = scheduler.setTimer(timeoutMs, () => {
       const message = `${address} did not answer within ${timeoutMs} ms; check that an Octopii node listens there and that UDP reaches it.`;
-      this.fail(new QuicTransportError("OCTOPII_QUIC_CONNECT_TIMEOUT", message, { details: { address, timeoutMs } }));
+      this.fail(
+        new QuicTransportError("OCTOPII_QUIC_CONNECT_TIMEOUT", message, {
+          details: { address, timeoutMs },
+        }),
+      );
     });
     this.#signal?.addEventListener("abort", this.#onAbort);
   }

@@ -48,7 +48,11 @@ export class QuicTransportError extends Error implements CodedError {
   readonly code: QuicTransportErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: QuicTransportErrorCode, message: string, options: QuicTransportErrorOptions = {}) {
+  constructor(
+    code: QuicTransportErrorCode,
+    message: string,
+    options: QuicTransportErrorOptions = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "QuicTransportError";
     this.code = code;
@@ -60,7 +64,10 @@ export class QuicTransportError extends Error implements CodedError {
  * Whether `error` is a {@link QuicTransportError}, by its shape, so that it holds across copies of this package.
  * @param code - also asks for this code.
  */
-export function isQuicTransportError(error: unknown, code?: QuicTransportErrorCode): error is QuicTransportError {
+export function isQuicTransportError(
+  error: unknown,
+  code?: QuicTransportErrorCode,
+): error is QuicTransportError {
   if (!(error instanceof Error)) return false;
   const actual = (error as Partial<QuicTransportError>).code;
   if (typeof actual !== "string" || !actual.startsWith("OCTOPII_QUIC_")) return false;

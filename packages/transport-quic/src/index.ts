@@ -4,8 +4,17 @@
  * @packageDocumentation
  */
 export { quicCodes } from "./codes.js";
-export { isQuicTransportError, QuicTransportError, type QuicTransportErrorCode, type QuicTransportErrorOptions } from "./errors.js";
-export { type QuicTransportConfig, type QuicTransportOptions, quicTransportDefaults } from "./options.js";
+export {
+  isQuicTransportError,
+  QuicTransportError,
+  type QuicTransportErrorCode,
+  type QuicTransportErrorOptions,
+} from "./errors.js";
+export {
+  type QuicTransportConfig,
+  type QuicTransportOptions,
+  quicTransportDefaults,
+} from "./options.js";
 // For those who bring their own sockets or engine, such as a simulation.
 export type {
   EngineConnection,
@@ -19,4 +28,8 @@ export type {
   UdpSocketOptions,
   UdpSockets,
 } from "./ports.js";
-export { applicationProtocol, createQuicTransport, type QuicTransportPorts } from "./quic-transport.js";
+export {
+  applicationProtocol,
+  createQuicTransport,
+  type QuicTransportPorts,
+} from "./quic-transport.js";

@@ -53,7 +53,9 @@ export interface QuicTransportOptions {
 }
 
 /** {@link QuicTransportOptions} with everything decided. */
-export type QuicTransportConfig = Readonly<Required<Omit<QuicTransportOptions, "insecureKeyLogFile">>> & {
+export type QuicTransportConfig = Readonly<
+  Required<Omit<QuicTransportOptions, "insecureKeyLogFile">>
+> & {
   readonly insecureKeyLogFile: string | null;
 };
 
@@ -133,7 +135,9 @@ function isText(value: unknown): value is string {
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
 export function resolveQuicTransportOptions(options: QuicTransportOptions): QuicTransportConfig {
-  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+  const given = Object.fromEntries(
+    Object.entries(options).filter(([, value]) => value !== undefined),
+  );
   const config = { ...quicTransportDefaults, ...given } as QuicTransportConfig;
   const problems: string[] = [];
   for (const [name, { min, max }] of Object.entries(ranges)) {
@@ -142,15 +146,19 @@ export function resolveQuicTransportOptions(options: QuicTransportOptions): Quic
       problems.push(`${name} must be a whole number from ${min} to ${max}, not ${String(value)}`);
     }
   }
-  if (config.maxSendBufferBytes < config.sendBufferBytes) problems.push("maxSendBufferBytes must be at least sendBufferBytes");
-  if (config.connectionWindowBytes < config.streamWindowBytes) problems.push("connectionWindowBytes must be at least streamWindowBytes");
-  if (!["cubic", "reno", "bbr"].includes(config.congestionControl)) problems.push("congestionControl must be 'cubic', 'reno' or 'bbr'");
+  if (config.maxSendBufferBytes < config.sendBufferBytes)
+    problems.push("maxSendBufferBytes must be at least sendBufferBytes");
+  if (config.connectionWindowBytes < config.streamWindowBytes)
+    problems.push("connectionWindowBytes must be at least streamWindowBytes");
+  if (!["cubic", "reno", "bbr"].includes(config.congestionControl))
+    problems.push("congestionControl must be 'cubic', 'reno' or 'bbr'");
   if (!isText(config.serverName)) problems.push("serverName must be a DNS name");
   if (typeof config.identify !== "function") problems.push("identify must be a function");
   for (const part of ["certificate", "privateKey", "authorities"] as const) {
     if (!isText(config.credentials?.[part])) problems.push(`credentials.${part} must be PEM text`);
   }
-  if (config.insecureKeyLogFile !== null && !isText(config.insecureKeyLogFile)) problems.push("insecureKeyLogFile must be a path");
+  if (config.insecureKeyLogFile !== null && !isText(config.insecureKeyLogFile))
+    problems.push("insecureKeyLogFile must be a path");
   if (problems.length > 0) throw new RangeError(`QUIC transport options: ${problems.join("; ")}.`);
   return { ...config, credentials: { ...config.credentials } };
 }

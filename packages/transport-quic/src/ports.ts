@@ -75,7 +75,13 @@ export interface EngineContext {
    */
   accept(sourceId: Uint8Array, originalId: Uint8Array, resetToken: Uint8Array): EngineConnection;
   /** Writes a Retry packet into `out` and gives its length; 0 where that cannot be done. */
-  retry(clientId: Uint8Array, originalId: Uint8Array, newId: Uint8Array, token: Uint8Array, out: Uint8Array): number;
+  retry(
+    clientId: Uint8Array,
+    originalId: Uint8Array,
+    newId: Uint8Array,
+    token: Uint8Array,
+    out: Uint8Array,
+  ): number;
 }
 
 /** What an {@link EngineContext} is made for. */

@@ -18,7 +18,11 @@ import { formatAddress, isWildcard, parseAddress } from "./address.js";
 import { checkCredentials, invalid } from "./credentials.js";
 import { Dial } from "./dial.js";
 import { QuicTransportError } from "./errors.js";
-import { type QuicTransportConfig, type QuicTransportOptions, resolveQuicTransportOptions } from "./options.js";
+import {
+  type QuicTransportConfig,
+  type QuicTransportOptions,
+  resolveQuicTransportOptions,
+} from "./options.js";
 import type { EngineContext, QuicEngine, ResolvedHost, UdpSockets } from "./ports.js";
 import { Endpoint, type EndpointContext } from "./session/endpoint.js";
 
@@ -42,13 +46,22 @@ export interface QuicTransportPorts {
 const lingerMs = 3_000;
 
 const nothing = (): void => undefined;
-const silent: Logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing };
+const silent: Logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+};
 
 /**
  * Makes a transport on QUIC with mutual TLS 1.3. Nothing is opened or loaded before `listen` or `connect`.
  * @throws RangeError that lists every wrong option.
  */
-export function createQuicTransport(options: QuicTransportOptions, ports: QuicTransportPorts = {}): RotatingTransport {
+export function createQuicTransport(
+  options: QuicTransportOptions,
+  ports: QuicTransportPorts = {},
+): RotatingTransport {
   return new QuicTransport(resolveQuicTransportOptions(options), ports);
 }
 
@@ -87,7 +100,9 @@ class QuicTransport implements RotatingTransport {
     await this.#loadEngine();
     const [resolved] = await this.#resolve(host);
     // Connections that outlived an earlier listener still have its socket.
-    const kept = [...this.#endpoints].find((one) => one.isBoundTo(resolved.host, port) && !one.isListening);
+    const kept = [...this.#endpoints].find(
+      (one) => one.isBoundTo(resolved.host, port) && !one.isListening,
+    );
     const endpoint = kept ?? (await this.#openEndpoint(resolved, port));
     this.#checkOpen();
     endpoint.listen(options.onConnection);
@@ -113,7 +128,9 @@ class QuicTransport implements RotatingTransport {
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       return Promise.reject(new RangeError(`timeoutMs must be above 0, not ${timeoutMs}.`));
     if (this.#closing !== null) return Promise.reject(closedError());
-    const dial = new Dial(address, options, timeoutMs, this.#scheduler, (ended) => this.#dials.delete(ended));
+    const dial = new Dial(address, options, timeoutMs, this.#scheduler, (ended) =>
+      this.#dials.delete(ended),
+    );
     this.#dials.add(dial);
     this.#dial(dial, address).catch((error: unknown) => dial.fail(error));
     return dial.result;
@@ -175,7 +192,10 @@ class QuicTransport implements RotatingTransport {
 
   async #dialAt(dial: Dial, address: string, remote: ResolvedHost, port: number): Promise<void> {
     if (isWildcard(remote.host)) {
-      throw new QuicTransportError("OCTOPII_QUIC_INVALID_ADDRESS", `'${address}' stands for all interfaces; give the address of one.`);
+      throw new QuicTransportError(
+        "OCTOPII_QUIC_INVALID_ADDRESS",
+        `'${address}' stands for all interfaces; give the address of one.`,
+      );
     }
     let endpoint: Endpoint;
     do {
@@ -220,7 +240,13 @@ class QuicTransport implements RotatingTransport {
 
   async #createContext(credentials: TlsCredentials): Promise<EngineContext> {
     const engine = await (this.#ports.loadEngine ?? (() => loadNativeEngine()))();
-    const { idleTimeoutMs, udpPayloadBytes, streamWindowBytes, connectionWindowBytes, congestionControl } = this.#config;
+    const {
+      idleTimeoutMs,
+      udpPayloadBytes,
+      streamWindowBytes,
+      connectionWindowBytes,
+      congestionControl,
+    } = this.#config;
     checkCredentials(credentials);
     try {
       return engine.createContext({
@@ -235,7 +261,10 @@ class QuicTransport implements RotatingTransport {
       });
     } catch (cause) {
       if (isKeyLogProblem(cause)) throw cause;
-      throw invalid("The engine cannot use the credentials; issue them with @octopii/certificates", cause);
+      throw invalid(
+        "The engine cannot use the credentials; issue them with @octopii/certificates",
+        cause,
+      );
     }
   }
 
@@ -256,7 +285,9 @@ class QuicTransport implements RotatingTransport {
     const opening = this.#opening.get(remote.family);
     if (opening !== undefined) return opening;
     const wildcard = { host: remote.family === 6 ? "::" : "0.0.0.0", family: remote.family };
-    const opened = this.#openEndpoint(wildcard, 0).finally(() => this.#opening.delete(remote.family));
+    const opened = this.#openEndpoint(wildcard, 0).finally(() =>
+      this.#opening.delete(remote.family),
+    );
     this.#opening.set(remote.family, opened);
     return opened;
   }
@@ -321,7 +352,10 @@ function isKeyLogProblem(cause: unknown): boolean {
 }
 
 function closedError(): QuicTransportError {
-  return new QuicTransportError("OCTOPII_QUIC_TRANSPORT_CLOSED", "The transport is closed; make a new one.");
+  return new QuicTransportError(
+    "OCTOPII_QUIC_TRANSPORT_CLOSED",
+    "The transport is closed; make a new one.",
+  );
 }
 
 function bindError(address: string, cause: unknown): QuicTransportError {

@@ -3,7 +3,11 @@ import { once } from "node:events";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { afterEach, describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import { createQuicTransport, type QuicTransportOptions, type QuicTransportPorts } from "../src/index.js";
+import {
+  createQuicTransport,
+  type QuicTransportOptions,
+  type QuicTransportPorts,
+} from "../src/index.js";
 import { Nodes, portOf } from "./nodes.js";
 import { RawClient } from "./raw-client.js";
 import { echo, optionsOf, pattern, readAll, text, toText, until } from "./support.js";
@@ -19,7 +23,10 @@ afterEach(async () => {
 });
 
 async function serving(options: Partial<QuicTransportOptions> = {}) {
-  const { address } = await (await nodes.node(1, options)).listen({ address: "127.0.0.1:0", onConnection: echo });
+  const { address } = await (await nodes.node(1, options)).listen({
+    address: "127.0.0.1:0",
+    onConnection: echo,
+  });
   return { address, port: portOf(address) };
 }
 
@@ -81,10 +88,14 @@ describe("a QUIC listener under abuse", () => {
 
   it("holds no more half-open handshakes than it may, and serves honest peers when their time is over", async () => {
     const { address } = await serving({ maxUnestablished: 8, handshakeTimeoutMs: 300 });
-    const attackers = await Promise.all(Array.from({ length: 4 }, (_, i) => nodes.node(10 + i, {}, deafAfterRetry)));
+    const attackers = await Promise.all(
+      Array.from({ length: 4 }, (_, i) => nodes.node(10 + i, {}, deafAfterRetry)),
+    );
     const before = residentBytes();
     const dials = attackers.flatMap((attacker) =>
-      Array.from({ length: 50 }, () => attacker.connect(address, { timeoutMs: 1_500 }).catch((error: unknown) => error)),
+      Array.from({ length: 50 }, () =>
+        attacker.connect(address, { timeoutMs: 1_500 }).catch((error: unknown) => error),
+      ),
     );
     await expectService(address);
     await Promise.all(dials);
@@ -129,7 +140,9 @@ describe("a QUIC listener under abuse", () => {
     for (let round = 0; round < 6; round += 1) {
       // What the first round leaves in the engine's allocator is there for all that follow.
       if (round === 1) before = residentBytes();
-      const connections = await Promise.all(Array.from({ length: 30 }, () => storming.connect(address)));
+      const connections = await Promise.all(
+        Array.from({ length: 30 }, () => storming.connect(address)),
+      );
       for (const connection of connections) connection.close(0, "");
       await Promise.all(connections.map(({ closed }) => closed));
     }
@@ -165,7 +178,8 @@ describe("a QUIC listener under abuse", () => {
     const onConnection = (connection: Connection): void => {
       echo(connection);
       const answer = connection.onStream;
-      connection.onStream = (stream) => void (stream.protocol === "a" ? held.push(stream) : answer?.(stream));
+      connection.onStream = (stream) =>
+        void (stream.protocol === "a" ? held.push(stream) : answer?.(stream));
     };
     const { address } = await server.listen({ address: "127.0.0.1:0", onConnection });
     const client = await RawClient.open(address, (await optionsOf(nodes.cluster, 9)).credentials);
@@ -187,7 +201,8 @@ describe("a QUIC listener under abuse", () => {
     expect(residentBytes() - before).toBeLessThan(48 * mebibyte);
     let read = 0;
     await until(() => {
-      for (let bytes = held[0]?.read() ?? null; bytes !== null; bytes = held[0]?.read() ?? null) read += bytes.length;
+      for (let bytes = held[0]?.read() ?? null; bytes !== null; bytes = held[0]?.read() ?? null)
+        read += bytes.length;
       return read >= pieces;
     });
     expect(read).toBe(pieces);
@@ -235,14 +250,20 @@ describe("a QUIC listener under abuse", () => {
 
   it("holds no more of streams that nobody reads than their windows", async () => {
     const held: Stream[] = [];
-    const server = await nodes.node(1, { streamWindowBytes: 64 * 1024, connectionWindowBytes: mebibyte });
+    const server = await nodes.node(1, {
+      streamWindowBytes: 64 * 1024,
+      connectionWindowBytes: mebibyte,
+    });
     const { address } = await server.listen({
       address: "127.0.0.1:0",
       onConnection: (connection) => {
         connection.onStream = (stream) => held.push(stream);
       },
     });
-    const client = createQuicTransport({ ...(await optionsOf(nodes.cluster, 2)), sendBufferBytes: 64 * 1024 });
+    const client = createQuicTransport({
+      ...(await optionsOf(nodes.cluster, 2)),
+      sendBufferBytes: 64 * 1024,
+    });
     toClose.push(() => client.close());
     const connection = await client.connect(address);
     const before = residentBytes();
@@ -261,7 +282,10 @@ describe("a QUIC listener under abuse", () => {
   it("waits for credit that never comes without holding more than the send buffer", async () => {
     const accepted: Connection[] = [];
     const server = await nodes.node(1, { sendBufferBytes: 65_536 });
-    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
+    const { address } = await server.listen({
+      address: "127.0.0.1:0",
+      onConnection: (connection) => accepted.push(connection),
+    });
     const client = await RawClient.open(address, (await optionsOf(nodes.cluster, 9)).credentials);
     toClose.push(() => client.stop());
     // Its control stream gives no credit for streams at all.

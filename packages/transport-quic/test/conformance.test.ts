@@ -10,8 +10,15 @@ const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, n
 /** Limits that a case can use up and more, so that one that never grows again shows. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const make = async (id: number, faults: Faults, idleTimeoutMs: number | null) => {
-  const options = { ...(await optionsOf(cluster, id)), ...limits, ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }) };
-  return createQuicTransport(options, idleTimeoutMs === null ? {} : { sockets: faultySockets(faults) });
+  const options = {
+    ...(await optionsOf(cluster, id)),
+    ...limits,
+    ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
+  };
+  return createQuicTransport(
+    options,
+    idleTimeoutMs === null ? {} : { sockets: faultySockets(faults) },
+  );
 };
 
 const refuseAll = () => ({ accepted: false as const, reason: refusalReason });

@@ -9,22 +9,40 @@ import { connectPair, text, toText, until } from "./support.js";
 const nodes = new Nodes();
 
 describe("closing a connection", () => {
-  it.each(["dialer", "acceptor"] as const)("tells the peer code and reason, closed by the %s", async (end) => {
-    const pair = await connectPair(nodes.cluster);
-    nodes.closeAfterwards(...pair.transports);
-    const [closer, peer] = end === "dialer" ? [pair.dialer, pair.acceptor] : [pair.acceptor, pair.dialer];
-    closer.close(4_294_967_295, "enough für heute");
-    closer.close(1, "again");
-    expect(await closer.closed).toEqual({ by: "local", code: 4_294_967_295, reason: "enough für heute" });
-    expect(await peer.closed).toEqual({ by: "remote", code: 4_294_967_295, reason: "enough für heute" });
-  });
+  it.each(["dialer", "acceptor"] as const)(
+    "tells the peer code and reason, closed by the %s",
+    async (end) => {
+      const pair = await connectPair(nodes.cluster);
+      nodes.closeAfterwards(...pair.transports);
+      const [closer, peer] =
+        end === "dialer" ? [pair.dialer, pair.acceptor] : [pair.acceptor, pair.dialer];
+      closer.close(4_294_967_295, "enough für heute");
+      closer.close(1, "again");
+      expect(await closer.closed).toEqual({
+        by: "local",
+        code: 4_294_967_295,
+        reason: "enough für heute",
+      });
+      expect(await peer.closed).toEqual({
+        by: "remote",
+        code: 4_294_967_295,
+        reason: "enough für heute",
+      });
+    },
+  );
 
   it("by closing the whole transport is told apart", async () => {
     const pair = await connectPair(nodes.cluster);
     nodes.closeAfterwards(...pair.transports);
     await pair.transports[0].close();
-    expect(await pair.acceptor.closed).toMatchObject({ by: "local", code: quicCodes.transportClosed });
-    expect(await pair.dialer.closed).toMatchObject({ by: "remote", code: quicCodes.transportClosed });
+    expect(await pair.acceptor.closed).toMatchObject({
+      by: "local",
+      code: quicCodes.transportClosed,
+    });
+    expect(await pair.dialer.closed).toMatchObject({
+      by: "remote",
+      code: quicCodes.transportClosed,
+    });
     expect(pair.transports[0].close()).toBe(pair.transports[0].close());
   });
 
@@ -35,7 +53,8 @@ describe("closing a connection", () => {
     const seen: string[] = [];
     dialer.onStream = (stream) => {
       stream.onReadable = () => {
-        for (let bytes = stream.read(); bytes !== null; bytes = stream.read()) seen.push(toText(bytes));
+        for (let bytes = stream.read(); bytes !== null; bytes = stream.read())
+          seen.push(toText(bytes));
       };
     };
     const stream = accepted[0]?.openStream("p");
@@ -51,10 +70,15 @@ describe("closing a connection", () => {
     const sockets = {
       ...nodeUdpSockets,
       open: async (options: Parameters<typeof nodeUdpSockets.open>[0]) =>
-        nodeUdpSockets.open({ ...options, onDatagram: (...datagram) => (silent.value ? undefined : options.onDatagram(...datagram)) }),
+        nodeUdpSockets.open({
+          ...options,
+          onDatagram: (...datagram) => (silent.value ? undefined : options.onDatagram(...datagram)),
+        }),
     };
     const { listener, accepted } = await nodes.listening({ idleTimeoutMs: 300 });
-    const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, { sockets })).connect(listener.address);
+    const dialer = await (await nodes.node(2, { idleTimeoutMs: 300 }, { sockets })).connect(
+      listener.address,
+    );
     await until(() => accepted.length === 1);
     const state = { closed: false };
     void dialer.closed.then(() => {
@@ -63,7 +87,11 @@ describe("closing a connection", () => {
     await new Promise((resolve) => setTimeout(resolve, 1_000));
     expect(state.closed).toBe(false);
     silent.value = true;
-    expect(await dialer.closed).toEqual({ by: "timeout", code: quicCodes.idleTimeout, reason: "the peer fell silent" });
+    expect(await dialer.closed).toEqual({
+      by: "timeout",
+      code: quicCodes.idleTimeout,
+      reason: "the peer fell silent",
+    });
   });
 });
 
@@ -83,7 +111,9 @@ describe("connecting", () => {
   it("works over IPv6, and by name", async () => {
     const { listener } = await nodes.listening({}, "[::1]:0");
     expect(listener.address).toMatch(/^\[::1\]:\d+$/);
-    const connection = await (await nodes.node(2)).connect(`[0:0:0:0:0:0:0:1]:${portOf(listener.address)}`);
+    const connection = await (await nodes.node(2)).connect(
+      `[0:0:0:0:0:0:0:1]:${portOf(listener.address)}`,
+    );
     expect(connection.remoteAddress).toBe(listener.address);
     const named = await nodes.listening({}, "localhost:0");
     await (await nodes.node(3)).connect(`localhost:${portOf(named.listener.address)}`);
@@ -95,7 +125,9 @@ describe("connecting", () => {
   it("finds an IPv4 address that is written in the way of IPv6", async () => {
     const { listener } = await nodes.listening({}, "[::ffff:127.0.0.1]:0");
     expect(listener.address).toMatch(/^127\.0\.0\.1:/);
-    const connection = await (await nodes.node(2)).connect(`[::ffff:127.0.0.1]:${portOf(listener.address)}`);
+    const connection = await (await nodes.node(2)).connect(
+      `[::ffff:127.0.0.1]:${portOf(listener.address)}`,
+    );
     expect(connection.remoteAddress).toBe(listener.address);
   });
 
@@ -116,12 +148,19 @@ describe("connecting", () => {
     }
     const withoutIpv6: UdpSockets = {
       ...twofold,
-      open: (options) => (options.family === 6 ? Promise.reject(new Error("no such family")) : nodeUdpSockets.open(options)),
+      open: (options) =>
+        options.family === 6
+          ? Promise.reject(new Error("no such family"))
+          : nodeUdpSockets.open(options),
     };
     const { listener } = await nodes.listening();
-    await (await nodes.node(3, {}, { sockets: withoutIpv6 })).connect(`both:${portOf(listener.address)}`);
+    await (await nodes.node(3, {}, { sockets: withoutIpv6 })).connect(
+      `both:${portOf(listener.address)}`,
+    );
     const nobody = await plainSocket();
-    await expect(transport.connect(`both:${nobody.address().port}`, { timeoutMs: 400 })).rejects.toMatchObject({
+    await expect(
+      transport.connect(`both:${nobody.address().port}`, { timeoutMs: 400 }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
     });
     nobody.close();
@@ -131,12 +170,20 @@ describe("connecting", () => {
     const nobody = await plainSocket();
     const { port } = nobody.address();
     const transport = await nodes.node(2, { connectTimeoutMs: 150 });
-    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
-    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 60 })).rejects.toThrow(/60 ms/);
+    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    });
+    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 60 })).rejects.toThrow(
+      /60 ms/,
+    );
     nobody.close();
     await once(nobody, "close");
-    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
-    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 0 })).rejects.toBeInstanceOf(RangeError);
+    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    });
+    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 0 })).rejects.toBeInstanceOf(
+      RangeError,
+    );
   });
 
   it("ends with the caller's own reason when the caller gives up", async () => {
@@ -155,7 +202,9 @@ describe("connecting", () => {
   it("to a wrong address says so", async () => {
     const transport = await nodes.node(2);
     for (const address of ["nowhere", "127.0.0.1:0", "0.0.0.0:5", "[::]:5"]) {
-      await expect(transport.connect(address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_INVALID_ADDRESS" });
+      await expect(transport.connect(address)).rejects.toMatchObject({
+        code: "OCTOPII_QUIC_INVALID_ADDRESS",
+      });
     }
   });
 
@@ -164,8 +213,12 @@ describe("connecting", () => {
     const dead = `127.0.0.1:${nobody.address().port}`;
     const { listener, accepted } = await nodes.listening();
     const transport = await nodes.node(2);
-    const lost = Promise.allSettled(Array.from({ length: 20 }, () => transport.connect(dead, { timeoutMs: 1_500 })));
-    const alive = await Promise.all(Array.from({ length: 40 }, () => transport.connect(listener.address)));
+    const lost = Promise.allSettled(
+      Array.from({ length: 20 }, () => transport.connect(dead, { timeoutMs: 1_500 })),
+    );
+    const alive = await Promise.all(
+      Array.from({ length: 40 }, () => transport.connect(listener.address)),
+    );
     expect(new Set(alive).size).toBe(40);
     await until(() => accepted.length === 40);
     expect((await lost).every(({ status }) => status === "rejected")).toBe(true);
@@ -182,7 +235,9 @@ describe("connecting", () => {
     const self = await transport.connect(own.address);
     expect(self.peer.nodeId).toBe(2);
     const everywhere = await nodes.node(3);
-    const port = portOf((await everywhere.listen({ address: "[::]:0", onConnection: () => undefined })).address);
+    const port = portOf(
+      (await everywhere.listen({ address: "[::]:0", onConnection: () => undefined })).address,
+    );
     await everywhere.connect(listener.address);
     await until(() => accepted.length === 2);
     expect(accepted[1]?.remoteAddress).toBe(`127.0.0.1:${port}`);
@@ -191,8 +246,13 @@ describe("connecting", () => {
   it("stops at the limit of connections", async () => {
     const { listener, accepted } = await nodes.listening({ maxConnections: 2 });
     const transport = await nodes.node(2, { connectTimeoutMs: 300, maxConnections: 3 });
-    const [first] = await Promise.all([transport.connect(listener.address), transport.connect(listener.address)]);
-    await expect(transport.connect(listener.address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
+    const [first] = await Promise.all([
+      transport.connect(listener.address),
+      transport.connect(listener.address),
+    ]);
+    await expect(transport.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    });
     first?.close(0, "");
     await until(() => accepted.length === 2);
     await accepted[0]?.closed;
@@ -206,17 +266,26 @@ describe("connecting", () => {
     const closing = transport.close();
     await expect(dial).rejects.toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
     await closing;
-    await expect(transport.connect(listener.address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
-    await expect(transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined })).rejects.toMatchObject({
+    await expect(transport.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_TRANSPORT_CLOSED",
+    });
+    await expect(
+      transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_QUIC_TRANSPORT_CLOSED",
     });
   });
 
   it("says which transport to take where there is no engine, and importing does no harm", async () => {
     const loadEngine = () =>
-      import("../src/adapters/engine.js").then(({ loadNativeEngine }) => loadNativeEngine(() => Promise.reject(new Error("no binary"))));
+      import("../src/adapters/engine.js").then(({ loadNativeEngine }) =>
+        loadNativeEngine(() => Promise.reject(new Error("no binary"))),
+      );
     const transport = await nodes.node(1, {}, { loadEngine });
-    for (const attempt of [transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }), transport.connect("127.0.0.1:5")]) {
+    for (const attempt of [
+      transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
+      transport.connect("127.0.0.1:5"),
+    ]) {
       await expect(attempt).rejects.toMatchObject({
         code: "OCTOPII_QUIC_UNAVAILABLE",
         message: expect.stringContaining("@octopii/transport-tcp"),

@@ -50,5 +50,8 @@ export function faultySockets(faults: Faults): UdpSockets {
       },
     };
   };
-  return { resolve: nodeUdpSockets.resolve, open: async (options) => wrap(await nodeUdpSockets.open(options)) };
+  return {
+    resolve: nodeUdpSockets.resolve,
+    open: async (options) => wrap(await nodeUdpSockets.open(options)),
+  };
 }

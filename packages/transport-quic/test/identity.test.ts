@@ -1,7 +1,12 @@
 import { readFile, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { createAuthority, identifyForCluster, issueClientCertificate, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  identifyForCluster,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import type { Connection } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
@@ -27,8 +32,12 @@ describe("identity", () => {
     });
     await expect(intruder.connect(listener.address)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_PEER_REFUSED",
-      message: expect.stringMatching(/refused this side: 'node-7' belongs to cluster 'lagoon', not 'reef'/),
-      details: { refusal: { by: "remote", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" } },
+      message: expect.stringMatching(
+        /refused this side: 'node-7' belongs to cluster 'lagoon', not 'reef'/,
+      ),
+      details: {
+        refusal: { by: "remote", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
+      },
     });
     expect(accepted).toEqual([]);
     expect(identify).toBeTypeOf("function");
@@ -42,13 +51,21 @@ describe("identity", () => {
       identify: identifyForCluster({ cluster: "reef" }),
     });
     const accepted: Connection[] = [];
-    const listener = await wrongServer.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
+    const listener = await wrongServer.listen({
+      address: "127.0.0.1:0",
+      onConnection: (connection) => accepted.push(connection),
+    });
     const own = await optionsOf(nodes.cluster, 2);
-    const caller = nodes.transportOf({ ...own, credentials: { ...own.credentials, authorities: both } });
+    const caller = nodes.transportOf({
+      ...own,
+      credentials: { ...own.credentials, authorities: both },
+    });
     await expect(caller.connect(listener.address)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_PEER_REFUSED",
       message: expect.stringMatching(/This side refused .* belongs to cluster 'lagoon'/),
-      details: { refusal: { by: "local", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" } },
+      details: {
+        refusal: { by: "local", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
+      },
     });
     await turns();
     expect(accepted).toEqual([]);
@@ -57,34 +74,48 @@ describe("identity", () => {
   it.each([
     ["another name", () => foreign.cluster, /TLS alert 48, unknown authority/],
     ["the same name", () => createCluster("reef"), /TLS alert (42|48|51), /],
-  ])("by an authority of %s is refused in the handshake, in both directions", async (_what, other, alert) => {
-    const { listener, accepted } = await nodes.listening();
-    const stranger = await other();
-    const own = await optionsOf(stranger, 7);
-    const identify = identifyForCluster({ cluster: "reef" });
-    const untrusted = nodes.transportOf({
-      identify,
-      credentials: { ...own.credentials, authorities: nodes.cluster.authority.certificate },
-    });
-    await expect(untrusted.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
-      message: expect.stringMatching(new RegExp(`^${listener.address} refused this side: `)),
-      details: { closeCode: quicCodes.refused, refusal: { by: "remote", reason: expect.stringMatching(alert) } },
-    });
-    const { credentials } = await optionsOf(nodes.cluster, 2);
-    const untrusting = nodes.transportOf({ identify, credentials: { ...credentials, authorities: stranger.authority.certificate } });
-    await expect(untrusting.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
-      message: expect.stringMatching(new RegExp(`^This side refused ${listener.address}: `)),
-      details: { closeCode: quicCodes.refused, refusal: { by: "local", reason: expect.stringMatching(alert) } },
-    });
-    // What fits together, but belongs elsewhere: each side would refuse the other, and the caller is the first to know.
-    await expect(nodes.transportOf({ ...own, identify }).connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
-      details: { refusal: { by: "local" } },
-    });
-    expect(accepted).toEqual([]);
-  });
+  ])(
+    "by an authority of %s is refused in the handshake, in both directions",
+    async (_what, other, alert) => {
+      const { listener, accepted } = await nodes.listening();
+      const stranger = await other();
+      const own = await optionsOf(stranger, 7);
+      const identify = identifyForCluster({ cluster: "reef" });
+      const untrusted = nodes.transportOf({
+        identify,
+        credentials: { ...own.credentials, authorities: nodes.cluster.authority.certificate },
+      });
+      await expect(untrusted.connect(listener.address)).rejects.toMatchObject({
+        code: "OCTOPII_QUIC_PEER_REFUSED",
+        message: expect.stringMatching(new RegExp(`^${listener.address} refused this side: `)),
+        details: {
+          closeCode: quicCodes.refused,
+          refusal: { by: "remote", reason: expect.stringMatching(alert) },
+        },
+      });
+      const { credentials } = await optionsOf(nodes.cluster, 2);
+      const untrusting = nodes.transportOf({
+        identify,
+        credentials: { ...credentials, authorities: stranger.authority.certificate },
+      });
+      await expect(untrusting.connect(listener.address)).rejects.toMatchObject({
+        code: "OCTOPII_QUIC_PEER_REFUSED",
+        message: expect.stringMatching(new RegExp(`^This side refused ${listener.address}: `)),
+        details: {
+          closeCode: quicCodes.refused,
+          refusal: { by: "local", reason: expect.stringMatching(alert) },
+        },
+      });
+      // What fits together, but belongs elsewhere: each side would refuse the other, and the caller is the first to know.
+      await expect(
+        nodes.transportOf({ ...own, identify }).connect(listener.address),
+      ).rejects.toMatchObject({
+        code: "OCTOPII_QUIC_PEER_REFUSED",
+        details: { refusal: { by: "local" } },
+      });
+      expect(accepted).toEqual([]);
+    },
+  );
 
   it("is not in question where a peer restarts or falls silent", async () => {
     const { transport, listener } = await nodes.listening();
@@ -94,7 +125,8 @@ describe("identity", () => {
     const outcomes = Promise.allSettled(dials);
     await transport.close();
     for (const outcome of await outcomes) {
-      if (outcome.status === "rejected") expect(outcome.reason.details).not.toHaveProperty("refusal");
+      if (outcome.status === "rejected")
+        expect(outcome.reason.details).not.toHaveProperty("refusal");
     }
     await expect(dialer.connect(listener.address)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
@@ -104,9 +136,15 @@ describe("identity", () => {
 
   it("of a client is enough to call, and not to be called", async () => {
     const { listener, accepted } = await nodes.listening();
-    const issued = await issueClientCertificate(nodes.cluster.authority, { cluster: "reef", name: "dashboard" });
+    const issued = await issueClientCertificate(nodes.cluster.authority, {
+      cluster: "reef",
+      name: "dashboard",
+    });
     const credentials = { ...issued, authorities: nodes.cluster.authority.certificate };
-    const client = nodes.transportOf({ credentials, identify: identifyForCluster({ cluster: "reef" }) });
+    const client = nodes.transportOf({
+      credentials,
+      identify: identifyForCluster({ cluster: "reef" }),
+    });
     await client.connect(listener.address);
     await until(() => accepted.length === 1);
     expect(accepted[0]?.peer).toEqual({ name: "dashboard", cluster: "reef", nodeId: null });
@@ -120,11 +158,18 @@ describe("identity", () => {
   it("that has expired is refused", async () => {
     const past = { now: () => 0, wallTime: () => Date.now() - 10 * 86_400_000 };
     const authority = await createAuthority({ cluster: "reef" }, { clock: past });
-    const issued = await issueNodeCertificate(authority, { cluster: "reef", nodeId: 9, name: "old", validityDays: 5 }, { clock: past });
+    const issued = await issueNodeCertificate(
+      authority,
+      { cluster: "reef", nodeId: 9, name: "old", validityDays: 5 },
+      { clock: past },
+    );
     const trusting = await optionsOf(nodes.cluster, 1);
     const server = nodes.transportOf({
       ...trusting,
-      credentials: { ...trusting.credentials, authorities: nodes.cluster.authority.certificate + authority.certificate },
+      credentials: {
+        ...trusting.credentials,
+        authorities: nodes.cluster.authority.certificate + authority.certificate,
+      },
     });
     const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     const expired = nodes.transportOf({
@@ -152,7 +197,9 @@ describe("identity", () => {
     );
     nodes.closeAfterwards(server);
     const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
-    await expect((await nodes.node(2)).connect(listener.address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_PEER_REFUSED" });
+    await expect((await nodes.node(2)).connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_PEER_REFUSED",
+    });
     expect(errors.errors).toHaveLength(1);
   });
 
@@ -169,7 +216,9 @@ describe("identity", () => {
     expect(accepted.map(({ peer }) => peer.nodeId)).toEqual([2, 2, 6]);
     expect(before.peer.nodeId).toBe(1);
     const mixed = { ...credentials, privateKey: (await nodes.cluster.node(2)).privateKey };
-    await expect(transport.replaceCredentials(mixed)).rejects.toMatchObject({ code: "OCTOPII_QUIC_INVALID_CREDENTIALS" });
+    await expect(transport.replaceCredentials(mixed)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
+    });
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });
 
@@ -197,14 +246,26 @@ describe("identity", () => {
   it("cannot be left out", async () => {
     const { credentials, identify } = await optionsOf(nodes.cluster, 1);
     for (const missing of [{ certificate: "" }, { privateKey: "" }, { authorities: "" }]) {
-      expect(() => createQuicTransport({ credentials: { ...credentials, ...missing }, identify })).toThrow(RangeError);
+      expect(() =>
+        createQuicTransport({ credentials: { ...credentials, ...missing }, identify }),
+      ).toThrow(RangeError);
     }
-    const mixed = nodes.transportOf({ credentials: { ...credentials, privateKey: (await nodes.cluster.node(2)).privateKey }, identify });
-    await expect(mixed.listen({ address: "127.0.0.1:0", onConnection: () => undefined })).rejects.toMatchObject({
+    const mixed = nodes.transportOf({
+      credentials: { ...credentials, privateKey: (await nodes.cluster.node(2)).privateKey },
+      identify,
+    });
+    await expect(
+      mixed.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
     });
-    const nonsense = nodes.transportOf({ credentials: { ...credentials, certificate: "nonsense" }, identify });
-    await expect(nonsense.connect("127.0.0.1:9")).rejects.toMatchObject({ code: "OCTOPII_QUIC_INVALID_CREDENTIALS" });
+    const nonsense = nodes.transportOf({
+      credentials: { ...credentials, certificate: "nonsense" },
+      identify,
+    });
+    await expect(nonsense.connect("127.0.0.1:9")).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
+    });
   });
 });
 
@@ -216,5 +277,7 @@ it("gives its secrets to a file only where an option says so, and to its owner a
   expect((await stat(file)).mode & 0o777).toBe(0o600);
   await rm(file);
   const nowhere = await nodes.node(3, { insecureKeyLogFile: join(file, "log") });
-  await expect(nowhere.listen({ address: "127.0.0.1:0", onConnection: () => undefined })).rejects.toMatchObject({ code: "ENOENT" });
+  await expect(
+    nowhere.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
+  ).rejects.toMatchObject({ code: "ENOENT" });
 });

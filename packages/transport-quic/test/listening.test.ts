@@ -11,14 +11,23 @@ const nodes = new Nodes();
 describe("listening", () => {
   it("on a taken port names it and the remedy", async () => {
     const { listener } = await nodes.listening();
-    const late = (await nodes.node(2)).listen({ address: listener.address, onConnection: () => undefined });
+    const late = (await nodes.node(2)).listen({
+      address: listener.address,
+      onConnection: () => undefined,
+    });
     await expect(late).rejects.toMatchObject({
       code: "OCTOPII_QUIC_ADDRESS_IN_USE",
       cause: { code: "EADDRINUSE" },
       message: expect.stringMatching(new RegExp(`^${listener.address} is in use .* port`)),
     });
-    const unusable = (await nodes.node(2)).listen({ address: "192.0.2.1:0", onConnection: () => undefined });
-    await expect(unusable).rejects.toMatchObject({ code: "OCTOPII_QUIC_ADDRESS_UNUSABLE", cause: { code: "EADDRNOTAVAIL" } });
+    const unusable = (await nodes.node(2)).listen({
+      address: "192.0.2.1:0",
+      onConnection: () => undefined,
+    });
+    await expect(unusable).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_ADDRESS_UNUSABLE",
+      cause: { code: "EADDRNOTAVAIL" },
+    });
   });
 
   it("ends without ending open connections, and frees the port when they are gone", async () => {
@@ -30,15 +39,23 @@ describe("listening", () => {
     if (acceptor !== undefined) echo(acceptor);
     await listener.close();
     await listener.close();
-    await expect(dialer.connect(listener.address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
+    await expect(dialer.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
+    });
     const stream = connection.openStream("p");
     stream.write(text("still here"));
     stream.end();
     expect(toText(await readAll(stream))).toBe("still here");
     await transport.close();
-    const again = await (await nodes.node(3)).listen({ address: listener.address, onConnection: () => undefined });
+    const again = await (await nodes.node(3)).listen({
+      address: listener.address,
+      onConnection: () => undefined,
+    });
     await again.close();
-    await (await nodes.node(3)).listen({ address: listener.address, onConnection: () => undefined });
+    await (await nodes.node(3)).listen({
+      address: listener.address,
+      onConnection: () => undefined,
+    });
   });
 
   it("at an address that an open connection still has gives no listener if the transport closes meanwhile", async () => {
@@ -46,7 +63,9 @@ describe("listening", () => {
     await (await nodes.node(2)).connect(listener.address);
     await until(() => accepted.length === 1);
     await listener.close();
-    const outcome = transport.listen({ address: listener.address, onConnection: () => undefined }).catch((error: unknown) => error);
+    const outcome = transport
+      .listen({ address: listener.address, onConnection: () => undefined })
+      .catch((error: unknown) => error);
     await transport.close();
     expect(await outcome).toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
   });
@@ -55,11 +74,14 @@ describe("listening", () => {
     for (let round = 0; round < 8; round += 1) {
       const { transport, listener } = await nodes.listening();
       const dialer = await nodes.node(2, { connectTimeoutMs: 400 });
-      const dials = Promise.allSettled(Array.from({ length: 5 }, () => dialer.connect(listener.address)));
+      const dials = Promise.allSettled(
+        Array.from({ length: 5 }, () => dialer.connect(listener.address)),
+      );
       await new Promise((resolve) => setTimeout(resolve, round * 2));
       await listener.close();
       for (const outcome of await dials) {
-        if (outcome.status === "rejected") expect(outcome.reason.details).not.toHaveProperty("refusal");
+        if (outcome.status === "rejected")
+          expect(outcome.reason.details).not.toHaveProperty("refusal");
         else outcome.value.close(0, "");
       }
       await Promise.all([dialer.close(), transport.close()]);
@@ -103,7 +125,10 @@ describe("listening", () => {
   });
 
   it("gives an attempt that never finishes up", async () => {
-    const { listener, accepted } = await nodes.listening({ handshakeTimeoutMs: 150, maxUnestablished: 1 });
+    const { listener, accepted } = await nodes.listening({
+      handshakeTimeoutMs: 150,
+      maxUnestablished: 1,
+    });
     const state = { drop: false };
     const sockets = {
       ...nodeUdpSockets,
@@ -130,7 +155,10 @@ describe("listening", () => {
   it("restarted tells old peers at once that their connections are gone", async () => {
     const network = { seed: 1, loss: 0 };
     const crashing = await nodes.node(1, {}, { sockets: faultySockets(network) });
-    const { address } = await crashing.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
+    const { address } = await crashing.listen({
+      address: "127.0.0.1:0",
+      onConnection: () => undefined,
+    });
     const dialer = await (await nodes.node(2, { idleTimeoutMs: 60_000 })).connect(address);
     // Its last words are lost, as if the process had been killed.
     network.loss = 1;
@@ -163,7 +191,10 @@ it("restarted after a rotation tells the peers that came since it", async () => 
   const network = { seed: 1, loss: 0 };
   const crashing = await nodes.node(3, {}, { sockets: faultySockets(network) });
   await crashing.replaceCredentials((await optionsOf(nodes.cluster, 1)).credentials);
-  const { address } = await crashing.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
+  const { address } = await crashing.listen({
+    address: "127.0.0.1:0",
+    onConnection: () => undefined,
+  });
   const dialer = await (await nodes.node(2, { idleTimeoutMs: 60_000 })).connect(address);
   network.loss = 1;
   await crashing.close();
@@ -174,7 +205,10 @@ it("restarted after a rotation tells the peers that came since it", async () => 
 
 describe("leaving", () => {
   it("leaves no handle behind", async () => {
-    const handles = () => process.getActiveResourcesInfo().filter((name) => name.startsWith("UDP") || name === "Timeout").length;
+    const handles = () =>
+      process
+        .getActiveResourcesInfo()
+        .filter((name) => name.startsWith("UDP") || name === "Timeout").length;
     await new Promise((resolve) => setTimeout(resolve, 50));
     const before = handles();
     const pair = await connectPair(nodes.cluster);

@@ -29,9 +29,16 @@ beforeAll(async () => {
 const faults = { loss: 0.1, duplication: 0.05, delay: 0.1 };
 
 /** A pair whose network turns bad once the connection is open: before that, each loss costs the engine a second and more. */
-async function badPair(seed: number, options: Partial<QuicTransportOptions> = {}, worse: Partial<Faults> = {}): Promise<Pair> {
+async function badPair(
+  seed: number,
+  options: Partial<QuicTransportOptions> = {},
+  worse: Partial<Faults> = {},
+): Promise<Pair> {
   const network: Faults = { seed, loss: 0 };
-  const pair = await connectPair(cluster, { options: { idleTimeoutMs: 60_000, ...options }, ports: { sockets: faultySockets(network) } });
+  const pair = await connectPair(cluster, {
+    options: { idleTimeoutMs: 60_000, ...options },
+    ports: { sockets: faultySockets(network) },
+  });
   Object.assign(network, faults, worse);
   return pair;
 }
@@ -71,22 +78,25 @@ describe("QUIC over a bad network", () => {
     expect(pair.logger.errors).toEqual([]);
   });
 
-  it.each([4, 5])("answers every call, with streams and their ends lost on the way, seed %i", async (seed) => {
-    const pair = await badPair(seed, { maxIncomingStreams: 16 });
-    echo(pair.acceptor);
-    const answers = await Promise.all(
-      Array.from({ length: 400 }, async (_, i) => {
-        const stream = pair.dialer.openStream("p");
-        stream.write(text(`call ${i}`));
-        stream.end();
-        return toText(await readAll(stream));
-      }),
-    );
-    expect(answers).toEqual(Array.from({ length: 400 }, (_, i) => `call ${i}`));
-    await until(() => pair.acceptor.stats().openStreams === 0);
-    await pair.close();
-    expect(pair.logger.errors).toEqual([]);
-  });
+  it.each([4, 5])(
+    "answers every call, with streams and their ends lost on the way, seed %i",
+    async (seed) => {
+      const pair = await badPair(seed, { maxIncomingStreams: 16 });
+      echo(pair.acceptor);
+      const answers = await Promise.all(
+        Array.from({ length: 400 }, async (_, i) => {
+          const stream = pair.dialer.openStream("p");
+          stream.write(text(`call ${i}`));
+          stream.end();
+          return toText(await readAll(stream));
+        }),
+      );
+      expect(answers).toEqual(Array.from({ length: 400 }, (_, i) => `call ${i}`));
+      await until(() => pair.acceptor.stats().openStreams === 0);
+      await pair.close();
+      expect(pair.logger.errors).toEqual([]);
+    },
+  );
 
   it.each([6, 7])("brings every reset and stop across, seed %i", async (seed) => {
     const pair = await badPair(seed, { maxIncomingStreams: 16 });
@@ -121,7 +131,9 @@ describe("QUIC over a bad network", () => {
       const received = nextStream(pair.acceptor).then(readAll);
       const roundTrips: number[] = [];
       const looking = setInterval(() => roundTrips.push(pair.dialer.stats().roundTripMs ?? 0), 10);
-      await writeAll(pair.dialer.openStream("bulk", { unidirectional: true }), [pattern(500_000, seed)]);
+      await writeAll(pair.dialer.openStream("bulk", { unidirectional: true }), [
+        pattern(500_000, seed),
+      ]);
       await received;
       clearInterval(looking);
       medians.push(roundTrips.sort((a, b) => a - b)[roundTrips.length >> 1] ?? 0);
@@ -133,23 +145,33 @@ describe("QUIC over a bad network", () => {
 
   it("opens a connection all the same", async () => {
     const options = { connectTimeoutMs: 30_000, handshakeTimeoutMs: 30_000 };
-    const pair = await connectPair(cluster, { options, ports: { sockets: faultySockets({ seed: 8, ...faults, loss: 0.05 }) } });
+    const pair = await connectPair(cluster, {
+      options,
+      ports: { sockets: faultySockets({ seed: 8, ...faults, loss: 0.05 }) },
+    });
     expect(pair.dialer.peer.nodeId).toBe(1);
     await pair.close();
   });
 
-  it.each(["dialer", "acceptor"] as const)("repeats the word of its end to a peer that missed it, said by the %s", async (end) => {
-    const network: Faults = { seed: 1, loss: 0 };
-    const pair = await connectPair(cluster, { options: { idleTimeoutMs: 60_000 }, ports: { sockets: faultySockets(network) } });
-    const [closer, peer] = end === "dialer" ? [pair.dialer, pair.acceptor] : [pair.acceptor, pair.dialer];
-    network.loss = 1;
-    closer.close(5, "lost");
-    expect(await closer.closed).toEqual({ by: "local", code: 5, reason: "lost" });
-    network.loss = 0;
-    peer.openStream("anybody there").write(text("?"));
-    expect(await peer.closed).toEqual({ by: "remote", code: 5, reason: "lost" });
-    await pair.close();
-  });
+  it.each(["dialer", "acceptor"] as const)(
+    "repeats the word of its end to a peer that missed it, said by the %s",
+    async (end) => {
+      const network: Faults = { seed: 1, loss: 0 };
+      const pair = await connectPair(cluster, {
+        options: { idleTimeoutMs: 60_000 },
+        ports: { sockets: faultySockets(network) },
+      });
+      const [closer, peer] =
+        end === "dialer" ? [pair.dialer, pair.acceptor] : [pair.acceptor, pair.dialer];
+      network.loss = 1;
+      closer.close(5, "lost");
+      expect(await closer.closed).toEqual({ by: "local", code: 5, reason: "lost" });
+      network.loss = 0;
+      peer.openStream("anybody there").write(text("?"));
+      expect(await peer.closed).toEqual({ by: "remote", code: 5, reason: "lost" });
+      await pair.close();
+    },
+  );
 });
 
 describe("QUIC through a bad network between real sockets", () => {
@@ -157,21 +179,35 @@ describe("QUIC through a bad network between real sockets", () => {
     "carries a checked stream through a tenth of loss, with delay, overtaking, doubles and damage, seed %i",
     async (seed) => {
       const [server, client] = await Promise.all([
-        optionsOf(cluster, 1).then((options) => createQuicTransport({ ...options, idleTimeoutMs: 60_000 })),
-        optionsOf(cluster, 2).then((options) => createQuicTransport({ ...options, idleTimeoutMs: 60_000 })),
+        optionsOf(cluster, 1).then((options) =>
+          createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
+        ),
+        optionsOf(cluster, 2).then((options) =>
+          createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
+        ),
       ]);
       const accepted: Connection[] = [];
-      const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
+      const { address } = await server.listen({
+        address: "127.0.0.1:0",
+        onConnection: (connection) => accepted.push(connection),
+      });
       const proxy = await openUdpProxy({ target: address, seed });
       const dialer = await client.connect(proxy.address);
       await until(() => accepted.length === 1);
       const [acceptor] = accepted;
       if (acceptor === undefined) throw new Error("not accepted");
       const kilo = 1_000;
-      proxy.configure({ lossPerMillion: 100 * kilo, duplicatePerMillion: 20 * kilo, corruptPerMillion: 10 * kilo, maxDelayMs: 4 });
+      proxy.configure({
+        lossPerMillion: 100 * kilo,
+        duplicatePerMillion: 20 * kilo,
+        corruptPerMillion: 10 * kilo,
+        maxDelayMs: 4,
+      });
       const bytes = pattern(1024 * 1024, seed);
       const received = nextStream(acceptor).then(readAll);
-      const pieces = Array.from({ length: 64 }, (_, i) => bytes.subarray(i * 16_384, (i + 1) * 16_384));
+      const pieces = Array.from({ length: 64 }, (_, i) =>
+        bytes.subarray(i * 16_384, (i + 1) * 16_384),
+      );
       await writeAll(dialer.openStream("bulk", { unidirectional: true }), pieces);
       expect(Buffer.compare(await received, bytes)).toBe(0);
       const { received: all, lost } = proxy.stats;
@@ -181,27 +217,41 @@ describe("QUIC through a bad network between real sockets", () => {
     },
   );
 
-  it.each([0, 10])("tells a peer that is far away of a close right after a large write, %i datagrams later", async (datagrams) => {
-    const [server, client] = await Promise.all([1, 2].map(async (id) => createQuicTransport(await optionsOf(cluster, id))));
-    if (server === undefined || client === undefined) throw new Error("there are two");
-    const accepted: Connection[] = [];
-    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
-    const proxy = await openUdpProxy({ target: address, seed: 1, minDelayMs: 200, maxDelayMs: 200 });
-    const dialer = await client.connect(proxy.address);
-    const before = proxy.stats.received;
-    dialer.openStream("bulk").write(pattern(1024 * 1024));
-    if (datagrams > 0) await until(() => proxy.stats.received >= before + datagrams);
-    dialer.close(7, "enough");
-    await until(() => accepted.length === 1);
-    const started = performance.now();
-    expect(await accepted[0]?.closed).toMatchObject({ by: "remote", code: 7, reason: "enough" });
-    expect(performance.now() - started).toBeLessThan(4_000);
-    await Promise.all([client.close(), server.close()]);
-    await proxy.close();
-  });
+  it.each([0, 10])(
+    "tells a peer that is far away of a close right after a large write, %i datagrams later",
+    async (datagrams) => {
+      const [server, client] = await Promise.all(
+        [1, 2].map(async (id) => createQuicTransport(await optionsOf(cluster, id))),
+      );
+      if (server === undefined || client === undefined) throw new Error("there are two");
+      const accepted: Connection[] = [];
+      const { address } = await server.listen({
+        address: "127.0.0.1:0",
+        onConnection: (connection) => accepted.push(connection),
+      });
+      const proxy = await openUdpProxy({
+        target: address,
+        seed: 1,
+        minDelayMs: 200,
+        maxDelayMs: 200,
+      });
+      const dialer = await client.connect(proxy.address);
+      const before = proxy.stats.received;
+      dialer.openStream("bulk").write(pattern(1024 * 1024));
+      if (datagrams > 0) await until(() => proxy.stats.received >= before + datagrams);
+      dialer.close(7, "enough");
+      await until(() => accepted.length === 1);
+      const started = performance.now();
+      expect(await accepted[0]?.closed).toMatchObject({ by: "remote", code: 7, reason: "enough" });
+      expect(performance.now() - started).toBeLessThan(4_000);
+      await Promise.all([client.close(), server.close()]);
+      await proxy.close();
+    },
+  );
 
   it("is cut off and comes back within its idle timeout, or ends at it", async () => {
-    const make = async (id: number) => createQuicTransport({ ...(await optionsOf(cluster, id)), idleTimeoutMs: 1_500 });
+    const make = async (id: number) =>
+      createQuicTransport({ ...(await optionsOf(cluster, id)), idleTimeoutMs: 1_500 });
     const [server, client] = await Promise.all([make(1), make(2)]);
     const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
     const proxy = await openUdpProxy({ target: address, seed: 1 });

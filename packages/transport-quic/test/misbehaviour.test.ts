@@ -1,9 +1,24 @@
 import type { Connection, Listener, Stream, Transport } from "@octopii/interfaces";
 import { afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import { createQuicTransport, quicCodes, type UdpSocket, type UdpSocketOptions } from "../src/index.js";
+import {
+  createQuicTransport,
+  quicCodes,
+  type UdpSocket,
+  type UdpSocketOptions,
+} from "../src/index.js";
 import { RawClient } from "./raw-client.js";
-import { type Cluster, collectingLogger, createCluster, echo, optionsOf, readAll, text, toText, until } from "./support.js";
+import {
+  type Cluster,
+  collectingLogger,
+  createCluster,
+  echo,
+  optionsOf,
+  readAll,
+  text,
+  toText,
+  until,
+} from "./support.js";
 
 let cluster: Cluster;
 let server: Transport;
@@ -19,7 +34,10 @@ beforeAll(async () => {
 
 beforeEach(async () => {
   [accepted, streams, clients] = [[], [], []];
-  server = createQuicTransport({ ...(await optionsOf(cluster, 1)), maxIncomingStreams: 4, maxUnestablishedBytes: 8_192 }, { logger });
+  server = createQuicTransport(
+    { ...(await optionsOf(cluster, 1)), maxIncomingStreams: 4, maxUnestablishedBytes: 8_192 },
+    { logger },
+  );
   listener = await server.listen({
     address: "127.0.0.1:0",
     onConnection: (connection) => {
@@ -58,8 +76,20 @@ describe("a peer with a good certificate that breaks the protocol", () => {
     ["a protocol name that is not ASCII", 0, [1, 1, 200], false, /not printable ASCII/],
     ["an end within the preamble", 0, [1, 3, 97, 0], true, /within its preamble/],
     ["an end without a mark", 6, [...goodPreamble, 7], true, /without its mark/],
-    ["more streams than it may open", 4 * 4, goodPreamble, false, /more streams than it was allowed/],
-    ["more one-way streams than it may open", 2 + 5 * 4, goodPreamble, false, /more streams than it was allowed/],
+    [
+      "more streams than it may open",
+      4 * 4,
+      goodPreamble,
+      false,
+      /more streams than it was allowed/,
+    ],
+    [
+      "more one-way streams than it may open",
+      2 + 5 * 4,
+      goodPreamble,
+      false,
+      /more streams than it was allowed/,
+    ],
     ["a control stream of another version", 2, [9], false, /control stream has version 9/],
     ["an unknown control message", 2, [1, 77], false, /unknown type 77/],
     ["an end of the control stream", 2, goodControl, true, /control stream was ended/],
@@ -76,7 +106,11 @@ describe("a peer with a good certificate that breaks the protocol", () => {
     });
     // Without a good first word it never becomes a connection.
     if (isControl) expect(accepted).toEqual([]);
-    else expect(await accepted[0]?.closed).toMatchObject({ by: "error", code: quicCodes.protocolViolation });
+    else
+      expect(await accepted[0]?.closed).toMatchObject({
+        by: "error",
+        code: quicCodes.protocolViolation,
+      });
     expect(streams).toEqual([]);
     expect(accepted.filter((connection) => connection.stats().openStreams > 0)).toEqual([]);
   });
@@ -142,7 +176,11 @@ describe("a peer with a good certificate that breaks the protocol", () => {
   });
 
   it("cannot speak another application protocol", async () => {
-    const client = await RawClient.start(listener.address, (await optionsOf(cluster, 9)).credentials, { applicationProtocol: "other/1" });
+    const client = await RawClient.start(
+      listener.address,
+      (await optionsOf(cluster, 9)).credentials,
+      { applicationProtocol: "other/1" },
+    );
     clients.push(client);
     expect(await client.closed()).toMatchObject({ application: false, code: 0x100 + 120 });
     expect(accepted).toEqual([]);
@@ -163,11 +201,20 @@ describe("a peer with a good certificate that breaks the protocol", () => {
           }
         };
         const { host, port } = socket;
-        return { host, port, send, take: () => socket.take(), giveBack: (buffer) => socket.giveBack(buffer), close: () => socket.close() };
+        return {
+          host,
+          port,
+          send,
+          take: () => socket.take(),
+          giveBack: (buffer) => socket.giveBack(buffer),
+          close: () => socket.close(),
+        };
       },
     };
     const flooding = createQuicTransport(await optionsOf(cluster, 2), { logger, sockets });
-    await expect(flooding.connect(listener.address)).rejects.toMatchObject({ code: "OCTOPII_QUIC_HANDSHAKE_FAILED" });
+    await expect(flooding.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_HANDSHAKE_FAILED",
+    });
     expect(accepted).toEqual([]);
     await flooding.close();
   });

@@ -25,7 +25,12 @@ const at = (days: number): { readonly clock: Clock } => ({
   clock: { now: () => 0, wallTime: () => Date.now() + days * dayMs },
 });
 
-const nodeOf = (issuer: IssuedCertificate, name: string, ports = {}, validityDays = 300): Promise<IssuedCertificate> =>
+const nodeOf = (
+  issuer: IssuedCertificate,
+  name: string,
+  ports = {},
+  validityDays = 300,
+): Promise<IssuedCertificate> =>
   issueNodeCertificate(issuer, { cluster: name, nodeId: 7, name: "node-7", validityDays }, ports);
 
 const good = await cluster.node(1);
@@ -35,23 +40,46 @@ const lagoon = await createAuthority({ cluster: "lagoon" });
 const trusted = [authority, old, lagoon].map(({ certificate }) => certificate).join("");
 
 /** Certificates that must not get anywhere, and what is said of each by the side that refuses it. */
-const imposters: Readonly<Record<string, { readonly own: IssuedCertificate; readonly said: RegExp }>> = {
-  "of another authority": { own: await nodeOf(await createAuthority({ cluster: "reef" }), "reef"), said: /TLS alert (42|48|51), / },
+const imposters: Readonly<
+  Record<string, { readonly own: IssuedCertificate; readonly said: RegExp }>
+> = {
+  "of another authority": {
+    own: await nodeOf(await createAuthority({ cluster: "reef" }), "reef"),
+    said: /TLS alert (42|48|51), /,
+  },
   "signed by itself": { own: selfSigned, said: /TLS alert (42|46|48), / },
   "that has expired": { own: await nodeOf(old, "reef", at(-100), 1), said: /expired/ },
-  "that is not valid yet": { own: await nodeOf(old, "reef", at(50), 1), said: /not yet valid|TLS alert 42/ },
+  "that is not valid yet": {
+    own: await nodeOf(old, "reef", at(50), 1),
+    said: /not yet valid|TLS alert 42/,
+  },
   "of another cluster": { own: await nodeOf(lagoon, "lagoon"), said: /cluster 'lagoon'/ },
-  "of a client, for a server": { own: await issueClientCertificate(authority, { cluster: "reef", name: "laptop" }), said: /TLS alert/ },
+  "of a client, for a server": {
+    own: await issueClientCertificate(authority, { cluster: "reef", name: "laptop" }),
+    said: /TLS alert/,
+  },
 };
 
-function transport(own: IssuedCertificate, identify: Identify = identifyForCluster({ cluster: "reef" }), ports: QuicTransportPorts = {}) {
+function transport(
+  own: IssuedCertificate,
+  identify: Identify = identifyForCluster({ cluster: "reef" }),
+  ports: QuicTransportPorts = {},
+) {
   const credentials = { ...own, authorities: trusted };
-  return createQuicTransport({ credentials, identify, handshakeTimeoutMs: 300, connectTimeoutMs: 3_000 }, ports);
+  return createQuicTransport(
+    { credentials, identify, handshakeTimeoutMs: 300, connectTimeoutMs: 3_000 },
+    ports,
+  );
 }
 
-const anybody: Identify = () => ({ accepted: true, peer: { name: "?", cluster: null, nodeId: null } });
-const refusalOf = (error: unknown) => (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
-const failureOf = (dial: Promise<unknown>) => dial.then(() => null).catch((error: unknown) => error);
+const anybody: Identify = () => ({
+  accepted: true,
+  peer: { name: "?", cluster: null, nodeId: null },
+});
+const refusalOf = (error: unknown) =>
+  (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
+const failureOf = (dial: Promise<unknown>) =>
+  dial.then(() => null).catch((error: unknown) => error);
 
 describe("an honest listener", () => {
   let server: Transport;
@@ -71,15 +99,24 @@ describe("an honest listener", () => {
   });
   afterAll(() => server.close());
 
-  const refused = Object.entries(imposters).filter(([name]) => name !== "of a client, for a server");
+  const refused = Object.entries(imposters).filter(
+    ([name]) => name !== "of a client, for a server",
+  );
   it.each(refused)("refuses a certificate %s, and says why", async (_name, { own, said }) => {
     const dialer = transport(own, anybody);
-    expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({ by: "remote", reason: expect.stringMatching(said) });
+    expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({
+      by: "remote",
+      reason: expect.stringMatching(said),
+    });
     await dialer.close();
   });
 
   const start = async (options: RawClientOptions) => {
-    const client = await RawClient.start(listener.address, { ...good, authorities: trusted }, options);
+    const client = await RawClient.start(
+      listener.address,
+      { ...good, authorities: trusted },
+      options,
+    );
     clients.push(client);
     return client;
   };
@@ -97,7 +134,9 @@ describe("an honest listener", () => {
     await start({ onNative: (connection) => void connections.push(connection) });
     const session = (): Uint8Array | null => connections[0]?.session() ?? null;
     await until(() => session() !== null);
-    const resuming = await start({ onNative: (connection) => connection.setSession(session() ?? new Uint8Array(0)) });
+    const resuming = await start({
+      onNative: (connection) => connection.setSession(session() ?? new Uint8Array(0)),
+    });
     expect(await resuming.closed()).toMatchObject({ reason: expect.stringContaining("resumed") });
   });
 
@@ -112,8 +151,12 @@ describe("an honest listener", () => {
   };
 
   it("drops plain bytes, random bytes and empty datagrams without a word", async () => {
-    const random = Array.from({ length: 50 }, () => Uint8Array.from(randomBytes(1_200)).map((byte, i) => (i === 0 ? byte & 0x3f : byte)));
-    expect(await plain(Buffer.from("GET / HTTP/1.1\r\n\r\n"), new Uint8Array(0), ...random)).toBeLessThanOrEqual(random.length);
+    const random = Array.from({ length: 50 }, () =>
+      Uint8Array.from(randomBytes(1_200)).map((byte, i) => (i === 0 ? byte & 0x3f : byte)),
+    );
+    expect(
+      await plain(Buffer.from("GET / HTTP/1.1\r\n\r\n"), new Uint8Array(0), ...random),
+    ).toBeLessThanOrEqual(random.length);
   });
 
   it("drops a handshake that is cut off, or replayed from another address, or later", async () => {
@@ -159,15 +202,24 @@ describe("an honest listener", () => {
 });
 
 describe("an honest dialer", () => {
-  it.each(Object.entries(imposters))("refuses a listener with a certificate %s, and says why", async (_name, { own, said }) => {
-    let accepted = 0;
-    const server = transport(own, anybody);
-    const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => (accepted += 1) });
-    const dialer = transport(good);
-    expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({ by: "local", reason: expect.stringMatching(said) });
-    await Promise.all([dialer.close(), server.close()]);
-    expect(accepted).toBe(0);
-  });
+  it.each(Object.entries(imposters))(
+    "refuses a listener with a certificate %s, and says why",
+    async (_name, { own, said }) => {
+      let accepted = 0;
+      const server = transport(own, anybody);
+      const listener = await server.listen({
+        address: "127.0.0.1:0",
+        onConnection: () => (accepted += 1),
+      });
+      const dialer = transport(good);
+      expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({
+        by: "local",
+        reason: expect.stringMatching(said),
+      });
+      await Promise.all([dialer.close(), server.close()]);
+      expect(accepted).toBe(0);
+    },
+  );
 
   it("refuses another node's id", async () => {
     const server = transport(await cluster.node(3), anybody);
@@ -175,18 +227,27 @@ describe("an honest dialer", () => {
     const ours = identifyForCluster({ cluster: "reef" });
     const dialer = transport(good, (chain) => {
       const verdict = ours(chain);
-      return verdict.accepted && verdict.peer.nodeId !== 2 ? { accepted: false, reason: "node 2 was expected" } : verdict;
+      return verdict.accepted && verdict.peer.nodeId !== 2
+        ? { accepted: false, reason: "node 2 was expected" }
+        : verdict;
     });
-    expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({ by: "local", reason: "node 2 was expected" });
+    expect(refusalOf(await failureOf(dialer.connect(listener.address)))).toEqual({
+      by: "local",
+      reason: "node 2 was expected",
+    });
     await Promise.all([dialer.close(), server.close()]);
   });
 
   it("hears no word from a socket that answers with noise", async () => {
-    const noise = createSocket("udp4", (_datagram, { port }) => noise.send(randomBytes(1_200), port, "127.0.0.1"));
+    const noise = createSocket("udp4", (_datagram, { port }) =>
+      noise.send(randomBytes(1_200), port, "127.0.0.1"),
+    );
     noise.bind(0, "127.0.0.1");
     await once(noise, "listening");
     const dialer = transport(good);
-    const error = await failureOf(dialer.connect(`127.0.0.1:${noise.address().port}`, { timeoutMs: 300 }));
+    const error = await failureOf(
+      dialer.connect(`127.0.0.1:${noise.address().port}`, { timeoutMs: 300 }),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_QUIC_CONNECT_TIMEOUT" });
     await dialer.close();
     noise.close();

@@ -2,7 +2,11 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import type { Connection, Listener, RotatingTransport, Transport } from "@octopii/interfaces";
 import { afterEach, beforeAll, expect } from "vitest";
-import { createQuicTransport, type QuicTransportOptions, type QuicTransportPorts } from "../src/index.js";
+import {
+  createQuicTransport,
+  type QuicTransportOptions,
+  type QuicTransportPorts,
+} from "../src/index.js";
 import { type Cluster, collectingLogger, createCluster, optionsOf } from "./support.js";
 
 /** A listening node; its connections gather in `accepted`. */
@@ -30,7 +34,8 @@ export class Nodes {
   }
 
   get cluster(): Cluster {
-    if (this.#cluster === null) throw new Error("The cluster is made before the first test, not earlier.");
+    if (this.#cluster === null)
+      throw new Error("The cluster is made before the first test, not earlier.");
     return this.#cluster;
   }
 
@@ -45,14 +50,24 @@ export class Nodes {
     return transport;
   }
 
-  async node(id: number, options: Partial<QuicTransportOptions> = {}, ports: QuicTransportPorts = {}): Promise<RotatingTransport> {
+  async node(
+    id: number,
+    options: Partial<QuicTransportOptions> = {},
+    ports: QuicTransportPorts = {},
+  ): Promise<RotatingTransport> {
     return this.transportOf({ ...(await optionsOf(this.cluster, id)), ...options }, ports);
   }
 
-  async listening(options: Partial<QuicTransportOptions> = {}, address = "127.0.0.1:0"): Promise<Listening> {
+  async listening(
+    options: Partial<QuicTransportOptions> = {},
+    address = "127.0.0.1:0",
+  ): Promise<Listening> {
     const transport = await this.node(1, options);
     const accepted: Connection[] = [];
-    const listener = await transport.listen({ address, onConnection: (connection) => accepted.push(connection) });
+    const listener = await transport.listen({
+      address,
+      onConnection: (connection) => accepted.push(connection),
+    });
     return { transport, listener, accepted };
   }
 }

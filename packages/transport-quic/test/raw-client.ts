@@ -18,13 +18,18 @@ export interface RawClientOptions {
 /** The binding, with a TLS context that has no certificate of its own. */
 async function bareBinding(): Promise<{ readonly default: Quiche }> {
   const quiche = (await import("@matrixai/quic/native/quiche.js")).default;
-  const withBoringSslCtx: typeof quiche.Config.withBoringSslCtx = (verify, allowFail, authorities) =>
-    quiche.Config.withBoringSslCtx(verify, allowFail, authorities, null, null);
+  const withBoringSslCtx: typeof quiche.Config.withBoringSslCtx = (
+    verify,
+    allowFail,
+    authorities,
+  ) => quiche.Config.withBoringSslCtx(verify, allowFail, authorities, null, null);
   return { default: { ...quiche, Config: { withBoringSslCtx } as typeof quiche.Config } };
 }
 
 /** The binding, which shows each connection that it makes. */
-async function watchedBinding(onNative: (connection: Connection) => void): Promise<{ readonly default: Quiche }> {
+async function watchedBinding(
+  onNative: (connection: Connection) => void,
+): Promise<{ readonly default: Quiche }> {
   const quiche = (await import("@matrixai/quic/native/quiche.js")).default;
   const connect: typeof quiche.Connection.connect = (...parameters) => {
     const connection = quiche.Connection.connect(...parameters);
@@ -54,7 +59,11 @@ export class RawClient {
   }
 
   /** Starts the handshake. */
-  static async start(address: string, credentials: TlsCredentials, options: RawClientOptions = {}): Promise<RawClient> {
+  static async start(
+    address: string,
+    credentials: TlsCredentials,
+    options: RawClientOptions = {},
+  ): Promise<RawClient> {
     const { applicationProtocol = "octopii/1", withoutCertificate = false, onNative } = options;
     const { host, port } = parseAddress(address, { allowPortZero: false });
     const binding = withoutCertificate ? bareBinding : onNative && (() => watchedBinding(onNative));

@@ -38,7 +38,10 @@ function lab() {
         settle();
         await settled();
       };
-      loads.push({ succeed: then(() => resolve(engine)), fail: then(() => reject(new Error("no engine"))) });
+      loads.push({
+        succeed: then(() => resolve(engine)),
+        fail: then(() => reject(new Error("no engine"))),
+      });
     });
   const socket = {
     host: "0.0.0.0",
@@ -48,9 +51,17 @@ function lab() {
     send: () => undefined,
     close: () => Promise.resolve(),
   };
-  const sockets: UdpSockets = { open: async () => socket, resolve: async (host) => [{ host, family: 4 }] };
+  const sockets: UdpSockets = {
+    open: async () => socket,
+    resolve: async (host) => [{ host, family: 4 }],
+  };
   if (first === undefined) throw new Error("there is no certificate");
-  const transport = createQuicTransport(first, { ...time, random: createRandom(1), sockets, loadEngine });
+  const transport = createQuicTransport(first, {
+    ...time,
+    random: createRandom(1),
+    sockets,
+    loadEngine,
+  });
   const dial = async (): Promise<void> => {
     transport.connect("10.0.0.1:1").catch(() => undefined);
     await settled();
@@ -86,7 +97,9 @@ describe("credentials that are replaced several times at once", () => {
     const note = (name: string) => () => void order.push(name);
     const calls = [
       replace(second).then(note("second")),
-      transport.replaceCredentials({ certificate: "x", privateKey: "y", authorities: "z" }).catch(note("nonsense")),
+      transport
+        .replaceCredentials({ certificate: "x", privateKey: "y", authorities: "z" })
+        .catch(note("nonsense")),
       replace(third).then(note("third")),
     ];
     for (let i = 1; i < 4; i++) {

@@ -1,6 +1,18 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { afterEach, describe, expect, it } from "vitest";
-import { closeOf, drain, echo, nextStream, pattern, readAll, text, toText, turns, until, writeAll } from "./support.js";
+import {
+  closeOf,
+  drain,
+  echo,
+  nextStream,
+  pattern,
+  readAll,
+  text,
+  toText,
+  turns,
+  until,
+  writeAll,
+} from "./support.js";
 
 /** Two ends of one connection, made anew for each test. */
 export interface StreamPair {
@@ -26,7 +38,11 @@ type End = (typeof ends)[number];
 const other = (end: End): End => (end === "dialer" ? "acceptor" : "dialer");
 
 /** How streams behave, on any transport. */
-export function testStreams(name: string, createPair: () => Promise<StreamPair>, limits: StreamLimits): void {
+export function testStreams(
+  name: string,
+  createPair: () => Promise<StreamPair>,
+  limits: StreamLimits,
+): void {
   const { share = 1 } = limits;
   const bulkMiB = 32 * share;
   let pair: StreamPair | null = null;
@@ -69,7 +85,9 @@ export function testStreams(name: string, createPair: () => Promise<StreamPair>,
       peer.end();
       await Promise.all([readAll(stream), drain(peer, () => undefined)]);
       expect(await closed).toEqual({ error: null });
-      await until(() => closes === 1 && dialer.stats().openStreams + acceptor.stats().openStreams === 0);
+      await until(
+        () => closes === 1 && dialer.stats().openStreams + acceptor.stats().openStreams === 0,
+      );
       expect([stream.ended, peer.ended, closes]).toEqual([true, true, 1]);
     });
 
@@ -98,7 +116,9 @@ export function testStreams(name: string, createPair: () => Promise<StreamPair>,
       peer.write(text("here"));
       peer.end();
       expect(toText(await readAll(stream))).toBe("still here");
-      expect(() => stream.write(text("x"))).toThrow(expect.objectContaining({ code: expect.stringMatching(/STREAM_CLOSED/) }));
+      expect(() => stream.write(text("x"))).toThrow(
+        expect.objectContaining({ code: expect.stringMatching(/STREAM_CLOSED/) }),
+      );
       stream.end();
     });
 
@@ -332,7 +352,9 @@ export function testStreams(name: string, createPair: () => Promise<StreamPair>,
         stream.reset(2);
       };
       for (let round = 0; round < 60 * share; round += 1) {
-        const streams = Array.from({ length: 100 }, (_, i) => dialer.openStream("p", { unidirectional: i % 2 === 0 }));
+        const streams = Array.from({ length: 100 }, (_, i) =>
+          dialer.openStream("p", { unidirectional: i % 2 === 0 }),
+        );
         for (const [i, stream] of streams.entries()) {
           if (i % 3 === 0) stream.write(new Uint8Array(1_000));
           if (i % 5 === 0) stream.reset(3);
@@ -365,7 +387,9 @@ export function testStreams(name: string, createPair: () => Promise<StreamPair>,
         each.stop(1);
         expect(each.read()).toBeNull();
       }
-      expect(() => dialer.openStream("p")).toThrow(expect.objectContaining({ code: expect.stringMatching(/CONNECTION_CLOSED/) }));
+      expect(() => dialer.openStream("p")).toThrow(
+        expect.objectContaining({ code: expect.stringMatching(/CONNECTION_CLOSED/) }),
+      );
     });
 
     it("wants codes and names that can be sent", async () => {
@@ -377,7 +401,8 @@ export function testStreams(name: string, createPair: () => Promise<StreamPair>,
         expect(() => stream.stop(code)).toThrow(RangeError);
         expect(() => dialer.close(code, "")).toThrow(RangeError);
       }
-      for (const protocol of ["", "ü", "p".repeat(65)]) expect(() => dialer.openStream(protocol)).toThrow(RangeError);
+      for (const protocol of ["", "ü", "p".repeat(65)])
+        expect(() => dialer.openStream(protocol)).toThrow(RangeError);
       stream.end();
       await readAll(stream);
     });

@@ -49,5 +49,9 @@ testStreams(
     const pair = await connectPair(cluster, { options: other, address: "[::1]:0" });
     return { ...pair, errors: pair.logger.errors };
   },
-  { sendBufferBytes: quicTransportDefaults.sendBufferBytes, windowBytes: quicTransportDefaults.streamWindowBytes, share },
+  {
+    sendBufferBytes: quicTransportDefaults.sendBufferBytes,
+    windowBytes: quicTransportDefaults.streamWindowBytes,
+    share,
+  },
 );

@@ -13,11 +13,15 @@ const pattern = /^(?:\[([0-9A-Fa-f:.]+(?:%[\w.-]+)?)\]|([^\s:[\]/@]+)):(\d{1,5})
  * Reads `host:port`, with an IPv6 host in brackets.
  * @throws {TcpTransportError} `OCTOPII_TCP_INVALID_ADDRESS`.
  */
-export function parseAddress(address: string, options: { readonly allowPortZero: boolean }): HostPort {
+export function parseAddress(
+  address: string,
+  options: { readonly allowPortZero: boolean },
+): HostPort {
   const [, v6, name, digits] = pattern.exec(address) ?? [];
   const host = v6 ?? name;
   const port = Number(digits);
-  if (host !== undefined && port <= 65_535 && (port > 0 || options.allowPortZero)) return { host, port };
+  if (host !== undefined && port <= 65_535 && (port > 0 || options.allowPortZero))
+    return { host, port };
   const message = `'${address.slice(0, 300)}' is not an address; give host:port with a port up to 65535, and an IPv6 host in brackets.`;
   throw new TcpTransportError("OCTOPII_TCP_INVALID_ADDRESS", message);
 }

@@ -33,5 +33,7 @@ export const maxApplicationCode: number = 2 ** 32 - 1;
 /** @throws RangeError unless `code` is an application's. */
 export function checkApplicationCode(code: number): void {
   if (Number.isInteger(code) && code >= 0 && code <= maxApplicationCode) return;
-  throw new RangeError(`A close or stream code must be a whole number from 0 to ${maxApplicationCode}, not ${code}.`);
+  throw new RangeError(
+    `A close or stream code must be a whole number from 0 to ${maxApplicationCode}, not ${code}.`,
+  );
 }

@@ -7,9 +7,17 @@ import { TcpTransportError } from "./errors.js";
  * @throws {TcpTransportError} `OCTOPII_TCP_INVALID_CREDENTIALS`.
  */
 export function checkCredentials({ certificate, privateKey, authorities }: TlsCredentials): void {
-  const own = attempt("credentials.certificate is not a PEM certificate", () => new X509Certificate(certificate));
-  const key = attempt("credentials.privateKey is not an unencrypted PEM key", () => createPrivateKey(privateKey));
-  attempt("credentials.authorities holds no PEM certificate", () => new X509Certificate(authorities));
+  const own = attempt(
+    "credentials.certificate is not a PEM certificate",
+    () => new X509Certificate(certificate),
+  );
+  const key = attempt("credentials.privateKey is not an unencrypted PEM key", () =>
+    createPrivateKey(privateKey),
+  );
+  attempt(
+    "credentials.authorities holds no PEM certificate",
+    () => new X509Certificate(authorities),
+  );
   if (!own.checkPrivateKey(key)) {
     throw invalid(
       "credentials.privateKey belongs to another certificate than credentials.certificate; give the pair that was issued together",

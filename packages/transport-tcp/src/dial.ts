@@ -1,11 +1,21 @@
-import type { Connection, ConnectionClose, ConnectOptions, Scheduler, Timer } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectOptions,
+  Scheduler,
+  Timer,
+} from "@octopii/interfaces";
 import { tcpCodes } from "./codes.js";
 import { TcpTransportError } from "./errors.js";
 import type { TlsFailure } from "./ports.js";
 import { dialError } from "./session/close.js";
 import type { TcpConnection } from "./session/tcp-connection.js";
 
-const abandoned: ConnectionClose = { by: "local", code: tcpCodes.transportClosed, reason: "the dial was given up" };
+const abandoned: ConnectionClose = {
+  by: "local",
+  code: tcpCodes.transportClosed,
+  reason: "the dial was given up",
+};
 
 /** One call of `connect`: it ends by the first of an open connection, a failure, the deadline, the caller's signal, and the transport's close. */
 export class Dial {
@@ -19,7 +29,13 @@ export class Dial {
   #connection: TcpConnection | null = null;
   #settled = false;
 
-  constructor(address: string, options: ConnectOptions, timeoutMs: number, scheduler: Scheduler, onEnd: (dial: Dial) => void) {
+  constructor(
+    address: string,
+    options: ConnectOptions,
+    timeoutMs: number,
+    scheduler: Scheduler,
+    onEnd: (dial: Dial) => void,
+  ) {
     this.#address = address;
     this.#signal = options.signal;
     this.#onEnd = onEnd;
@@ -29,7 +45,11 @@ export class Dial {
     });
     this.#timer = scheduler.setTimer(timeoutMs, () => {
       const message = `${address} did not answer within ${timeoutMs} ms; check that an Octopii node listens there and that TCP reaches it.`;
-      this.fail(new TcpTransportError("OCTOPII_TCP_CONNECT_TIMEOUT", message, { details: { address, timeoutMs } }));
+      this.fail(
+        new TcpTransportError("OCTOPII_TCP_CONNECT_TIMEOUT", message, {
+          details: { address, timeoutMs },
+        }),
+      );
     });
     this.#signal?.addEventListener("abort", this.#onAbort);
   }

@@ -48,7 +48,11 @@ export class TcpTransportError extends Error implements CodedError {
   readonly code: TcpTransportErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: TcpTransportErrorCode, message: string, options: TcpTransportErrorOptions = {}) {
+  constructor(
+    code: TcpTransportErrorCode,
+    message: string,
+    options: TcpTransportErrorOptions = {},
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause });
     this.name = "TcpTransportError";
     this.code = code;
@@ -60,7 +64,10 @@ export class TcpTransportError extends Error implements CodedError {
  * Whether `error` is a {@link TcpTransportError}, by its shape, so that it holds across copies of this package.
  * @param code - also asks for this code.
  */
-export function isTcpTransportError(error: unknown, code?: TcpTransportErrorCode): error is TcpTransportError {
+export function isTcpTransportError(
+  error: unknown,
+  code?: TcpTransportErrorCode,
+): error is TcpTransportError {
   if (!(error instanceof Error)) return false;
   const actual = (error as Partial<TcpTransportError>).code;
   if (typeof actual !== "string" || !actual.startsWith("OCTOPII_TCP_")) return false;

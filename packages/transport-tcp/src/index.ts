@@ -4,8 +4,17 @@
  * @packageDocumentation
  */
 export { tcpCodes } from "./codes.js";
-export { isTcpTransportError, TcpTransportError, type TcpTransportErrorCode, type TcpTransportErrorOptions } from "./errors.js";
-export { type TcpTransportConfig, type TcpTransportOptions, tcpTransportDefaults } from "./options.js";
+export {
+  isTcpTransportError,
+  TcpTransportError,
+  type TcpTransportErrorCode,
+  type TcpTransportErrorOptions,
+} from "./errors.js";
+export {
+  type TcpTransportConfig,
+  type TcpTransportOptions,
+  tcpTransportDefaults,
+} from "./options.js";
 // For those who bring their own sockets, such as a simulation.
 export type {
   TcpTransportPorts,

@@ -52,7 +52,9 @@ export interface TcpTransportOptions {
 }
 
 /** {@link TcpTransportOptions} with everything decided. */
-export type TcpTransportConfig = Readonly<Required<Omit<TcpTransportOptions, "insecureKeyLogFile">>> & {
+export type TcpTransportConfig = Readonly<
+  Required<Omit<TcpTransportOptions, "insecureKeyLogFile">>
+> & {
   readonly insecureKeyLogFile: string | null;
 };
 
@@ -115,7 +117,9 @@ function isText(value: unknown): value is string {
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
 export function resolveTcpTransportOptions(options: TcpTransportOptions): TcpTransportConfig {
-  const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
+  const given = Object.fromEntries(
+    Object.entries(options).filter(([, value]) => value !== undefined),
+  );
   const config = { ...tcpTransportDefaults, ...given } as TcpTransportConfig;
   const problems: string[] = [];
   for (const [name, { min, max }] of Object.entries(ranges)) {
@@ -124,14 +128,17 @@ export function resolveTcpTransportOptions(options: TcpTransportOptions): TcpTra
       problems.push(`${name} must be a whole number from ${min} to ${max}, not ${String(value)}`);
     }
   }
-  if (config.maxSendBufferBytes < config.sendBufferBytes) problems.push("maxSendBufferBytes must be at least sendBufferBytes");
-  if (config.connectionWindowBytes < config.streamWindowBytes) problems.push("connectionWindowBytes must be at least streamWindowBytes");
+  if (config.maxSendBufferBytes < config.sendBufferBytes)
+    problems.push("maxSendBufferBytes must be at least sendBufferBytes");
+  if (config.connectionWindowBytes < config.streamWindowBytes)
+    problems.push("connectionWindowBytes must be at least streamWindowBytes");
   if (!isText(config.serverName)) problems.push("serverName must be a DNS name");
   if (typeof config.identify !== "function") problems.push("identify must be a function");
   for (const part of ["certificate", "privateKey", "authorities"] as const) {
     if (!isText(config.credentials?.[part])) problems.push(`credentials.${part} must be PEM text`);
   }
-  if (config.insecureKeyLogFile !== null && !isText(config.insecureKeyLogFile)) problems.push("insecureKeyLogFile must be a path");
+  if (config.insecureKeyLogFile !== null && !isText(config.insecureKeyLogFile))
+    problems.push("insecureKeyLogFile must be a path");
   if (problems.length > 0) throw new RangeError(`TCP transport options: ${problems.join("; ")}.`);
   return { ...config, credentials: { ...config.credentials } };
 }

@@ -18,8 +18,19 @@ import { tcpCodes } from "./codes.js";
 import { checkCredentials, invalid } from "./credentials.js";
 import { Dial } from "./dial.js";
 import { TcpTransportError } from "./errors.js";
-import { resolveTcpTransportOptions, type TcpTransportConfig, type TcpTransportOptions } from "./options.js";
-import type { TcpTransportPorts, TlsContext, TlsFailure, TlsServer, TlsSocket, TlsSockets } from "./ports.js";
+import {
+  resolveTcpTransportOptions,
+  type TcpTransportConfig,
+  type TcpTransportOptions,
+} from "./options.js";
+import type {
+  TcpTransportPorts,
+  TlsContext,
+  TlsFailure,
+  TlsServer,
+  TlsSocket,
+  TlsSockets,
+} from "./ports.js";
 import { RefusalLog } from "./session/refusal-log.js";
 import { type ConnectionHost, TcpConnection } from "./session/tcp-connection.js";
 
@@ -27,15 +38,32 @@ import { type ConnectionHost, TcpConnection } from "./session/tcp-connection.js"
 export const applicationProtocol: string = "octopii-tcp/1";
 
 const nothing = (): void => undefined;
-const silent: Logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing };
-const transportClosed: ConnectionClose = { by: "local", code: tcpCodes.transportClosed, reason: "the transport was closed" };
-const listenerClosed: ConnectionClose = { by: "local", code: tcpCodes.transportClosed, reason: "the listener was closed" };
+const silent: Logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+};
+const transportClosed: ConnectionClose = {
+  by: "local",
+  code: tcpCodes.transportClosed,
+  reason: "the transport was closed",
+};
+const listenerClosed: ConnectionClose = {
+  by: "local",
+  code: tcpCodes.transportClosed,
+  reason: "the listener was closed",
+};
 
 /**
  * Makes a {@link Transport} on TCP with mutual TLS 1.3. Nothing is opened before `listen` or `connect`.
  * @throws RangeError that lists every wrong option.
  */
-export function createTcpTransport(options: TcpTransportOptions, ports: TcpTransportPorts = {}): RotatingTransport {
+export function createTcpTransport(
+  options: TcpTransportOptions,
+  ports: TcpTransportPorts = {},
+): RotatingTransport {
   return new TcpTransport(resolveTcpTransportOptions(options), ports);
 }
 
@@ -85,7 +113,8 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
       close: () => {
         place.onConnection = null;
         this.#servers.delete(server);
-        for (const connection of place.connections) if (connection.isUnestablished) connection.closeAs(listenerClosed);
+        for (const connection of place.connections)
+          if (connection.isUnestablished) connection.closeAs(listenerClosed);
         return server.close();
       },
     };
@@ -115,7 +144,9 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
     if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
       return Promise.reject(new RangeError(`timeoutMs must be above 0, not ${timeoutMs}.`));
     if (this.#closing !== null) return Promise.reject(closedError());
-    const dial = new Dial(address, options, timeoutMs, this.scheduler, (ended) => this.#dials.delete(ended));
+    const dial = new Dial(address, options, timeoutMs, this.scheduler, (ended) =>
+      this.#dials.delete(ended),
+    );
     this.#dials.add(dial);
     try {
       this.#dial(dial, address);
@@ -154,14 +185,21 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
   #dial(dial: Dial, address: string): void {
     const { host, port } = parseAddress(address, { allowPortZero: false });
     if (isWildcard(host)) {
-      throw new TcpTransportError("OCTOPII_TCP_INVALID_ADDRESS", `'${address}' stands for all interfaces; give the address of one.`);
+      throw new TcpTransportError(
+        "OCTOPII_TCP_INVALID_ADDRESS",
+        `'${address}' stands for all interfaces; give the address of one.`,
+      );
     }
     const { maxConnections } = this.config;
     if (this.#dialed >= maxConnections) {
       const message = `${maxConnections} connections that this side dialed are open, which is the limit maxConnections; close some.`;
       throw new TcpTransportError("OCTOPII_TCP_CONNECTION_LIMIT", message);
     }
-    const connection = new TcpConnection(this.#sockets.connect({ host, port, context: this.#currentContext() }), false, this);
+    const connection = new TcpConnection(
+      this.#sockets.connect({ host, port, context: this.#currentContext() }),
+      false,
+      this,
+    );
     this.#connections.set(connection, dial);
     this.#dialed += 1;
     dial.attach(connection);
@@ -170,7 +208,12 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
   async #bind(host: string, port: number, place: Place): Promise<TlsServer> {
     const onSocket = (socket: TlsSocket): void => this.#accept(socket, place);
     try {
-      return await this.#sockets.listen({ host, port, context: () => this.#currentContext(), onSocket });
+      return await this.#sockets.listen({
+        host,
+        port,
+        context: () => this.#currentContext(),
+        onSocket,
+      });
     } catch (cause) {
       throw bindError(formatAddress(host, port), cause);
     }
@@ -178,7 +221,8 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
 
   #accept(socket: TlsSocket, place: Place): void {
     const { maxConnections, maxUnestablished } = this.config;
-    if (place.onConnection === null || place.connections.size >= maxConnections) return socket.destroy();
+    if (place.onConnection === null || place.connections.size >= maxConnections)
+      return socket.destroy();
     this.#makeRoom(place, maxUnestablished);
     const connection = new TcpConnection(socket, true, this);
     place.connections.add(connection);
@@ -190,7 +234,10 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
     const unproven = [...connections].filter(({ isUnestablished }) => isUnestablished);
     const [oldest] = unproven;
     if (oldest === undefined || unproven.length < maxUnestablished) return;
-    this.logger.debug({ remote: oldest.remoteAddress }, "gave a connection attempt up for a newer one: the limit is reached");
+    this.logger.debug(
+      { remote: oldest.remoteAddress },
+      "gave a connection attempt up for a newer one: the limit is reached",
+    );
     oldest.abandon();
   }
 
@@ -204,7 +251,14 @@ class TcpTransport implements RotatingTransport, ConnectionHost {
     const { serverName, insecureKeyLogFile: keyLogFile } = this.config;
     const { certificate, privateKey, authorities } = credentials;
     try {
-      return this.#sockets.createContext({ certificate, privateKey, authorities, applicationProtocol, serverName, keyLogFile });
+      return this.#sockets.createContext({
+        certificate,
+        privateKey,
+        authorities,
+        applicationProtocol,
+        serverName,
+        keyLogFile,
+      });
     } catch (cause) {
       if (isKeyLogProblem(cause)) throw cause;
       throw invalid("TLS cannot use the credentials; issue them with @octopii/certificates", cause);
@@ -241,7 +295,10 @@ function isKeyLogProblem(cause: unknown): boolean {
 }
 
 function closedError(): TcpTransportError {
-  return new TcpTransportError("OCTOPII_TCP_TRANSPORT_CLOSED", "The transport is closed; make a new one.");
+  return new TcpTransportError(
+    "OCTOPII_TCP_TRANSPORT_CLOSED",
+    "The transport is closed; make a new one.",
+  );
 }
 
 function bindError(address: string, cause: unknown): TcpTransportError {

@@ -5,7 +5,17 @@ import { parseAddress } from "../src/address.js";
 import { createTcpTransport, type TcpTransportOptions } from "../src/index.js";
 import { encodeOpen, frameTypes } from "../src/wire/frame.js";
 import { frame, RawPeer } from "./raw-peer.js";
-import { type Cluster, collectingLogger, createCluster, echo, optionsOf, readAll, text, toText, until } from "./support.js";
+import {
+  type Cluster,
+  collectingLogger,
+  createCluster,
+  echo,
+  optionsOf,
+  readAll,
+  text,
+  toText,
+  until,
+} from "./support.js";
 
 let cluster: Cluster;
 const logger = collectingLogger();
@@ -60,7 +70,10 @@ const externalBytes = () => process.memoryUsage().external;
 
 describe("a TCP listener under abuse", () => {
   it("drops a storm of connections that prove nothing, and takes honest ones again after their time", async () => {
-    const { address, accepted } = await listening({ maxUnestablished: 16, handshakeTimeoutMs: 1_000 });
+    const { address, accepted } = await listening({
+      maxUnestablished: 16,
+      handshakeTimeoutMs: 1_000,
+    });
     const sockets = Array.from({ length: 400 }, () => plainSocket(address));
     await until(() => sockets.filter(({ closed }) => closed).length >= 300);
     await until(() => sockets.every(({ closed }) => closed));
@@ -86,7 +99,10 @@ describe("a TCP listener under abuse", () => {
 
   it("holds no more than the window of streams that get a byte at a time", async () => {
     const held: Stream[] = [];
-    const server = createTcpTransport({ ...(await optionsOf(cluster, 1)), streamWindowBytes: 256 * 1024 }, { logger });
+    const server = createTcpTransport(
+      { ...(await optionsOf(cluster, 1)), streamWindowBytes: 256 * 1024 },
+      { logger },
+    );
     toClose.push(() => server.close());
     const { address } = await server.listen({
       address: "127.0.0.1:0",
@@ -124,7 +140,8 @@ describe("a TCP listener under abuse", () => {
     const hello = [22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3, 0, 0, 0, 0];
     let at = 0;
     const drip = setInterval(() => {
-      for (const socket of sockets) if (!socket.destroyed) socket.write(Uint8Array.of(hello[at % hello.length] ?? 0));
+      for (const socket of sockets)
+        if (!socket.destroyed) socket.write(Uint8Array.of(hello[at % hello.length] ?? 0));
       at += 1;
     }, 30);
     toClose.push(() => clearInterval(drip));
@@ -136,7 +153,9 @@ describe("a TCP listener under abuse", () => {
   it("gives those up that prove who they are and then say nothing", async () => {
     const { address, accepted } = await listening({ handshakeTimeoutMs: 300 });
     const { credentials } = await optionsOf(cluster, 9);
-    const peers = await Promise.all(Array.from({ length: 10 }, () => RawPeer.open(address, credentials)));
+    const peers = await Promise.all(
+      Array.from({ length: 10 }, () => RawPeer.open(address, credentials)),
+    );
     for (const peer of peers) toClose.push(() => peer.destroy());
     await Promise.all(peers.map((peer) => peer.close()));
     expect(accepted).toEqual([]);
@@ -145,7 +164,10 @@ describe("a TCP listener under abuse", () => {
   it("holds no more of streams that nobody reads than their windows", async () => {
     const [streamWindowBytes, connectionWindowBytes] = [256 * 1024, mebibyte];
     const held: Stream[] = [];
-    const server = createTcpTransport({ ...(await optionsOf(cluster, 1)), streamWindowBytes, connectionWindowBytes }, { logger });
+    const server = createTcpTransport(
+      { ...(await optionsOf(cluster, 1)), streamWindowBytes, connectionWindowBytes },
+      { logger },
+    );
     toClose.push(() => server.close());
     const { address } = await server.listen({
       address: "127.0.0.1:0",
@@ -154,7 +176,10 @@ describe("a TCP listener under abuse", () => {
       },
     });
     const before = externalBytes();
-    const client = createTcpTransport({ ...(await optionsOf(cluster, 2)), sendBufferBytes: 65_536 }, { logger });
+    const client = createTcpTransport(
+      { ...(await optionsOf(cluster, 2)), sendBufferBytes: 65_536 },
+      { logger },
+    );
     toClose.push(() => client.close());
     const piece = new Uint8Array(65_536);
     const connection = await client.connect(address);
@@ -171,12 +196,21 @@ describe("a TCP listener under abuse", () => {
   });
 
   it("waits for credit that never comes without holding more than the send buffers", async () => {
-    const server = createTcpTransport({ ...(await optionsOf(cluster, 1)), sendBufferBytes: 65_536 }, { logger });
+    const server = createTcpTransport(
+      { ...(await optionsOf(cluster, 1)), sendBufferBytes: 65_536 },
+      { logger },
+    );
     toClose.push(() => server.close());
     const accepted: Connection[] = [];
-    const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
+    const { address } = await server.listen({
+      address: "127.0.0.1:0",
+      onConnection: (connection) => accepted.push(connection),
+    });
     const { credentials } = await optionsOf(cluster, 9);
-    const peer = await RawPeer.greet(address, credentials, { streamWindowBytes: 0, connectionWindowBytes: 0 });
+    const peer = await RawPeer.greet(address, credentials, {
+      streamWindowBytes: 0,
+      connectionWindowBytes: 0,
+    });
     toClose.push(() => peer.destroy());
     await until(() => accepted.length === 1);
     const stream = accepted[0]?.openStream("starved");

@@ -19,7 +19,8 @@ it("delivers what came ahead of the peer's close, also in one piece with it", as
     onConnection: (connection) => {
       connection.onStream = (stream) => {
         stream.onReadable = () => {
-          for (let bytes = stream.read(); bytes !== null; bytes = stream.read()) heard.push(toText(bytes));
+          for (let bytes = stream.read(); bytes !== null; bytes = stream.read())
+            heard.push(toText(bytes));
           if (stream.ended) heard.push("the end");
         };
         stream.onClose = settle;
@@ -28,7 +29,9 @@ it("delivers what came ahead of the peer's close, also in one piece with it", as
   });
   const peer = await RawPeer.greet(address, (await optionsOf(cluster, 2)).credentials);
   const words = frame(frameTypes.data, 0, [...text("last words")]);
-  peer.send(Buffer.concat([encodeOpen(0, "p"), words, frame(frameTypes.end, 0, []), encodeClose(7, "bye")]));
+  peer.send(
+    Buffer.concat([encodeOpen(0, "p"), words, frame(frameTypes.end, 0, []), encodeClose(7, "bye")]),
+  );
   expect(await closed).toEqual({ error: { by: "connection", code: 7 } });
   expect(heard).toEqual(["last words", "the end"]);
   peer.destroy();

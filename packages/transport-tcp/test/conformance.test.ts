@@ -10,7 +10,11 @@ const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, n
 /** Limits that a case can use up and more, so that one that never grows again shows. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const make = async (id: number, idleTimeoutMs: number | null) =>
-  createTcpTransport({ ...(await optionsOf(cluster, id)), ...limits, ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }) });
+  createTcpTransport({
+    ...(await optionsOf(cluster, id)),
+    ...limits,
+    ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
+  });
 
 // It accepts and never says a word.
 const mute: Server = createServer((socket) => {

@@ -41,23 +41,33 @@ function transportOf(options: TcpTransportOptions): RotatingTransport {
   return transport;
 }
 
-async function node(id: number, options: Partial<TcpTransportOptions> = {}): Promise<RotatingTransport> {
+async function node(
+  id: number,
+  options: Partial<TcpTransportOptions> = {},
+): Promise<RotatingTransport> {
   return transportOf({ ...(await optionsOf(cluster, id)), ...options });
 }
 
 async function listening(options: Partial<TcpTransportOptions> = {}, address = "127.0.0.1:0") {
   const transport = await node(1, options);
   const accepted: Connection[] = [];
-  const listener = await transport.listen({ address, onConnection: (connection) => accepted.push(connection) });
+  const listener = await transport.listen({
+    address,
+    onConnection: (connection) => accepted.push(connection),
+  });
   return { transport, listener, accepted };
 }
 
 describe("a TCP connection", () => {
   it("carries a large stream unchanged while it is cut into small frames", async () => {
-    const pair = await connectPair(cluster, { options: { maxFrameBytes: 1_024, streamWindowBytes: 16_384, sendBufferBytes: 4_096 } });
+    const pair = await connectPair(cluster, {
+      options: { maxFrameBytes: 1_024, streamWindowBytes: 16_384, sendBufferBytes: 4_096 },
+    });
     const bytes = pattern(3 * 1024 * 1024);
     const received = nextStream(pair.acceptor).then(readAll);
-    const pieces = Array.from({ length: 96 }, (_, i) => bytes.subarray(i * 32_768, (i + 1) * 32_768));
+    const pieces = Array.from({ length: 96 }, (_, i) =>
+      bytes.subarray(i * 32_768, (i + 1) * 32_768),
+    );
     await writeAll(pair.dialer.openStream("bulk", { unidirectional: true }), pieces);
     expect(Buffer.compare(await received, bytes)).toBe(0);
     await pair.close();
@@ -77,7 +87,10 @@ describe("a TCP connection", () => {
   it("ends by itself when the peer's transport is gone", async () => {
     const pair = await connectPair(cluster);
     await pair.transports[0].close();
-    expect(await pair.dialer.closed).toMatchObject({ by: "remote", code: tcpCodes.transportClosed });
+    expect(await pair.dialer.closed).toMatchObject({
+      by: "remote",
+      code: tcpCodes.transportClosed,
+    });
     await pair.close();
   });
 
@@ -99,7 +112,9 @@ describe("a TCP connection", () => {
       return Buffer.compare(await readAll(stream), pattern(100 + i, i + 1));
     });
     expect((await Promise.all(calls)).every((difference) => difference === 0)).toBe(true);
-    await until(() => pair.dialer.stats().openStreams === 0 && pair.acceptor.stats().openStreams === 0);
+    await until(
+      () => pair.dialer.stats().openStreams === 0 && pair.acceptor.stats().openStreams === 0,
+    );
     await pair.close();
   });
 });
@@ -107,25 +122,32 @@ describe("a TCP connection", () => {
 /** A plain connection from a port of 127.0.0.1. */
 function dialFrom(localPort: number, host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
-    const socket = connect({ host, port, localAddress: "127.0.0.1", localPort }, () => resolve(socket)).once("error", reject);
+    const socket = connect({ host, port, localAddress: "127.0.0.1", localPort }, () =>
+      resolve(socket),
+    ).once("error", reject);
   });
 }
 
 describe("connecting", () => {
   // Other systems have only one address of their own without being told.
-  it.runIf(process.platform === "linux")("from one port to two addresses of a listener makes two connections", async () => {
-    const { listener, accepted } = await listening({}, "0.0.0.0:0");
-    const port = Number(listener.address.split(":").at(-1));
-    const first = await dialFrom(0, "127.0.0.1", port);
-    const second = await dialFrom(first.localPort ?? 0, "127.0.0.2", port);
-    // Both are in their handshakes at the same time.
-    const peers = await Promise.all(
-      [first, second].map(async (tcp, i) => RawPeer.greet(listener.address, (await optionsOf(cluster, 2 + i)).credentials, {}, tcp)),
-    );
-    await until(() => accepted.length === 2);
-    expect(accepted.map(({ peer }) => peer.nodeId).toSorted()).toEqual([2, 3]);
-    for (const peer of peers) peer.destroy();
-  });
+  it.runIf(process.platform === "linux")(
+    "from one port to two addresses of a listener makes two connections",
+    async () => {
+      const { listener, accepted } = await listening({}, "0.0.0.0:0");
+      const port = Number(listener.address.split(":").at(-1));
+      const first = await dialFrom(0, "127.0.0.1", port);
+      const second = await dialFrom(first.localPort ?? 0, "127.0.0.2", port);
+      // Both are in their handshakes at the same time.
+      const peers = await Promise.all(
+        [first, second].map(async (tcp, i) =>
+          RawPeer.greet(listener.address, (await optionsOf(cluster, 2 + i)).credentials, {}, tcp),
+        ),
+      );
+      await until(() => accepted.length === 2);
+      expect(accepted.map(({ peer }) => peer.nodeId).toSorted()).toEqual([2, 3]);
+      for (const peer of peers) peer.destroy();
+    },
+  );
 
   it("reaches a listener on all interfaces of IPv6 over IPv4, too", async () => {
     const { listener, accepted } = await listening({}, "[::]:0");
@@ -146,7 +168,9 @@ describe("connecting", () => {
     const named = await listening({}, "localhost:0");
     const address = `localhost:${named.listener.address.split(":").at(-1)}`;
     expect((await (await node(3)).connect(address)).peer.nodeId).toBe(1);
-    await expect((await node(4)).connect(`no-such-host.invalid:${port}`)).rejects.toMatchObject({ code: "OCTOPII_TCP_UNRESOLVED_ADDRESS" });
+    await expect((await node(4)).connect(`no-such-host.invalid:${port}`)).rejects.toMatchObject({
+      code: "OCTOPII_TCP_UNRESOLVED_ADDRESS",
+    });
   });
 
   it("to nobody, or to somebody who says nothing, ends with a reason", async () => {
@@ -154,10 +178,16 @@ describe("connecting", () => {
     await new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve));
     const { port } = mute.address() as { port: number };
     const transport = await node(2);
-    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 100 })).rejects.toMatchObject({ code: "OCTOPII_TCP_CONNECT_TIMEOUT" });
+    await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 100 })).rejects.toMatchObject({
+      code: "OCTOPII_TCP_CONNECT_TIMEOUT",
+    });
     await new Promise((resolve) => mute.close(resolve));
-    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({ code: "OCTOPII_TCP_CONNECT_REFUSED" });
-    await expect(transport.connect("0.0.0.0:5")).rejects.toMatchObject({ code: "OCTOPII_TCP_INVALID_ADDRESS" });
+    await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
+      code: "OCTOPII_TCP_CONNECT_REFUSED",
+    });
+    await expect(transport.connect("0.0.0.0:5")).rejects.toMatchObject({
+      code: "OCTOPII_TCP_INVALID_ADDRESS",
+    });
   });
 
   it("while the listener closes ends one way or the other, and leaves nothing open", async () => {
@@ -169,7 +199,8 @@ describe("connecting", () => {
       await new Promise((resolve) => setTimeout(resolve, round));
       await listener.close();
       for (const outcome of await outcomes) {
-        if (outcome.status === "rejected") expect(outcome.reason.details).not.toHaveProperty("refusal");
+        if (outcome.status === "rejected")
+          expect(outcome.reason.details).not.toHaveProperty("refusal");
         else outcome.value.close(0, "");
       }
       await transport.close();
@@ -179,8 +210,13 @@ describe("connecting", () => {
   it("stops at the limit of connections", async () => {
     const { listener } = await listening({ maxConnections: 2 });
     const dialer = await node(2, { connectTimeoutMs: 500 });
-    const [first] = await Promise.all([dialer.connect(listener.address), dialer.connect(listener.address)]);
-    await expect(dialer.connect(listener.address)).rejects.toMatchObject({ name: "TcpTransportError" });
+    const [first] = await Promise.all([
+      dialer.connect(listener.address),
+      dialer.connect(listener.address),
+    ]);
+    await expect(dialer.connect(listener.address)).rejects.toMatchObject({
+      name: "TcpTransportError",
+    });
     first?.close(0, "");
     await first?.closed;
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -191,7 +227,9 @@ describe("connecting", () => {
 describe("listening", () => {
   it("on a taken port names it and the remedy", async () => {
     const { listener } = await listening();
-    await expect((await node(2)).listen({ address: listener.address, onConnection: () => undefined })).rejects.toMatchObject({
+    await expect(
+      (await node(2)).listen({ address: listener.address, onConnection: () => undefined }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_TCP_ADDRESS_IN_USE",
       cause: { code: "EADDRINUSE" },
     });
@@ -222,17 +260,24 @@ describe("credentials", () => {
     await until(() => accepted.length === 3);
     expect(accepted.map(({ peer }) => peer.nodeId)).toEqual([2, 2, 6]);
     expect(before.peer.nodeId).toBe(1);
-    await expect(transport.replaceCredentials({ ...credentials, privateKey: "nonsense" })).rejects.toMatchObject({
+    await expect(
+      transport.replaceCredentials({ ...credentials, privateKey: "nonsense" }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_TCP_INVALID_CREDENTIALS",
     });
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });
 
   it("give their secrets to a file only where an option says so", async () => {
-    const file = join(tmpdir(), `octopii-keys-${process.pid}-${Math.random().toString(36).slice(2)}`);
+    const file = join(
+      tmpdir(),
+      `octopii-keys-${process.pid}-${Math.random().toString(36).slice(2)}`,
+    );
     const { listener } = await listening({ insecureKeyLogFile: file });
     await (await node(2)).connect(listener.address);
-    expect(await readFile(file, "utf8")).toMatch(/^SERVER_HANDSHAKE_TRAFFIC_SECRET|CLIENT_HANDSHAKE_TRAFFIC_SECRET/m);
+    expect(await readFile(file, "utf8")).toMatch(
+      /^SERVER_HANDSHAKE_TRAFFIC_SECRET|CLIENT_HANDSHAKE_TRAFFIC_SECRET/m,
+    );
     expect((await stat(file)).mode & 0o777).toBe(0o600);
     await rm(file);
   });
@@ -244,14 +289,20 @@ describe("credentials", () => {
     await rm(directory, { recursive: true });
     expect((await (await node(2)).connect(listener.address)).peer.nodeId).toBe(1);
     const transport = await node(3, { insecureKeyLogFile });
-    await expect(transport.connect(listener.address)).rejects.toMatchObject({ code: "ENOENT", path: insecureKeyLogFile });
-    await expect(transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined })).rejects.toMatchObject({ code: "ENOENT" });
+    await expect(transport.connect(listener.address)).rejects.toMatchObject({
+      code: "ENOENT",
+      path: insecureKeyLogFile,
+    });
+    await expect(
+      transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }),
+    ).rejects.toMatchObject({ code: "ENOENT" });
   });
 });
 
 describe("leaving", () => {
   it("leaves no handle behind", async () => {
-    const handles = () => process.getActiveResourcesInfo().filter((name) => /^(TCP|Timeout)/.test(name)).length;
+    const handles = () =>
+      process.getActiveResourcesInfo().filter((name) => /^(TCP|Timeout)/.test(name)).length;
     await new Promise((resolve) => setTimeout(resolve, 50));
     const before = handles();
     const pair = await connectPair(cluster);

@@ -44,11 +44,24 @@ describe("a fault of the transport's own", () => {
       connect: () => socket,
       listen: () => Promise.reject(new Error("nobody listens")),
     };
-    const identify = () => ({ accepted: true as const, peer: { name: "node-2", cluster: null, nodeId: 2 } });
-    const transport = createTcpTransport({ ...options, identify }, { ...time, random: createRandom(1), sockets, logger });
+    const identify = () => ({
+      accepted: true as const,
+      peer: { name: "node-2", cluster: null, nodeId: 2 },
+    });
+    const transport = createTcpTransport(
+      { ...options, identify },
+      { ...time, random: createRandom(1), sockets, logger },
+    );
     const dialed = transport.connect("10.0.0.2:7001");
     socket.onSecure?.(null);
-    socket.onData?.(encodeHello({ maxFrameBytes: 65_536, streamWindowBytes: 65_536, connectionWindowBytes: 65_536, streams: 10 }));
+    socket.onData?.(
+      encodeHello({
+        maxFrameBytes: 65_536,
+        streamWindowBytes: 65_536,
+        connectionWindowBytes: 65_536,
+        streams: 10,
+      }),
+    );
     const connection = await dialed;
     time.advance(1);
     faulty = true;
@@ -72,8 +85,14 @@ describe("a transport that is closed while it opens a listener", () => {
           opened = resolve;
         }),
     };
-    const transport = createTcpTransport(options, { ...createManualTime(), random: createRandom(1), sockets });
-    const listening = transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined }).catch((error: unknown) => error);
+    const transport = createTcpTransport(options, {
+      ...createManualTime(),
+      random: createRandom(1),
+      sockets,
+    });
+    const listening = transport
+      .listen({ address: "127.0.0.1:0", onConnection: () => undefined })
+      .catch((error: unknown) => error);
     let isClosed = false;
     const closed = transport.close().then(() => {
       isClosed = true;

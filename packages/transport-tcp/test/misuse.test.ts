@@ -8,7 +8,14 @@ import {
   issueClientCertificate,
   issueNodeCertificate,
 } from "@octopii/certificates";
-import type { Clock, Identify, IdentityRefusal, Listener, TlsCredentials, Transport } from "@octopii/interfaces";
+import type {
+  Clock,
+  Identify,
+  IdentityRefusal,
+  Listener,
+  TlsCredentials,
+  Transport,
+} from "@octopii/interfaces";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { parseAddress } from "../src/address.js";
 import { createTcpTransport } from "../src/index.js";
@@ -21,17 +28,34 @@ const at = (days: number): { readonly clock: Clock } => ({
   clock: { now: () => 0, wallTime: () => Date.now() + days * dayMs },
 });
 
-async function nodeOf(issuer: IssuedCertificate, name: string, ports = {}, validityDays = 300): Promise<IssuedCertificate> {
-  return issueNodeCertificate(issuer, { cluster: name, nodeId: 7, name: "node-7", validityDays }, ports);
+async function nodeOf(
+  issuer: IssuedCertificate,
+  name: string,
+  ports = {},
+  validityDays = 300,
+): Promise<IssuedCertificate> {
+  return issueNodeCertificate(
+    issuer,
+    { cluster: name, nodeId: 7, name: "node-7", validityDays },
+    ports,
+  );
 }
 
 /** Certificates that must not get anywhere, and what is said of each by the side that refuses it. */
-async function imposters(): Promise<Record<string, { readonly own: IssuedCertificate; readonly said: RegExp }>> {
+async function imposters(): Promise<
+  Record<string, { readonly own: IssuedCertificate; readonly said: RegExp }>
+> {
   const otherAuthority = await createAuthority({ cluster: "reef" });
   const client = await issueClientCertificate(authority, { cluster: "reef", name: "laptop" });
   return {
-    "of another authority": { own: await nodeOf(otherAuthority, "reef"), said: /unknown authority/ },
-    "signed by itself": { own: await createAuthority({ cluster: "reef" }), said: /unknown authority|usage|purpose/ },
+    "of another authority": {
+      own: await nodeOf(otherAuthority, "reef"),
+      said: /unknown authority/,
+    },
+    "signed by itself": {
+      own: await createAuthority({ cluster: "reef" }),
+      said: /unknown authority|usage|purpose/,
+    },
     "that has expired": { own: await nodeOf(old, "reef", at(-100), 1), said: /expired/ },
     "that is not valid yet": { own: await nodeOf(old, "reef", at(50), 1), said: /not yet valid/ },
     "of another cluster": { own: await nodeOf(lagoon, "lagoon"), said: /cluster 'lagoon'/ },
@@ -46,13 +70,26 @@ const lagoon = await createAuthority({ cluster: "lagoon" });
 const trusted = [authority, old, lagoon].map(({ certificate }) => certificate).join("");
 const cases = await imposters();
 
-function transport(own: IssuedCertificate, identify: Identify = identifyForCluster({ cluster: "reef" }), authorities = trusted) {
+function transport(
+  own: IssuedCertificate,
+  identify: Identify = identifyForCluster({ cluster: "reef" }),
+  authorities = trusted,
+) {
   const credentials: TlsCredentials = { ...own, authorities };
-  return createTcpTransport({ credentials, identify, handshakeTimeoutMs: 300, connectTimeoutMs: 2_000 });
+  return createTcpTransport({
+    credentials,
+    identify,
+    handshakeTimeoutMs: 300,
+    connectTimeoutMs: 2_000,
+  });
 }
 
-const anybody: Identify = () => ({ accepted: true, peer: { name: "?", cluster: null, nodeId: null } });
-const refusalOf = (error: unknown) => (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
+const anybody: Identify = () => ({
+  accepted: true,
+  peer: { name: "?", cluster: null, nodeId: null },
+});
+const refusalOf = (error: unknown) =>
+  (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
 
 describe("an honest listener", () => {
   let server: Transport;
@@ -68,7 +105,9 @@ describe("an honest listener", () => {
   const refused = Object.entries(cases).filter(([name]) => name !== "of a client, for a server");
   it.each(refused)("refuses a certificate %s, and says why", async (_name, { own, said }) => {
     const dialer = transport(own, anybody);
-    const error: unknown = await dialer.connect(listener.address).catch((reason: unknown) => reason);
+    const error: unknown = await dialer
+      .connect(listener.address)
+      .catch((reason: unknown) => reason);
     expect(refusalOf(error)).toEqual({ by: "remote", reason: expect.stringMatching(said) });
     await dialer.close();
     expect(accepted).toBe(0);
@@ -80,10 +119,18 @@ describe("an honest listener", () => {
     ["an unknown application protocol", { ALPNProtocols: ["h2"], ...good }],
     ["TLS 1.2", { minVersion: "TLSv1.2", maxVersion: "TLSv1.2", ...good }],
   ] satisfies [string, ConnectionOptions][])("refuses %s", async (_name, options) => {
-    const { certificate, privateKey, ...rest } = options as ConnectionOptions & Partial<IssuedCertificate>;
+    const { certificate, privateKey, ...rest } = options as ConnectionOptions &
+      Partial<IssuedCertificate>;
     const { host, port } = parseAddress(listener.address, { allowPortZero: false });
     const keys = certificate === undefined ? {} : { cert: certificate, key: privateKey ?? "" };
-    const socket = connectTls({ host, port, rejectUnauthorized: false, ALPNProtocols: ["octopii-tcp/1"], ...keys, ...rest });
+    const socket = connectTls({
+      host,
+      port,
+      rejectUnauthorized: false,
+      ALPNProtocols: ["octopii-tcp/1"],
+      ...keys,
+      ...rest,
+    });
     socket.on("error", () => undefined);
     socket.on("data", () => undefined);
     await closeOf(socket);
@@ -149,17 +196,25 @@ describe("an honest listener", () => {
 
 describe("an honest dialer", () => {
   const refused = Object.entries(cases);
-  it.each(refused)("refuses a listener with a certificate %s, and says why", async (_name, { own, said }) => {
-    let accepted = 0;
-    const server = transport(own, anybody);
-    const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => (accepted += 1) });
-    const dialer = transport(good);
-    const error: unknown = await dialer.connect(listener.address).catch((reason: unknown) => reason);
-    expect(refusalOf(error)).toEqual({ by: "local", reason: expect.stringMatching(said) });
-    await dialer.close();
-    await server.close();
-    expect(accepted).toBe(0);
-  });
+  it.each(refused)(
+    "refuses a listener with a certificate %s, and says why",
+    async (_name, { own, said }) => {
+      let accepted = 0;
+      const server = transport(own, anybody);
+      const listener = await server.listen({
+        address: "127.0.0.1:0",
+        onConnection: () => (accepted += 1),
+      });
+      const dialer = transport(good);
+      const error: unknown = await dialer
+        .connect(listener.address)
+        .catch((reason: unknown) => reason);
+      expect(refusalOf(error)).toEqual({ by: "local", reason: expect.stringMatching(said) });
+      await dialer.close();
+      await server.close();
+      expect(accepted).toBe(0);
+    },
+  );
 
   it("refuses another node's id", async () => {
     const server = transport(await cluster.node(3), anybody);
@@ -167,9 +222,13 @@ describe("an honest dialer", () => {
     const onlyNode2 = identifyForCluster({ cluster: "reef" });
     const dialer = transport(good, (chain) => {
       const verdict = onlyNode2(chain);
-      return verdict.accepted && verdict.peer.nodeId !== 2 ? { accepted: false, reason: "node 2 was expected" } : verdict;
+      return verdict.accepted && verdict.peer.nodeId !== 2
+        ? { accepted: false, reason: "node 2 was expected" }
+        : verdict;
     });
-    const error: unknown = await dialer.connect(listener.address).catch((reason: unknown) => reason);
+    const error: unknown = await dialer
+      .connect(listener.address)
+      .catch((reason: unknown) => reason);
     expect(refusalOf(error)).toEqual({ by: "local", reason: "node 2 was expected" });
     await dialer.close();
     await server.close();

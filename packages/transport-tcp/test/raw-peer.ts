@@ -6,10 +6,20 @@ import { encodeHello, frameHeaderBytes, type Hello, writeHeader } from "../src/w
 import { type FrameHandler, FrameReader } from "../src/wire/frame-reader.js";
 import { until } from "./support.js";
 
-const goodHello: Hello = { maxFrameBytes: 65_536, streamWindowBytes: 65_536, connectionWindowBytes: 1_048_576, streams: 10 };
+const goodHello: Hello = {
+  maxFrameBytes: 65_536,
+  streamWindowBytes: 65_536,
+  connectionWindowBytes: 1_048_576,
+  streams: 10,
+};
 
 /** A frame with any header and payload. */
-export function frame(type: number, id: number, payload: readonly number[], length: number = payload.length): Uint8Array {
+export function frame(
+  type: number,
+  id: number,
+  payload: readonly number[],
+  length: number = payload.length,
+): Uint8Array {
   const out = new Uint8Array(frameHeaderBytes + payload.length);
   writeHeader(out, 0, type, length, id);
   out.set(payload, frameHeaderBytes);
@@ -32,7 +42,11 @@ export class RawPeer {
   }
 
   /** @param tcp - a connection to `address` that is there already. */
-  static async open(address: string, { certificate, privateKey, authorities }: TlsCredentials, tcp?: Socket): Promise<RawPeer> {
+  static async open(
+    address: string,
+    { certificate, privateKey, authorities }: TlsCredentials,
+    tcp?: Socket,
+  ): Promise<RawPeer> {
     const { host, port } = parseAddress(address, { allowPortZero: false });
     const socket = connect({
       ...(tcp === undefined ? { host, port } : { socket: tcp }),
@@ -51,7 +65,12 @@ export class RawPeer {
   }
 
   /** {@link open}, with the hellos of both sides. */
-  static async greet(address: string, credentials: TlsCredentials, hello: Partial<Hello> = {}, tcp?: Socket): Promise<RawPeer> {
+  static async greet(
+    address: string,
+    credentials: TlsCredentials,
+    hello: Partial<Hello> = {},
+    tcp?: Socket,
+  ): Promise<RawPeer> {
     const peer = await RawPeer.open(address, credentials, tcp);
     peer.send(encodeHello({ ...goodHello, ...hello }));
     await until(() => peer.frames.includes("hello"));

@@ -1,6 +1,22 @@
-import { createAuthority, type IssuedCertificate, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
-import type { Connection, Listener, Logger, Stream, StreamClose, Transport } from "@octopii/interfaces";
-import { createTcpTransport, type TcpTransportOptions, type TcpTransportPorts } from "../src/index.js";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  identifyForCluster,
+  issueNodeCertificate,
+} from "@octopii/certificates";
+import type {
+  Connection,
+  Listener,
+  Logger,
+  Stream,
+  StreamClose,
+  Transport,
+} from "@octopii/interfaces";
+import {
+  createTcpTransport,
+  type TcpTransportOptions,
+  type TcpTransportPorts,
+} from "../src/index.js";
 
 /** A cluster's authority and the certificates it gave out in this test file. */
 export interface Cluster {
@@ -17,7 +33,9 @@ export async function createCluster(name = "reef"): Promise<Cluster> {
     name,
     authority,
     node: (nodeId) => {
-      const issued = nodes.get(nodeId) ?? issueNodeCertificate(authority, { cluster: name, nodeId, name: `node-${nodeId}` });
+      const issued =
+        nodes.get(nodeId) ??
+        issueNodeCertificate(authority, { cluster: name, nodeId, name: `node-${nodeId}` });
       nodes.set(nodeId, issued);
       return issued;
     },
@@ -37,7 +55,14 @@ export async function optionsOf(cluster: Cluster, id: number): Promise<TcpTransp
 export function collectingLogger(): Logger & { readonly errors: unknown[] } {
   const errors: unknown[] = [];
   const nothing = () => undefined;
-  return { errors, trace: nothing, debug: nothing, info: nothing, warn: nothing, error: (fields) => errors.push(fields) };
+  return {
+    errors,
+    trace: nothing,
+    debug: nothing,
+    info: nothing,
+    warn: nothing,
+    error: (fields) => errors.push(fields),
+  };
 }
 
 /** Two nodes with a connection between them. */
@@ -156,7 +181,8 @@ export function pattern(length: number, seed = 1): Uint8Array {
 }
 
 export const text = (value: string): Uint8Array => new TextEncoder().encode(value);
-export const toText = (bytes: Uint8Array | null): string => (bytes === null ? "" : new TextDecoder().decode(bytes));
+export const toText = (bytes: Uint8Array | null): string =>
+  bytes === null ? "" : new TextDecoder().decode(bytes);
 
 /** Resolves after the event loop has gone round a few times. */
 export async function turns(count = 5): Promise<void> {
@@ -167,7 +193,8 @@ export async function turns(count = 5): Promise<void> {
 export async function until(condition: () => boolean, timeoutMs = 5_000): Promise<void> {
   const start = performance.now();
   while (!condition()) {
-    if (performance.now() - start > timeoutMs) throw new Error("the condition did not come true in time");
+    if (performance.now() - start > timeoutMs)
+      throw new Error("the condition did not come true in time");
     await new Promise((resolve) => setTimeout(resolve, 2));
   }
 }

@@ -6,7 +6,8 @@ it("leaves a stream its bytes when the owner of another transfers those that cam
   const pair = await connectPair(await createCluster());
   const streams: Stream[] = [];
   pair.acceptor.onStream = (stream) => streams.push(stream);
-  for (const fill of [1, 2]) pair.dialer.openStream(`${fill}`).write(new Uint8Array(600).fill(fill));
+  for (const fill of [1, 2])
+    pair.dialer.openStream(`${fill}`).write(new Uint8Array(600).fill(fill));
   let first: Uint8Array | null = null;
   await until(() => {
     first ??= streams[0]?.read() ?? null;

@@ -15,13 +15,16 @@ describe("an answer that is written as soon as its question was read", () => {
       },
     };
     const cluster = await createCluster("reef");
-    const [one, two] = await Promise.all([1, 2].map(async (id) => createTcpTransport(await optionsOf(cluster, id), { scheduler })));
+    const [one, two] = await Promise.all(
+      [1, 2].map(async (id) => createTcpTransport(await optionsOf(cluster, id), { scheduler })),
+    );
     if (one === undefined || two === undefined) throw new Error("no transports");
     try {
       const onConnection = (connection: Connection): void => {
         connection.onStream = (stream) => {
           stream.onReadable = () => {
-            for (let bytes = stream.read(); bytes !== null; bytes = stream.read()) stream.write(bytes);
+            for (let bytes = stream.read(); bytes !== null; bytes = stream.read())
+              stream.write(bytes);
           };
         };
       };

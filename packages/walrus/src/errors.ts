@@ -62,23 +62,36 @@ export class WalrusError extends Error implements CodedError {
 
 /** Whether `error` is a {@link WalrusError}, and with `code` if one is given. Works across copies of this package. */
 export function isWalrusError(error: unknown, code?: WalrusErrorCode): error is WalrusError {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string") return false;
+  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
+    return false;
   return code === undefined ? error.code.startsWith("OCTOPII_WALRUS_") : error.code === code;
 }
 
-const restore = "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
+const restore =
+  "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
 
 /** Damage to what was once durable. */
-export function corrupt(file: string, offset: number, problem: string, remedy: string = restore): WalrusError {
-  return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is corrupt at offset ${offset}: ${problem}. ${remedy}`, {
-    details: { file, offset, problem },
-  });
+export function corrupt(
+  file: string,
+  offset: number,
+  problem: string,
+  remedy: string = restore,
+): WalrusError {
+  return new WalrusError(
+    "OCTOPII_WALRUS_CORRUPT",
+    `${file} is corrupt at offset ${offset}: ${problem}. ${remedy}`,
+    {
+      details: { file, offset, problem },
+    },
+  );
 }
 
 /** A segment that should be there and is not. @param why - how that is known; a clause without a full stop. */
 export function missing(file: string, why: string): WalrusError {
   const problem = `the file is missing: ${why}`;
-  return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${restore}`, { details: { file, offset: 0, problem } });
+  return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${restore}`, {
+    details: { file, offset: 0, problem },
+  });
 }
 
 /** A file of a format that this release does not read. */
@@ -91,11 +104,22 @@ export function unsupported(file: string, what: string): WalrusError {
  * The log that was expected is not there.
  * @param found - the id of the one that is; null if there is none. @param hasLost - whether that one got its id from a repair that lost something.
  */
-export function wrongLog(directory: string, expected: string, found: string | null, hasLost = false): WalrusError {
+export function wrongLog(
+  directory: string,
+  expected: string,
+  found: string | null,
+  hasLost = false,
+): WalrusError {
   const why = hasLost ? ", since a repair has lost some of it" : "";
-  const fact = found === null ? `There is no log in ${directory}` : `The log in ${directory} is ${found}${why}`;
+  const fact =
+    found === null
+      ? `There is no log in ${directory}`
+      : `The log in ${directory} is ${found}${why}`;
   const message = `${fact}, but log ${expected} was expected. Nothing was changed; check the path and that its disk is mounted, or restore that log.`;
-  return new WalrusError("OCTOPII_WALRUS_WRONG_LOG", message, { outcome: "failed", details: { directory, expected, found, hasLost } });
+  return new WalrusError("OCTOPII_WALRUS_WRONG_LOG", message, {
+    outcome: "failed",
+    details: { directory, expected, found, hasLost },
+  });
 }
 
 /** What helps against a system's error, by its code. */
@@ -112,14 +136,25 @@ const remedies: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /** A file operation that failed. @param doing - what was tried, such as `write to`. */
-export function ioFailed(doing: string, path: string, cause: unknown, outcome?: Outcome): WalrusError {
+export function ioFailed(
+  doing: string,
+  path: string,
+  cause: unknown,
+  outcome?: Outcome,
+): WalrusError {
   const why = (cause instanceof Error ? cause.message : String(cause)).replace(/\.$/, "");
-  const remedy = remedies.get((cause as { readonly code?: unknown } | null | undefined)?.code) ?? "Check the disk";
+  const remedy =
+    remedies.get((cause as { readonly code?: unknown } | null | undefined)?.code) ??
+    "Check the disk";
   // Whoever writes or closes cannot just do it again; whoever reads or opens can.
   const next = outcome === undefined ? "try again" : "open the log again";
   const message = `Could not ${doing} ${path}: ${why}. ${remedy}, then ${next}.`;
   const extras = { cause, details: { path } };
-  return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, outcome === undefined ? extras : { ...extras, outcome });
+  return new WalrusError(
+    "OCTOPII_WALRUS_IO_FAILED",
+    message,
+    outcome === undefined ? extras : { ...extras, outcome },
+  );
 }
 
 /** Gives `error` on if it is ours, and otherwise says what failed. */

@@ -1,6 +1,12 @@
 import { resolve } from "node:path";
 import type { FileLock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
-import { blockingFileSystem, nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import {
+  blockingFileSystem,
+  nodeFileSystem,
+  systemClock,
+  systemRandom,
+  systemScheduler,
+} from "@octopii/system";
 import { asWalrusError, wrongLog } from "./errors.js";
 import { toHex } from "./format/bytes.js";
 import { logIdBytes, markName, segmentName } from "./format/format.js";
@@ -22,7 +28,8 @@ import { DirectoryFlusher } from "./write/directory-flusher.js";
 import { SegmentWriter } from "./write/segment-writer.js";
 import { writeCleanMark } from "./write/whole-file.js";
 
-const truncatedCorruptionWarning = "walrus found damage to what does not count any more; nothing is lost, but check the disk";
+const truncatedCorruptionWarning =
+  "walrus found damage to what does not count any more; nothing is lost, but check the disk";
 
 /**
  * Opens the log in a directory, or begins one, and takes the directory for itself.
@@ -54,7 +61,13 @@ export async function openWalrus(options: WalrusOptions, ports: WalrusPorts = {}
   try {
     const opened = await openLocked(opening, lock);
     const scheduler: Scheduler = ports.scheduler ?? systemScheduler;
-    return new WalrusLog({ lock, clock: ports.clock ?? systemClock, scheduler, ...opening, ...opened });
+    return new WalrusLog({
+      lock,
+      clock: ports.clock ?? systemClock,
+      scheduler,
+      ...opening,
+      ...opened,
+    });
   } catch (error) {
     await lock.release().catch((failure: unknown) => {
       opening.logger?.warn(
@@ -80,7 +93,8 @@ interface Opening {
 async function takeLock({ fileSystem, directory, expectedLogId }: Opening): Promise<FileLock> {
   return lockLog(fileSystem, directory, async () => {
     if (expectedLogId === null) await prepareDirectory(fileSystem, directory);
-    else if (!(await holdsLog(fileSystem, directory))) throw wrongLog(directory, expectedLogId, null);
+    else if (!(await holdsLog(fileSystem, directory)))
+      throw wrongLog(directory, expectedLogId, null);
   });
 }
 
@@ -97,9 +111,11 @@ interface Opened {
 async function openLocked(opening: Opening, lock: FileLock): Promise<Opened> {
   const { fileSystem, directory, names, hasher, random } = opening;
   const contents = sortNames(await fileSystem.readDirectory(directory));
-  const deadDamage = opening.config.verifyOnOpen === "all" ? await verifyAll(opening, contents) : [];
+  const deadDamage =
+    opening.config.verifyOnOpen === "all" ? await verifyAll(opening, contents) : [];
   const log = await recover(fileSystem, directory, contents, hasher);
-  const name = log === null ? null : await readLogName(fileSystem, directory, contents, log.logId, hasher);
+  const name =
+    log === null ? null : await readLogName(fileSystem, directory, contents, log.logId, hasher);
   checkLogId(opening, name);
   await lock.confirm();
   await removeTemporaries(fileSystem, directory, contents);
@@ -108,9 +124,22 @@ async function openLocked(opening: Opening, lock: FileLock): Promise<Opened> {
     const segments = new SegmentWriter({ fileSystem, names, logId, hasher, ...opening.config });
     const state = new LogState();
     const active = await segments.create(1, 0n, state);
-    return { state, logId, id: toHex(logId), segments, active, recovery: { clean: true, tornBytes: 0, deadDamage } };
+    return {
+      state,
+      logId,
+      id: toHex(logId),
+      segments,
+      active,
+      recovery: { clean: true, tornBytes: 0, deadDamage },
+    };
   }
-  const segments = new SegmentWriter({ fileSystem, names, logId: log.logId, hasher, ...opening.config });
+  const segments = new SegmentWriter({
+    fileSystem,
+    names,
+    logId: log.logId,
+    hasher,
+    ...opening.config,
+  });
   const { segment, end, previous } = log.end;
   if (!log.clean) {
     await settleTail(fileSystem, directory, segments.path(segment), log, opening.logger);
@@ -124,16 +153,32 @@ async function openLocked(opening: Opening, lock: FileLock): Promise<Opened> {
     throw error;
   });
   const { state, logId, clean, tornBytes } = log;
-  return { state, logId, id: name.id, segments, active, recovery: { clean, tornBytes, deadDamage } };
+  return {
+    state,
+    logId,
+    id: name.id,
+    segments,
+    active,
+    recovery: { clean, tornBytes, deadDamage },
+  };
 }
 
 /**
  * Reads every byte, which the recovery of a long log does not. Damage to what does not count any more is no reason to refuse a log: it is given
  * back, and logged. @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`
  */
-async function verifyAll({ fileSystem, directory, hasher, logger }: Opening, contents: DirectoryContents): Promise<readonly Damage[]> {
+async function verifyAll(
+  { fileSystem, directory, hasher, logger }: Opening,
+  contents: DirectoryContents,
+): Promise<readonly Damage[]> {
   const path = (segment: number): string => `${directory}/${segmentName(segment)}`;
-  const { problem, deadDamage } = await new Replayer({ fileSystem, directory, hasher, contents, path }).run();
+  const { problem, deadDamage } = await new Replayer({
+    fileSystem,
+    directory,
+    hasher,
+    contents,
+    path,
+  }).run();
   if (problem !== null) throw problem;
   for (const damage of deadDamage) logger?.warn({ ...damage }, truncatedCorruptionWarning);
   return deadDamage;

@@ -181,7 +181,9 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
     expectedLogId: options.expectedLogId ?? null,
     segmentBytes: options.segmentBytes ?? walrusDefaults.segmentBytes,
     maxRecordBytes,
-    maxQueuedBytes: options.maxQueuedBytes ?? Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes),
+    maxQueuedBytes:
+      options.maxQueuedBytes ??
+      Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes),
     maxTopics: options.maxTopics ?? walrusDefaults.maxTopics,
     maxCursors: options.maxCursors ?? walrusDefaults.maxCursors,
     flush: options.flush ?? walrusDefaults.flush,
@@ -206,28 +208,46 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
 }
 
 function problemsOf(config: WalrusConfig): string[] {
-  const { directory, expectedLogId, maxQueuedBytes, maxRecordBytes, maxDiskBytes, segmentBytes, rewriteAtDeadRatio } = config;
+  const {
+    directory,
+    expectedLogId,
+    maxQueuedBytes,
+    maxRecordBytes,
+    maxDiskBytes,
+    segmentBytes,
+    rewriteAtDeadRatio,
+  } = config;
   const problems: string[] = [];
   if (typeof directory !== "string" || directory === "") problems.push("directory must be a path");
   if (expectedLogId !== null && !(typeof expectedLogId === "string" && logId.test(expectedLogId))) {
-    problems.push(`expectedLogId must be ${2 * logIdBytes} lower-case hexadecimal digits, not ${String(expectedLogId)}`);
+    problems.push(
+      `expectedLogId must be ${2 * logIdBytes} lower-case hexadecimal digits, not ${String(expectedLogId)}`,
+    );
   }
   for (const name of Object.keys(limits) as (keyof typeof limits)[]) {
     const [low, high] = limits[name];
     if (!isWhole(config[name], low, high))
-      problems.push(`${name} must be a whole number from ${low} to ${high}, not ${String(config[name])}`);
+      problems.push(
+        `${name} must be a whole number from ${low} to ${high}, not ${String(config[name])}`,
+      );
   }
   for (const name of Object.keys(words) as (keyof typeof words)[]) {
     const allowed: readonly string[] = words[name];
-    if (!allowed.includes(config[name])) problems.push(`${name} must be one of ${allowed.join(", ")}, not ${String(config[name])}`);
+    if (!allowed.includes(config[name]))
+      problems.push(`${name} must be one of ${allowed.join(", ")}, not ${String(config[name])}`);
   }
   if (typeof config.blocking !== "boolean") problems.push("blocking must be true or false");
-  if (!(rewriteAtDeadRatio >= 0.1 && rewriteAtDeadRatio <= 0.9)) problems.push("rewriteAtDeadRatio must be from 0.1 to 0.9");
+  if (!(rewriteAtDeadRatio >= 0.1 && rewriteAtDeadRatio <= 0.9))
+    problems.push("rewriteAtDeadRatio must be from 0.1 to 0.9");
   if (maxQueuedBytes < maxRecordBytes + recordOverheadBytes) {
-    problems.push(`maxQueuedBytes must be at least maxRecordBytes + ${recordOverheadBytes}, or the longest record could never be taken`);
+    problems.push(
+      `maxQueuedBytes must be at least maxRecordBytes + ${recordOverheadBytes}, or the longest record could never be taken`,
+    );
   }
   if (maxDiskBytes !== null && !isWhole(maxDiskBytes, 4 * segmentBytes, Number.MAX_SAFE_INTEGER)) {
-    problems.push(`maxDiskBytes must be a whole number of at least four segments, ${4 * segmentBytes}, not ${String(maxDiskBytes)}`);
+    problems.push(
+      `maxDiskBytes must be a whole number of at least four segments, ${4 * segmentBytes}, not ${String(maxDiskBytes)}`,
+    );
   }
   return problems;
 }

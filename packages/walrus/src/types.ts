@@ -180,7 +180,10 @@ export interface Walrus {
    * @returns for each operation the indexes that it appended; an empty range at the topic's end for a truncation.
    * @throws {WalrusError} as {@link Walrus.append}
    */
-  appendBatch(operations: readonly BatchOperation[], options?: AppendOptions): Promise<readonly IndexRange[]>;
+  appendBatch(
+    operations: readonly BatchOperation[],
+    options?: AppendOptions,
+  ): Promise<readonly IndexRange[]>;
   /**
    * Keeps all entries below `index` and drops the others; the next append is `index`. Does nothing if there are none at or above `index`.
    * @throws {WalrusError} `OCTOPII_WALRUS_OUT_OF_RANGE` if `index` is below the topic's first; otherwise as {@link Walrus.append}

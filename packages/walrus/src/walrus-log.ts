@@ -100,11 +100,20 @@ export class WalrusLog implements Walrus {
     const onSettled = (): void => this.#settled();
     const onSealed = index.hold.bind(index);
     this.#writer = new LogWriter(
-      { segmentBytes, overlaps: !blocking, queue: this.#queue, policy: this.#policy, onSealed, onSettled, ...parts },
+      {
+        segmentBytes,
+        overlaps: !blocking,
+        queue: this.#queue,
+        policy: this.#policy,
+        onSealed,
+        onSettled,
+        ...parts,
+      },
       parts.active,
     );
     const own = { intake: this.#intake, budget: this.#budget, kick };
-    const isStopping = (): boolean => this.#closing !== null || this.#writer.failure !== null || this.#budget.isOutrun;
+    const isStopping = (): boolean =>
+      this.#closing !== null || this.#writer.failure !== null || this.#budget.isOutrun;
     this.#cursors = new CursorBook({ reader: this.#reader, checkOpen, ...own, ...parts });
     this.#reclaimer = new Reclaimer({
       files: this.#files,
@@ -124,7 +133,12 @@ export class WalrusLog implements Walrus {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const appended = this.#intake.append(topic, payload, options?.flush ?? this.#policy.flushesEveryCall, options?.signal);
+      const appended = this.#intake.append(
+        topic,
+        payload,
+        options?.flush ?? this.#policy.flushesEveryCall,
+        options?.signal,
+      );
       this.#writer.kick();
       return appended;
     } catch (error) {
@@ -132,11 +146,18 @@ export class WalrusLog implements Walrus {
     }
   }
 
-  appendBatch(operations: readonly BatchOperation[], options?: AppendOptions): Promise<readonly IndexRange[]> {
+  appendBatch(
+    operations: readonly BatchOperation[],
+    options?: AppendOptions,
+  ): Promise<readonly IndexRange[]> {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const appended = this.#intake.batch(operations, options?.flush ?? this.#policy.flushesEveryCall, options?.signal);
+      const appended = this.#intake.batch(
+        operations,
+        options?.flush ?? this.#policy.flushesEveryCall,
+        options?.signal,
+      );
       this.#writer.kick();
       return appended;
     } catch (error) {
@@ -157,7 +178,10 @@ export class WalrusLog implements Walrus {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const truncated = this.#intake.truncate(operation, options?.flush ?? this.#policy.flushesEveryCall);
+      const truncated = this.#intake.truncate(
+        operation,
+        options?.flush ?? this.#policy.flushesEveryCall,
+      );
       this.#writer.kick();
       return truncated;
     } catch (error) {
@@ -186,9 +210,17 @@ export class WalrusLog implements Walrus {
     return this.#reader.readReverse(topic, from, options);
   }
 
-  async *entries(topic: string, from: number, options: ReadOptions = {}): AsyncIterableIterator<Entry> {
+  async *entries(
+    topic: string,
+    from: number,
+    options: ReadOptions = {},
+  ): AsyncIterableIterator<Entry> {
     let next = from;
-    for (let batch = await this.read(topic, next, options); batch.length > 0; batch = await this.read(topic, next, options)) {
+    for (
+      let batch = await this.read(topic, next, options);
+      batch.length > 0;
+      batch = await this.read(topic, next, options)
+    ) {
       yield* batch;
       next += batch.length;
     }
@@ -305,12 +337,19 @@ export class WalrusLog implements Walrus {
   #checkOpen(): void {
     const { directory } = this.#parts.config;
     if (this.#closing !== null) {
-      throw new WalrusError("OCTOPII_WALRUS_CLOSED", `The log in ${directory} is closed; open it again.`, { outcome: "failed" });
+      throw new WalrusError(
+        "OCTOPII_WALRUS_CLOSED",
+        `The log in ${directory} is closed; open it again.`,
+        { outcome: "failed" },
+      );
     }
     const failure = this.#writer.failure;
     if (failure === null) return;
     const message = `The log in ${directory} takes nothing since a write or flush failed; close it, check the disk, and open it again.`;
-    throw new WalrusError("OCTOPII_WALRUS_POISONED", message, { outcome: "failed", cause: failure });
+    throw new WalrusError("OCTOPII_WALRUS_POISONED", message, {
+      outcome: "failed",
+      cause: failure,
+    });
   }
 
   async #close(): Promise<void> {
@@ -321,7 +360,8 @@ export class WalrusLog implements Walrus {
       await this.#closeFiles();
       if (this.#writer.failure === null) await this.#writeMark();
       // Whoever was told "written" and not "flushed" has nobody else to hear it from.
-      else if (this.#writer.active.unsyncedBytes > 0) throw this.#writer.failure.cause ?? this.#writer.failure;
+      else if (this.#writer.active.unsyncedBytes > 0)
+        throw this.#writer.failure.cause ?? this.#writer.failure;
     } catch (error) {
       throw ioFailed("close the log in", directory, error, "unknown");
     } finally {
@@ -363,6 +403,11 @@ export class WalrusLog implements Walrus {
 
   async #writeMark(): Promise<void> {
     const { number, end, previous } = this.#writer.active;
-    await writeCleanMark(this.#parts, { logId: this.#parts.logId, segment: number, end, last: previous });
+    await writeCleanMark(this.#parts, {
+      logId: this.#parts.logId,
+      segment: number,
+      end,
+      last: previous,
+    });
   }
 }

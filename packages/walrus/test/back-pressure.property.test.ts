@@ -1,5 +1,11 @@
 import { expect, test } from "vitest";
-import { type Cursor, isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
+import {
+  type Cursor,
+  isWalrusError,
+  openWalrus,
+  type Walrus,
+  type WalrusOptions,
+} from "../src/index.js";
 import { rest as turns } from "./support/calls.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
@@ -60,9 +66,12 @@ class Traffic {
     if (this.#isDamaged) damageIdle(disk);
     disk.onIo = () => turns(Math.floor(this.#random() * 3));
     const writers = [1, 2, 3].map(() => this.#write(log));
-    const readers = this.#topics.map((topic) => this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once", persistEvery: 10 })));
+    const readers = this.#topics.map((topic) =>
+      this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once", persistEvery: 10 })),
+    );
     for (let turn = 0; this.#writing > 0 && turn < maxTurns; turn++) await turns(1);
-    if (this.#writing > 0) this.problems.add(`writers wait for ever: ${JSON.stringify(log.status())}`);
+    if (this.#writing > 0)
+      this.problems.add(`writers wait for ever: ${JSON.stringify(log.status())}`);
     this.#writing = 0;
     await Promise.all(readers);
     await log.close();
@@ -78,10 +87,12 @@ class Traffic {
       const patience = new AbortController();
       const taken = log.append(topic, payload, { signal: patience.signal });
       this.#unsettled.add(number);
-      if (this.#random() < 0.1) void this.#flush(log).catch((error: unknown) => this.#excuse(error));
+      if (this.#random() < 0.1)
+        void this.#flush(log).catch((error: unknown) => this.#excuse(error));
       // The caller's buffer is the caller's again.
       payload.fill(255);
-      if (this.#random() < 0.15) void turns(Math.floor(this.#random() * 20)).then(() => patience.abort(new Error("enough")));
+      if (this.#random() < 0.15)
+        void turns(Math.floor(this.#random() * 20)).then(() => patience.abort(new Error("enough")));
       await taken.then(
         (index) => this.#written.set(`${topic} ${index}`, number),
         (error: unknown) => this.#excuse(error, patience.signal),
@@ -102,21 +113,32 @@ class Traffic {
 
   async #read(log: Walrus, cursor: Cursor): Promise<void> {
     for (let next = 1; this.#writing > 0; await turns(Math.floor(this.#random() * 4))) {
-      const entries = await cursor.consume({ maxEntries: this.#pick([1, 5, 100]) }).catch((error: unknown) => this.#excuse(error));
+      const entries = await cursor
+        .consume({ maxEntries: this.#pick([1, 5, 100]) })
+        .catch((error: unknown) => this.#excuse(error));
       for (const { index, payload } of entries ?? []) {
-        if (index !== next) this.problems.add(`${cursor.topic} gave entry ${index} where ${next} was due`);
+        if (index !== next)
+          this.problems.add(`${cursor.topic} gave entry ${index} where ${next} was due`);
         next = index + 1;
         const number = new DataView(payload.buffer, payload.byteOffset).getUint32(0);
-        if ((this.#written.get(`${cursor.topic} ${index}`) ?? number) !== number || number > appended + 3)
-          this.problems.add(`${cursor.topic} ${index} holds ${number}, which is not what was appended`);
+        if (
+          (this.#written.get(`${cursor.topic} ${index}`) ?? number) !== number ||
+          number > appended + 3
+        )
+          this.problems.add(
+            `${cursor.topic} ${index} holds ${number}, which is not what was appended`,
+          );
       }
-      if (this.#options.retention === "manual") await log.truncateFront(cursor.topic, next).catch((error: unknown) => this.#excuse(error));
+      if (this.#options.retention === "manual")
+        await log.truncateFront(cursor.topic, next).catch((error: unknown) => this.#excuse(error));
     }
   }
 
   #excuse(error: unknown, signal?: AbortSignal): void {
     if (error === signal?.reason || isWalrusError(error, "OCTOPII_WALRUS_BUSY")) return;
-    const isOfDamage = isWalrusError(error, "OCTOPII_WALRUS_FULL") && isWalrusError(error.cause, "OCTOPII_WALRUS_CORRUPT");
+    const isOfDamage =
+      isWalrusError(error, "OCTOPII_WALRUS_FULL") &&
+      isWalrusError(error.cause, "OCTOPII_WALRUS_CORRUPT");
     if (!this.#isDamaged || !isOfDamage) this.problems.add(String(error));
   }
 

@@ -8,7 +8,10 @@ const segmentBytes = 4096;
 const payload = new Uint8Array(500);
 
 const open = (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Promise<Walrus> =>
-  openWalrus({ directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, ...options }, { fileSystem: disk });
+  openWalrus(
+    { directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, ...options },
+    { fileSystem: disk },
+  );
 
 /** Appends until a call is refused, or waits. */
 async function fill(log: Walrus): Promise<{ outcome: unknown }> {
@@ -23,25 +26,34 @@ async function fill(log: Walrus): Promise<{ outcome: unknown }> {
 function watched(): { signal: AbortSignal; listeners: () => number; abort: () => void } {
   const controller = new AbortController();
   const { signal } = controller;
-  return { signal, listeners: () => getEventListeners(signal, "abort").length, abort: () => controller.abort(new Error("enough")) };
+  return {
+    signal,
+    listeners: () => getEventListeners(signal, "abort").length,
+    abort: () => controller.abort(new Error("enough")),
+  };
 }
 
 describe("a full log", () => {
-  it.each(["reject", "wait"] as const)("takes an append right behind a truncation that makes room: %s", async (whenFull) => {
-    const log = await open({ whenFull });
-    const controller = new AbortController();
-    const full = await fill(log);
-    expect(full.outcome).toBe(whenFull === "wait" ? null : "OCTOPII_WALRUS_FULL");
-    for (let round = 0; round < 20; round++) {
-      const { next } = log.bounds("a");
-      const truncated = log.truncateFront("a", next);
-      if (whenFull === "reject") await truncated;
-      expect(await log.append("a", payload, { signal: controller.signal })).toBeGreaterThanOrEqual(next);
-      for (let i = 0; i < 10; i++) await log.append("b", payload);
-      await log.truncateFront("b", log.bounds("b").next);
-    }
-    await log.close();
-  });
+  it.each(["reject", "wait"] as const)(
+    "takes an append right behind a truncation that makes room: %s",
+    async (whenFull) => {
+      const log = await open({ whenFull });
+      const controller = new AbortController();
+      const full = await fill(log);
+      expect(full.outcome).toBe(whenFull === "wait" ? null : "OCTOPII_WALRUS_FULL");
+      for (let round = 0; round < 20; round++) {
+        const { next } = log.bounds("a");
+        const truncated = log.truncateFront("a", next);
+        if (whenFull === "reject") await truncated;
+        expect(
+          await log.append("a", payload, { signal: controller.signal }),
+        ).toBeGreaterThanOrEqual(next);
+        for (let i = 0; i < 10; i++) await log.append("b", payload);
+        await log.truncateFront("b", log.bounds("b").next);
+      }
+      await log.close();
+    },
+  );
 
   it("has no room for a batch that would make it, and has once that was done first", async () => {
     const log = await open();
@@ -61,7 +73,10 @@ describe("a full log", () => {
   it("refuses at once where nothing can be given back", async () => {
     const log = await open();
     await fill(log);
-    await expect(log.append("a", payload)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL", outcome: "failed" });
+    await expect(log.append("a", payload)).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_FULL",
+      outcome: "failed",
+    });
     await log.close();
   });
 });
@@ -79,7 +94,11 @@ describe("a log whose writers wait for room", () => {
     const calls: Promise<unknown>[] = [];
     const append = (bytes: number): void => {
       const number = calls.length;
-      calls.push(log.append("a", new Uint8Array(bytes)).then((index) => order.push(number) && expect(index).toBe(next + 1 + number)));
+      calls.push(
+        log
+          .append("a", new Uint8Array(bytes))
+          .then((index) => order.push(number) && expect(index).toBe(next + 1 + number)),
+      );
     };
     for (let i = 0; i < 40; i++) append(i % 2 === 0 ? 900 : 1);
     await rest();
@@ -133,11 +152,17 @@ describe("a log whose writers wait for room", () => {
     const long = (): Uint8Array => new Uint8Array(80_000);
     for (let i = 0; i < 3; i++) await log.append("a", long());
     const payloads = [long(), long()] as const;
-    const calls = [follow(log.append("a", payloads[0])), follow(log.appendBatch([{ topic: "a", append: [payloads[1]] }]))];
-    for (const { buffer } of payloads) structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
+    const calls = [
+      follow(log.append("a", payloads[0])),
+      follow(log.appendBatch([{ topic: "a", append: [payloads[1]] }])),
+    ];
+    for (const { buffer } of payloads)
+      structuredClone(buffer, { transfer: [buffer as ArrayBuffer] });
     await log.truncateFront("a", 4);
     await rest();
-    expect(calls.map(({ outcome }) => outcome)).toEqual(Array(2).fill(expect.stringContaining("detached")));
+    expect(calls.map(({ outcome }) => outcome)).toEqual(
+      Array(2).fill(expect.stringContaining("detached")),
+    );
     expect(log.count("a")).toBe(0);
     await log.close();
   });
@@ -161,7 +186,9 @@ describe("a log whose writers wait for room", () => {
   it("listens to a signal once, however many wait by it, and no longer than they do", async () => {
     const { log } = await full();
     const { signal, ...patience } = watched();
-    const calls = Array.from({ length: 30 }, () => follow(log.append("b", new Uint8Array(100), { signal })));
+    const calls = Array.from({ length: 30 }, () =>
+      follow(log.append("b", new Uint8Array(100), { signal })),
+    );
     await rest();
     expect(patience.listeners()).toBe(1);
     await log.truncateFront("a", log.bounds("a").next);
@@ -169,7 +196,9 @@ describe("a log whose writers wait for room", () => {
     expect(calls.map(({ outcome }) => typeof outcome)).toEqual(Array(30).fill("number"));
     expect(patience.listeners()).toBe(0);
     await fill(log);
-    const late = Array.from({ length: 30 }, () => follow(log.append("b", new Uint8Array(100), { signal })));
+    const late = Array.from({ length: 30 }, () =>
+      follow(log.append("b", new Uint8Array(100), { signal })),
+    );
     patience.abort();
     expect(patience.listeners()).toBe(0);
     await rest();
@@ -184,7 +213,9 @@ describe("a log whose writers wait for room", () => {
     const disk = new CrashDisk();
     const failed = await full({}, disk);
     disk.failWrites();
-    await expect(failed.log.truncateFront("a", 2)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+    await expect(failed.log.truncateFront("a", 2)).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_IO_FAILED",
+    });
     await rest();
     expect(failed.first.outcome).toBe("OCTOPII_WALRUS_POISONED");
     await failed.log.close();
@@ -194,7 +225,11 @@ describe("a log whose writers wait for room", () => {
     const { log } = await full({ maxRecordBytes: 1000, maxQueuedBytes: 2000 });
     const calls = Array.from({ length: 5 }, () => follow(log.append("a", payload)));
     await rest();
-    expect(calls.map(({ outcome }) => outcome)).toEqual([null, null, ...Array(3).fill("OCTOPII_WALRUS_BUSY")]);
+    expect(calls.map(({ outcome }) => outcome)).toEqual([
+      null,
+      null,
+      ...Array(3).fill("OCTOPII_WALRUS_BUSY"),
+    ]);
     await log.truncateFront("a", log.bounds("a").next);
     await rest();
     expect(calls.slice(0, 2).map(({ outcome }) => typeof outcome)).toEqual(["number", "number"]);
@@ -240,7 +275,9 @@ describe("a log whose writers wait for room", () => {
   it("refuses them when the disk does not give the room back, so that somebody hears of it", async () => {
     const disk = new CrashDisk();
     const { log, first } = await full({}, disk);
-    const rename = vi.spyOn(disk, "rename").mockRejectedValue(Object.assign(new Error("EBUSY"), { code: "EBUSY" }));
+    const rename = vi
+      .spyOn(disk, "rename")
+      .mockRejectedValue(Object.assign(new Error("EBUSY"), { code: "EBUSY" }));
     await log.truncateFront("a", log.bounds("a").next);
     await rest();
     expect(first.outcome).toBe("OCTOPII_WALRUS_FULL");

@@ -2,7 +2,12 @@ import { expect, test } from "vitest";
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
-const options: WalrusOptions = { directory: "/log", segmentBytes: 4096, maxRecordBytes: 1_000, maxQueuedBytes: 3_000 };
+const options: WalrusOptions = {
+  directory: "/log",
+  segmentBytes: 4096,
+  maxRecordBytes: 1_000,
+  maxQueuedBytes: 3_000,
+};
 
 /** Closes the log, and tells what touched the disk after that. */
 async function closeAndWatch(log: Walrus, disk: CrashDisk): Promise<string[]> {
@@ -25,7 +30,9 @@ test("a log is closed whole though its queue is full and the places of cursors a
   const cursor = log.cursor("a", "c", { mode: "at-least-once" });
   expect(await cursor.consume()).toHaveLength(1);
   expect(await cursor.consume()).toEqual([]);
-  const appended = Promise.all([976, 976, 976].map((length) => log.append("a", new Uint8Array(length))));
+  const appended = Promise.all(
+    [976, 976, 976].map((length) => log.append("a", new Uint8Array(length))),
+  );
   expect(log.status().queuedBytes).toBe(options.maxQueuedBytes);
   expect(await closeAndWatch(log, disk)).toEqual([]);
   expect(await appended).toEqual([2, 3, 4]);
@@ -59,16 +66,27 @@ test("a log that cannot be closed in good order leaves no file open", async () =
 });
 
 /** Everything a log does, at once, until it is closed. */
-async function crowd(log: Walrus, random: () => number, acknowledged: Map<string, number>): Promise<unknown> {
+async function crowd(
+  log: Walrus,
+  random: () => number,
+  acknowledged: Map<string, number>,
+): Promise<unknown> {
   const topics = ["a", "b", "c"];
   const act = async (topic: string): Promise<void> => {
     const dice = random();
     const { first, next } = log.bounds(topic);
     if (dice < 0.5) {
-      const index = await log.append(topic, new Uint8Array(Math.floor(random() * 900)), random() < 0.3 ? { flush: false } : {});
+      const index = await log.append(
+        topic,
+        new Uint8Array(Math.floor(random() * 900)),
+        random() < 0.3 ? { flush: false } : {},
+      );
       acknowledged.set(topic, Math.max(acknowledged.get(topic) ?? 0, index + 1));
     } else if (dice < 0.6) await log.truncateFront(topic, Math.max(first, next - 3));
-    else if (dice < 0.8) await log.cursor(topic, "c", { mode: "at-least-once", persistEvery: 7 }).consume({ maxEntries: 3 });
+    else if (dice < 0.8)
+      await log
+        .cursor(topic, "c", { mode: "at-least-once", persistEvery: 7 })
+        .consume({ maxEntries: 3 });
     else if (dice < 0.9) await log.cursor(topic, "d").consume();
     else await log.read(topic, first);
   };
@@ -78,7 +96,11 @@ async function crowd(log: Walrus, random: () => number, acknowledged: Map<string
         await act(topic);
       } catch (error) {
         if (isWalrusError(error, "OCTOPII_WALRUS_CLOSED")) return;
-        if (!isWalrusError(error, "OCTOPII_WALRUS_BUSY") && !isWalrusError(error, "OCTOPII_WALRUS_TRUNCATED")) throw error;
+        if (
+          !isWalrusError(error, "OCTOPII_WALRUS_BUSY") &&
+          !isWalrusError(error, "OCTOPII_WALRUS_TRUNCATED")
+        )
+          throw error;
         await new Promise((resolve) => setImmediate(resolve));
       }
     }
@@ -90,18 +112,24 @@ test("nothing touches the disk of a log that was closed in the middle of everyth
   for (let seed = 0; seed < 60; seed++) {
     const random = seededRandom(seed);
     const disk = new CrashDisk();
-    const log = await openWalrus({ ...options, retention: seed % 2 === 0 ? "consumed" : "manual" }, { fileSystem: disk });
+    const log = await openWalrus(
+      { ...options, retention: seed % 2 === 0 ? "consumed" : "manual" },
+      { fileSystem: disk },
+    );
     disk.onIo = async () => {
-      for (let turn = Math.floor(random() * 4); turn > 0; turn--) await new Promise((resolve) => setImmediate(resolve));
+      for (let turn = Math.floor(random() * 4); turn > 0; turn--)
+        await new Promise((resolve) => setImmediate(resolve));
     };
     const acknowledged = new Map<string, number>();
     const crowded = crowd(log, random, acknowledged);
-    for (let turn = 20 + random() * 100; turn > 0; turn--) await new Promise((resolve) => setImmediate(resolve));
+    for (let turn = 20 + random() * 100; turn > 0; turn--)
+      await new Promise((resolve) => setImmediate(resolve));
     expect(await closeAndWatch(log, disk), `seed ${seed}`).toEqual([]);
     await crowded;
     const again = await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem: disk });
     expect(again.status().recovery, `seed ${seed}`).toMatchObject({ clean: true, tornBytes: 0 });
-    for (const [topic, next] of acknowledged) expect(again.bounds(topic).next, `seed ${seed}`).toBeGreaterThanOrEqual(next);
+    for (const [topic, next] of acknowledged)
+      expect(again.bounds(topic).next, `seed ${seed}`).toBeGreaterThanOrEqual(next);
     await again.close();
   }
 }, 60_000);

@@ -28,7 +28,11 @@ function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
     size: async () => bytes.length,
     close: async () => undefined,
   };
-  return new FrameScanner(new ScanWindow(file, bytes.length, new Uint8Array(windowBytes)), seed, hasher);
+  return new FrameScanner(
+    new ScanWindow(file, bytes.length, new Uint8Array(windowBytes)),
+    seed,
+    hasher,
+  );
 }
 
 const safeIndex = fc.oneof(fc.integer({ min: 1, max: 1000 }), fc.maxSafeNat());
@@ -55,13 +59,23 @@ function build(
     const kept = type === RecordType.append ? length : 0;
     builder.add(type, topic, index, kept === 0 ? null : new Uint8Array(kept).fill(fill));
   }
-  const frame = builder.finish(FrameKind.commit, { seed, position, previous: 17n, durable: position }, hasher);
+  const frame = builder.finish(
+    FrameKind.commit,
+    { seed, position, previous: 17n, durable: position },
+    hasher,
+  );
   return { bytes: Buffer.concat(frame.buffers), frame, columns: builder.records };
 }
 
 function rows(records: FrameRecords): number[][] {
   return Array.from({ length: records.count }, (_, at) =>
-    [records.types[at], records.topics[at], records.indexes[at], records.offsets[at], records.lengths[at]].map((value) => value ?? -1),
+    [
+      records.types[at],
+      records.topics[at],
+      records.indexes[at],
+      records.offsets[at],
+      records.lengths[at],
+    ].map((value) => value ?? -1),
   );
 }
 
@@ -76,10 +90,18 @@ test("a frame that is written reads back, record for record, wherever it stands"
       const { bytes, frame, columns } = build(records, position, seed);
       expect(bytes.length).toBe(frame.byteLength);
       const read = new FrameRecords();
-      const found = await scannerOver(Buffer.concat([new Uint8Array(position), bytes]), seed).read(position, read);
+      const found = await scannerOver(Buffer.concat([new Uint8Array(position), bytes]), seed).read(
+        position,
+        read,
+      );
       expect(found).toMatchObject({ damaged: false, end: position + bytes.length });
       if (!found.damaged)
-        expect(found.header).toMatchObject({ kind: FrameKind.commit, count: records.length, previous: 17n, checksum: frame.checksum });
+        expect(found.header).toMatchObject({
+          kind: FrameKind.commit,
+          count: records.length,
+          previous: 17n,
+          checksum: frame.checksum,
+        });
       expect(rows(read)).toEqual(rows(columns));
       expect(rows(read).map(([type, topic, index]) => [type, topic, index])).toEqual(
         records.map(({ type, topic, index }) => [type, topic, index]),
@@ -99,10 +121,13 @@ test("a frame is not valid in another place, another segment, or with any bit ch
   await fc.assert(
     fc.asyncProperty(cases, async ({ records, shift, spot, bit }) => {
       const { bytes } = build(records, 100, 5n);
-      const at = (position: number, content: Uint8Array) => Buffer.concat([new Uint8Array(position), content]);
+      const at = (position: number, content: Uint8Array) =>
+        Buffer.concat([new Uint8Array(position), content]);
       const read = new FrameRecords();
       expect((await scannerOver(at(100, bytes), 5n).read(100, read)).damaged).toBe(false);
-      expect((await scannerOver(at(100 + shift, bytes), 5n).read(100 + shift, read)).damaged).toBe(true);
+      expect((await scannerOver(at(100 + shift, bytes), 5n).read(100 + shift, read)).damaged).toBe(
+        true,
+      );
       expect((await scannerOver(at(100, bytes), 6n).read(100, read)).damaged).toBe(true);
       const flipped = Uint8Array.from(bytes);
       flipped[spot % flipped.length] = (flipped[spot % flipped.length] ?? 0) ^ (1 << bit);
@@ -113,22 +138,42 @@ test("a frame is not valid in another place, another segment, or with any bit ch
 });
 
 test("no bytes make the scanner throw, and it finds a frame wherever one is", async () => {
-  const cases = fc.record({ before: fc.uint8Array({ maxLength: 500 }), after: fc.uint8Array({ maxLength: 500 }), magics: fc.nat(20) });
+  const cases = fc.record({
+    before: fc.uint8Array({ maxLength: 500 }),
+    after: fc.uint8Array({ maxLength: 500 }),
+    magics: fc.nat(20),
+  });
   await fc.assert(
     fc.asyncProperty(cases, async ({ before, after, magics }) => {
-      const noise = Buffer.concat([before, ...Array.from({ length: magics }, () => Buffer.from("WLFR")), after]);
+      const noise = Buffer.concat([
+        before,
+        ...Array.from({ length: magics }, () => Buffer.from("WLFR")),
+        after,
+      ]);
       const read = new FrameRecords();
       expect((await scannerOver(noise, 3n).read(0, read)).damaged).toBe(true);
       expect(await scannerOver(noise, 3n).find(0)).toBe(null);
-      const { bytes } = build([{ type: 1, topic: 1, index: 1, length: 3, fill: 1 }], noise.length, 3n);
-      expect(await scannerOver(Buffer.concat([noise, bytes, after]), 3n).find(0)).toBe(noise.length);
+      const { bytes } = build(
+        [{ type: 1, topic: 1, index: 1, length: 3, fill: 1 }],
+        noise.length,
+        3n,
+      );
+      expect(await scannerOver(Buffer.concat([noise, bytes, after]), 3n).find(0)).toBe(
+        noise.length,
+      );
     }),
     { numRuns: 300 },
   );
 });
 
 test("a frame is found across the edges of the window", async () => {
-  for (const position of [windowBytes - frameHeaderBytes, windowBytes - 47, windowBytes - 1, windowBytes, 2 * windowBytes - 60]) {
+  for (const position of [
+    windowBytes - frameHeaderBytes,
+    windowBytes - 47,
+    windowBytes - 1,
+    windowBytes,
+    2 * windowBytes - 60,
+  ]) {
     const { bytes } = build([], position, 3n);
     const file = Buffer.concat([new Uint8Array(position).fill(0x57), bytes]);
     expect(await scannerOver(file, 3n).find(1)).toBe(position);
@@ -168,7 +213,12 @@ test("the hash is xxHash64, in one piece and in several", () => {
   expect(hasher.hash(new TextEncoder().encode("abc"), 0n)).toBe(0x44bc2cf5ad770999n);
   const bytes = Uint8Array.from({ length: 700_000 }, (_, at) => (at * 31) % 256);
   const whole = hasher.hash(bytes, 9n);
-  expect(hasher.start(9n).update(bytes.subarray(0, 1)).update(bytes.subarray(1, 400_000)).update(bytes.subarray(400_000)).digest()).toBe(
-    whole,
-  );
+  expect(
+    hasher
+      .start(9n)
+      .update(bytes.subarray(0, 1))
+      .update(bytes.subarray(1, 400_000))
+      .update(bytes.subarray(400_000))
+      .digest(),
+  ).toBe(whole);
 });

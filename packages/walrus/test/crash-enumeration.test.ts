@@ -60,7 +60,8 @@ class Enumeration {
       this.counts.states++;
       const isDeep = this.counts.states % 29 === 0;
       const found = await this.#recover(disk, isDeep);
-      if (!right.has(found)) this.#expectOneOf(allowed, found, "all that was acknowledged, and whole calls only");
+      if (!right.has(found))
+        this.#expectOneOf(allowed, found, "all that was acknowledged, and whole calls only");
       right.add(found);
     }
   }
@@ -68,12 +69,20 @@ class Enumeration {
   /** The process dies and the machine runs on; the next process goes on with what it sees, and then the power fails. */
   async #killHere(disk: CrashDisk, allowed: readonly string[]): Promise<void> {
     const log = await openWalrus(this.#options, { fileSystem: disk });
-    this.#expectOneOf(allowed, await describeLog(log), "all that was acknowledged, and whole calls only");
+    this.#expectOneOf(
+      allowed,
+      await describeLog(log),
+      "all that was acknowledged, and whole calls only",
+    );
     await log.append("after the kill", payload("x"), { flush: true });
     const acknowledged = await describeLog(log);
     for (const crashed of disk.crashes(this.#random, 4, 6)) {
       const reopened = await openWalrus(this.#options, { fileSystem: crashed });
-      this.#expectOneOf([acknowledged], await describeLog(reopened), "what a second process saw and added survives the power");
+      this.#expectOneOf(
+        [acknowledged],
+        await describeLog(reopened),
+        "what a second process saw and added survives the power",
+      );
     }
   }
 
@@ -121,14 +130,22 @@ class Enumeration {
     await log.close();
     const reopened = await openWalrus(this.#options, { fileSystem: disk });
     const expected = `${name} 1: ${Buffer.from(payload("x")).toString("hex")}`;
-    this.#expectOneOf([found === "" ? expected : `${found}\n${expected}`], await describeLog(reopened), "a recovered log goes on");
+    this.#expectOneOf(
+      [found === "" ? expected : `${found}\n${expected}`],
+      await describeLog(reopened),
+      "a recovered log goes on",
+    );
     await reopened.close();
   }
 }
 
 const timeout = 1_800_000;
 
-async function enumerate(bursts: readonly Burst[], options: Partial<WalrusOptions>, agree?: Agreement): Promise<void> {
+async function enumerate(
+  bursts: readonly Burst[],
+  options: Partial<WalrusOptions>,
+  agree?: Agreement,
+): Promise<void> {
   const enumeration = new Enumeration(options, agree);
   await enumeration.run(bursts);
   const { crashPoints, states, torn, nested } = enumeration.counts;

@@ -6,12 +6,16 @@ import { type Cursor, openWalrus, type Walrus, type WalrusOptions } from "../src
 import { follow, rest } from "./support/calls.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-async function open(options: Partial<WalrusOptions> = {}, disk: CrashDisk = new CrashDisk()): Promise<Walrus> {
+async function open(
+  options: Partial<WalrusOptions> = {},
+  disk: CrashDisk = new CrashDisk(),
+): Promise<Walrus> {
   return openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem: disk });
 }
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const texts = (entries: readonly { payload: Uint8Array }[]): string[] => entries.map(({ payload }) => new TextDecoder().decode(payload));
+const texts = (entries: readonly { payload: Uint8Array }[]): string[] =>
+  entries.map(({ payload }) => new TextDecoder().decode(payload));
 
 describe("a cursor's misuse is refused, and the log goes on", () => {
   test.each([
@@ -45,12 +49,15 @@ test.each([
   ["too long", "x".repeat(70_000)],
   ["not well-formed", "\ud800"],
   ["no text", 7 as unknown as string],
-])("a cursor of a topic that cannot be, its name being %s, is refused at once and takes no place", async (_what, topic) => {
-  const log = await open({ maxCursors: 1 });
-  expect(() => log.cursor(topic, "c")).toThrow("A topic's name");
-  expect(log.cursor("a", "c").position).toBe(1);
-  await log.close();
-});
+])(
+  "a cursor of a topic that cannot be, its name being %s, is refused at once and takes no place",
+  async (_what, topic) => {
+    const log = await open({ maxCursors: 1 });
+    expect(() => log.cursor(topic, "c")).toThrow("A topic's name");
+    expect(log.cursor("a", "c").position).toBe(1);
+    await log.close();
+  },
+);
 
 describe("a cursor gives what replaced the entries that it was reading", () => {
   test.each([
@@ -73,7 +80,9 @@ describe("a cursor gives what replaced the entries that it was reading", () => {
     ]);
     const given = texts(await consuming);
     await replacing;
-    expect([...given, ...texts(await cursor.consume())]).toEqual(expect.arrayContaining(["new3", "new4", "new5"]));
+    expect([...given, ...texts(await cursor.consume())]).toEqual(
+      expect.arrayContaining(["new3", "new4", "new5"]),
+    );
     await log.close();
   });
 
@@ -96,7 +105,9 @@ describe("a cursor gives what replaced the entries that it was reading", () => {
       { topic: "a", append: ["new3", "new4", "new5"].map(bytes) },
     ]);
     go();
-    expect([...texts(await consuming), ...texts(await cursor.consume())]).toEqual(expect.arrayContaining(["new3", "new4", "new5"]));
+    expect([...texts(await consuming), ...texts(await cursor.consume())]).toEqual(
+      expect.arrayContaining(["new3", "new4", "new5"]),
+    );
     await log.close();
   });
 });
@@ -115,7 +126,9 @@ test("a cursor stays where it was when its place cannot be stored, and gives aga
   };
   // The queue is full while the cursor wants to store.
   const filling = [2000, 650].map((length) => log.append("b", new Uint8Array(length)));
-  await expect(cursor.consume({ maxEntries: 2 })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_BUSY" });
+  await expect(cursor.consume({ maxEntries: 2 })).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_BUSY",
+  });
   await expect(cursor.seek(3)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_BUSY" });
   go();
   await Promise.all(filling);
@@ -159,7 +172,9 @@ describe("cursors without end", () => {
     const log = await openWalrus(options, { fileSystem: disk });
     await log.append("a", new Uint8Array(1));
     for (const name of ["1", "2", "3"]) await log.cursor("a", name).checkpoint();
-    expect(() => log.cursor("a", "4")).toThrow(expect.objectContaining({ code: "OCTOPII_WALRUS_TOO_MANY_CURSORS", outcome: "failed" }));
+    expect(() => log.cursor("a", "4")).toThrow(
+      expect.objectContaining({ code: "OCTOPII_WALRUS_TOO_MANY_CURSORS", outcome: "failed" }),
+    );
     expect(log.cursor("a", "2").position).toBe(1);
     await log.close();
     const again = await openWalrus(options, { fileSystem: disk });
@@ -202,23 +217,26 @@ describe("a cursor that is dropped", () => {
   };
   const dropped = { code: "OCTOPII_WALRUS_CURSOR_DROPPED", outcome: "failed" };
 
-  test.each(["consume", "checkpoint", "seek"] as const)("does not come back by a %s that was under way", async (name) => {
-    for (let turns = 0; turns < 12; turns++) {
-      const log = await open();
-      for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
-      const call = calls[name](log.cursor("a", "c"));
-      const settled = call.then(
-        () => "stored before",
-        (error: unknown) => error,
-      );
-      for (let turn = 0; turn < turns; turn++) await Promise.resolve();
-      await log.dropCursor("a", "c");
-      const outcome = await settled;
-      if (outcome !== "stored before") expect(outcome).toMatchObject(dropped);
-      expect([...log.cursors("a")]).toEqual([]);
-      await log.close();
-    }
-  });
+  test.each(["consume", "checkpoint", "seek"] as const)(
+    "does not come back by a %s that was under way",
+    async (name) => {
+      for (let turns = 0; turns < 12; turns++) {
+        const log = await open();
+        for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
+        const call = calls[name](log.cursor("a", "c"));
+        const settled = call.then(
+          () => "stored before",
+          (error: unknown) => error,
+        );
+        for (let turn = 0; turn < turns; turn++) await Promise.resolve();
+        await log.dropCursor("a", "c");
+        const outcome = await settled;
+        if (outcome !== "stored before") expect(outcome).toMatchObject(dropped);
+        expect([...log.cursors("a")]).toEqual([]);
+        await log.close();
+      }
+    },
+  );
 
   test("begins anew at once, though the drop is still on its way to the disk", async () => {
     const log = await open();
@@ -238,7 +256,8 @@ describe("a cursor that is dropped", () => {
     await old.consume({ maxEntries: 2 });
     await log.dropCursor("a", "c");
     const next = log.cursor("a", "c");
-    for (const call of [old.peek(), ...Object.values(calls).map((use) => use(old))]) await expect(call).rejects.toMatchObject(dropped);
+    for (const call of [old.peek(), ...Object.values(calls).map((use) => use(old))])
+      await expect(call).rejects.toMatchObject(dropped);
     expect(texts(await next.consume())).toEqual(["1", "2", "3"]);
     expect([...log.cursors("a")]).toEqual([["c", 4]]);
     await log.close();
@@ -250,7 +269,9 @@ describe("a cursor that is dropped", () => {
     const reader = log.cursor("a", "reader");
     const gone = log.cursor("a", "gone").consume({ maxEntries: 1 });
     await Promise.allSettled([log.dropCursor("a", "gone"), gone]);
-    const writing = follow(Promise.all(Array.from({ length: 100 }, () => log.append("a", new Uint8Array(500)))));
+    const writing = follow(
+      Promise.all(Array.from({ length: 100 }, () => log.append("a", new Uint8Array(500)))),
+    );
     for (let i = 0; i < 100; i++) {
       await reader.consume();
       await rest(3);

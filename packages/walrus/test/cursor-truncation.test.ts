@@ -3,12 +3,16 @@ import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { rest } from "./support/calls.js";
 import { CrashDisk, type Operation } from "./support/crash-disk.js";
 
-async function open(options: Partial<WalrusOptions> = {}, disk: CrashDisk = new CrashDisk()): Promise<Walrus> {
+async function open(
+  options: Partial<WalrusOptions> = {},
+  disk: CrashDisk = new CrashDisk(),
+): Promise<Walrus> {
   return openWalrus({ directory: "/log", segmentBytes: 65_536, ...options }, { fileSystem: disk });
 }
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const texts = (entries: readonly { payload: Uint8Array }[]): string[] => entries.map(({ payload }) => new TextDecoder().decode(payload));
+const texts = (entries: readonly { payload: Uint8Array }[]): string[] =>
+  entries.map(({ payload }) => new TextDecoder().decode(payload));
 const numbered = (word: string, from: number, to: number): string[] =>
   Array.from({ length: to - from + 1 }, (_, at) => `${word}${from + at}`);
 const fill = (log: Walrus, word: string, from: number, to: number) =>

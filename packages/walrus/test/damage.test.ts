@@ -1,5 +1,12 @@
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { type BatchOperation, isWalrusError, openWalrus, repairWalrus, verifyWalrus, type WalrusErrorCode } from "../src/index.js";
+import {
+  type BatchOperation,
+  isWalrusError,
+  openWalrus,
+  repairWalrus,
+  verifyWalrus,
+  type WalrusErrorCode,
+} from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog, Model, payload } from "./support/model.js";
 
@@ -67,30 +74,49 @@ type Outcome =
   | { readonly refused: WalrusErrorCode; readonly message: string }
   | { readonly unread: string };
 
-function sameFiles(left: ReadonlyMap<string, Uint8Array>, right: ReadonlyMap<string, Uint8Array>): boolean {
-  return left.size === right.size && [...left].every(([path, bytes]) => Buffer.compare(bytes, right.get(path) ?? bytes.subarray(1)) === 0);
+function sameFiles(
+  left: ReadonlyMap<string, Uint8Array>,
+  right: ReadonlyMap<string, Uint8Array>,
+): boolean {
+  return (
+    left.size === right.size &&
+    [...left].every(
+      ([path, bytes]) => Buffer.compare(bytes, right.get(path) ?? bytes.subarray(1)) === 0,
+    )
+  );
 }
 
 /** Opens a log from files, and reads all of it. A refusal must leave the files, and the lock, as they were. */
-async function tryOpen(files: ReadonlyMap<string, Uint8Array>, verifyOnOpen: "tail" | "all" = "tail"): Promise<Outcome> {
+async function tryOpen(
+  files: ReadonlyMap<string, Uint8Array>,
+  verifyOnOpen: "tail" | "all" = "tail",
+): Promise<Outcome> {
   const disk = new CrashDisk(files);
   let log: Awaited<ReturnType<typeof openWalrus>>;
   try {
     log = await openWalrus({ ...options, verifyOnOpen }, { fileSystem: disk });
   } catch (error) {
     if (!isWalrusError(error)) throw error;
-    if (!sameFiles(disk.files(), files) || disk.isLocked) throw new Error(`a refusal changed the directory: ${error.message}`);
+    if (!sameFiles(disk.files(), files) || disk.isLocked)
+      throw new Error(`a refusal changed the directory: ${error.message}`);
     return { refused: error.code, message: error.message };
   }
   try {
-    return { opened: await describeLog(log), isWarned: log.status().recovery.deadDamage.length > 0 };
+    return {
+      opened: await describeLog(log),
+      isWarned: log.status().recovery.deadDamage.length > 0,
+    };
   } catch (error) {
     if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
     return { unread: error.message };
   }
 }
 
-function withFile(files: ReadonlyMap<string, Uint8Array>, path: string, bytes: Uint8Array): Map<string, Uint8Array> {
+function withFile(
+  files: ReadonlyMap<string, Uint8Array>,
+  path: string,
+  bytes: Uint8Array,
+): Map<string, Uint8Array> {
   return new Map(files).set(path, bytes);
 }
 
@@ -104,7 +130,10 @@ const sentence = /^\/log\/\S+ is corrupt at offset \d+: .+\. Nothing was changed
 
 /** As an assertion, but cheap enough for tens of thousands of calls. */
 function expectCorrupt(outcome: Outcome, what: string): void {
-  const right = "refused" in outcome && outcome.refused === "OCTOPII_WALRUS_CORRUPT" && sentence.test(outcome.message);
+  const right =
+    "refused" in outcome &&
+    outcome.refused === "OCTOPII_WALRUS_CORRUPT" &&
+    sentence.test(outcome.message);
   if (!right) expect.fail(`${what}: ${JSON.stringify(outcome)}`);
 }
 
@@ -114,7 +143,10 @@ interface Flip {
   readonly files: ReadonlyMap<string, Uint8Array>;
 }
 
-async function flipEveryByte(fixture: Fixture, check: (flip: Flip) => Promise<void>): Promise<number> {
+async function flipEveryByte(
+  fixture: Fixture,
+  check: (flip: Flip) => Promise<void>,
+): Promise<number> {
   const random = seededRandom(11);
   let flips = 0;
   for (const [path, bytes] of fixture.files) {
@@ -135,7 +167,8 @@ function expectNoWrongData(outcome: Outcome, right: string, what: string): keyof
     return "refused";
   }
   if ("unread" in outcome) return "unread";
-  if (outcome.opened !== right) expect.fail(`${what}: wrong data\n${outcome.opened}\ninstead of\n${right}`);
+  if (outcome.opened !== right)
+    expect.fail(`${what}: wrong data\n${outcome.opened}\ninstead of\n${right}`);
   return "harmless";
 }
 
@@ -143,7 +176,8 @@ const seen = { refused: 0, unread: 0, harmless: 0 };
 
 async function expectFound(files: ReadonlyMap<string, Uint8Array>, what: string): Promise<void> {
   const report = await verifyWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-  if (report.sound === (report.deadDamage.length === 0)) expect.fail(`${what}: verify found nothing`);
+  if (report.sound === (report.deadDamage.length === 0))
+    expect.fail(`${what}: verify found nothing`);
 }
 
 test("in a log that was closed, a flip of any byte in any file is refused, reported by a read, or harmless; verify finds each", {
@@ -185,7 +219,9 @@ test.each(["closed", "not closed"])(
   120_000,
 );
 
-test("in a log that was not closed, only a flip in the very last commit passes for a torn write", { timeout: 120_000 }, async () => {
+test("in a log that was not closed, only a flip in the very last commit passes for a torn write", {
+  timeout: 120_000,
+}, async () => {
   const { start, end } = openLog.lastCommit;
   const right = openLog.after.at(-1) ?? "";
   let passed = 0;
@@ -209,7 +245,8 @@ function entriesOf(description: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of description.split("\n")) {
     const [, topic = "", first = "", rest = ""] = /^(\S+) (\d+): ?(.*)$/.exec(line) ?? [];
-    for (const [at, entry] of rest.split(" ").entries()) if (entry !== "") entries.set(`${topic} ${Number(first) + at}`, entry);
+    for (const [at, entry] of rest.split(" ").entries())
+      if (entry !== "") entries.set(`${topic} ${Number(first) + at}`, entry);
   }
   return entries;
 }
@@ -227,8 +264,13 @@ test("a repair of any flipped byte leaves a log that opens, without what was dam
     const report = await repairWalrus("/log", {}, { fileSystem: disk });
     expect(disk.isLocked).toBe(false);
     const kept = disk.files().get(`${report.backup}${path.slice("/log".length)}`);
-    if (kept !== undefined && Buffer.compare(kept, files.get(path) ?? kept) !== 0) expect.fail(`${what}: the copy is another`);
-    const found = entriesOf(await describeLog(await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem: disk })));
+    if (kept !== undefined && Buffer.compare(kept, files.get(path) ?? kept) !== 0)
+      expect.fail(`${what}: the copy is another`);
+    const found = entriesOf(
+      await describeLog(
+        await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem: disk }),
+      ),
+    );
     // An entry comes back only if the truncation that took it away is what was damaged.
     for (const [entry, payload] of found) {
       if (payload === right.get(entry) || (entry === "a 1" && path === SECOND)) continue;
@@ -237,20 +279,29 @@ test("a repair of any flipped byte leaves a log that opens, without what was dam
     const missing = [...right.keys()].filter((entry) => !found.has(entry));
     if (missing.length === 0) counts[report.changed ? "whole" : "untouched"]++;
     else counts.less++;
-    if (missing.length > 0 && ((report.lostBytes === 0 && report.lost.length === 0) || report.newLogId === null))
+    if (
+      missing.length > 0 &&
+      ((report.lostBytes === 0 && report.lost.length === 0) || report.newLogId === null)
+    )
       expect.fail(`${what}: does not say what was lost`);
     // One commit has entries of two topics.
-    if (new Set(missing.map((entry) => entry[0])).size > 2) expect.fail(`${what}: ${missing.join()} are gone`);
+    if (new Set(missing.map((entry) => entry[0])).size > 2)
+      expect.fail(`${what}: ${missing.join()} are gone`);
   });
   expect(counts.untouched).toBeGreaterThan(50);
   expect(counts.whole).toBeGreaterThan(100);
   expect(counts.less).toBeGreaterThan(300);
 });
 
-test("a closed log is refused when any of its files is cut, at whatever length", { timeout: 60_000 }, async () => {
+test("a closed log is refused when any of its files is cut, at whatever length", {
+  timeout: 60_000,
+}, async () => {
   for (const [path, bytes] of closedLog.files) {
     for (let length = 0; length < bytes.length; length++) {
-      expectCorrupt(await tryOpen(withFile(closedLog.files, path, bytes.subarray(0, length))), `${path} cut at ${length}`);
+      expectCorrupt(
+        await tryOpen(withFile(closedLog.files, path, bytes.subarray(0, length))),
+        `${path} cut at ${length}`,
+      );
     }
   }
 });
@@ -261,7 +312,10 @@ test("a log that was not closed and is cut at any length holds whole calls, from
   // What a sealed segment has lost at its end, it has lost of its trailer.
   const first = fileOf(openLog, FIRST);
   for (let length = 0; length < first.length; length++) {
-    expectCorrupt(await tryOpen(withFile(openLog.files, FIRST, first.subarray(0, length))), `${FIRST} cut at ${length}`);
+    expectCorrupt(
+      await tryOpen(withFile(openLog.files, FIRST, first.subarray(0, length))),
+      `${FIRST} cut at ${length}`,
+    );
   }
   const second = fileOf(openLog, SECOND);
   const opened = new Set<string>();
@@ -282,7 +336,11 @@ test("bytes after the end are cut if the log was not closed, and refused if it w
   for (const garbage of [new Uint8Array(5), new Uint8Array(3000), payload("garbage", 200)]) {
     const open = withFile(openLog.files, SECOND, Buffer.concat([fileOf(openLog, SECOND), garbage]));
     expect(await tryOpen(open)).toMatchObject({ opened: openLog.after.at(-1) });
-    const closed = withFile(closedLog.files, SECOND, Buffer.concat([fileOf(closedLog, SECOND), garbage]));
+    const closed = withFile(
+      closedLog.files,
+      SECOND,
+      Buffer.concat([fileOf(closedLog, SECOND), garbage]),
+    );
     expect(await tryOpen(closed)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
     const sealed = withFile(openLog.files, FIRST, Buffer.concat([fileOf(openLog, FIRST), garbage]));
     expect(await tryOpen(sealed)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
@@ -293,7 +351,9 @@ test("a frame of an older state of the log, put in its place, is refused", async
   // The same calls in another log: every byte of it is valid there.
   const other = await makeLog(false);
   for (const path of [FIRST, SECOND]) {
-    expect(await tryOpen(withFile(openLog.files, path, fileOf(other, path)))).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
+    expect(await tryOpen(withFile(openLog.files, path, fileOf(other, path)))).toMatchObject({
+      refused: "OCTOPII_WALRUS_CORRUPT",
+    });
   }
   const swapped = new Map([
     [FIRST, fileOf(openLog, SECOND)],
@@ -310,7 +370,11 @@ test("a damaged byte before the last commit is reported with file, offset and wh
   const error = await openWalrus(options, { fileSystem: disk }).catch((reason: unknown) => reason);
   expect(error).toMatchObject({
     code: "OCTOPII_WALRUS_CORRUPT",
-    details: { file: SECOND, offset: at - 24, problem: expect.stringContaining("the checksum of a record does not match") },
+    details: {
+      file: SECOND,
+      offset: at - 24,
+      problem: expect.stringContaining("the checksum of a record does not match"),
+    },
   });
 });
 
@@ -320,10 +384,15 @@ test("a cut tail is logged with its place, and without a claim about where it ca
   const quiet = (): void => undefined;
   const warn = (fields: unknown, message: string): void => void lines.push([fields, message]);
   const logger = { trace: quiet, debug: quiet, info: quiet, warn, error: quiet };
-  const log = await openWalrus(options, { fileSystem: new CrashDisk(withFile(openLog.files, SECOND, bytes)), logger });
+  const log = await openWalrus(options, {
+    fileSystem: new CrashDisk(withFile(openLog.files, SECOND, bytes)),
+    logger,
+  });
   const { start } = openLog.lastCommit;
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: bytes.length - start });
-  const words = expect.stringMatching(/an interrupted write, or damage within the last flush, which looks the same$/);
+  const words = expect.stringMatching(
+    /an interrupted write, or damage within the last flush, which looks the same$/,
+  );
   expect(lines).toEqual([[{ file: SECOND, offset: start, bytes: bytes.length - start }, words]]);
 });
 

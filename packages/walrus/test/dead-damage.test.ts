@@ -10,8 +10,12 @@ const open = (fileSystem: CrashDisk, options = {}): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem });
 
 /** The byte at which a payload of so many equal bytes begins. */
-const placeOf = (files: Map<string, Uint8Array>, path: string, fill: number, length: number): number =>
-  Buffer.from(files.get(path) ?? new Uint8Array()).indexOf(Buffer.alloc(length, fill));
+const placeOf = (
+  files: Map<string, Uint8Array>,
+  path: string,
+  fill: number,
+  length: number,
+): number => Buffer.from(files.get(path) ?? new Uint8Array()).indexOf(Buffer.alloc(length, fill));
 
 function flip(files: Map<string, Uint8Array>, path: string, at: number): CrashDisk {
   const bytes = (files.get(path) ?? new Uint8Array()).slice();
@@ -41,7 +45,8 @@ async function contentsOf(log: Walrus): Promise<Record<string, number[]>> {
   return { raft: await read("raft"), idle: await read("idle") };
 }
 
-const upTo = (first: number, last: number): number[] => Array.from({ length: last - first + 1 }, (_, at) => first + at);
+const upTo = (first: number, last: number): number[] =>
+  Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
 describe("damage to entries that were truncated", () => {
   it("is told by verify beside its verdict, and no reason for a repair to change anything", async () => {
@@ -54,8 +59,18 @@ describe("damage to entries that were truncated", () => {
       { name: "idle", first: 1, next: 3 },
       { name: "raft", first: 10, next: 61 },
     ]);
-    expect(report.deadDamage).toEqual([{ file: segment(1), offset: expect.any(Number), problem: expect.stringContaining("checksum") }]);
-    expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({ changed: false, lost: [], newLogId: null });
+    expect(report.deadDamage).toEqual([
+      {
+        file: segment(1),
+        offset: expect.any(Number),
+        problem: expect.stringContaining("checksum"),
+      },
+    ]);
+    expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
+      changed: false,
+      lost: [],
+      newLogId: null,
+    });
     expect(disk.files()).toEqual(before);
   });
 
@@ -63,10 +78,18 @@ describe("damage to entries that were truncated", () => {
     const files = await makeLog();
     const fileSystem = flip(files, segment(1), placeOf(files, segment(1), 5, 200));
     const warnings: unknown[] = [];
-    const logger = { warn: (fields: unknown) => void warnings.push(fields), debug: () => undefined } as unknown as Logger;
-    const log = await openWalrus({ directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" }, { fileSystem, logger });
+    const logger = {
+      warn: (fields: unknown) => void warnings.push(fields),
+      debug: () => undefined,
+    } as unknown as Logger;
+    const log = await openWalrus(
+      { directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" },
+      { fileSystem, logger },
+    );
     expect(await contentsOf(log)).toEqual({ raft: upTo(10, 60), idle: [201, 202] });
-    expect(log.status().recovery.deadDamage).toEqual([expect.objectContaining({ file: segment(1) })]);
+    expect(log.status().recovery.deadDamage).toEqual([
+      expect.objectContaining({ file: segment(1) }),
+    ]);
     expect(warnings).toEqual(log.status().recovery.deadDamage);
     await log.close();
   });
@@ -74,16 +97,35 @@ describe("damage to entries that were truncated", () => {
 
 describe("damage to entries that count", () => {
   it.each([
-    { name: "takes those before them in their topic along, and nothing else", fill: 20, length: 200, raft: upTo(21, 60), idle: [201, 202] },
-    { name: "in another topic leaves the rest alone", fill: 202, length: 40, raft: upTo(10, 60), idle: [] },
+    {
+      name: "takes those before them in their topic along, and nothing else",
+      fill: 20,
+      length: 200,
+      raft: upTo(21, 60),
+      idle: [201, 202],
+    },
+    {
+      name: "in another topic leaves the rest alone",
+      fill: 202,
+      length: 40,
+      raft: upTo(10, 60),
+      idle: [],
+    },
   ])("$name", async ({ fill, length, raft, idle }) => {
     const files = await makeLog();
-    const path = [1, 2, 3].map(segment).find((one) => placeOf(files, one, fill, length) >= 0) as string;
+    const path = [1, 2, 3]
+      .map(segment)
+      .find((one) => placeOf(files, one, fill, length) >= 0) as string;
     const disk = flip(files, path, placeOf(files, path, fill, length));
-    await expect(open(disk, { verifyOnOpen: "all" })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT", details: { file: path } });
+    await expect(open(disk, { verifyOnOpen: "all" })).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_CORRUPT",
+      details: { file: path },
+    });
     const report = await repairWalrus("/log", {}, { fileSystem: disk });
     const isRaft = fill === 20;
-    expect(report.lost).toEqual([isRaft ? { topic: "raft", first: 10, next: 21 } : { topic: "idle", first: 1, next: 3 }]);
+    expect(report.lost).toEqual([
+      isRaft ? { topic: "raft", first: 10, next: 21 } : { topic: "idle", first: 1, next: 3 },
+    ]);
     expect(report.newLogId).not.toBeNull();
     const log = await open(disk, { verifyOnOpen: "all" });
     expect(await contentsOf(log)).toEqual({ raft, idle });
@@ -91,7 +133,9 @@ describe("damage to entries that count", () => {
     await log.close();
   });
 
-  it("wherever it is in a sealed segment, undoes no truncation and takes no entry of a later one", { timeout: 60_000 }, async () => {
+  it("wherever it is in a sealed segment, undoes no truncation and takes no entry of a later one", {
+    timeout: 60_000,
+  }, async () => {
     const files = await makeLog();
     const size = files.get(segment(2))?.length ?? 0;
     for (let at = 64; at < size; at += 37) {
@@ -113,7 +157,11 @@ describe("damage in the last segment", () => {
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     const topics = Array.from({ length: 10 }, (_, at) => `t${at}`);
     for (let burst = 1; burst <= 10; burst++) {
-      await Promise.all(topics.flatMap((topic) => upTo(1, 7).map((at) => log.append(topic, new Uint8Array(50).fill(burst * 7 + at)))));
+      await Promise.all(
+        topics.flatMap((topic) =>
+          upTo(1, 7).map((at) => log.append(topic, new Uint8Array(50).fill(burst * 7 + at))),
+        ),
+      );
     }
     await log.truncateFront("t5", 30);
     await log.close();
@@ -121,11 +169,16 @@ describe("damage in the last segment", () => {
     const spoilt = flip(files, segment(1), placeOf(files, segment(1), 9, 50));
     const report = await repairWalrus("/log", {}, { fileSystem: spoilt });
     expect(report.lost).toEqual([{ topic: "t0", first: 1, next: 3 }]);
-    const again = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: spoilt });
+    const again = await openWalrus(
+      { directory: "/log", verifyOnOpen: "all" },
+      { fileSystem: spoilt },
+    );
     for (const topic of topics) {
       const first = topic === "t0" ? 3 : topic === "t5" ? 30 : 1;
       expect(again.bounds(topic)).toEqual({ first, next: 71 });
-      expect((await again.read(topic, first)).map(({ payload }) => payload[0])).toEqual(upTo(first + 7, 77));
+      expect((await again.read(topic, first)).map(({ payload }) => payload[0])).toEqual(
+        upTo(first + 7, 77),
+      );
     }
     await again.close();
   });

@@ -9,7 +9,16 @@ const modes = ["wait", "reject"] as const;
 const kept = { topic: "kept", append: Array.from({ length: 3 }, () => new Uint8Array(1200)) };
 
 const open = (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Promise<Walrus> =>
-  openWalrus({ directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, whenFull: "wait", ...options }, { fileSystem: disk });
+  openWalrus(
+    {
+      directory: "/log",
+      segmentBytes,
+      maxDiskBytes: 4 * segmentBytes,
+      whenFull: "wait",
+      ...options,
+    },
+    { fileSystem: disk },
+  );
 
 /** Appends until a call is refused, or waits. */
 async function fill(log: Walrus, bytes = 500): Promise<{ outcome: unknown }> {
@@ -20,20 +29,24 @@ async function fill(log: Walrus, bytes = 500): Promise<{ outcome: unknown }> {
   }
 }
 
-const truncateAll = (log: Walrus, topic = "a"): Promise<void> => log.truncateFront(topic, log.bounds(topic).next);
+const truncateAll = (log: Walrus, topic = "a"): Promise<void> =>
+  log.truncateFront(topic, log.bounds(topic).next);
 
 describe("an append that finds the log full", () => {
   describe.each(modes)("%s", (whenFull) => {
-    it.each([500, 5])("gets the room of a few segments that were truncated behind many that stay: entries of %i bytes", async (bytes) => {
-      const log = await open({ whenFull, maxDiskBytes: 64 * segmentBytes });
-      while (log.status().bytes < 61 * segmentBytes) await log.appendBatch([kept]);
-      const full = await fill(log, bytes);
-      await truncateAll(log);
-      await rest(1000);
-      expect(typeof full.outcome).toBe(whenFull === "wait" ? "number" : "string");
-      expect((await log.appendBatch([kept]))[0]).toMatchObject({ first: log.count("kept") - 2 });
-      await log.close();
-    });
+    it.each([500, 5])(
+      "gets the room of a few segments that were truncated behind many that stay: entries of %i bytes",
+      async (bytes) => {
+        const log = await open({ whenFull, maxDiskBytes: 64 * segmentBytes });
+        while (log.status().bytes < 61 * segmentBytes) await log.appendBatch([kept]);
+        const full = await fill(log, bytes);
+        await truncateAll(log);
+        await rest(1000);
+        expect(typeof full.outcome).toBe(whenFull === "wait" ? "number" : "string");
+        expect((await log.appendBatch([kept]))[0]).toMatchObject({ first: log.count("kept") - 2 });
+        await log.close();
+      },
+    );
 
     it("gets it also where the log was opened anew in between", async () => {
       const disk = new CrashDisk();
@@ -54,8 +67,12 @@ describe("an append that finds the log full", () => {
         const disk = new CrashDisk();
         const options = { whenFull, segmentBytes: 65_536, maxDiskBytes: 16 * 65_536 };
         let log = await open(options, disk);
-        const entries = [new Uint8Array(20_000), ...Array.from({ length: 19 }, () => new Uint8Array(1))];
-        for (let topic = 0; topic < 49; topic++) await log.appendBatch([{ topic: `t${topic}`, append: entries }]);
+        const entries = [
+          new Uint8Array(20_000),
+          ...Array.from({ length: 19 }, () => new Uint8Array(1)),
+        ];
+        for (let topic = 0; topic < 49; topic++)
+          await log.appendBatch([{ topic: `t${topic}`, append: entries }]);
         for (const topic of log.topics()) await log.truncateFront(topic, 2);
         if (isReopened) {
           await log.close();
@@ -114,7 +131,10 @@ describe("an append that finds the log full", () => {
     await rest();
     expect(waiting.outcome).toBe("OCTOPII_WALRUS_FULL");
     const again = log.append("a", new Uint8Array(500));
-    await expect(again).rejects.toMatchObject({ cause: { code: "OCTOPII_WALRUS_CORRUPT" }, message: expect.stringContaining("corrupt") });
+    await expect(again).rejects.toMatchObject({
+      cause: { code: "OCTOPII_WALRUS_CORRUPT" },
+      message: expect.stringContaining("corrupt"),
+    });
     await truncateAll(log, "idle");
     expect(await log.append("a", new Uint8Array(500))).toBeGreaterThan(0);
     await log.close();
@@ -125,7 +145,9 @@ describe("an append that finds the log full", () => {
     while (log.status().bytes < 4 * segmentBytes - 1000) await log.append("a", new Uint8Array(500));
     const patience = new AbortController();
     const { signal } = patience;
-    const calls = [2000, 1].map((bytes) => follow(log.append("b", new Uint8Array(bytes), { signal })));
+    const calls = [2000, 1].map((bytes) =>
+      follow(log.append("b", new Uint8Array(bytes), { signal })),
+    );
     await rest();
     expect(calls.map(({ outcome }) => outcome)).toEqual([null, null]);
     patience.abort(new Error("enough"));
@@ -164,34 +186,41 @@ describe("flush, while appends wait for room", () => {
     const disk = new CrashDisk();
     const failed = await waiting(disk);
     disk.failWrites();
-    await expect(truncateAll(failed.log)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+    await expect(truncateAll(failed.log)).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_IO_FAILED",
+    });
     await rest();
     expect(failed.flush.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
     await failed.log.close().catch(() => undefined);
   });
 });
 
-test.each([0.5, 0.9])("reading alone takes a full log over its limit by little: rewriteAtDeadRatio %d", async (rewriteAtDeadRatio) => {
-  const maxDiskBytes = 32 * segmentBytes;
-  const log = await open({ maxDiskBytes, rewriteAtDeadRatio, flush: "never" });
-  const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
-  while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
-  const reader = log.cursor("a", "reader");
-  let most = 0;
-  for (let i = 0; i < 3000; i++) {
-    await reader.seek(1 + (i % 500));
-    most = Math.max(most, log.status().bytes);
-  }
-  // A sixteenth, and what is written until it is given back.
-  expect(most).toBeLessThan(maxDiskBytes * (1 + 1 / 16) + 3 * segmentBytes);
-  await log.close();
-});
+test.each([0.5, 0.9])(
+  "reading alone takes a full log over its limit by little: rewriteAtDeadRatio %d",
+  async (rewriteAtDeadRatio) => {
+    const maxDiskBytes = 32 * segmentBytes;
+    const log = await open({ maxDiskBytes, rewriteAtDeadRatio, flush: "never" });
+    const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
+    while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
+    const reader = log.cursor("a", "reader");
+    let most = 0;
+    for (let i = 0; i < 3000; i++) {
+      await reader.seek(1 + (i % 500));
+      most = Math.max(most, log.status().bytes);
+    }
+    // A sixteenth, and what is written until it is given back.
+    expect(most).toBeLessThan(maxDiskBytes * (1 + 1 / 16) + 3 * segmentBytes);
+    await log.close();
+  },
+);
 
 test("a file that cannot be removed does not let the log take more disk than it says", async () => {
   const disk = new CrashDisk();
   const log = await open({ fillAheadBytes: 0 }, disk);
-  const onDisk = (): number => [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
-  disk.fault = (operation) => (operation === "remove" ? Object.assign(new Error("EPERM"), { code: "EPERM" }) : null);
+  const onDisk = (): number =>
+    [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
+  disk.fault = (operation) =>
+    operation === "remove" ? Object.assign(new Error("EPERM"), { code: "EPERM" }) : null;
   let refused: unknown = null;
   for (let i = 0; i < 200 && refused === null; i++) {
     await log.append("a", new Uint8Array(500)).catch((error: unknown) => {

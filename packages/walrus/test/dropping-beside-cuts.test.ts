@@ -31,7 +31,8 @@ test("what replaces the end of a topic is not evicted with the old entries that 
     await over;
     await rest();
     expect(log.bounds("a").first).toBeGreaterThan(1);
-    if (index !== null) expect(await log.get("a", index)).toEqual({ index, payload: new Uint8Array([NEW]) });
+    if (index !== null)
+      expect(await log.get("a", index)).toEqual({ index, payload: new Uint8Array([NEW]) });
     await log.close();
   }
 });

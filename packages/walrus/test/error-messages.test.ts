@@ -4,11 +4,15 @@ import { expect, test } from "vitest";
 import { openWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const systemError = (code: string): Error => Object.assign(new Error(`${code}: it went wrong.`), { code });
+const systemError = (code: string): Error =>
+  Object.assign(new Error(`${code}: it went wrong.`), { code });
 
 test.each([
   ["ENOSPC", "Make room on the disk, then open the log again."],
-  ["EMFILE", "Raise the number of files that the process may have open (ulimit -n), or close some, then open the log again."],
+  [
+    "EMFILE",
+    "Raise the number of files that the process may have open (ulimit -n), or close some, then open the log again.",
+  ],
   ["EIO", "Check the disk, then open the log again."],
 ])("a write that fails with %s says what helps", async (code, remedy) => {
   const disk = new CrashDisk();

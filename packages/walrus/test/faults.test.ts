@@ -4,7 +4,8 @@ import { CrashDisk, type Operation, seededRandom } from "./support/crash-disk.js
 import { describeLog, payload } from "./support/model.js";
 
 const options = { directory: "/log", segmentBytes: 4096 };
-const failure = (code: string): Error => Object.assign(new Error(`${code}: made to fail`), { code });
+const failure = (code: string): Error =>
+  Object.assign(new Error(`${code}: made to fail`), { code });
 
 function failOnce(disk: CrashDisk, operation: Operation, path: RegExp, code = "EIO"): void {
   disk.fault = (done, at) => {
@@ -24,7 +25,9 @@ async function opened(): Promise<{ disk: CrashDisk; log: Walrus }> {
 async function expectPoisoned(log: Walrus): Promise<void> {
   const poisoned = { code: "OCTOPII_WALRUS_POISONED", outcome: "failed" };
   await expect(log.append("a", payload("x"))).rejects.toMatchObject(poisoned);
-  await expect(log.appendBatch([{ topic: "b", append: [payload("x")] }])).rejects.toMatchObject(poisoned);
+  await expect(log.appendBatch([{ topic: "b", append: [payload("x")] }])).rejects.toMatchObject(
+    poisoned,
+  );
   await expect(log.truncateFront("a", 2)).rejects.toMatchObject(poisoned);
   await expect(log.flush()).rejects.toMatchObject(poisoned);
   await expect(log.read("a", 1)).rejects.toMatchObject(poisoned);
@@ -40,18 +43,29 @@ test("a write that fails poisons the log: its callers cannot know, those behind 
     disk.onIo = null;
     behind.push(log.append("a", payload("behind")), log.truncateFront("a", 2), log.flush());
   };
-  const results = await Promise.allSettled([log.append("a", payload("a2")), log.append("b", payload("b1"))]);
+  const results = await Promise.allSettled([
+    log.append("a", payload("a2")),
+    log.append("b", payload("b1")),
+  ]);
   for (const result of results) {
-    expect(result).toMatchObject({ status: "rejected", reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "unknown" } });
+    expect(result).toMatchObject({
+      status: "rejected",
+      reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "unknown" },
+    });
   }
   const later = await Promise.allSettled(behind);
   expect(later).toHaveLength(3);
   for (const result of later) {
-    expect(result).toMatchObject({ status: "rejected", reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed" } });
+    expect(result).toMatchObject({
+      status: "rejected",
+      reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed" },
+    });
   }
   await expectPoisoned(log);
   await log.close();
-  expect([...disk.files().keys()], "a poisoned log gets no mark of a clean close").toEqual(["/log/0000000000000001.wal"]);
+  expect([...disk.files().keys()], "a poisoned log gets no mark of a clean close").toEqual([
+    "/log/0000000000000001.wal",
+  ]);
 });
 
 test("what a failed write left behind is on stable storage before the reopened log says that it is there", async () => {
@@ -74,21 +88,30 @@ test.each<[string, Operation, RegExp]>([
   ["its creation", "open", /2\.wal\.tmp$/],
   ["its renaming", "rename", /2\.wal$/],
   ["the flush of the directory", "syncDirectory", /./],
-])("a failure of %s while a segment rolls poisons the log, and nothing of the waiting calls was written", async (_, operation, path) => {
-  const { disk, log } = await opened();
-  await log.append("a", payload("a2", 3700));
-  failOnce(disk, operation, path, "ENOSPC");
-  const results = await Promise.allSettled([log.append("a", payload("a3", 200)), log.append("a", payload("a4"))]);
-  for (const result of results) {
-    expect(result).toMatchObject({ status: "rejected", reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed" } });
-  }
-  await expectPoisoned(log);
-  await log.close();
-  const reopened = await openWalrus(options, { fileSystem: disk });
-  expect(reopened.bounds("a")).toEqual({ first: 1, next: 3 });
-  expect(await reopened.append("a", payload("a3", 200))).toBe(3);
-  await reopened.close();
-});
+])(
+  "a failure of %s while a segment rolls poisons the log, and nothing of the waiting calls was written",
+  async (_, operation, path) => {
+    const { disk, log } = await opened();
+    await log.append("a", payload("a2", 3700));
+    failOnce(disk, operation, path, "ENOSPC");
+    const results = await Promise.allSettled([
+      log.append("a", payload("a3", 200)),
+      log.append("a", payload("a4")),
+    ]);
+    for (const result of results) {
+      expect(result).toMatchObject({
+        status: "rejected",
+        reason: { code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed" },
+      });
+    }
+    await expectPoisoned(log);
+    await log.close();
+    const reopened = await openWalrus(options, { fileSystem: disk });
+    expect(reopened.bounds("a")).toEqual({ first: 1, next: 3 });
+    expect(await reopened.append("a", payload("a3", 200))).toBe(3);
+    await reopened.close();
+  },
+);
 
 test("a segment that cannot be removed is tried again later; a removal that cannot be flushed poisons", async () => {
   const { disk, log } = await opened();
@@ -120,7 +143,10 @@ test("a read that fails rejects and leaves the log as it is", async () => {
   await log.close();
   const reopened = await openWalrus(options, { fileSystem: disk });
   failOnce(disk, "open", /\.wal$/, "EMFILE");
-  await expect(reopened.read("a", 1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "EMFILE" } });
+  await expect(reopened.read("a", 1)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_IO_FAILED",
+    cause: { code: "EMFILE" },
+  });
   expect((await reopened.read("a", 1)).length).toBe(1);
   expect(await reopened.append("a", payload("a2"))).toBe(2);
 });
@@ -133,7 +159,10 @@ test("a read rejects the same where the index of a sealed segment cannot be read
   const reopened = await openWalrus(options, { fileSystem: disk });
   for (const operation of ["open", "read"] as const) {
     failOnce(disk, operation, /1\.wal$/);
-    await expect(reopened.read("a", 1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "EIO" } });
+    await expect(reopened.read("a", 1)).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_IO_FAILED",
+      cause: { code: "EIO" },
+    });
   }
   expect((await reopened.read("a", 1)).length).toBe(3);
 });
@@ -141,9 +170,16 @@ test("a read rejects the same where the index of a sealed segment cannot be read
 test("a read checks the bytes that it reads", async () => {
   const { disk, log } = await opened();
   await log.append("a", payload("secret"));
-  disk.overwrite("/log/0000000000000001.wal", Buffer.from(disk.files().get("/log/0000000000000001.wal") ?? []).indexOf("secret"), 0);
+  disk.overwrite(
+    "/log/0000000000000001.wal",
+    Buffer.from(disk.files().get("/log/0000000000000001.wal") ?? []).indexOf("secret"),
+    0,
+  );
   expect((await log.read("a", 1, { maxEntries: 1 })).length).toBe(1);
-  await expect(log.read("a", 1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT", message: expect.stringContaining("entry 2") });
+  await expect(log.read("a", 1)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_CORRUPT",
+    message: expect.stringContaining("entry 2"),
+  });
 });
 
 test.each<[Operation, RegExp]>([
@@ -151,15 +187,20 @@ test.each<[Operation, RegExp]>([
   ["open", /\.wal$/],
   ["remove", /\.mark$/],
   ["syncDirectory", /./],
-])("a failure of %s while a log opens rejects, releases the lock and loses nothing", async (operation, path) => {
-  const { disk, log } = await opened();
-  await log.close();
-  failOnce(disk, operation, path);
-  await expect(openWalrus(options, { fileSystem: disk })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
-  expect(disk.isLocked).toBe(false);
-  const reopened = await openWalrus(options, { fileSystem: disk });
-  expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });
-});
+])(
+  "a failure of %s while a log opens rejects, releases the lock and loses nothing",
+  async (operation, path) => {
+    const { disk, log } = await opened();
+    await log.close();
+    failOnce(disk, operation, path);
+    await expect(openWalrus(options, { fileSystem: disk })).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_IO_FAILED",
+    });
+    expect(disk.isLocked).toBe(false);
+    const reopened = await openWalrus(options, { fileSystem: disk });
+    expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });
+  },
+);
 
 test("a close that cannot leave its mark rejects and releases the directory", async () => {
   const { disk, log } = await opened();
@@ -178,8 +219,15 @@ test.each(["when it is closed", "before"])(
     const log = await openWalrus({ ...options, flush: "never" }, { fileSystem: disk });
     await log.append("a", payload("a1"));
     disk.flushesUntilFailure = 1;
-    if (when === "before") await expect(log.flush()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED", outcome: "unknown" });
-    await expect(log.close()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "EIO" } });
+    if (when === "before")
+      await expect(log.flush()).rejects.toMatchObject({
+        code: "OCTOPII_WALRUS_IO_FAILED",
+        outcome: "unknown",
+      });
+    await expect(log.close()).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_IO_FAILED",
+      cause: { code: "EIO" },
+    });
     expect(disk.isLocked).toBe(false);
     const reopened = await openWalrus(options, { fileSystem: disk });
     expect(reopened.count("a")).toBe(1);
@@ -191,7 +239,10 @@ test("a payload that was transferred away while it waited fails the flush instea
   const large = new Uint8Array(100_000);
   const appended = log.append("a", large);
   structuredClone(large.buffer, { transfer: [large.buffer] });
-  await expect(appended).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED", outcome: "failed" });
+  await expect(appended).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_IO_FAILED",
+    outcome: "failed",
+  });
   await log.close();
   const reopened = await openWalrus(options, { fileSystem: disk });
   expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });

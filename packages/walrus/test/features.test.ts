@@ -5,13 +5,21 @@ import { openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 
-async function open(options: Partial<WalrusOptions> = {}, disk: CrashDisk = new CrashDisk()): Promise<Walrus> {
+async function open(
+  options: Partial<WalrusOptions> = {},
+  disk: CrashDisk = new CrashDisk(),
+): Promise<Walrus> {
   return openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem: disk });
 }
 
-const indexes = (entries: readonly { index: number }[]): number[] => entries.map(({ index }) => index);
+const indexes = (entries: readonly { index: number }[]): number[] =>
+  entries.map(({ index }) => index);
 
-async function filled(count: number, options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Promise<Walrus> {
+async function filled(
+  count: number,
+  options: Partial<WalrusOptions> = {},
+  disk = new CrashDisk(),
+): Promise<Walrus> {
   const log = await open(options, disk);
   for (let at = 1; at <= count; at++) {
     await log.appendBatch([
@@ -29,19 +37,28 @@ test("entries are read backwards, by index and in batches, through sealed segmen
   for (const log of [first, await open({}, new CrashDisk(disk.files()))]) {
     expect(indexes(await log.readReverse("a", 1000, { maxEntries: 3 }))).toEqual([60, 59, 58]);
     expect(indexes(await log.readReverse("a", 2))).toEqual([2, 1]);
-    expect(indexes(await log.readReverse("a", 40, { maxEntries: 100 }))).toEqual(Array.from({ length: 40 }, (_, at) => 40 - at));
+    expect(indexes(await log.readReverse("a", 40, { maxEntries: 100 }))).toEqual(
+      Array.from({ length: 40 }, (_, at) => 40 - at),
+    );
     expect(indexes(await log.readReverse("a", 30, { maxBytes: 500 }))).toEqual([30, 29]);
     expect(await log.readReverse("nobody", 5)).toEqual([]);
     for (const index of [1, 17, 42, 60])
-      expect(await log.get("b", index)).toEqual({ index, payload: new Uint8Array(payload(`b${index}`, 90)) });
+      expect(await log.get("b", index)).toEqual({
+        index,
+        payload: new Uint8Array(payload(`b${index}`, 90)),
+      });
     expect(await log.get("b", 61)).toBe(null);
     expect(await log.get("nobody", 1)).toBe(null);
     expect(log.count("a")).toBe(60);
   }
   await first.truncateFront("a", 50);
   expect(await first.get("a", 49)).toBe(null);
-  expect(indexes(await first.readReverse("a", 60))).toEqual([60, 59, 58, 57, 56, 55, 54, 53, 52, 51, 50]);
-  await expect(first.readReverse("a", 49)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED" });
+  expect(indexes(await first.readReverse("a", 60))).toEqual([
+    60, 59, 58, 57, 56, 55, 54, 53, 52, 51, 50,
+  ]);
+  await expect(first.readReverse("a", 49)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_TRUNCATED",
+  });
 });
 
 test("a small index cache gives the same entries", async () => {
@@ -65,7 +82,8 @@ test("a tail gives what is there and then what comes, in order, until its signal
   const following = (async () => {
     for await (const { index } of log.tail("a", 1)) seen.push(index);
   })();
-  for (let at = 2; at <= 30; at++) await log.append(at % 3 === 0 ? "other" : "a", payload(`${at}`, 300));
+  for (let at = 2; at <= 30; at++)
+    await log.append(at % 3 === 0 ? "other" : "a", payload(`${at}`, 300));
   await expect.poll(() => seen.length).toBe(20);
   const controller = new AbortController();
   const aborted = log.tail("a", 1000, { signal: controller.signal }).next();
@@ -85,7 +103,9 @@ test("a tail of a topic that is truncated below its place says so, and a poisone
   await expect(tail.next()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED" });
   const waiting = log.tail("a", 4).next();
   disk.fault = (operation) => (operation === "write" ? new Error("EIO: made to fail") : null);
-  await expect(log.append("a", payload("x"))).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+  await expect(log.append("a", payload("x"))).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_IO_FAILED",
+  });
   await expect(waiting).rejects.toMatchObject({ code: "OCTOPII_WALRUS_POISONED" });
 });
 
@@ -97,7 +117,10 @@ test("a strictly-at-once cursor has stored its place before it gives entries; a 
   expect(log.cursors("a").size).toBe(0);
   expect(indexes(await cursor.consume({ maxEntries: 4 }))).toEqual([1, 2, 3, 4]);
   expect(cursor.position).toBe(5);
-  const [left, right] = await Promise.all([cursor.consume({ maxEntries: 2 }), cursor.consume({ maxEntries: 2 })]);
+  const [left, right] = await Promise.all([
+    cursor.consume({ maxEntries: 2 }),
+    cursor.consume({ maxEntries: 2 }),
+  ]);
   expect([...indexes(left), ...indexes(right)]).toEqual([5, 6, 7, 8]);
   const crashed = await open({}, new CrashDisk(disk.files()));
   expect(indexes(await crashed.cursor("a", "worker").consume())).toEqual([9, 10]);
@@ -112,7 +135,8 @@ test("an at-least-once cursor stores its place every so often, on demand, and at
   const disk = new CrashDisk();
   const log = await filled(30, {}, disk);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once", persistEvery: 10 });
-  const after = async (): Promise<number | undefined> => (await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker");
+  const after = async (): Promise<number | undefined> =>
+    (await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker");
   await cursor.consume({ maxEntries: 9 });
   expect(await after()).toBe(undefined);
   await cursor.consume({ maxEntries: 1 });
@@ -137,7 +161,8 @@ test("an at-least-once cursor gives again what its consumer failed at before the
     expect(closing).toBeDefined();
     const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
     for (;;) {
-      for (const { index } of await cursor.consume({ maxEntries: 4 })) if (index === 6) throw new Error("cannot do 6");
+      for (const { index } of await cursor.consume({ maxEntries: 4 }))
+        if (index === 6) throw new Error("cannot do 6");
     }
   };
   await expect(consume()).rejects.toThrow("cannot do 6");
@@ -186,32 +211,42 @@ test("consumed entries go, if the log is told so, once every cursor has passed t
   expect(log.bounds("b").first).toBe(1);
 });
 
-test.each(["strictly-at-once", "at-least-once"] as const)("entries wait for an open cursor that stored no place yet, %s", async (mode) => {
-  const log = await filled(60, { retention: "consumed" });
-  const [quick, slow] = [log.cursor("a", "quick"), log.cursor("a", "slow", { mode })];
-  await slow.peek();
-  await quick.consume();
-  await log.flush();
-  const given: number[] = [];
-  for (let some = await slow.consume({ maxEntries: 9 }); some.length > 0; some = await slow.consume({ maxEntries: 9 })) {
-    given.push(...indexes(some));
-    await log.append("a", payload("more", 300));
+test.each(["strictly-at-once", "at-least-once"] as const)(
+  "entries wait for an open cursor that stored no place yet, %s",
+  async (mode) => {
+    const log = await filled(60, { retention: "consumed" });
+    const [quick, slow] = [log.cursor("a", "quick"), log.cursor("a", "slow", { mode })];
+    await slow.peek();
     await quick.consume();
-    if (given.length > 60) break;
-  }
-  expect(given.slice(0, 60)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
-  // What was given is dropped only when a crash would not have it given again.
-  if (mode === "at-least-once") expect(log.bounds("a").first).toBe(1);
-  await slow.checkpoint();
-  await expect.poll(() => log.bounds("a").first).toBeGreaterThan(20);
-  await log.close();
-});
+    await log.flush();
+    const given: number[] = [];
+    for (
+      let some = await slow.consume({ maxEntries: 9 });
+      some.length > 0;
+      some = await slow.consume({ maxEntries: 9 })
+    ) {
+      given.push(...indexes(some));
+      await log.append("a", payload("more", 300));
+      await quick.consume();
+      if (given.length > 60) break;
+    }
+    expect(given.slice(0, 60)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
+    // What was given is dropped only when a crash would not have it given again.
+    if (mode === "at-least-once") expect(log.bounds("a").first).toBe(1);
+    await slow.checkpoint();
+    await expect.poll(() => log.bounds("a").first).toBeGreaterThan(20);
+    await log.close();
+  },
+);
 
 test.each(["never", "interval", "bytes"] as const)(
   "under %s an append resolves with the write, a flush is a barrier, and a call may ask for its own",
   async (flush) => {
     const disk = new CrashDisk();
-    const log = await open({ flush, flushBytes: 5000, flushIntervalMs: 20, segmentBytes: 65536, fillAheadBytes: 0 }, disk);
+    const log = await open(
+      { flush, flushBytes: 5000, flushIntervalMs: 20, segmentBytes: 65536, fillAheadBytes: 0 },
+      disk,
+    );
     const lost = async (): Promise<number> => {
       const [nothing] = disk.crashes(() => 0, 0, 0);
       return (await open({ segmentBytes: 65536 }, nothing ?? disk)).bounds("a").next;
@@ -259,7 +294,9 @@ test("a log that may evict drops its oldest entries, topic by topic, and stays n
   const { first, next } = log.bounds("a");
   expect(next).toBe(201);
   expect(first).toBeGreaterThan(150);
-  expect(indexes(await log.read("a", first))).toEqual(Array.from({ length: 201 - first }, (_, at) => first + at));
+  expect(indexes(await log.read("a", first))).toEqual(
+    Array.from({ length: 201 - first }, (_, at) => first + at),
+  );
   expect(log.bounds("quiet")).toEqual({ first: 2, next: 2 });
   expect((await open({}, new CrashDisk(disk.files()))).bounds("a")).toEqual(log.bounds("a"));
 });
@@ -279,9 +316,11 @@ test("an idle topic does not hold the disk: its entries are moved, more than onc
   await expect.poll(() => log.status().segments).toBeLessThan(8);
   const crashed = await open({}, new CrashDisk(disk.files()));
   for (const one of [log, crashed]) {
-    expect((await one.read("idle", 1)).map((entry) => Buffer.compare(entry.payload, idle[entry.index - 1] ?? payload("")))).toEqual(
-      Array.from({ length: 9 }, () => 0),
-    );
+    expect(
+      (await one.read("idle", 1)).map((entry) =>
+        Buffer.compare(entry.payload, idle[entry.index - 1] ?? payload("")),
+      ),
+    ).toEqual(Array.from({ length: 9 }, () => 0));
     expect(indexes(await one.readReverse("idle", 9))).toEqual([9, 8, 7, 6, 5, 4, 3, 2, 1]);
   }
 });
@@ -289,11 +328,17 @@ test("an idle topic does not hold the disk: its entries are moved, more than onc
 test("a writer that never lets go of a blocking log leaves a turn to timers, so that what it wrote is flushed and signals are heard", async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
-    const log = await openWalrus({ directory, blocking: true, flush: "interval", flushIntervalMs: 10 });
+    const log = await openWalrus({
+      directory,
+      blocking: true,
+      flush: "interval",
+      flushIntervalMs: 10,
+    });
     const { flushes } = log.status();
     const signal = AbortSignal.timeout(20);
     const end = performance.now() + 10_000;
-    while ((log.status().flushes === flushes || !signal.aborted) && performance.now() < end) await log.append("a", payload("a"));
+    while ((log.status().flushes === flushes || !signal.aborted) && performance.now() < end)
+      await log.append("a", payload("a"));
     expect(signal.aborted).toBe(true);
     expect(log.status().flushes).toBeGreaterThan(flushes);
     await log.close();
@@ -309,13 +354,22 @@ test("a payload of any length is one write with its neighbours, and a blocking l
       const options = { directory: `${directory}/${blocking}`, blocking, segmentBytes: 65536 };
       const log = await openWalrus(options);
       const long = new Uint8Array(9_000_000).map((_, at) => at % 253);
-      await Promise.all([log.append("a", payload("1")), log.append("a", long), log.append("a", payload("3"))]);
+      await Promise.all([
+        log.append("a", payload("1")),
+        log.append("a", long),
+        log.append("a", payload("3")),
+      ]);
       await log.close();
       const reopened = await openWalrus(options);
       const entries = await reopened.read("a", 1, { maxBytes: 1e8 });
-      expect(entries.map((entry) => Buffer.compare(entry.payload, [payload("1"), long, payload("3")][entry.index - 1] ?? long))).toEqual([
-        0, 0, 0,
-      ]);
+      expect(
+        entries.map((entry) =>
+          Buffer.compare(
+            entry.payload,
+            [payload("1"), long, payload("3")][entry.index - 1] ?? long,
+          ),
+        ),
+      ).toEqual([0, 0, 0]);
       await reopened.close();
       await expect(reopened.read("a", 1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
     }

@@ -11,10 +11,19 @@ test("without a free descriptor the log says so, keeps what it acknowledged, and
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/few-descriptors.ts", import.meta.url));
-    const env = { ...process.env, TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)) };
+    const env = {
+      ...process.env,
+      TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+    };
     const limited = 'ulimit -n 256 && exec "$0" --import tsx "$1" "$2"';
-    const { stdout } = await promisify(execFile)("sh", ["-c", limited, process.execPath, script, directory], { env });
-    const { read, segments, written, acknowledged, found, next, withoutRolling } = JSON.parse(stdout) as Record<string, number>;
+    const { stdout } = await promisify(execFile)(
+      "sh",
+      ["-c", limited, process.execPath, script, directory],
+      { env },
+    );
+    const { read, segments, written, acknowledged, found, next, withoutRolling } = JSON.parse(
+      stdout,
+    ) as Record<string, number>;
     const failure = { code: "OCTOPII_WALRUS_IO_FAILED", cause: "EMFILE" };
     expect([read, written]).toEqual([failure, failure]);
     expect(segments).toBeGreaterThan(4);

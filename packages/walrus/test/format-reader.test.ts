@@ -29,7 +29,10 @@ function readBy(how: "readAll" | "readQuickly", directory: Directory): string {
     const { topics } = new FormatReader(directory, xxh64)[how]();
     return [...topics.values()]
       .map(({ name, first, next, entries, cursors }) => {
-        const payloads = Array.from({ length: next - first }, (_, at) => entries.get(first + at)?.payload ?? new Uint8Array(0));
+        const payloads = Array.from(
+          { length: next - first },
+          (_, at) => entries.get(first + at)?.payload ?? new Uint8Array(0),
+        );
         return describeTopic(name, first, payloads, cursors);
       })
       .join("\n");
@@ -39,35 +42,39 @@ function readBy(how: "readAll" | "readQuickly", directory: Directory): string {
   }
 }
 
-test.each(workloads)("the document is enough to read the log of %s, closed, open, and after any crash", async (_, bursts, changes) => {
-  const disk = new CrashDisk();
-  const random = seededRandom(3);
-  let crashes = 0;
-  disk.onIo = async (operation) => {
-    if (operation === "read" || random() < 0.8) return;
-    for (const crashed of disk.crashes(random, 2, 3)) {
-      const directory = directoryOf(crashed);
-      const log = await openWalrus({ ...smallLog, ...changes }, { fileSystem: crashed });
-      const found = await describeLog(log);
-      expect(readBy("readAll", directory)).toBe(found);
-      expect(readBy("readQuickly", directory)).toBe(found);
-      crashes++;
-    }
-  };
-  const run = new WorkloadRun({ ...smallLog, ...changes }, disk);
-  await run.run(bursts);
-  const [found] = run.allowed;
-  expect(readBy("readAll", directoryOf(disk))).toBe(found);
-  expect(readBy("readQuickly", directoryOf(disk))).toBe(found);
-  expect(crashes).toBeGreaterThan(40);
-});
+test.each(workloads)(
+  "the document is enough to read the log of %s, closed, open, and after any crash",
+  async (_, bursts, changes) => {
+    const disk = new CrashDisk();
+    const random = seededRandom(3);
+    let crashes = 0;
+    disk.onIo = async (operation) => {
+      if (operation === "read" || random() < 0.8) return;
+      for (const crashed of disk.crashes(random, 2, 3)) {
+        const directory = directoryOf(crashed);
+        const log = await openWalrus({ ...smallLog, ...changes }, { fileSystem: crashed });
+        const found = await describeLog(log);
+        expect(readBy("readAll", directory)).toBe(found);
+        expect(readBy("readQuickly", directory)).toBe(found);
+        crashes++;
+      }
+    };
+    const run = new WorkloadRun({ ...smallLog, ...changes }, disk);
+    await run.run(bursts);
+    const [found] = run.allowed;
+    expect(readBy("readAll", directoryOf(disk))).toBe(found);
+    expect(readBy("readQuickly", directoryOf(disk))).toBe(found);
+    expect(crashes).toBeGreaterThan(40);
+  },
+);
 
 test("the document tells damage from a torn write as walrus does, byte for byte", async () => {
   const verdicts = { corrupt: 0, torn: 0 };
   for (const isClosed of [true, false]) {
     const disk = new CrashDisk();
     const log = await openWalrus(smallLog, { fileSystem: disk });
-    for (let at = 0; at < 9; at++) await log.append(`topic ${at % 3}`, new Uint8Array(500).fill(at));
+    for (let at = 0; at < 9; at++)
+      await log.append(`topic ${at % 3}`, new Uint8Array(500).fill(at));
     await log.truncateFront("topic 1", 2);
     await log.append("topic 2", new Uint8Array(30));
     if (isClosed) await log.close();
@@ -80,7 +87,9 @@ test("the document tells damage from a torn write as walrus does, byte for byte"
         const sound = report.sound && report.deadDamage.length === 0;
         const read = readBy("readAll", directoryOf(flipped));
         if ((read !== "corrupt") !== sound)
-          expect.fail(`${path} flipped at ${at}: walrus finds it ${sound ? "sound" : "corrupt"}, the document not`);
+          expect.fail(
+            `${path} flipped at ${at}: walrus finds it ${sound ? "sound" : "corrupt"}, the document not`,
+          );
         verdicts[sound ? "torn" : "corrupt"]++;
       }
     }

@@ -28,7 +28,10 @@ const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
 test("who was alone goes on without waiting for the turn to end, and takes along what is appended beside it", async () => {
   const turns = new Turns();
-  const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk(), scheduler: turns });
+  const log = await openWalrus(
+    { directory: "/log" },
+    { fileSystem: new CrashDisk(), scheduler: turns },
+  );
   const first = log.append("a", text("1"));
   expect(turns.waiting).toBe(1);
   turns.pass();
@@ -37,7 +40,13 @@ test("who was alone goes on without waiting for the turn to end, and takes along
   expect(await log.append("a", text("2"))).toBe(2);
   expect(turns.waiting).toBe(0);
   expect(log.status().flushes).toBe(flushes + 1);
-  expect(await Promise.all([log.append("a", text("3")), log.append("a", text("4")), log.append("b", text("x"))])).toEqual([3, 4, 1]);
+  expect(
+    await Promise.all([
+      log.append("a", text("3")),
+      log.append("a", text("4")),
+      log.append("b", text("x")),
+    ]),
+  ).toEqual([3, 4, 1]);
   expect(log.status().flushes).toBe(flushes + 2);
   // Three were set free, and only one comes back: it waits for the others until the turn is over.
   const alone = log.append("a", text("5"));
@@ -73,18 +82,24 @@ test("what is long is written at once, one write at a time, and everybody hears 
   };
   const log = await openWalrus({ directory: "/log" }, { fileSystem: watched, scheduler: turns });
   const heard: number[] = [];
-  const calls = Array.from({ length: 2000 }, () => log.append("a", new Uint8Array(400).fill(1)).then((index) => heard.push(index)));
+  const calls = Array.from({ length: 2000 }, () =>
+    log.append("a", new Uint8Array(400).fill(1)).then((index) => heard.push(index)),
+  );
   expect(turns.waiting, "nothing waited for a turn but what came before there was much").toBe(1);
   await Promise.all(calls);
   expect(heard).toEqual(Array.from({ length: 2000 }, (_, at) => at + 1));
   expect(most).toBe(1);
   expect(log.status().flushes).toBeGreaterThan(1);
-  const again = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk(disk.files()) });
+  const again = await openWalrus(
+    { directory: "/log" },
+    { fileSystem: new CrashDisk(disk.files()) },
+  );
   expect(again.count("a")).toBe(2000);
   const read: number[] = [];
   for (let from = 1; from <= 2000; from = (read.at(-1) ?? 0) + 1) {
     const entries = await again.read("a", from, { maxBytes: 300_000 });
-    for (const { index, payload } of entries) if (payload.every((byte) => byte === 1)) read.push(index);
+    for (const { index, payload } of entries)
+      if (payload.every((byte) => byte === 1)) read.push(index);
   }
   expect(read).toEqual(heard);
 });
@@ -104,10 +119,15 @@ test("entries over many spans of a file come back forwards and backwards", async
   const options = { maxEntries: count, maxBytes: 64 * 1024 * 1024 };
   const forwards = await log.read("a", 1, options);
   const backwards = await log.readReverse("a", count, options);
-  expect(forwards.map(({ index }) => index)).toEqual(Array.from({ length: count }, (_, at) => at + 1));
-  expect(backwards.map(({ index }) => index)).toEqual(Array.from({ length: count }, (_, at) => count - at));
+  expect(forwards.map(({ index }) => index)).toEqual(
+    Array.from({ length: count }, (_, at) => at + 1),
+  );
+  expect(backwards.map(({ index }) => index)).toEqual(
+    Array.from({ length: count }, (_, at) => count - at),
+  );
   for (const entries of [forwards, backwards]) {
-    for (const { index, payload } of entries) if (Buffer.compare(payload, payloadOf(index)) !== 0) expect.fail(`entry ${index} differs`);
+    for (const { index, payload } of entries)
+      if (Buffer.compare(payload, payloadOf(index)) !== 0) expect.fail(`entry ${index} differs`);
   }
   expect((await log.read("a", 10, { ...options, maxBytes: 2_500_000 })).length).toBe(2500);
   await log.close();

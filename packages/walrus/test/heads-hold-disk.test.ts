@@ -6,7 +6,10 @@ import { CrashDisk } from "./support/crash-disk.js";
 const segmentBytes = 4096;
 
 const open = (options: Partial<WalrusOptions>): Promise<Walrus> =>
-  openWalrus({ directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, ...options }, { fileSystem: new CrashDisk() });
+  openWalrus(
+    { directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, ...options },
+    { fileSystem: new CrashDisk() },
+  );
 
 /** Appends to one of many topics after the other, and truncates each at once; gives what became of the first call that did not go through. */
 async function cycle(log: Walrus, topics: number, rounds: number): Promise<unknown> {
@@ -20,40 +23,49 @@ async function cycle(log: Walrus, topics: number, rounds: number): Promise<unkno
   return "all taken";
 }
 
-describe.each(["wait", "reject"] as const)("a log whose segments are mostly their heads: %s", (whenFull) => {
-  it.each([1, 3])("goes on though %i small entries stay for good", async (kept) => {
-    const log = await open({ whenFull });
-    for (let at = 0; at < kept; at++) await log.append(`kept ${at}`, new Uint8Array(10));
-    expect(await cycle(log, 45, 400)).toBe("all taken");
-    for (let at = 0; at < kept; at++) expect(await log.read(`kept ${at}`, 1)).toHaveLength(1);
-    await log.close();
-  });
+describe.each(["wait", "reject"] as const)(
+  "a log whose segments are mostly their heads: %s",
+  (whenFull) => {
+    it.each([1, 3])("goes on though %i small entries stay for good", async (kept) => {
+      const log = await open({ whenFull });
+      for (let at = 0; at < kept; at++) await log.append(`kept ${at}`, new Uint8Array(10));
+      expect(await cycle(log, 45, 400)).toBe("all taken");
+      for (let at = 0; at < kept; at++) expect(await log.read(`kept ${at}`, 1)).toHaveLength(1);
+      await log.close();
+    });
 
-  it.each([
-    [20, 400],
-    [45, 0],
-    [55, 100],
-    [80, 0],
-  ])("comes to rest once it is full of what stays, with %i topics and entries of %i bytes", async (topics, bytes) => {
-    const log = await open({ whenFull });
-    expect(await cycle(log, topics, topics)).toBe("all taken");
-    const append = async (): Promise<unknown> => {
-      const call = follow(log.append("kept", new Uint8Array(bytes)));
-      await rest(1000);
-      return call.outcome;
-    };
-    while (typeof (await append()) === "number");
-    const { records } = log.status();
-    // Nobody moves anything in vain for those that come after.
-    for (let again = 0; again < 3; again++) expect(await append()).toBe(whenFull === "wait" ? null : "OCTOPII_WALRUS_FULL");
-    expect(log.status().records).toBe(records);
-    await log.close();
-  });
-});
+    it.each([
+      [20, 400],
+      [45, 0],
+      [55, 100],
+      [80, 0],
+    ])(
+      "comes to rest once it is full of what stays, with %i topics and entries of %i bytes",
+      async (topics, bytes) => {
+        const log = await open({ whenFull });
+        expect(await cycle(log, topics, topics)).toBe("all taken");
+        const append = async (): Promise<unknown> => {
+          const call = follow(log.append("kept", new Uint8Array(bytes)));
+          await rest(1000);
+          return call.outcome;
+        };
+        while (typeof (await append()) === "number");
+        const { records } = log.status();
+        // Nobody moves anything in vain for those that come after.
+        for (let again = 0; again < 3; again++)
+          expect(await append()).toBe(whenFull === "wait" ? null : "OCTOPII_WALRUS_FULL");
+        expect(log.status().records).toBe(records);
+        await log.close();
+      },
+    );
+  },
+);
 
 it("an append gets the room of the oldest segment if little of it is live, though nothing else is dead", async () => {
   const log = await open({});
-  const whole = (topic: string) => [{ topic, append: Array.from({ length: 3 }, () => new Uint8Array(1200)) }];
+  const whole = (topic: string) => [
+    { topic, append: Array.from({ length: 3 }, () => new Uint8Array(1200)) },
+  ];
   await log.append("kept", new Uint8Array(50));
   await log.appendBatch(whole("a"));
   for (let at = 0; at < 3; at++) await log.appendBatch(whole("b"));

@@ -8,7 +8,16 @@ const payload = new Uint8Array(1000);
 const long = new Uint8Array(4000);
 
 const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walrus> =>
-  openWalrus({ directory: "/log", segmentBytes: 4096, maxDiskBytes: 4 * 4096, whenFull, retention: "consumed" }, { fileSystem: disk });
+  openWalrus(
+    {
+      directory: "/log",
+      segmentBytes: 4096,
+      maxDiskBytes: 4 * 4096,
+      whenFull,
+      retention: "consumed",
+    },
+    { fileSystem: disk },
+  );
 
 /** Appends twelve entries, and has a consumer ask for so many of them, one call after the other. */
 async function consumeOfTwelve(log: Walrus, ...counts: number[]): Promise<void> {
@@ -24,12 +33,15 @@ async function appendLong(log: Walrus): Promise<unknown> {
 }
 
 describe("a log that gets full while its consumer asks for nothing", () => {
-  it.each(["wait", "reject"] as const)("gives the room of what was consumed to the append that needs it, %s", async (whenFull) => {
-    const log = await open(whenFull);
-    await consumeOfTwelve(log, 12, 1);
-    expect(await appendLong(log)).toBe(13);
-    await log.close();
-  });
+  it.each(["wait", "reject"] as const)(
+    "gives the room of what was consumed to the append that needs it, %s",
+    async (whenFull) => {
+      const log = await open(whenFull);
+      await consumeOfTwelve(log, 12, 1);
+      expect(await appendLong(log)).toBe(13);
+      await log.close();
+    },
+  );
 
   it("rejects that append if too little was consumed", async () => {
     const log = await open("reject");
@@ -59,17 +71,20 @@ describe("a log that gets full while its consumer asks for nothing", () => {
 });
 
 describe("a log that has rejected an append", () => {
-  it.each(["strictly-at-once", "at-least-once"] as const)("takes it as soon as all is consumed, %s", async (mode) => {
-    const disk = new CrashDisk();
-    const log = await open("reject", disk);
-    await log.appendBatch([{ topic: "a", append: [long, long, long, payload] }]);
-    expect(await appendLong(log)).toBe("OCTOPII_WALRUS_FULL");
-    disk.onIo = () => rest(1);
-    const cursor = log.cursor("a", "worker", { mode });
-    expect(await cursor.consume()).toHaveLength(4);
-    expect(await cursor.consume()).toEqual([]);
-    // Neither a rejection nor an empty answer waits for the disk: a loop of the two would keep the drop from ever being written.
-    expect(await log.append("a", long)).toBe(5);
-    await log.close();
-  });
+  it.each(["strictly-at-once", "at-least-once"] as const)(
+    "takes it as soon as all is consumed, %s",
+    async (mode) => {
+      const disk = new CrashDisk();
+      const log = await open("reject", disk);
+      await log.appendBatch([{ topic: "a", append: [long, long, long, payload] }]);
+      expect(await appendLong(log)).toBe("OCTOPII_WALRUS_FULL");
+      disk.onIo = () => rest(1);
+      const cursor = log.cursor("a", "worker", { mode });
+      expect(await cursor.consume()).toHaveLength(4);
+      expect(await cursor.consume()).toEqual([]);
+      // Neither a rejection nor an empty answer waits for the disk: a loop of the two would keep the drop from ever being written.
+      expect(await log.append("a", long)).toBe(5);
+      await log.close();
+    },
+  );
 });

@@ -8,13 +8,25 @@ import { expect, test } from "vitest";
 const mib = 2 ** 20;
 const gib = 2 ** 30;
 
-test("a payload of 1 GiB is written, recovered and read without being held twice", { timeout: 300_000 }, async () => {
+test("a payload of 1 GiB is written, recovered and read without being held twice", {
+  timeout: 300_000,
+}, async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const script = fileURLToPath(new URL("./support/child/large-payload.ts", import.meta.url));
-    const env = { ...process.env, TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)) };
-    const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", script, directory, `${gib}`], { env });
-    const { before, written, recovered, read, isSame } = JSON.parse(stdout) as Record<string, number>;
+    const env = {
+      ...process.env,
+      TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
+    };
+    const { stdout } = await promisify(execFile)(
+      process.execPath,
+      ["--import", "tsx", script, directory, `${gib}`],
+      { env },
+    );
+    const { before, written, recovered, read, isSame } = JSON.parse(stdout) as Record<
+      string,
+      number
+    >;
     expect(isSame).toBe(true);
     expect(before, "the caller holds it").toBeGreaterThan(gib);
     expect((written ?? Number.NaN) - (before ?? 0), "writing").toBeLessThan(64 * mib);

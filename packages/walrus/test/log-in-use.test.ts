@@ -46,7 +46,10 @@ interface Scene {
 }
 
 /** Plays the scene over and over, with the event at the first read of a file, at the second, and so on. */
-async function lookBeside(look: Look, begin: (disk: CrashDisk) => Promise<Scene>): Promise<unknown[]> {
+async function lookBeside(
+  look: Look,
+  begin: (disk: CrashDisk) => Promise<Scene>,
+): Promise<unknown[]> {
   const found: unknown[] = [];
   for (let at = 1, happened = true; happened; at++) {
     const disk = new CrashDisk();
@@ -74,7 +77,8 @@ describe.each(looks)("%s does not take for damage that a log", (_, look) => {
     const found = await lookBeside(look, async (disk) => {
       const log = await open(disk);
       const end = mib - 700;
-      while (log.status().bytes < end) await log.append("a", new Uint8Array(Math.min(50_000, end - log.status().bytes)));
+      while (log.status().bytes < end)
+        await log.append("a", new Uint8Array(Math.min(50_000, end - log.status().bytes)));
       const event = async (): Promise<Walrus> => {
         for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(100));
         return log;
@@ -126,7 +130,8 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
       const { firstSegment } = log.status();
       for (let i = 0; i < 2; i++) await log.append("a", payload);
       await log.truncateFront("a", log.bounds("a").first + 2);
-      while (log.status().firstSegment < firstSegment + 2) await new Promise((resolve) => setImmediate(resolve));
+      while (log.status().firstSegment < firstSegment + 2)
+        await new Promise((resolve) => setImmediate(resolve));
     };
     try {
       return await dumpWalrus("/log", onRecord, { ready }, { fileSystem: disk });
@@ -137,7 +142,9 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
 
   test("leaves out what is removed, however often that happens, and says so in the end", async () => {
     const segments = new Set<number>();
-    expect(await dumpSlowly(({ segment }) => void segments.add(segment))).toEqual({ isComplete: false });
+    expect(await dumpSlowly(({ segment }) => void segments.add(segment))).toEqual({
+      isComplete: false,
+    });
     expect([...segments]).toEqual([1, 5, 9, 13, 17, 21, 25]);
   });
 
@@ -145,7 +152,9 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
     const fileSystem = new CrashDisk();
     const log = await open(fileSystem, 4096);
     for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(3000));
-    expect(await dumpWalrus("/log", () => undefined, {}, { fileSystem })).toEqual({ isComplete: true });
+    expect(await dumpWalrus("/log", () => undefined, {}, { fileSystem })).toEqual({
+      isComplete: true,
+    });
     await log.close();
   });
 

@@ -3,7 +3,10 @@ import { openWalrus, repairWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 /** Segments that are far too short to take what comes after them. */
-vi.mock("../src/format/format.js", async (importOriginal) => ({ ...(await importOriginal<object>()), maxSegmentBytes: 10_000 }));
+vi.mock("../src/format/format.js", async (importOriginal) => ({
+  ...(await importOriginal<object>()),
+  maxSegmentBytes: 10_000,
+}));
 
 test("a repair keeps the newer part of a log where a gap divides it and one segment cannot take what is behind that", async () => {
   const disk = new CrashDisk();

@@ -1,5 +1,11 @@
 import { expect, test, vi } from "vitest";
-import { isWalrusError, openWalrus, repairWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
+import {
+  isWalrusError,
+  openWalrus,
+  repairWalrus,
+  type Walrus,
+  type WalrusOptions,
+} from "../src/index.js";
 import { follow, rest } from "./support/calls.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { describeLog, payload } from "./support/model.js";
@@ -13,39 +19,52 @@ import { smallLog, workloads } from "./support/workloads.js";
 
 /** Opens it again, as often as that needs: the flush may have failed while the log was opened before. */
 async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<typeof openWalrus> {
-  return openWalrus(options, { fileSystem: disk }).catch(() => openWalrus(options, { fileSystem: disk }));
+  return openWalrus(options, { fileSystem: disk }).catch(() =>
+    openWalrus(options, { fileSystem: disk }),
+  );
 }
 
-test.each(workloads)("whichever flush of %s fails and is lied about later, nothing acknowledged is lost", async (_, bursts, changes) => {
-  const options = { ...smallLog, ...changes };
-  const random = seededRandom(13);
-  let failures = 0;
-  for (let nth = 1; ; nth++) {
-    const disk = new CrashDisk();
-    const run = new WorkloadRun(options, disk);
-    run.closesCleanly = false;
-    disk.flushesUntilFailure = nth;
-    await run.run(bursts).catch((error: unknown) => {
-      if (!isWalrusError(error)) throw error;
-    });
-    if (disk.flushesUntilFailure > 0) break;
-    await run.log?.close().catch(() => undefined);
-    failures++;
-    const log = await openAgain(options, disk);
-    const found = await describeLog(log);
-    if (!run.allowed.includes(found)) expect.fail(`flush ${nth}: found\n${found}\nallowed\n${run.allowed.join("\nor\n")}`);
-    await log.append("after the failure", payload("x"), { flush: true });
-    // What is dead goes now, behind the segment whose removal may have been lied about.
-    for (let at = 0; at < 3; at++) await log.append("busy", payload("more", 3000), { flush: true });
-    await log.truncateFront("busy", log.bounds("busy").next, { flush: true });
-    const acknowledged = await describeLog(log);
-    for (const crashed of disk.crashes(random, 4, 8)) {
-      const left = await openWalrus(options, { fileSystem: crashed }).then(describeLog, (error: unknown) => String(error));
-      if (left !== acknowledged) expect.fail(`flush ${nth}: after a power cut there is\n${left}\ninstead of\n${acknowledged}`);
+test.each(workloads)(
+  "whichever flush of %s fails and is lied about later, nothing acknowledged is lost",
+  async (_, bursts, changes) => {
+    const options = { ...smallLog, ...changes };
+    const random = seededRandom(13);
+    let failures = 0;
+    for (let nth = 1; ; nth++) {
+      const disk = new CrashDisk();
+      const run = new WorkloadRun(options, disk);
+      run.closesCleanly = false;
+      disk.flushesUntilFailure = nth;
+      await run.run(bursts).catch((error: unknown) => {
+        if (!isWalrusError(error)) throw error;
+      });
+      if (disk.flushesUntilFailure > 0) break;
+      await run.log?.close().catch(() => undefined);
+      failures++;
+      const log = await openAgain(options, disk);
+      const found = await describeLog(log);
+      if (!run.allowed.includes(found))
+        expect.fail(`flush ${nth}: found\n${found}\nallowed\n${run.allowed.join("\nor\n")}`);
+      await log.append("after the failure", payload("x"), { flush: true });
+      // What is dead goes now, behind the segment whose removal may have been lied about.
+      for (let at = 0; at < 3; at++)
+        await log.append("busy", payload("more", 3000), { flush: true });
+      await log.truncateFront("busy", log.bounds("busy").next, { flush: true });
+      const acknowledged = await describeLog(log);
+      for (const crashed of disk.crashes(random, 4, 8)) {
+        const left = await openWalrus(options, { fileSystem: crashed }).then(
+          describeLog,
+          (error: unknown) => String(error),
+        );
+        if (left !== acknowledged)
+          expect.fail(
+            `flush ${nth}: after a power cut there is\n${left}\ninstead of\n${acknowledged}`,
+          );
+      }
     }
-  }
-  expect(failures).toBeGreaterThan(20);
-});
+    expect(failures).toBeGreaterThan(20);
+  },
+);
 
 test("a repair flushes anew what it leaves, for the last flush of who wrote it may have failed", async () => {
   const disk = new CrashDisk();
@@ -53,7 +72,9 @@ test("a repair flushes anew what it leaves, for the last flush of who wrote it m
   while (log.status().segments < 3) await log.append("a", payload("full", 500));
   await log.append("b", payload("sound", 100));
   disk.flushesUntilFailure = 1;
-  await expect(log.append("b", payload("doubtful", 100))).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+  await expect(log.append("b", payload("doubtful", 100))).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_IO_FAILED",
+  });
   await log.close().catch(() => undefined);
   const sealed = await disk.open("/log/0000000000000001.wal", { mode: "readWrite" });
   await sealed.write([Uint8Array.of(0x15)], 700);
@@ -64,7 +85,11 @@ test("a repair flushes anew what it leaves, for the last flush of who wrote it m
   await repaired.append("b", payload("after", 100), { flush: true });
   const acknowledged = await describeLog(repaired);
   for (const crashed of disk.crashes(seededRandom(14), 8, 16)) {
-    expect(await openWalrus(smallLog, { fileSystem: crashed }).then(describeLog, (error: unknown) => String(error))).toBe(acknowledged);
+    expect(
+      await openWalrus(smallLog, { fileSystem: crashed }).then(describeLog, (error: unknown) =>
+        String(error),
+      ),
+    ).toBe(acknowledged);
   }
 });
 
@@ -94,7 +119,9 @@ test("an entry in a new segment is not acknowledged if the flush behind a remova
 });
 
 /** A log whose file is being filled with zeros, the flush of which has yet to fail: it is heard of later than a flush behind it could be. */
-async function beingFilled(flush: "always" | "never"): Promise<{ log: Walrus; disk: CrashDisk; fail: () => void }> {
+async function beingFilled(
+  flush: "always" | "never",
+): Promise<{ log: Walrus; disk: CrashDisk; fail: () => void }> {
   const disk = new CrashDisk();
   const open = disk.open.bind(disk);
   let fail: (() => void) | null = null;
@@ -114,7 +141,10 @@ async function beingFilled(flush: "always" | "never"): Promise<{ log: Walrus; di
     };
     return file;
   });
-  const log = await openWalrus({ directory: "/log", segmentBytes: 1024 * 1024, flush }, { fileSystem: disk });
+  const log = await openWalrus(
+    { directory: "/log", segmentBytes: 1024 * 1024, flush },
+    { fileSystem: disk },
+  );
   isArmed = true;
   await log.append("a", payload("its segment is filled ahead from now on"), { flush: true });
   await expect.poll(() => fail).not.toBeNull();
@@ -128,7 +158,9 @@ test.each(["a barrier", "an append that is flushed"])(
     await log.append("a", payload("written, not flushed"));
     fail();
     await rest(5);
-    const promised = follow(what === "a barrier" ? log.flush() : log.append("a", payload("more"), { flush: true }));
+    const promised = follow(
+      what === "a barrier" ? log.flush() : log.append("a", payload("more"), { flush: true }),
+    );
     await rest(100);
     expect(promised.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
     expect(log.status().state).toBe("poisoned");
@@ -152,7 +184,8 @@ test("an append fails if a flush of zeros does while it is written, and takes it
 
 test("the zeros behind the end do not come back in a closed log, though the flush of their cut failed at an earlier close", async () => {
   const disk = new CrashDisk();
-  const open = (fileSystem: CrashDisk): Promise<Walrus> => openWalrus({ directory: "/log", fillAheadBytes: 1024 }, { fileSystem });
+  const open = (fileSystem: CrashDisk): Promise<Walrus> =>
+    openWalrus({ directory: "/log", fillAheadBytes: 1024 }, { fileSystem });
   const log = await open(disk);
   await log.append("a", payload("kept"));
   const acknowledged = await describeLog(log);
@@ -160,5 +193,6 @@ test("the zeros behind the end do not come back in a closed log, though the flus
   disk.flushesUntilFailure = 1;
   await expect(log.close()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
   await (await open(disk)).close();
-  for (const crashed of disk.crashes(seededRandom(15))) expect(await open(crashed).then(describeLog)).toBe(acknowledged);
+  for (const crashed of disk.crashes(seededRandom(15)))
+    expect(await open(crashed).then(describeLog)).toBe(acknowledged);
 });

@@ -19,7 +19,11 @@ async function fiveSegments(closed: boolean): Promise<Map<string, Uint8Array>> {
 }
 
 /** Nothing is changed by a refusal, not even what a crash left half made. */
-async function expectRefusal(files: Map<string, Uint8Array>, code: string, message: RegExp): Promise<void> {
+async function expectRefusal(
+  files: Map<string, Uint8Array>,
+  code: string,
+  message: RegExp,
+): Promise<void> {
   files.set(`${path(9)}.tmp`, new Uint8Array(payload("half a segment")));
   const disk = new CrashDisk(files);
   const opening = openWalrus(options, { fileSystem: disk });
@@ -27,11 +31,18 @@ async function expectRefusal(files: Map<string, Uint8Array>, code: string, messa
   expect(disk.files()).toEqual(files);
 }
 
-test.each([1, 2, 3, 4])("segment %i missing from five is corruption, and the message names it", async (number) => {
-  const files = await fiveSegments(false);
-  files.delete(path(number));
-  await expectRefusal(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(number)} is missing: `));
-});
+test.each([1, 2, 3, 4])(
+  "segment %i missing from five is corruption, and the message names it",
+  async (number) => {
+    const files = await fiveSegments(false);
+    files.delete(path(number));
+    await expectRefusal(
+      files,
+      "OCTOPII_WALRUS_CORRUPT",
+      new RegExp(`^${path(number)} is missing: `),
+    );
+  },
+);
 
 test("the last segment missing from a closed log is corruption, and so are all of them", async () => {
   const files = await fiveSegments(true);
@@ -46,8 +57,14 @@ test("a segment more than a closed log had is corruption", async () => {
   const disk = new CrashDisk(files);
   const log = await openWalrus(options, { fileSystem: disk });
   await log.append("a", payload("a6", 3000));
-  const longer = disk.files().set("/log/closed.mark", files.get("/log/closed.mark") ?? new Uint8Array(0));
-  await expectRefusal(longer, "OCTOPII_WALRUS_CORRUPT", /the log was closed, it ended with 0000000000000005\.wal/);
+  const longer = disk
+    .files()
+    .set("/log/closed.mark", files.get("/log/closed.mark") ?? new Uint8Array(0));
+  await expectRefusal(
+    longer,
+    "OCTOPII_WALRUS_CORRUPT",
+    /the log was closed, it ended with 0000000000000005\.wal/,
+  );
 });
 
 test("a truncated topic needs none of the segments before it", async () => {
@@ -82,7 +99,11 @@ test("a mark of a later version is refused in a sentence", async () => {
   const bytes = files.get("/log/closed.mark")?.slice() ?? new Uint8Array(0);
   bytes[8] = 9;
   viewOf(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
-  await expectRefusal(files.set("/log/closed.mark", bytes), "OCTOPII_WALRUS_UNSUPPORTED_VERSION", /format version 9/);
+  await expectRefusal(
+    files.set("/log/closed.mark", bytes),
+    "OCTOPII_WALRUS_UNSUPPORTED_VERSION",
+    /format version 9/,
+  );
 });
 
 test("a segment under another name is corruption, even where its checksums are right", async () => {
@@ -91,7 +112,11 @@ test("a segment under another name is corruption, even where its checksums are r
   const bytes = files.get(path(1))?.slice() ?? new Uint8Array(0);
   setUint64(viewOf(bytes), 16, 7);
   viewOf(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
-  await expectRefusal(files.set(path(1), bytes), "OCTOPII_WALRUS_CORRUPT", /segment 7 by its header, but 1 by its name/);
+  await expectRefusal(
+    files.set(path(1), bytes),
+    "OCTOPII_WALRUS_CORRUPT",
+    /segment 7 by its header, but 1 by its name/,
+  );
 });
 
 test("temporary files of a crashed roll are removed, and files of others are left alone", async () => {

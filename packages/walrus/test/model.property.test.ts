@@ -15,7 +15,14 @@ type Step =
 
 const topic = fc.constantFrom("a", "b", "c");
 const step: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 6, arbitrary: fc.record({ kind: fc.constant("append" as const), topic, lengths: fc.array(fc.nat(1500), { maxLength: 6 }) }) },
+  {
+    weight: 6,
+    arbitrary: fc.record({
+      kind: fc.constant("append" as const),
+      topic,
+      lengths: fc.array(fc.nat(1500), { maxLength: 6 }),
+    }),
+  },
   {
     weight: 3,
     arbitrary: fc.record({
@@ -24,7 +31,10 @@ const step: fc.Arbitrary<Step> = fc.oneof(
       share: fc.double({ min: 0, max: 1.3, noNaN: true }),
     }),
   },
-  { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom("reopen" as const, "crash" as const) }) },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constantFrom("reopen" as const, "crash" as const) }),
+  },
 );
 
 test("a log holds what the contract says, through truncation, rolling, reclaim, restarts and crashes", async () => {
@@ -40,20 +50,27 @@ test("a log holds what the contract says, through truncation, rolling, reclaim, 
           else disk = new CrashDisk(disk.files());
           log = await openWalrus(options, { fileSystem: disk });
         } else if ("lengths" in next) {
-          const append = next.lengths.map((length, at) => payload(`${next.topic} ${number}.${at}`, length));
+          const append = next.lengths.map((length, at) =>
+            payload(`${next.topic} ${number}.${at}`, length),
+          );
           model.apply([{ topic: next.topic, append }]);
           await log.appendBatch([{ topic: next.topic, append }]);
         } else {
           const { first, next: end } = log.bounds(next.topic);
           const index = first + Math.floor((end - first) * next.share);
-          const operation = next.kind === "back" ? { topic: next.topic, truncateBack: index } : { topic: next.topic, truncateFront: index };
+          const operation =
+            next.kind === "back"
+              ? { topic: next.topic, truncateBack: index }
+              : { topic: next.topic, truncateFront: index };
           model.apply([operation]);
           await log.appendBatch([operation]);
         }
       }
       expect(await describeLog(log)).toBe(model.describe());
       await log.close();
-      expect(await describeLog(await openWalrus(options, { fileSystem: disk }))).toBe(model.describe());
+      expect(await describeLog(await openWalrus(options, { fileSystem: disk }))).toBe(
+        model.describe(),
+      );
     }),
     { numRuns: 150 },
   );
@@ -66,7 +83,12 @@ interface Place {
 }
 
 /** One topic's index beside a plain map, and the segments' counts of live runs beside a plain count. */
-function exercise(moves: readonly { readonly kind: "append" | "back" | "front" | "move"; readonly amount: number }[]): void {
+function exercise(
+  moves: readonly {
+    readonly kind: "append" | "back" | "front" | "move";
+    readonly amount: number;
+  }[],
+): void {
   const segments = new SegmentTable();
   segments.add(1, 100, 0);
   const index = new TopicIndex(1, "a", 1, 1, segments);
@@ -83,7 +105,13 @@ function exercise(moves: readonly { readonly kind: "append" | "back" | "front" |
         places.set(next++, place);
       }
       // What follows is another topic's, another kind of record, or not what is due: none of it is taken.
-      records.add(amount % 2 === 0 ? RecordType.append : RecordType.move, index.id + (amount % 2), next + (amount % 2 === 0 ? 1 : 0), 9, 9);
+      records.add(
+        amount % 2 === 0 ? RecordType.append : RecordType.move,
+        index.id + (amount % 2),
+        next + (amount % 2 === 0 ? 1 : 0),
+        9,
+        9,
+      );
       expect(index.appendAll(records, 0, segments.last)).toBe(amount);
     } else if (kind === "move") {
       // As the rewriter does: what lies in the oldest segment goes to the newest.
@@ -112,9 +140,18 @@ function exercise(moves: readonly { readonly kind: "append" | "back" | "front" |
   for (const [at, place] of places) {
     const [run] = index.runsFrom(at);
     const slot = (at - (run?.table.first ?? 0)) * 2;
-    const found = { segment: run?.table.segment, offset: run?.table.places?.[slot], length: run?.table.places?.[slot + 1] };
+    const found = {
+      segment: run?.table.segment,
+      offset: run?.table.places?.[slot],
+      length: run?.table.places?.[slot + 1],
+    };
     const isThere = run !== undefined && run.first <= at && at < run.next;
-    if (!isThere || found.segment !== place.segment || found.offset !== place.offset || found.length !== place.length) {
+    if (
+      !isThere ||
+      found.segment !== place.segment ||
+      found.offset !== place.offset ||
+      found.length !== place.length
+    ) {
       expect.fail(`entry ${at}: ${JSON.stringify(found)} instead of ${JSON.stringify(place)}`);
     }
   }
@@ -132,7 +169,13 @@ function exercise(moves: readonly { readonly kind: "append" | "back" | "front" |
 test("a topic's index finds every entry, and knows which segments are live, through any truncation", () => {
   const moves = fc.array(
     fc.record({
-      kind: fc.constantFrom("append" as const, "append" as const, "back" as const, "front" as const, "move" as const),
+      kind: fc.constantFrom(
+        "append" as const,
+        "append" as const,
+        "back" as const,
+        "front" as const,
+        "move" as const,
+      ),
       amount: fc.nat(3000),
     }),
     {

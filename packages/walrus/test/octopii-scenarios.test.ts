@@ -3,7 +3,15 @@
  * log whose disk fails and whose machine loses power, held against a model after every read and every restart.
  */
 import { beforeAll, expect, test } from "vitest";
-import { type BatchOperation, type Cursor, type Entry, isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.js";
+import {
+  type BatchOperation,
+  type Cursor,
+  type Entry,
+  isWalrusError,
+  openWalrus,
+  prepareWalrus,
+  type Walrus,
+} from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 
@@ -44,7 +52,9 @@ class History {
   readonly #errorRate: number;
   #disk = new CrashDisk();
   #log: Walrus | null = null;
-  readonly #model = new Map<string, Topic>(topics.map((name) => [name, { first: 1, entries: [], position: 1 }]));
+  readonly #model = new Map<string, Topic>(
+    topics.map((name) => [name, { first: 1, entries: [], position: 1 }]),
+  );
   /** What the call that nobody answered does to the model, if it has happened. */
   #doubt: (() => void) | null = null;
 
@@ -57,7 +67,11 @@ class History {
     await this.#open();
     for (let number = 0; number < operations; number++) {
       await this.#step(number).catch(async (error: unknown) => {
-        if (!isWalrusError(error, "OCTOPII_WALRUS_IO_FAILED") && !isWalrusError(error, "OCTOPII_WALRUS_POISONED")) throw error;
+        if (
+          !isWalrusError(error, "OCTOPII_WALRUS_IO_FAILED") &&
+          !isWalrusError(error, "OCTOPII_WALRUS_POISONED")
+        )
+          throw error;
         if (this.#opened.status().state === "poisoned") await this.#restart(this.#below(2) === 0);
       });
     }
@@ -86,8 +100,14 @@ class History {
     const topic = topics[this.#below(topics.length)] as string;
     const entry = (at: number): Uint8Array => payload(`${number}.${at}`, this.#below(400));
     if (dice < 41) return this.#write([{ topic, append: [entry(0)] }]);
-    if (dice < 51) return this.#write([{ topic, append: Array.from({ length: 1 + this.#below(19) }, (_, at) => entry(at)) }]);
-    if (dice < 56) return this.#write(["log", "votes"].map((name, at) => ({ topic: name, append: [entry(at)] })));
+    if (dice < 51)
+      return this.#write([
+        { topic, append: Array.from({ length: 1 + this.#below(19) }, (_, at) => entry(at)) },
+      ]);
+    if (dice < 56)
+      return this.#write(
+        ["log", "votes"].map((name, at) => ({ topic: name, append: [entry(at)] })),
+      );
     if (dice < 81) return this.#consume(topic, 1);
     if (dice < 88) return this.#consume(topic, 1 + this.#below(200));
     if (dice < 94) return this.#tidy(topic);
@@ -118,11 +138,18 @@ class History {
   /** Half of all reads move the consumer's place, and half only look. */
   async #consume(name: string, count: number): Promise<void> {
     const topic = this.#topic(name);
-    const due = topic.entries.slice(topic.position - topic.first, topic.position - topic.first + count);
+    const due = topic.entries.slice(
+      topic.position - topic.first,
+      topic.position - topic.first + count,
+    );
     const cursor: Cursor = this.#opened.cursor(name, "reader");
     const check = (found: readonly Entry[]): void => {
-      const isRight = found.length === due.length && found.every((entry, at) => same(entry.payload) === due[at]);
-      if (!isRight) expect.fail(`${name} gives ${found.length} entries from ${topic.position} on where ${due.length} others are due`);
+      const isRight =
+        found.length === due.length && found.every((entry, at) => same(entry.payload) === due[at]);
+      if (!isRight)
+        expect.fail(
+          `${name} gives ${found.length} entries from ${topic.position} on where ${due.length} others are due`,
+        );
     };
     if (this.#below(2) === 0) return check(await cursor.peek({ maxEntries: count }));
     let found: readonly Entry[] = [];
@@ -148,7 +175,9 @@ class History {
     this.counts.errors += this.#errors;
     this.#errors = 0;
     const old = this.#disk;
-    this.#disk = isPowerCut ? (old.crashes(this.#random, 0, 1).at(-1) as CrashDisk) : old.afterKill();
+    this.#disk = isPowerCut
+      ? (old.crashes(this.#random, 0, 1).at(-1) as CrashDisk)
+      : old.afterKill();
     this.counts.crashes++;
     await this.#open();
     this.#settle();
@@ -186,7 +215,8 @@ class History {
     if (this.#doubt !== null) this.counts.doubts++;
     if (certain !== found.join(", ")) this.#doubt?.();
     this.#doubt = null;
-    if (expected() !== found.join(", ")) expect.fail(`after a restart: ${found.join(", ")}\nexpected: ${certain}\nor: ${expected()}`);
+    if (expected() !== found.join(", "))
+      expect.fail(`after a restart: ${found.join(", ")}\nexpected: ${certain}\nor: ${expected()}`);
   }
 
   #describe(name: string): string {
@@ -206,7 +236,8 @@ class History {
   }
 }
 
-const describe = (name: string, first: number, next: number, position: number): string => `${name} ${first}..${next} @${position}`;
+const describe = (name: string, first: number, next: number, position: number): string =>
+  `${name} ${first}..${next} @${position}`;
 
 /** Several histories after each other. */
 async function run(seeds: number, operations: number, errorRate: number): Promise<Counts> {
@@ -214,7 +245,9 @@ async function run(seeds: number, operations: number, errorRate: number): Promis
   for (let seed = 1; seed <= seeds; seed++) {
     const history = new History(seed * 1_000 + operations, errorRate);
     await history.run(operations).catch((error: unknown) => {
-      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, {
+        cause: error,
+      });
     });
     for (const name of Object.keys(total) as (keyof Counts)[]) total[name] += history.counts[name];
   }
@@ -242,13 +275,19 @@ const long: readonly Row[] = [
   [20, 4_000, 0.15],
   [20, 8_000, 0.2],
 ];
-const rows = isLong ? [...always, ...long] : [...always, ...long.map(([, operations, rate]): Row => [1, operations / 10, rate])];
+const rows = isLong
+  ? [...always, ...long]
+  : [...always, ...long.map(([, operations, rate]): Row => [1, operations / 10, rate])];
 
-test.each(rows)("%i times %i operations, with %f of all disk operations failing, lose nothing", { timeout: 1_800_000 }, async (...row) => {
-  const [seeds, operations, errorRate] = row;
-  const { crashes, errors, doubts, consumed } = await run(...row);
-  expect(crashes).toBeGreaterThan((seeds * operations) / 25);
-  expect(consumed).toBeGreaterThan((seeds * operations) / 30);
-  expect(errors > 0).toBe(errorRate > 0);
-  expect(doubts > 0).toBe(errorRate > 0);
-});
+test.each(rows)(
+  "%i times %i operations, with %f of all disk operations failing, lose nothing",
+  { timeout: 1_800_000 },
+  async (...row) => {
+    const [seeds, operations, errorRate] = row;
+    const { crashes, errors, doubts, consumed } = await run(...row);
+    expect(crashes).toBeGreaterThan((seeds * operations) / 25);
+    expect(consumed).toBeGreaterThan((seeds * operations) / 30);
+    expect(errors > 0).toBe(errorRate > 0);
+    expect(doubts > 0).toBe(errorRate > 0);
+  },
+);

@@ -7,7 +7,13 @@ const mib = 1024 * 1024;
 
 it("a log that evicts stays near its limit, however fast appends come while it moves what is live", async () => {
   const segmentBytes = 8 * mib;
-  const options = { directory: "/log", segmentBytes, maxDiskBytes: 4 * segmentBytes, whenFull: "evict", flush: "never" } as const;
+  const options = {
+    directory: "/log",
+    segmentBytes,
+    maxDiskBytes: 4 * segmentBytes,
+    whenFull: "evict",
+    flush: "never",
+  } as const;
   const log = await openWalrus(options, { fileSystem: new CrashDisk() });
   // The oldest segment is live, and behind it is nothing but what was consumed.
   for (let i = 0; i < 28; i++) await log.append("kept", new Uint8Array(mib / 4));

@@ -12,6 +12,8 @@ test("entries that are read backwards are copied to the hasher many at a time", 
   const before = hasher.fillings;
   const entries = await log.readReverse("a", 1000);
   expect(hasher.fillings - before).toBeLessThan(10);
-  expect(Buffer.concat(entries.map((entry) => entry.payload)).equals(Buffer.concat(append.toReversed()))).toBe(true);
+  expect(
+    Buffer.concat(entries.map((entry) => entry.payload)).equals(Buffer.concat(append.toReversed())),
+  ).toBe(true);
   await log.close();
 });

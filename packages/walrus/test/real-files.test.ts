@@ -15,7 +15,9 @@ afterEach(async () => {
 test("a log in a directory that does not exist yet is made, written, closed, opened and read", async () => {
   const options = { directory: `${directory}/not/there/yet`, segmentBytes: 4096 };
   const log = await openWalrus(options);
-  await Promise.all(Array.from({ length: 200 }, (_, at) => log.append(`topic ${at % 3}`, payload(`${at}`, at * 5))));
+  await Promise.all(
+    Array.from({ length: 200 }, (_, at) => log.append(`topic ${at % 3}`, payload(`${at}`, at * 5))),
+  );
   await log.append("long", new Uint8Array(200_000).fill(3));
   await log.truncateFront("topic 0", 20);
   await log.truncateBack("topic 1", 30);
@@ -25,7 +27,9 @@ test("a log in a directory that does not exist yet is made, written, closed, ope
     message: expect.stringContaining(`${process.pid}`),
   });
   await log.close();
-  expect((await readdir(options.directory)).filter((name) => !name.endsWith(".wal"))).toEqual(["closed.mark"]);
+  expect((await readdir(options.directory)).filter((name) => !name.endsWith(".wal"))).toEqual([
+    "closed.mark",
+  ]);
   const reopened = await openWalrus(options);
   expect(await describeLog(reopened)).toBe(before);
   expect(reopened.status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
@@ -39,6 +43,9 @@ test("a closed log whose file was cut is refused, with every file as it was and 
   const path = `${directory}/0000000000000001.wal`;
   await truncate(path, (await stat(path)).size - 1);
   const names = await readdir(directory);
-  await expect(openWalrus({ directory })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT", details: { file: path } });
+  await expect(openWalrus({ directory })).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_CORRUPT",
+    details: { file: path },
+  });
   expect(await readdir(directory)).toEqual(names);
 });

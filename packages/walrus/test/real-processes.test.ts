@@ -48,7 +48,12 @@ interface Acknowledged {
 
 /** Runs a writer, kills it once it has said `lines` lines unless `before` in its command line does, and gives all that it said. */
 async function writeAndKill(lines: number, before: readonly string[] = []): Promise<Acknowledged> {
-  const [program = "", ...args] = [...before, process.execPath, `${programs}/writer.mjs`, directory];
+  const [program = "", ...args] = [
+    ...before,
+    process.execPath,
+    `${programs}/writer.mjs`,
+    directory,
+  ];
   const child: ChildProcess = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
   const said: Acknowledged = { next: new Map(), first: new Map(), tornBytes: 0 };
   const exited = once(child, "exit");
@@ -80,11 +85,15 @@ class Promised {
     for (const [topic, acknowledged] of this.#next) {
       const bounds = log.bounds(topic);
       expect(bounds.next, topic).toBeGreaterThanOrEqual(acknowledged);
-      expect(bounds.next, "each writer has at most one append that it has not heard of").toBeLessThanOrEqual(acknowledged + 1);
+      expect(
+        bounds.next,
+        "each writer has at most one append that it has not heard of",
+      ).toBeLessThanOrEqual(acknowledged + 1);
       expect(bounds.first).toBeGreaterThanOrEqual(said.first.get(topic) ?? 1);
       let due = bounds.first;
       for await (const { index, payload: found } of log.entries(topic, bounds.first)) {
-        if (index !== due++ || Buffer.compare(found, entryOf(topic, index)) !== 0) expect.fail(`entry ${index} of ${topic}`);
+        if (index !== due++ || Buffer.compare(found, entryOf(topic, index)) !== 0)
+          expect.fail(`entry ${index} of ${topic}`);
       }
       expect(due).toBe(bounds.next);
       this.#next.set(topic, bounds.next);
@@ -95,7 +104,9 @@ class Promised {
   }
 }
 
-test(`a writer that is killed ${kills} times loses nothing that it acknowledged`, { timeout: 3_600_000 }, async () => {
+test(`a writer that is killed ${kills} times loses nothing that it acknowledged`, {
+  timeout: 3_600_000,
+}, async () => {
   const promised = new Promised();
   const random = seededRandom(3);
   const long = [1, 700, 2500, 2501, 3333];
@@ -109,14 +120,21 @@ test(`a writer that is killed ${kills} times loses nothing that it acknowledged`
 
 /** Why the tracer cannot be used here; null if it can. */
 function tracerProblem(): string | null {
-  const { error, status, stderr } = spawnSync("strace", ["-o", "/dev/null", "true"], { encoding: "utf8" });
+  const { error, status, stderr } = spawnSync("strace", ["-o", "/dev/null", "true"], {
+    encoding: "utf8",
+  });
   return error !== undefined ? error.message : status === 0 ? null : stderr;
 }
 
-test("a writer that is killed at its n-th write loses nothing that it acknowledged", { timeout: 300_000 }, async () => {
+test("a writer that is killed at its n-th write loses nothing that it acknowledged", {
+  timeout: 300_000,
+}, async () => {
   const problem = tracerProblem();
   // Where there is no tracer the loop above is all there is; this says so instead of seeming to test something.
-  if (problem !== null) process.stderr.write(`No process was killed at its n-th write, for want of strace: ${problem}\n`);
+  if (problem !== null)
+    process.stderr.write(
+      `No process was killed at its n-th write, for want of strace: ${problem}\n`,
+    );
   const promised = new Promised();
   for (const nth of problem === null ? [1, 2, 9, 40, 133] : []) {
     const inject = [
@@ -139,24 +157,43 @@ test("a writer that is killed at its n-th write loses nothing that it acknowledg
 async function fillDisk(options: WalrusOptions): Promise<{ next: number; failure: unknown }> {
   const log = await openWalrus(options);
   let failure: unknown = null;
-  while (failure === null) await log.append("a", payload("x", 20_000)).catch((error: unknown) => (failure = error));
+  while (failure === null)
+    await log.append("a", payload("x", 20_000)).catch((error: unknown) => (failure = error));
   const { next } = log.bounds("a");
   await log.close();
   return { next, failure };
 }
 
-test("on a full disk the log says so, keeps what it acknowledged, and goes on when there is room", { timeout: 60_000 }, async () => {
-  const mounted = spawnSync("mount", ["-t", "tmpfs", "-o", "size=3m", "octopii-walrus", directory], { encoding: "utf8" });
+test("on a full disk the log says so, keeps what it acknowledged, and goes on when there is room", {
+  timeout: 60_000,
+}, async () => {
+  const mounted = spawnSync(
+    "mount",
+    ["-t", "tmpfs", "-o", "size=3m", "octopii-walrus", directory],
+    { encoding: "utf8" },
+  );
   const isMounted = mounted.status === 0;
-  if (!isMounted) process.stderr.write(`No disk was filled, for want of a mount: ${mounted.error?.message ?? mounted.stderr}\n`);
+  if (!isMounted)
+    process.stderr.write(
+      `No disk was filled, for want of a mount: ${mounted.error?.message ?? mounted.stderr}\n`,
+    );
   try {
-    const options = { directory: `${directory}/log`, segmentBytes: 256 * 1024, ...(isMounted ? {} : { maxDiskBytes: 1024 * 1024 }) };
+    const options = {
+      directory: `${directory}/log`,
+      segmentBytes: 256 * 1024,
+      ...(isMounted ? {} : { maxDiskBytes: 1024 * 1024 }),
+    };
     const { next, failure } = await fillDisk(options);
-    const expected = isMounted ? { code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "ENOSPC" } } : { code: "OCTOPII_WALRUS_FULL" };
+    const expected = isMounted
+      ? { code: "OCTOPII_WALRUS_IO_FAILED", cause: { code: "ENOSPC" } }
+      : { code: "OCTOPII_WALRUS_FULL" };
     expect(failure).toMatchObject(expected);
     const log = await openWalrus(options).catch((error: unknown) => error);
     if (isMounted && log instanceof Error) spawnSync("mount", ["-o", "remount,size=4m", directory]);
-    const reopened = log instanceof Error ? await openWalrus(options) : (log as Awaited<ReturnType<typeof openWalrus>>);
+    const reopened =
+      log instanceof Error
+        ? await openWalrus(options)
+        : (log as Awaited<ReturnType<typeof openWalrus>>);
     expect(reopened.bounds("a").next).toBeGreaterThanOrEqual(next - 1);
     await reopened.truncateFront("a", reopened.bounds("a").next - 1).catch(() => undefined);
     if (isMounted) spawnSync("mount", ["-o", "remount,size=8m", directory]);

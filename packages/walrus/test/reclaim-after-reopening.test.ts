@@ -23,14 +23,17 @@ describe("a log that was opened anew, of which the long entries were truncated b
   it.each([
     ["without a limit", {}],
     ["that evicts", evicting],
-  ])("%s, is soon at most about twice as long as what is live, and has all of that", async (_, options) => {
-    const log = await reopened(new CrashDisk(), options);
-    for (const topic of topics) await log.truncateFront(topic, 2);
-    await rest(1000);
-    expect(log.status().bytes).toBeLessThan(4 * segmentBytes);
-    expect(topics.map((topic) => log.count(topic))).toEqual(topics.map(() => 19));
-    await log.close();
-  });
+  ])(
+    "%s, is soon at most about twice as long as what is live, and has all of that",
+    async (_, options) => {
+      const log = await reopened(new CrashDisk(), options);
+      for (const topic of topics) await log.truncateFront(topic, 2);
+      await rest(1000);
+      expect(log.status().bytes).toBeLessThan(4 * segmentBytes);
+      expect(topics.map((topic) => log.count(topic))).toEqual(topics.map(() => 19));
+      await log.close();
+    },
+  );
 
   it("evicts nothing that is live when it comes to its limit in the same moment", async () => {
     const log = await reopened(new CrashDisk(), evicting);

@@ -6,7 +6,8 @@ import { CrashDisk } from "./support/crash-disk.js";
 const open = (disk: CrashDisk, options: Partial<WalrusOptions> = {}): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem: disk });
 
-const topics = (count: number): string[] => Array.from({ length: count }, (_, i) => `a topic with a name of some length ${i}`);
+const topics = (count: number): string[] =>
+  Array.from({ length: count }, (_, i) => `a topic with a name of some length ${i}`);
 
 describe("a log in which nothing is dead", () => {
   it.each([
@@ -22,7 +23,11 @@ describe("a log in which nothing is dead", () => {
     for (let round = 0; round < 3; round++) {
       const before = log.status();
       await rest();
-      expect(log.status()).toMatchObject({ records: before.records, bytes: before.bytes, firstSegment: before.firstSegment });
+      expect(log.status()).toMatchObject({
+        records: before.records,
+        bytes: before.bytes,
+        firstSegment: before.firstSegment,
+      });
       await log.close();
       log = await open(disk);
       await rest();
@@ -131,7 +136,11 @@ describe("many topics in the oldest segment", () => {
 
 test("a writer that waits for each of its calls is never told that too much waits, whatever the log moves meanwhile", async () => {
   const disk = new CrashDisk();
-  const log = await open(disk, { segmentBytes: 256 * 1024, maxRecordBytes: 16_384, maxQueuedBytes: 65_536 });
+  const log = await open(disk, {
+    segmentBytes: 256 * 1024,
+    maxRecordBytes: 16_384,
+    maxQueuedBytes: 65_536,
+  });
   for (let i = 0; i < 12; i++) await log.append("slow", new Uint8Array(16_000));
   disk.onIo = () => rest(1);
   let most = 0;
@@ -182,7 +191,9 @@ it("a full log tries again to give disk back, though it gets no other segment by
     for (;;) await append();
   };
   await expect(fill()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_FULL" });
-  const rename = vi.spyOn(disk, "rename").mockRejectedValue(Object.assign(new Error("EBUSY"), { code: "EBUSY" }));
+  const rename = vi
+    .spyOn(disk, "rename")
+    .mockRejectedValue(Object.assign(new Error("EBUSY"), { code: "EBUSY" }));
   await log.truncateFront("a", log.bounds("a").next);
   await rest();
   rename.mockRestore();
@@ -190,31 +201,36 @@ it("a full log tries again to give disk back, though it gets no other segment by
   await log.close();
 });
 
-it.each(["reject", "evict"] as const)("goes on giving disk back after a name went and the answer was an error: %s", async (whenFull) => {
-  const disk = new CrashDisk();
-  const onDisk = (): number => [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
-  const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull, fillAheadBytes: 0 });
-  const rename = disk.rename.bind(disk);
-  let lost = 0;
-  vi.spyOn(disk, "rename").mockImplementation(async (from, to) => {
-    await rename(from, to);
-    if (to.endsWith(".tmp") && ++lost % 3 === 1) throw Object.assign(new Error("EIO"), { code: "EIO" });
-  });
-  let taken = 0;
-  for (let i = 0; i < 100; i++) {
-    taken += await log.append("a", new Uint8Array(500)).then(
-      () => 1,
-      () => 0,
-    );
-    await log.truncateFront("a", log.bounds("a").next);
-    await rest(5);
-  }
-  expect(lost).toBeGreaterThan(3);
-  expect(taken).toBeGreaterThan(95);
-  await rest();
-  expect(onDisk()).toBeLessThan(3 * 4096);
-  await log.close();
-});
+it.each(["reject", "evict"] as const)(
+  "goes on giving disk back after a name went and the answer was an error: %s",
+  async (whenFull) => {
+    const disk = new CrashDisk();
+    const onDisk = (): number =>
+      [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
+    const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull, fillAheadBytes: 0 });
+    const rename = disk.rename.bind(disk);
+    let lost = 0;
+    vi.spyOn(disk, "rename").mockImplementation(async (from, to) => {
+      await rename(from, to);
+      if (to.endsWith(".tmp") && ++lost % 3 === 1)
+        throw Object.assign(new Error("EIO"), { code: "EIO" });
+    });
+    let taken = 0;
+    for (let i = 0; i < 100; i++) {
+      taken += await log.append("a", new Uint8Array(500)).then(
+        () => 1,
+        () => 0,
+      );
+      await log.truncateFront("a", log.bounds("a").next);
+      await rest(5);
+    }
+    expect(lost).toBeGreaterThan(3);
+    expect(taken).toBeGreaterThan(95);
+    await rest();
+    expect(onDisk()).toBeLessThan(3 * 4096);
+    await log.close();
+  },
+);
 
 describe("a full log that drops what was consumed", () => {
   const options = { maxDiskBytes: 4 * 4096, retention: "consumed" } as const;
@@ -280,7 +296,10 @@ it("a log that evicts keeps to its disk, though its queue is always full and sho
   });
   for (let topic = 0; topic < 100; topic++) await log.append(`${topic}`, new Uint8Array(10));
   disk.onIo = () => new Promise((resolve) => setImmediate(resolve));
-  for (let i = 0; i < 200; i++) await Promise.allSettled(Array.from({ length: 10 }, () => log.append("busy", new Uint8Array(400))));
+  for (let i = 0; i < 200; i++)
+    await Promise.allSettled(
+      Array.from({ length: 10 }, () => log.append("busy", new Uint8Array(400))),
+    );
   await rest();
   expect(log.status().bytes).toBeLessThan(6 * segmentBytes);
   await log.close();

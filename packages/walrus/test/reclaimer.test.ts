@@ -13,11 +13,20 @@ test("a segment that became removable while there was nothing to move goes as we
     },
   };
   const parts = {
-    config: { directory: "/log", segmentBytes: 1_000, maxDiskBytes: null, whenFull: "wait", rewriteAtDeadRatio: 0.5 },
+    config: {
+      directory: "/log",
+      segmentBytes: 1_000,
+      maxDiskBytes: null,
+      whenFull: "wait",
+      rewriteAtDeadRatio: 0.5,
+    },
     state: { segments },
     budget: { lackingBytes: 0, serve: () => undefined },
     names: { flush: async () => undefined },
-    fileSystem: { rename: async () => undefined, remove: async (path: string) => removed.push(path) },
+    fileSystem: {
+      rename: async () => undefined,
+      remove: async (path: string) => removed.push(path),
+    },
     files: { retire: async () => undefined, path: (number: number) => `/log/${number}` },
     rewriter: { rewrite: async () => 0 },
     // What kept the entries from being moved is applied now.

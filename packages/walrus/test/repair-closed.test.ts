@@ -7,9 +7,14 @@ import { repairWithCrashes } from "./support/repair-with-crashes.js";
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
 /** A log of several segments that was closed, with replaced entries and others after them in the last one. */
-async function replacedLog(flush: "always" | "interval" | "bytes" | "never"): Promise<Map<string, Uint8Array>> {
+async function replacedLog(
+  flush: "always" | "interval" | "bytes" | "never",
+): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
-  const log = await openWalrus({ directory: "/log", segmentBytes: 8192, flush }, { fileSystem: disk });
+  const log = await openWalrus(
+    { directory: "/log", segmentBytes: 8192, flush },
+    { fileSystem: disk },
+  );
   for (let i = 1; i <= 30; i++) await log.append("a", text(`old${i}`.padEnd(400)));
   for (const words of ["spoil me", "sound"]) await log.append("damaged", text(words));
   await log.truncateBack("a", 28);
@@ -31,14 +36,20 @@ async function contentsOf(fileSystem: CrashDisk) {
   const behind = await log.read("behind", log.bounds("behind").first);
   const newest = await log.get("a", 28);
   await log.close();
-  return { behind: behind.map(({ payload }) => Buffer.from(payload).toString()), newest: Buffer.from(newest?.payload ?? []).toString() };
+  return {
+    behind: behind.map(({ payload }) => Buffer.from(payload).toString()),
+    newest: Buffer.from(newest?.payload ?? []).toString(),
+  };
 }
 
 const kept = { behind: [1, 2, 3, 4, 5].map((i) => `kept${i}`), newest: "new28" };
 
 describe("a repair of a log that was closed", () => {
   const spoils: [string, (files: Map<string, Uint8Array>) => unknown][] = [
-    ["is cut short", (files) => files.set(segment(1), (files.get(segment(1)) as Uint8Array).slice(0, 3000))],
+    [
+      "is cut short",
+      (files) => files.set(segment(1), (files.get(segment(1)) as Uint8Array).slice(0, 3000)),
+    ],
     ["has lost its head", (files) => files.get(segment(1))?.fill(0, 0, 600)],
   ];
 
@@ -65,7 +76,11 @@ describe("a repair of a log that was closed", () => {
       for (const state of states) {
         const again = await repairWalrus("/log", {}, { fileSystem: state });
         // It may tell of a commit, too, that the first repair was writing.
-        if (again.changed) expect(again).toMatchObject({ lost: whole.lost, otherLosses: expect.arrayContaining([...whole.otherLosses]) });
+        if (again.changed)
+          expect(again).toMatchObject({
+            lost: whole.lost,
+            otherLosses: expect.arrayContaining([...whole.otherLosses]),
+          });
         expect(await contentsOf(state)).toEqual(kept);
       }
     });
@@ -92,7 +107,9 @@ describe("a repair of a log that was closed", () => {
     const whole = files.get(segment(1)) as Uint8Array;
     // Each entry takes 472 bytes.
     for (let gone = 1; gone < 1000; gone += 37) {
-      const fileSystem = new CrashDisk(new Map(files).set(segment(1), whole.slice(0, whole.length - gone)));
+      const fileSystem = new CrashDisk(
+        new Map(files).set(segment(1), whole.slice(0, whole.length - gone)),
+      );
       expect((await repairWalrus("/log", {}, { fileSystem })).newLogId).not.toBeNull();
       const log = await openWalrus({ directory: "/log" }, { fileSystem });
       expect(log.bounds("a")).toEqual({ first: 1, next: 61 - Math.ceil(gone / 472) });
@@ -104,32 +121,43 @@ describe("a repair of a log that was closed", () => {
 it("a repair that loses only what passes for a torn write tells of it, and the log keeps its id, as after a crash", async () => {
   const files = await closedLog();
   files.delete("/log/closed.mark");
-  const last = files.get(segment([...files.keys()].filter((name) => name.endsWith(".wal")).length)) as Uint8Array;
+  const last = files.get(
+    segment([...files.keys()].filter((name) => name.endsWith(".wal")).length),
+  ) as Uint8Array;
   last[last.length - 1] = (last.at(-1) as number) ^ 1;
   const head = files.get(segment(2)) as Uint8Array;
   head[30] = (head[30] as number) ^ 1;
   const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
   expect(report).toMatchObject({ changed: true, lostBytes: 472, newLogId: null });
-  expect(report.otherLosses).toEqual([expect.stringContaining("Whatever else stood in the 472 bytes")]);
+  expect(report.otherLosses).toEqual([
+    expect.stringContaining("Whatever else stood in the 472 bytes"),
+  ]);
 });
 
 it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([
   ["an entry", spoilLast],
   ["an index", (files) => files.get(segment(1))?.fill(0, -8)],
-])("a repair of %s takes no read that fails for damage: it stops, and the next one loses no more for it", async (_, spoil) => {
-  const files = await replacedLog("never");
-  spoil(files);
-  const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-  for (let failing = 1; ; failing++) {
-    const fileSystem = new CrashDisk(files);
-    let reads = 0;
-    fileSystem.fault = (operation) => (operation === "read" && ++reads === failing ? new Error("EIO") : null);
-    const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
-      expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
-      return repairWalrus("/log", {}, { fileSystem });
-    });
-    if (reads < failing) return;
-    expect(await contentsOf(fileSystem)).toEqual(kept);
-    expect(report).toMatchObject({ lost, newLogId: newLogId === null ? null : expect.any(String) });
-  }
-});
+])(
+  "a repair of %s takes no read that fails for damage: it stops, and the next one loses no more for it",
+  async (_, spoil) => {
+    const files = await replacedLog("never");
+    spoil(files);
+    const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
+    for (let failing = 1; ; failing++) {
+      const fileSystem = new CrashDisk(files);
+      let reads = 0;
+      fileSystem.fault = (operation) =>
+        operation === "read" && ++reads === failing ? new Error("EIO") : null;
+      const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
+        expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+        return repairWalrus("/log", {}, { fileSystem });
+      });
+      if (reads < failing) return;
+      expect(await contentsOf(fileSystem)).toEqual(kept);
+      expect(report).toMatchObject({
+        lost,
+        newLogId: newLogId === null ? null : expect.any(String),
+      });
+    }
+  },
+);

@@ -16,7 +16,13 @@ async function logOf(write: (log: Walrus) => Promise<unknown>): Promise<Map<stri
 }
 
 /** Spoils `length` bytes that stand `distance` before the payload `words`, repairs the log, and gives what it holds then. */
-async function repaired(files: Map<string, Uint8Array>, words: string, distance: number, length = 1, topic = "a") {
+async function repaired(
+  files: Map<string, Uint8Array>,
+  words: string,
+  distance: number,
+  length = 1,
+  topic = "a",
+) {
   const bytes = files.get(segment) as Uint8Array;
   const at = Buffer.from(bytes).indexOf(words) - distance;
   for (let i = at; i < at + length; i++) bytes[i] = (bytes[i] as number) ^ 0x15;
@@ -49,15 +55,24 @@ describe("the head of a segment", () => {
     const length = Buffer.from(sound).indexOf("WLFR", 65);
     expect(length).toBeGreaterThan(112);
     for (let at = 0; at < length; at += 3) {
-      const disk = new CrashDisk(new Map(files).set(second, sound.with(at, (sound[at] as number) ^ 1)));
-      expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({ changed: true, lost: [], newLogId: null });
+      const disk = new CrashDisk(
+        new Map(files).set(second, sound.with(at, (sound[at] as number) ^ 1)),
+      );
+      expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
+        changed: true,
+        lost: [],
+        newLogId: null,
+      });
       expect(Buffer.compare(disk.files().get(second) as Uint8Array, sound)).toBe(0);
     }
   });
 
   it("that is made anew after a loss does not bring the old id back", async () => {
     const files = await twoSegments();
-    const { logId } = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk(files) }).then(async (log) => {
+    const { logId } = await openWalrus(
+      { directory: "/log" },
+      { fileSystem: new CrashDisk(files) },
+    ).then(async (log) => {
       const status = log.status();
       await log.close();
       return status;
@@ -76,7 +91,9 @@ describe("the head of a segment", () => {
     const files = await twoSegments();
     for (const name of [segment, second]) files.get(name)?.fill(0, 0, 600);
     const disk = new CrashDisk(files);
-    await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow("nothing was changed; restore a backup");
+    await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow(
+      "nothing was changed; restore a backup",
+    );
     expect(disk.files()).toEqual(files);
   });
 });
@@ -106,15 +123,18 @@ describe("a repair", () => {
     expect(lost).toContainEqual({ topic: "a", first: 1, next: 9 });
   });
 
-  it.each(["never", "interval", "always"] as const)("keeps what follows damage in a log that was closed, with flush %s", async (flush) => {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log", flush }, { fileSystem: disk });
-    for (const words of range("entry", 1, 9)) await log.append("a", text(words));
-    await log.close();
-    const { lost, entries } = await repaired(disk.files(), "entry4", 0);
-    expect(entries).toEqual(range("entry", 5, 9));
-    expect(lost).toEqual([{ topic: "a", first: 1, next: 5 }]);
-  });
+  it.each(["never", "interval", "always"] as const)(
+    "keeps what follows damage in a log that was closed, with flush %s",
+    async (flush) => {
+      const disk = new CrashDisk();
+      const log = await openWalrus({ directory: "/log", flush }, { fileSystem: disk });
+      for (const words of range("entry", 1, 9)) await log.append("a", text(words));
+      await log.close();
+      const { lost, entries } = await repaired(disk.files(), "entry4", 0);
+      expect(entries).toEqual(range("entry", 5, 9));
+      expect(lost).toEqual([{ topic: "a", first: 1, next: 5 }]);
+    },
+  );
 
   it.each([
     [
@@ -122,27 +142,44 @@ describe("a repair", () => {
       1024 * 1024,
       (files: Map<string, Uint8Array>) => files.get(segment)?.fill(1, 3200, 3201),
     ],
-    ["a missing file", 4096, (files: Map<string, Uint8Array>) => files.delete("/log/0000000000000002.wal")],
-  ])("of %s loses the same wherever a crash interrupts it", { timeout: 60_000 }, async (_, segmentBytes, spoil) => {
-    const disk = new CrashDisk();
-    const log = await openWalrus({ directory: "/log", segmentBytes, flush: "never" }, { fileSystem: disk });
-    for (let i = 0; i < 40; i++) await log.append("a", new Uint8Array(400));
-    await log.close();
-    const files = disk.files();
-    spoil(files);
-    const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 13, 2, 3);
-    expect(whole.lost).toEqual([{ topic: "a", first: 1, next: expect.any(Number) }]);
-    for (const state of states) {
-      const again = await repairWalrus("/log", {}, { fileSystem: state });
-      if (again.changed) expect(again).toMatchObject({ lost: whole.lost, otherLosses: whole.otherLosses });
-      const opened = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: state });
-      expect(opened.bounds("a")).toEqual({ first: whole.lost[0]?.next, next: 41 });
-      await opened.close();
-    }
-  });
+    [
+      "a missing file",
+      4096,
+      (files: Map<string, Uint8Array>) => files.delete("/log/0000000000000002.wal"),
+    ],
+  ])(
+    "of %s loses the same wherever a crash interrupts it",
+    { timeout: 60_000 },
+    async (_, segmentBytes, spoil) => {
+      const disk = new CrashDisk();
+      const log = await openWalrus(
+        { directory: "/log", segmentBytes, flush: "never" },
+        { fileSystem: disk },
+      );
+      for (let i = 0; i < 40; i++) await log.append("a", new Uint8Array(400));
+      await log.close();
+      const files = disk.files();
+      spoil(files);
+      const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 13, 2, 3);
+      expect(whole.lost).toEqual([{ topic: "a", first: 1, next: expect.any(Number) }]);
+      for (const state of states) {
+        const again = await repairWalrus("/log", {}, { fileSystem: state });
+        if (again.changed)
+          expect(again).toMatchObject({ lost: whole.lost, otherLosses: whole.otherLosses });
+        const opened = await openWalrus(
+          { directory: "/log", verifyOnOpen: "all" },
+          { fileSystem: state },
+        );
+        expect(opened.bounds("a")).toEqual({ first: whole.lost[0]?.next, next: 41 });
+        await opened.close();
+      }
+    },
+  );
 
   it("does not look for records in every number of a long payload", async () => {
-    const numbers = new Uint8Array(Uint32Array.from({ length: 50_000 }, (_, at) => at % 60_000).buffer);
+    const numbers = new Uint8Array(
+      Uint32Array.from({ length: 50_000 }, (_, at) => at % 60_000).buffer,
+    );
     const files = await logOf(async (log) => {
       await log.append("a", text("first"));
       await log.appendBatch([
@@ -171,7 +208,10 @@ describe("a repair", () => {
 
   it("loses no other topic's entries for one record of a commit", async () => {
     const write = async (log: Walrus): Promise<void> => {
-      for (let i = 1; i <= 5; i++) await log.appendBatch(["a", "b", "c", "d"].map((topic) => ({ topic, append: [text(`${topic}${i}`)] })));
+      for (let i = 1; i <= 5; i++)
+        await log.appendBatch(
+          ["a", "b", "c", "d"].map((topic) => ({ topic, append: [text(`${topic}${i}`)] })),
+        );
     };
     for (const topic of ["b", "c", "d"]) {
       const { lost, entries } = await repaired(await logOf(write), "a3", 24, 1, topic);

@@ -12,7 +12,12 @@ const topics = ["a", "b", "c"];
 type History = Map<string, { step: number; payload: string }[]>;
 const hex = (payload: Uint8Array): string => Buffer.from(payload).toString("hex");
 
-async function step(log: Walrus, below: (limit: number) => number, history: History, number: number): Promise<unknown> {
+async function step(
+  log: Walrus,
+  below: (limit: number) => number,
+  history: History,
+  number: number,
+): Promise<unknown> {
   const topic = topics[below(topics.length)] ?? "a";
   const { first, next } = log.bounds(topic);
   const dice = below(20);
@@ -20,19 +25,31 @@ async function step(log: Walrus, below: (limit: number) => number, history: Hist
   if (dice === 0 && cut < next) return log.truncateBack(topic, cut);
   if (dice === 3) return log.truncateFront(topic, first + below(next - first + 3));
   if (dice === 4) return log.cursor(topic, "reader").consume({ maxEntries: 2 });
-  const append = Array.from({ length: 1 + below(3) }, () => new Uint8Array(4 + below(300)).fill(number));
+  const append = Array.from({ length: 1 + below(3) }, () =>
+    new Uint8Array(4 + below(300)).fill(number),
+  );
   for (const [at, payload] of append.entries()) {
     const key = `${topic} ${cut + at}`;
     history.set(key, [...(history.get(key) ?? []), { step: number, payload: hex(payload) }]);
   }
-  return log.appendBatch([...(cut < next ? [{ topic, truncateBack: cut }] : []), { topic, append }]);
+  return log.appendBatch([
+    ...(cut < next ? [{ topic, truncateBack: cut }] : []),
+    { topic, append },
+  ]);
 }
 
 /** The steps after which an entry was the newest at its index: from `first` on, and before `next`. */
-function currentAt(history: History, key: string, payload: string): { first: number; next: number } {
+function currentAt(
+  history: History,
+  key: string,
+  payload: string,
+): { first: number; next: number } {
   const given = history.get(key) ?? [];
   const at = given.findIndex((one) => one.payload === payload);
-  return { first: given[at]?.step ?? Number.POSITIVE_INFINITY, next: given[at + 1]?.step ?? Number.POSITIVE_INFINITY };
+  return {
+    first: given[at]?.step ?? Number.POSITIVE_INFINITY,
+    next: given[at + 1]?.step ?? Number.POSITIVE_INFINITY,
+  };
 }
 
 /** A bad byte, a bad sector, a file that is cut short, or one that is gone. */
@@ -48,7 +65,9 @@ function damage(files: Map<string, Uint8Array>, below: (limit: number) => number
   else files.delete(name);
 }
 
-test("a log that is damaged at random and repaired is whole, and holds nothing that was replaced", { timeout: 120_000 }, async () => {
+test("a log that is damaged at random and repaired is whole, and holds nothing that was replaced", {
+  timeout: 120_000,
+}, async () => {
   const outcomes = { refused: 0, lossy: 0, lossless: 0 };
   for (let seed = 1; seed <= seeds; seed++) {
     const random = seededRandom(seed);
@@ -80,7 +99,8 @@ test("a log that is damaged at random and repaired is whole, and holds nothing t
         from = Math.max(from, current.first);
         to = Math.min(to, current.next);
       }
-      if (report.newLogId === null) expect({ first, next }, `seed ${seed}`).toEqual(log.bounds(topic));
+      if (report.newLogId === null)
+        expect({ first, next }, `seed ${seed}`).toEqual(log.bounds(topic));
     }
     expect(from, `seed ${seed}`).toBeLessThan(to);
     await again.close();

@@ -4,32 +4,47 @@ import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
 import { memoryFile } from "./support/memory-file.js";
 
 /** Each four bytes say where they are. */
-const bytes = new Uint8Array(Uint32Array.from({ length: (3.5 * windowBytes) / 4 }, (_, at) => at).buffer);
+const bytes = new Uint8Array(
+  Uint32Array.from({ length: (3.5 * windowBytes) / 4 }, (_, at) => at).buffer,
+);
 
 test("a window that reads ahead shows the same bytes as one that does not, wherever it is sent", async () => {
   const step = fc.oneof(
-    { weight: 8, arbitrary: fc.record({ back: fc.constantFrom(0, 1, 24, 47, 65_560, 200_000, windowBytes) }) },
+    {
+      weight: 8,
+      arbitrary: fc.record({ back: fc.constantFrom(0, 1, 24, 47, 65_560, 200_000, windowBytes) }),
+    },
     { weight: 1, arbitrary: fc.record({ to: fc.nat(bytes.length) }) },
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), fc.constantFrom(0, 1, 5, windowBytes), async (steps, cut) => {
-      const size = bytes.length - cut;
-      const file = memoryFile(bytes.subarray(0, size));
-      const window = new ScanWindow(file, size, new Uint8Array(windowBytes), null, new Uint8Array(windowBytes));
-      let end = 0;
-      for (const move of steps) {
-        const offset = Math.min(size, "to" in move ? move.to : Math.max(0, end - move.back));
-        const got = await window.load(offset);
-        expect(got).toBe(window.bytes.length);
-        expect(got).toBeGreaterThan(offset < size ? 0 : -1);
-        expect(Buffer.compare(window.bytes, bytes.subarray(offset, offset + got))).toBe(0);
-        expect(window.has(offset, got)).toBe(true);
-        expect(window.has(offset, got + 1)).toBe(false);
-        expect(window.at(offset)).toBe(0);
-        end = offset + got;
-      }
-      await window.settled();
-    }),
+    fc.asyncProperty(
+      fc.array(step, { minLength: 1, maxLength: 12 }),
+      fc.constantFrom(0, 1, 5, windowBytes),
+      async (steps, cut) => {
+        const size = bytes.length - cut;
+        const file = memoryFile(bytes.subarray(0, size));
+        const window = new ScanWindow(
+          file,
+          size,
+          new Uint8Array(windowBytes),
+          null,
+          new Uint8Array(windowBytes),
+        );
+        let end = 0;
+        for (const move of steps) {
+          const offset = Math.min(size, "to" in move ? move.to : Math.max(0, end - move.back));
+          const got = await window.load(offset);
+          expect(got).toBe(window.bytes.length);
+          expect(got).toBeGreaterThan(offset < size ? 0 : -1);
+          expect(Buffer.compare(window.bytes, bytes.subarray(offset, offset + got))).toBe(0);
+          expect(window.has(offset, got)).toBe(true);
+          expect(window.has(offset, got + 1)).toBe(false);
+          expect(window.at(offset)).toBe(0);
+          end = offset + got;
+        }
+        await window.settled();
+      },
+    ),
     { numRuns: 60 },
   );
 });
@@ -39,13 +54,26 @@ test("what is read ahead fails when it is asked for, and not before", async () =
   let reads = 0;
   const failing = {
     ...file,
-    read: (buffer: Uint8Array, position: number) => (++reads === 2 ? Promise.reject(new Error("EIO")) : file.read(buffer, position)),
+    read: (buffer: Uint8Array, position: number) =>
+      ++reads === 2 ? Promise.reject(new Error("EIO")) : file.read(buffer, position),
   };
-  const window = new ScanWindow(failing, bytes.length, new Uint8Array(windowBytes), null, new Uint8Array(windowBytes));
+  const window = new ScanWindow(
+    failing,
+    bytes.length,
+    new Uint8Array(windowBytes),
+    null,
+    new Uint8Array(windowBytes),
+  );
   expect(await window.load(0)).toBe(windowBytes);
   await window.settled();
   await expect(window.load(windowBytes)).rejects.toThrow("EIO");
-  const unasked = new ScanWindow(failing, bytes.length, new Uint8Array(windowBytes), null, new Uint8Array(windowBytes));
+  const unasked = new ScanWindow(
+    failing,
+    bytes.length,
+    new Uint8Array(windowBytes),
+    null,
+    new Uint8Array(windowBytes),
+  );
   reads = 0;
   await unasked.load(0);
   expect(await unasked.load(8)).toBeGreaterThan(0);

@@ -7,8 +7,15 @@ import { payload } from "./support/model.js";
 
 beforeAll(prepareWalrus);
 
-function open({ fileSystem, scheduler, random }: SimulatedProcess, name: string, options: Partial<WalrusOptions> = {}): Promise<Walrus> {
-  return openWalrus({ directory: `/data/${name}`, segmentBytes: 4096, ...options }, { fileSystem, scheduler, random });
+function open(
+  { fileSystem, scheduler, random }: SimulatedProcess,
+  name: string,
+  options: Partial<WalrusOptions> = {},
+): Promise<Walrus> {
+  return openWalrus(
+    { directory: `/data/${name}`, segmentBytes: 4096, ...options },
+    { fileSystem, scheduler, random },
+  );
 }
 
 test("each has its own segments, from 1 on, and what one gives up is nobody else's loss", async () => {
@@ -19,14 +26,17 @@ test("each has its own segments, from 1 on, and what one gives up is nobody else
   const [first, ...others] = logs as [Walrus, Walrus, Walrus];
   expect(new Set(logs.map((log) => log.status().logId)).size).toBe(3);
   for (let i = 1; i <= 60; i++) {
-    const appended = await world.runUntilSettled(Promise.all(logs.map((log) => log.append("t", payload(`${i}`.repeat(100))))));
+    const appended = await world.runUntilSettled(
+      Promise.all(logs.map((log) => log.append("t", payload(`${i}`.repeat(100))))),
+    );
     expect(appended).toEqual([i, i, i]);
   }
   for (const log of logs) expect(log.status()).toMatchObject({ firstSegment: 1, topics: 1 });
   const segments = others.map((log) => log.status().segments);
   expect(Math.min(...segments)).toBeGreaterThan(2);
   await world.runUntilSettled(first.truncateFront("t", 61));
-  for (let i = 0; i < 60; i++) await world.runUntilSettled(first.append("t", payload("x".repeat(100))));
+  for (let i = 0; i < 60; i++)
+    await world.runUntilSettled(first.append("t", payload("x".repeat(100))));
   await world.runUntil(() => first.status().firstSegment > 1);
   expect(others.map((log) => log.status().segments)).toEqual(segments);
   for (const log of others) expect(await world.runUntilSettled(log.read("t", 1))).toHaveLength(60);

@@ -27,10 +27,12 @@ vi.mock("node:fs", async (importOriginal) => {
   };
   type Call = (...args: unknown[]) => unknown;
   const cut = (call: unknown, kind: "writes" | "reads"): Call => {
-    return (file, buffer, offset, length, ...rest) => (call as Call)(file, buffer, offset, part(length as number, kind), ...rest);
+    return (file, buffer, offset, length, ...rest) =>
+      (call as Call)(file, buffer, offset, part(length as number, kind), ...rest);
   };
   const cutAll = (call: unknown): Call => {
-    return (file, buffers, ...rest) => (call as Call)(file, partOf(buffers as Uint8Array[]), ...rest);
+    return (file, buffers, ...rest) =>
+      (call as Call)(file, partOf(buffers as Uint8Array[]), ...rest);
   };
   return {
     ...real,

@@ -1,11 +1,22 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { beforeAll, expect, test } from "vitest";
-import { type BatchOperation, isWalrusError, openWalrus, prepareWalrus, type Walrus } from "../src/index.js";
+import {
+  type BatchOperation,
+  isWalrusError,
+  openWalrus,
+  prepareWalrus,
+  type Walrus,
+} from "../src/index.js";
 import { describeLog, Model, payload } from "./support/model.js";
 
 beforeAll(prepareWalrus);
 
-const options = { directory: "data/log", segmentBytes: 4096, maxRecordBytes: 8192, maxQueuedBytes: 65536 };
+const options = {
+  directory: "data/log",
+  segmentBytes: 4096,
+  maxRecordBytes: 8192,
+  maxQueuedBytes: 65536,
+};
 
 /** All calls that were ever taken on one disk, in order, and how many of them were acknowledged. */
 class History {
@@ -39,7 +50,9 @@ async function live(process: SimulatedProcess, history: History, counts: Counts)
   history.settle(await describeLog(log));
   if (log.status().recovery.tornBytes > 0) counts.torn++;
   for (;;) {
-    const burst = Array.from({ length: 1 + (random.uint32() % 4) }, () => call(log, random.uint32()));
+    const burst = Array.from({ length: 1 + (random.uint32() % 4) }, () =>
+      call(log, random.uint32()),
+    );
     const base = history.calls.length;
     history.calls.push(...burst);
     const results = await Promise.allSettled(
@@ -48,7 +61,8 @@ async function live(process: SimulatedProcess, history: History, counts: Counts)
         history.acknowledged = base + at + 1;
       }),
     );
-    for (const result of results) if (result.status === "rejected" && !isWalrusError(result.reason)) throw result.reason;
+    for (const result of results)
+      if (result.status === "rejected" && !isWalrusError(result.reason)) throw result.reason;
     if (log.status().state === "poisoned") {
       counts.poisoned++;
       await log.close();
@@ -66,7 +80,9 @@ function call(log: Walrus, dice: number): BatchOperation[] {
   const topic = `topic ${dice % 3}`;
   const { next } = log.bounds(topic);
   const size = (dice >>> 8) % 900;
-  const append = Array.from({ length: 1 + ((dice >>> 4) % 3) }, (_, at) => payload(`${dice}.${at}`, size));
+  const append = Array.from({ length: 1 + ((dice >>> 4) % 3) }, (_, at) =>
+    payload(`${dice}.${at}`, size),
+  );
   // Of the calls of one burst none has been taken yet, so only what any order of them leaves possible may be asked for.
   if (dice % 11 === 0) return [{ topic, truncateFront: Math.max(1, next - 2) }];
   if (dice % 13 === 0)
@@ -96,12 +112,17 @@ async function runWorld(world: World, counts: Counts): Promise<void> {
       failure = error;
     });
     if (random.uint32() % 3 === 0)
-      process.disk.failNext(random.uint32() % 2 === 0 ? "write" : "sync", { code: "EIO", skip: random.uint32() % 30 });
+      process.disk.failNext(random.uint32() % 2 === 0 ? "write" : "sync", {
+        code: "EIO",
+        skip: random.uint32() % 30,
+      });
     await world.runFor(1 + (random.uint32() % 60)).catch((error: unknown) => {
       failure ??= error;
     });
     // The disk may fail while the log is being opened, or while it is read and gives disk back meanwhile.
-    const isExpected = isWalrusError(failure, "OCTOPII_WALRUS_IO_FAILED") || isWalrusError(failure, "OCTOPII_WALRUS_POISONED");
+    const isExpected =
+      isWalrusError(failure, "OCTOPII_WALRUS_IO_FAILED") ||
+      isWalrusError(failure, "OCTOPII_WALRUS_POISONED");
     if (failure !== null && !isExpected) throw failure;
     if (random.uint32() % 4 === 0) {
       process.kill();
@@ -114,11 +135,15 @@ async function runWorld(world: World, counts: Counts): Promise<void> {
   }
 }
 
-test("worlds with power cuts, kills and failing writes never lose an acknowledged call, nor half of one", { timeout: 60_000 }, async () => {
+test("worlds with power cuts, kills and failing writes never lose an acknowledged call, nor half of one", {
+  timeout: 60_000,
+}, async () => {
   const counts: Counts = { powerLosses: 0, kills: 0, poisoned: 0, closed: 0, torn: 0 };
   for (let seed = 1; seed <= 60; seed++) {
     await runWorld(createSimulation({ seed }), counts).catch((error: unknown) => {
-      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+      throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, {
+        cause: error,
+      });
     });
   }
   expect(counts.powerLosses).toBeGreaterThan(150);

@@ -1,5 +1,10 @@
 import { beforeAll, expect, test } from "vitest";
-import { FrameKind, frameHeaderBytes, RecordType, segmentHeaderBytes } from "../src/format/format.js";
+import {
+  FrameKind,
+  frameHeaderBytes,
+  RecordType,
+  segmentHeaderBytes,
+} from "../src/format/format.js";
 import { type Hasher, openHasher } from "../src/format/hasher.js";
 import { decodeSegmentHeader, segmentSeed } from "../src/format/segment-header.js";
 import { openWalrus } from "../src/index.js";
@@ -37,7 +42,9 @@ function frameAt(
   const seed = segmentSeed(decodeSegmentHeader(path, log.subarray(0, 64), hasher).logId, 1, hasher);
   const builder = new FrameBuilder();
   builder.add(RecordType.append, 1, index, payload(text));
-  return Buffer.concat(builder.finish(kind, { seed, position, previous, durable: position }, hasher).buffers);
+  return Buffer.concat(
+    builder.finish(kind, { seed, position, previous, durable: position }, hasher).buffers,
+  );
 }
 
 /** The checksum of the log's last frame: the one after the head. */
@@ -46,20 +53,31 @@ function lastChecksum(log: Uint8Array): bigint {
 }
 
 async function open(...parts: Uint8Array[]): Promise<{ next: number; tornBytes: number }> {
-  const log = await openWalrus(options, { fileSystem: new CrashDisk(new Map([[path, Buffer.concat(parts)]])) });
+  const log = await openWalrus(options, {
+    fileSystem: new CrashDisk(new Map([[path, Buffer.concat(parts)]])),
+  });
   return { next: log.bounds("a").next, tornBytes: log.status().recovery.tornBytes };
 }
 
 test("a frame made by hand as the log makes them is taken, so the tests below fail for no other reason", async () => {
   const log = await smallLog();
-  expect(await open(log, frameAt(log, log.length, lastChecksum(log), 2, "a2"))).toEqual({ next: 3, tornBytes: 0 });
+  expect(await open(log, frameAt(log, log.length, lastChecksum(log), 2, "a2"))).toEqual({
+    next: 3,
+    tornBytes: 0,
+  });
 });
 
 test("a frame that is valid in itself but follows another one than stands before it is corruption", async () => {
   const log = await smallLog();
-  await expect(open(log, frameAt(log, log.length, lastChecksum(log) + 1n, 2, "a2"))).rejects.toMatchObject({
+  await expect(
+    open(log, frameAt(log, log.length, lastChecksum(log) + 1n, 2, "a2")),
+  ).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_CORRUPT",
-    details: { file: path, offset: log.length, problem: "a frame that does not follow the one before it" },
+    details: {
+      file: path,
+      offset: log.length,
+      problem: "a frame that does not follow the one before it",
+    },
   });
 });
 
@@ -67,7 +85,10 @@ test("a torn frame whose missing records are filled by those of an older write a
   const log = await smallLog();
   const written = frameAt(log, log.length, lastChecksum(log), 2, "new");
   const older = frameAt(log, log.length, lastChecksum(log), 2, "old");
-  const mixed = Buffer.concat([written.subarray(0, frameHeaderBytes), older.subarray(frameHeaderBytes)]);
+  const mixed = Buffer.concat([
+    written.subarray(0, frameHeaderBytes),
+    older.subarray(frameHeaderBytes),
+  ]);
   expect(await open(log, mixed)).toEqual({ next: 2, tornBytes: mixed.length });
 });
 
@@ -79,7 +100,10 @@ test.each([
 ])("a whole frame with %s is no torn write", async (_, index, kind, problem) => {
   const log = await smallLog();
   const frame = frameAt(log, log.length, lastChecksum(log), index, "a2", kind);
-  await expect(open(log, frame)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT", message: expect.stringMatching(problem) });
+  await expect(open(log, frame)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_CORRUPT",
+    message: expect.stringMatching(problem),
+  });
 });
 
 test("what was cut does not come back behind what is written in its place", async () => {

@@ -10,7 +10,10 @@ const lasting = [1, 2, 3, 4].map((index) => ({ index, payload: payload(index) })
 /** A log of five entries, on a disk where no read is over before the next write. */
 async function begin(options: Partial<WalrusOptions> = {}): Promise<Walrus> {
   const disk = new CrashDisk();
-  const log = await openWalrus({ directory: "/log", segmentBytes, ...options }, { fileSystem: disk });
+  const log = await openWalrus(
+    { directory: "/log", segmentBytes, ...options },
+    { fileSystem: disk },
+  );
   for (let index = 1; index <= 5; index++) await log.append("a", payload(index));
   disk.onIo = (operation) => rest(operation === "read" ? 20 : 1);
   return log;
@@ -43,16 +46,19 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     await log.close();
   });
 
-  it.each(["strictly-at-once", "at-least-once"] as const)("a cursor gives the others, and they are dropped, %s", async (mode) => {
-    const log = await begin({ retention: "consumed" });
-    const cursor = log.cursor("a", "worker", { mode });
-    const consumed = follow(cursor.consume());
-    follow(cursor.checkpoint());
-    await keepReplacingTheLast(log);
-    expect(consumed.outcome).toEqual(lasting);
-    expect([log.cursors("a").get("worker"), log.bounds("a").first]).toEqual([5, 5]);
-    await log.close();
-  });
+  it.each(["strictly-at-once", "at-least-once"] as const)(
+    "a cursor gives the others, and they are dropped, %s",
+    async (mode) => {
+      const log = await begin({ retention: "consumed" });
+      const cursor = log.cursor("a", "worker", { mode });
+      const consumed = follow(cursor.consume());
+      follow(cursor.checkpoint());
+      await keepReplacingTheLast(log);
+      expect(consumed.outcome).toEqual(lasting);
+      expect([log.cursors("a").get("worker"), log.bounds("a").first]).toEqual([5, 5]);
+      await log.close();
+    },
+  );
 
   it("a cursor that has had all that lasts hears so, and can be stored", async () => {
     const log = await begin();

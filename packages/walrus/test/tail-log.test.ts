@@ -1,6 +1,12 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { type DumpedRecord, dumpWalrus, openWalrus, tailWalrus, type Walrus } from "../src/index.js";
+import {
+  type DumpedRecord,
+  dumpWalrus,
+  openWalrus,
+  tailWalrus,
+  type Walrus,
+} from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const scheduler: Scheduler = {
@@ -11,7 +17,8 @@ const scheduler: Scheduler = {
   nextTurn: (callback) => void setImmediate(callback),
 };
 
-const open = (fileSystem: CrashDisk): Promise<Walrus> => openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem });
+const open = (fileSystem: CrashDisk): Promise<Walrus> =>
+  openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem });
 
 async function rest(): Promise<void> {
   for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
@@ -21,7 +28,8 @@ async function rest(): Promise<void> {
 async function follow(fileSystem: CrashDisk, happen: () => Promise<void>): Promise<string[]> {
   const seen: string[] = [];
   const stop = new AbortController();
-  const see = ({ type, topic, index }: DumpedRecord): void => void (type === "append" && seen.push(`${topic} ${index}`));
+  const see = ({ type, topic, index }: DumpedRecord): void =>
+    void (type === "append" && seen.push(`${topic} ${index}`));
   const following = tailWalrus("/log", see, { signal: stop.signal }, { fileSystem, scheduler });
   await rest();
   await happen();
@@ -36,8 +44,11 @@ test("a log is followed on when it was opened again after its last segment was s
   const log = await open(disk);
   for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(1000));
   const seen = await follow(disk, async () => {
-    disk.fault = (operation, path) => (operation === "open" && path.endsWith("2.wal.tmp") ? new Error("no descriptors") : null);
-    await expect(log.append("a", new Uint8Array(1000))).rejects.toMatchObject({ outcome: "failed" });
+    disk.fault = (operation, path) =>
+      operation === "open" && path.endsWith("2.wal.tmp") ? new Error("no descriptors") : null;
+    await expect(log.append("a", new Uint8Array(1000))).rejects.toMatchObject({
+      outcome: "failed",
+    });
     await rest();
     disk.fault = null;
     await log.close();
@@ -55,7 +66,9 @@ test("whoever follows a log from now on does not read all of it first", async ()
   for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(1000));
   const read = new Set<string>();
   disk.onIo = async (operation, path) => void (operation === "read" && read.add(path));
-  expect(await follow(disk, async () => void (await log.append("a", new Uint8Array(10))))).toEqual(["a 31"]);
+  expect(await follow(disk, async () => void (await log.append("a", new Uint8Array(10))))).toEqual([
+    "a 31",
+  ]);
   expect(read.size).toBeLessThanOrEqual(2);
   await log.close();
 });
@@ -67,8 +80,12 @@ test("what the receiver of records throws comes out as it was thrown, and ends t
   const refuse = (): void => {
     throw new RangeError("no more");
   };
-  await expect(tailWalrus("/log", refuse, { onlyNew: false }, { fileSystem: disk, scheduler })).rejects.toThrow(new RangeError("no more"));
-  await expect(dumpWalrus("/log", refuse, {}, { fileSystem: disk })).rejects.toThrow(new RangeError("no more"));
+  await expect(
+    tailWalrus("/log", refuse, { onlyNew: false }, { fileSystem: disk, scheduler }),
+  ).rejects.toThrow(new RangeError("no more"));
+  await expect(dumpWalrus("/log", refuse, {}, { fileSystem: disk })).rejects.toThrow(
+    new RangeError("no more"),
+  );
   await log.close();
 });
 
@@ -78,8 +95,12 @@ test("a process that is short of descriptors at first still gives only what is n
   await log.append("a", new Uint8Array(10));
   let refusals = 0;
   disk.fault = (operation) =>
-    operation === "open" && refusals++ < 3 ? Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" }) : null;
-  expect(await follow(disk, async () => void (await log.append("a", new Uint8Array(10))))).toEqual(["a 2"]);
+    operation === "open" && refusals++ < 3
+      ? Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" })
+      : null;
+  expect(await follow(disk, async () => void (await log.append("a", new Uint8Array(10))))).toEqual([
+    "a 2",
+  ]);
   expect(refusals).toBeGreaterThan(3);
   await log.close();
 });
@@ -94,7 +115,12 @@ test("following ends at its signal, however much there is still to read", async 
     last = index;
     if (index === 2) stop.abort();
   };
-  await tailWalrus("/log", see, { onlyNew: false, signal: stop.signal }, { fileSystem: disk, scheduler });
+  await tailWalrus(
+    "/log",
+    see,
+    { onlyNew: false, signal: stop.signal },
+    { fileSystem: disk, scheduler },
+  );
   expect(last).toBe(2);
   await log.close();
 });

@@ -2,12 +2,17 @@ import { describe, expect, it, vi } from "vitest";
 import { type Entry, openWalrus, type Walrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const open = (): Promise<Walrus> => openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: new CrashDisk() });
+const open = (): Promise<Walrus> =>
+  openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: new CrashDisk() });
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-const shown = ({ index, payload }: Entry): string => `${index}:${new TextDecoder().decode(payload)}`;
+const shown = ({ index, payload }: Entry): string =>
+  `${index}:${new TextDecoder().decode(payload)}`;
 
 /** Takes what is given until nothing more comes for a while. */
-function collect(log: Walrus, from: number): { readonly seen: string[]; readonly ended: Promise<unknown> } {
+function collect(
+  log: Walrus,
+  from: number,
+): { readonly seen: string[]; readonly ended: Promise<unknown> } {
   const seen: string[] = [];
   const ended = (async () => {
     for await (const entry of log.tail("a", from)) seen.push(shown(entry));
@@ -54,7 +59,10 @@ describe("a tail whose topic is cut", () => {
       { topic: "a", append: ["new2", "new3", "new4"].map(bytes) },
       { topic: "a", truncateFront: 4 },
     ]);
-    expect(await ended).toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED", details: { from: 2, first: 4 } });
+    expect(await ended).toMatchObject({
+      code: "OCTOPII_WALRUS_TRUNCATED",
+      details: { from: 2, first: 4 },
+    });
     expect(seen).toHaveLength(5);
     await log.close();
   });
@@ -68,7 +76,9 @@ describe("a tail whose topic is cut", () => {
       { topic: "a", truncateBack: 3 },
       { topic: "a", append: [bytes("new3")] },
     ]);
-    const rest = [(await tail.next()).value, (await tail.next()).value].map((entry) => shown(entry as Entry));
+    const rest = [(await tail.next()).value, (await tail.next()).value].map((entry) =>
+      shown(entry as Entry),
+    );
     expect(rest).toEqual(["2:old2", "3:new3"]);
     await log.close();
   });
@@ -97,7 +107,10 @@ describe("a tail whose topic is cut", () => {
     const error = await (async () => {
       for (;;) entries.push((await tail.next()).value);
     })().catch((reason: unknown) => reason);
-    expect(error).toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED", details: { from: 3, first: 8 } });
+    expect(error).toMatchObject({
+      code: "OCTOPII_WALRUS_TRUNCATED",
+      details: { from: 3, first: 8 },
+    });
     expect(await tail.next()).toEqual({ done: true, value: undefined });
     await log.close();
   });
@@ -108,20 +121,23 @@ describe("a tail that waits", () => {
     ["at the end", 5, 6],
     ["beyond the end", 5, 8],
     ["for a topic that does not exist", 0, 1],
-  ])("%s goes on behind a front truncation that passes the end, having missed nothing", async (_, count, from) => {
-    const log = await open();
-    if (count > 0) await five(log);
-    const { seen, ended } = collect(log, from);
-    await rest();
-    await log.truncateFront("a", 10);
-    await log.truncateFront("a", 20);
-    await rest();
-    await log.append("a", bytes("new"));
-    await rest();
-    await log.close();
-    expect(await ended).toBeUndefined();
-    expect(seen).toEqual(["20:new"]);
-  });
+  ])(
+    "%s goes on behind a front truncation that passes the end, having missed nothing",
+    async (_, count, from) => {
+      const log = await open();
+      if (count > 0) await five(log);
+      const { seen, ended } = collect(log, from);
+      await rest();
+      await log.truncateFront("a", 10);
+      await log.truncateFront("a", 20);
+      await rest();
+      await log.append("a", bytes("new"));
+      await rest();
+      await log.close();
+      expect(await ended).toBeUndefined();
+      expect(seen).toEqual(["20:new"]);
+    },
+  );
 
   it("hears of entries that came and went before it could read them, also where the truncation passed the end", async () => {
     const log = await open();
@@ -133,7 +149,10 @@ describe("a tail that waits", () => {
       { topic: "a", truncateFront: 10 },
       { topic: "a", append: [bytes("new")] },
     ]);
-    expect(await ended).toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED", details: { from: 6, first: 10 } });
+    expect(await ended).toMatchObject({
+      code: "OCTOPII_WALRUS_TRUNCATED",
+      details: { from: 6, first: 10 },
+    });
     expect(seen).toEqual([]);
     await log.close();
   });
@@ -174,31 +193,36 @@ describe("a tail that waits", () => {
     await log.close();
   });
 
-  it.each(["abort", "return", "append"])("hears of its %s at whatever moment of a read that comes", async (what) => {
-    const log = await open();
-    const missed: number[] = [];
-    for (let moment = 0; moment < 40; moment++) {
-      const appended = what === "append" ? log.append("a", bytes("new")) : null;
-      if (appended !== null) await microtasks(moment);
-      const controller = new AbortController();
-      const { next } = log.bounds("a");
-      const tail = log.tail("a", appended === null ? next : next - 1, { signal: controller.signal });
-      let isSettled = false;
-      const settle = (): void => {
-        isSettled = true;
-      };
-      tail.next().then(settle, settle);
-      if (appended === null) await microtasks(moment);
-      if (what === "abort") controller.abort();
-      if (what === "return") await tail.return?.();
-      await appended;
-      await rest();
-      if (!isSettled) missed.push(moment);
-      await tail.return?.();
-    }
-    await log.close();
-    expect(missed).toEqual([]);
-  });
+  it.each(["abort", "return", "append"])(
+    "hears of its %s at whatever moment of a read that comes",
+    async (what) => {
+      const log = await open();
+      const missed: number[] = [];
+      for (let moment = 0; moment < 40; moment++) {
+        const appended = what === "append" ? log.append("a", bytes("new")) : null;
+        if (appended !== null) await microtasks(moment);
+        const controller = new AbortController();
+        const { next } = log.bounds("a");
+        const tail = log.tail("a", appended === null ? next : next - 1, {
+          signal: controller.signal,
+        });
+        let isSettled = false;
+        const settle = (): void => {
+          isSettled = true;
+        };
+        tail.next().then(settle, settle);
+        if (appended === null) await microtasks(moment);
+        if (what === "abort") controller.abort();
+        if (what === "return") await tail.return?.();
+        await appended;
+        await rest();
+        if (!isSettled) missed.push(moment);
+        await tail.return?.();
+      }
+      await log.close();
+      expect(missed).toEqual([]);
+    },
+  );
 
   it("stays asleep while only other topics are written to", async () => {
     const log = await open();
@@ -213,7 +237,10 @@ describe("a tail that waits", () => {
     expect(read.mock.calls.length).toBe(before);
     await log.append("a", bytes("mine"));
     await log.append("later", bytes("first"));
-    expect([shown((await given).value as Entry), shown((await unborn).value as Entry)]).toEqual(["6:mine", "1:first"]);
+    expect([shown((await given).value as Entry), shown((await unborn).value as Entry)]).toEqual([
+      "6:mine",
+      "1:first",
+    ]);
     await log.close();
   });
 

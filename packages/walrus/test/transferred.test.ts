@@ -17,7 +17,9 @@ describe("a payload whose buffer was transferred", () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     await log.append("a", payload("a1"));
-    await expect(log.append("a", transferred(length))).rejects.toThrow("A payload's buffer was transferred");
+    await expect(log.append("a", transferred(length))).rejects.toThrow(
+      "A payload's buffer was transferred",
+    );
     const batch = [
       { topic: "a", append: [payload("never")] },
       { topic: "b", append: [payload("never"), transferred(length)] },
@@ -27,7 +29,10 @@ describe("a payload whose buffer was transferred", () => {
     expect(await log.append("a", new Uint8Array(0))).toBe(3);
     const before = await describeLog(log);
     await log.close();
-    const again = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem: disk });
+    const again = await openWalrus(
+      { directory: "/log", verifyOnOpen: "all" },
+      { fileSystem: disk },
+    );
     expect(await describeLog(again)).toBe(before);
     expect(again.topics()).toEqual(["a"]);
     await again.close();

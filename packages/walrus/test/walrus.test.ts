@@ -1,14 +1,26 @@
 import { expect, test } from "vitest";
-import { type BatchOperation, isWalrusError, openWalrus, type Walrus, WalrusError, type WalrusOptions } from "../src/index.js";
+import {
+  type BatchOperation,
+  isWalrusError,
+  openWalrus,
+  type Walrus,
+  WalrusError,
+  type WalrusOptions,
+} from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 
-async function open(options: Partial<WalrusOptions> = {}, disk: CrashDisk = new CrashDisk()): Promise<Walrus> {
+async function open(
+  options: Partial<WalrusOptions> = {},
+  disk: CrashDisk = new CrashDisk(),
+): Promise<Walrus> {
   return openWalrus({ directory: "/log", ...options }, { fileSystem: disk });
 }
 
 async function textsOf(log: Walrus, topic: string, from: number, limits = {}): Promise<string[]> {
-  return (await log.read(topic, from, limits)).map((entry) => `${entry.index}:${Buffer.from(entry.payload)}`);
+  return (await log.read(topic, from, limits)).map(
+    (entry) => `${entry.index}:${Buffer.from(entry.payload)}`,
+  );
 }
 
 test("entries get contiguous indexes from 1, per topic, and come back as they were", async () => {
@@ -50,11 +62,19 @@ test("long payloads, alone and between short ones, come back whole, also after a
   const disk = new CrashDisk();
   const log = await open({}, disk);
   const long = Uint8Array.from({ length: 3_000_000 }, (_, at) => at % 251);
-  const append = [payload("1"), long, payload("2"), long.subarray(0, 65_536), long.subarray(0, 65_535)];
+  const append = [
+    payload("1"),
+    long,
+    payload("2"),
+    long.subarray(0, 65_536),
+    long.subarray(0, 65_535),
+  ];
   expect(await log.appendBatch([{ topic: "a", append }])).toEqual([{ first: 1, next: 6 }]);
   for (const opened of [log, await open({}, new CrashDisk(disk.files()))]) {
     const entries = await opened.read("a", 1, { maxBytes: 10_000_000 });
-    expect(entries.map((entry) => Buffer.compare(entry.payload, append[entry.index - 1] ?? long))).toEqual([0, 0, 0, 0, 0]);
+    expect(
+      entries.map((entry) => Buffer.compare(entry.payload, append[entry.index - 1] ?? long)),
+    ).toEqual([0, 0, 0, 0, 0]);
   }
 });
 
@@ -62,31 +82,41 @@ test.each([
   ["two things at once", { topic: "a", append: [payload("x")], truncateFront: 2 }],
   ["nothing that is known", { topic: "a", payload: payload("x") }],
   ["nothing", null],
-])("an operation that says %s is refused with its batch, and not half carried out", async (_, operation) => {
-  const log = await open();
-  await log.append("a", payload("1"));
-  const batch = [{ topic: "a", append: [payload("2")] }, operation as BatchOperation];
-  await expect(log.appendBatch(batch)).rejects.toThrow("must be an object with a topic and one of append, truncateBack and truncateFront");
-  expect(log.bounds("a")).toEqual({ first: 1, next: 2 });
-  await log.close();
-});
+])(
+  "an operation that says %s is refused with its batch, and not half carried out",
+  async (_, operation) => {
+    const log = await open();
+    await log.append("a", payload("1"));
+    const batch = [{ topic: "a", append: [payload("2")] }, operation as BatchOperation];
+    await expect(log.appendBatch(batch)).rejects.toThrow(
+      "must be an object with a topic and one of append, truncateBack and truncateFront",
+    );
+    expect(log.bounds("a")).toEqual({ first: 1, next: 2 });
+    await log.close();
+  },
+);
 
 test.each([
   ["an empty payload by itself", new Uint8Array(0)],
   ["a payload by itself", payload("2")],
   ["a set", new Set([payload("2")])],
   ["nothing", undefined],
-])("a batch that appends %s instead of an array is refused, and not taken for one that appends nothing", async (_, append) => {
-  const log = await open();
-  await expect(log.appendBatch([{ topic: "a", append } as unknown as BatchOperation])).rejects.toThrow(
-    "append must be an array of payloads",
-  );
-  await log.close();
-});
+])(
+  "a batch that appends %s instead of an array is refused, and not taken for one that appends nothing",
+  async (_, append) => {
+    const log = await open();
+    await expect(
+      log.appendBatch([{ topic: "a", append } as unknown as BatchOperation]),
+    ).rejects.toThrow("append must be an array of payloads");
+    await log.close();
+  },
+);
 
 test("a read returns at least one entry, and no more than asked for", async () => {
   const log = await open();
-  await log.appendBatch([{ topic: "a", append: ["1", "2", "3", "4", "5"].map((name) => payload(name, 100)) }]);
+  await log.appendBatch([
+    { topic: "a", append: ["1", "2", "3", "4", "5"].map((name) => payload(name, 100)) },
+  ]);
   const indexes = async (from: number, limits: object): Promise<number[]> =>
     (await log.read("a", from, limits)).map((entry) => entry.index);
   expect(await indexes(1, { maxEntries: 2 })).toEqual([1, 2]);
@@ -96,8 +126,10 @@ test("a read returns at least one entry, and no more than asked for", async () =
   expect(await indexes(5, {})).toEqual([5]);
   expect(await indexes(6, {})).toEqual([]);
   expect(await indexes(Number.MAX_SAFE_INTEGER, {})).toEqual([]);
-  for (const wrong of [{ maxEntries: 0 }, { maxBytes: 0.5 }]) await expect(log.read("a", 1, wrong)).rejects.toThrow(RangeError);
-  for (const from of [0, -1, 1.5, Number.NaN]) await expect(log.read("a", from)).rejects.toThrow(RangeError);
+  for (const wrong of [{ maxEntries: 0 }, { maxBytes: 0.5 }])
+    await expect(log.read("a", 1, wrong)).rejects.toThrow(RangeError);
+  for (const from of [0, -1, 1.5, Number.NaN])
+    await expect(log.read("a", from)).rejects.toThrow(RangeError);
 });
 
 test("reads run over the records of other topics, and through many segments", async () => {
@@ -109,19 +141,27 @@ test("reads run over the records of other topics, and through many segments", as
     ]);
   }
   expect(log.status().segments).toBeGreaterThan(10);
-  expect(await textsOf(log, "a", 1)).toEqual(Array.from({ length: 60 }, (_, at) => `${at + 1}:<a${at + 1}>`));
+  expect(await textsOf(log, "a", 1)).toEqual(
+    Array.from({ length: 60 }, (_, at) => `${at + 1}:<a${at + 1}>`),
+  );
   const seen: number[] = [];
   for await (const entry of log.entries("b", 7, { maxEntries: 4 })) seen.push(entry.index);
   expect(seen).toEqual(Array.from({ length: 54 }, (_, at) => at + 7));
   // More segments at once than stay open.
-  const reads = await Promise.all(Array.from({ length: 60 }, (_, at) => log.read("b", at + 1, { maxEntries: 1 })));
-  expect(reads.map((entries) => entries[0]?.index)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
+  const reads = await Promise.all(
+    Array.from({ length: 60 }, (_, at) => log.read("b", at + 1, { maxEntries: 1 })),
+  );
+  expect(reads.map((entries) => entries[0]?.index)).toEqual(
+    Array.from({ length: 60 }, (_, at) => at + 1),
+  );
   await log.close();
 });
 
 test("truncateBack keeps what is below, and the next append takes its index", async () => {
   const log = await open();
-  await log.appendBatch([{ topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) }]);
+  await log.appendBatch([
+    { topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) },
+  ]);
   await log.truncateBack("a", 3);
   expect(log.bounds("a")).toEqual({ first: 1, next: 3 });
   expect(await log.append("a", payload("3 again"))).toBe(3);
@@ -141,10 +181,15 @@ test("truncateBack keeps what is below, and the next append takes its index", as
 
 test("truncateFront keeps what is above, and may pass the end", async () => {
   const log = await open();
-  await log.appendBatch([{ topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) }]);
+  await log.appendBatch([
+    { topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) },
+  ]);
   await log.truncateFront("a", 3);
   expect(await textsOf(log, "a", 3)).toEqual(["3:<3>", "4:<4>"]);
-  await expect(log.read("a", 2)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TRUNCATED", details: { first: 3 } });
+  await expect(log.read("a", 2)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_TRUNCATED",
+    details: { first: 3 },
+  });
   await log.truncateFront("a", 2);
   expect(log.bounds("a")).toEqual({ first: 3, next: 5 });
   await log.truncateFront("a", 100);
@@ -154,7 +199,8 @@ test("truncateFront keeps what is above, and may pass the end", async () => {
   expect(log.topics()).toEqual(["a"]);
   await log.truncateFront("new", 7);
   expect(log.bounds("new")).toEqual({ first: 7, next: 7 });
-  for (const index of [0, -3, 2.5]) await expect(log.truncateFront("a", index)).rejects.toThrow(RangeError);
+  for (const index of [0, -3, 2.5])
+    await expect(log.truncateFront("a", index)).rejects.toThrow(RangeError);
 });
 
 test("a batch is executed in order, and says which indexes it appended", async () => {
@@ -186,8 +232,12 @@ test("a batch that cannot be done as a whole changes nothing", async () => {
   await log.truncateFront("a", 2);
   const good: BatchOperation = { topic: "a", append: [payload("2")] };
   const tooLow: BatchOperation = { topic: "a", truncateBack: 1 };
-  await expect(log.appendBatch([good, { topic: "new", append: [payload("x")] }, tooLow])).rejects.toMatchObject({ outcome: "failed" });
-  await expect(log.appendBatch([good, { topic: "a", append: [payload("x", 101)] }])).rejects.toMatchObject({
+  await expect(
+    log.appendBatch([good, { topic: "new", append: [payload("x")] }, tooLow]),
+  ).rejects.toMatchObject({ outcome: "failed" });
+  await expect(
+    log.appendBatch([good, { topic: "a", append: [payload("x", 101)] }]),
+  ).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_TOO_LARGE",
     outcome: "failed",
   });
@@ -222,10 +272,13 @@ test("flush resolves after everything that was taken before it, and at once if n
 
 test("a queue that is full rejects, and takes again when it has drained", async () => {
   const log = await open({ maxRecordBytes: 1000, maxQueuedBytes: 4000 });
-  const results = await Promise.allSettled(Array.from({ length: 10 }, () => log.append("a", payload("x", 1000))));
+  const results = await Promise.allSettled(
+    Array.from({ length: 10 }, () => log.append("a", payload("x", 1000))),
+  );
   const rejected = results.filter((result) => result.status === "rejected");
   expect(results.length - rejected.length).toBe(3);
-  for (const { reason } of rejected) expect(reason).toMatchObject({ code: "OCTOPII_WALRUS_BUSY", outcome: "failed" });
+  for (const { reason } of rejected)
+    expect(reason).toMatchObject({ code: "OCTOPII_WALRUS_BUSY", outcome: "failed" });
   expect(await log.append("a", payload("x", 1000))).toBe(4);
   const batch = [{ topic: "a", append: Array.from({ length: 5 }, () => payload("x", 1000)) }];
   await expect(log.appendBatch(batch)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TOO_LARGE" });
@@ -233,9 +286,14 @@ test("a queue that is full rejects, and takes again when it has drained", async 
 
 test("names, payloads and topics have limits", async () => {
   const log = await open({ maxTopics: 2, maxRecordBytes: 10 });
-  await expect(log.append("a", payload("", 11))).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TOO_LARGE" });
-  await expect(log.append("ä".repeat(128), payload(""))).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TOO_LARGE" });
-  for (const name of ["", "\ud800"]) await expect(log.append(name, payload(""))).rejects.toThrow(TypeError);
+  await expect(log.append("a", payload("", 11))).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_TOO_LARGE",
+  });
+  await expect(log.append("ä".repeat(128), payload(""))).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_TOO_LARGE",
+  });
+  for (const name of ["", "\ud800"])
+    await expect(log.append(name, payload(""))).rejects.toThrow(TypeError);
   await expect(log.append(7 as unknown as string, payload(""))).rejects.toThrow(TypeError);
   await expect(log.append("a", "text" as unknown as Uint8Array)).rejects.toThrow(TypeError);
   expect(log.topics()).toEqual([]);
@@ -252,7 +310,10 @@ test("indexes end at the largest safe integer, and survive a restart there", asy
   const last = Number.MAX_SAFE_INTEGER - 1;
   await log.truncateFront("a", last);
   expect(await log.append("a", payload("last"))).toBe(last);
-  await expect(log.append("a", payload("x"))).rejects.toMatchObject({ code: "OCTOPII_WALRUS_OUT_OF_RANGE", outcome: "failed" });
+  await expect(log.append("a", payload("x"))).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_OUT_OF_RANGE",
+    outcome: "failed",
+  });
   await expect(log.truncateFront("a", Number.MAX_SAFE_INTEGER + 1)).rejects.toThrow(RangeError);
   await log.close();
   const reopened = await open({}, disk);
@@ -272,7 +333,9 @@ test("segments in which nothing is live are removed, oldest first; the entries o
   await expect.poll(() => log.status().segments).toBeLessThanOrEqual(2);
   expect(log.status().firstSegment).toBeGreaterThanOrEqual(lastSegment);
   expect(await textsOf(log, "slow", 1)).toEqual(["1:<here>"]);
-  expect(await textsOf(await open({ segmentBytes: 4096 }, new CrashDisk(disk.files())), "slow", 1)).toEqual(["1:<here>"]);
+  expect(
+    await textsOf(await open({ segmentBytes: 4096 }, new CrashDisk(disk.files())), "slow", 1),
+  ).toEqual(["1:<here>"]);
   await log.truncateFront("slow", 2);
   const files = [...disk.files()].filter(([path]) => path.endsWith(".wal"));
   expect(files.reduce((sum, [, bytes]) => sum + bytes.length, 0)).toBe(log.status().bytes);
@@ -319,13 +382,22 @@ test("close makes everything durable, refuses more, and may be called again", as
 test("a directory that is in use is refused", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
-  await expect(open({}, disk)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED", message: expect.stringContaining("process 1") });
+  await expect(open({}, disk)).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_LOCKED",
+    message: expect.stringContaining("process 1"),
+  });
   await log.close();
   await (await open({}, disk)).close();
 });
 
 test("options that cannot work are refused, all problems at once", async () => {
-  const wrong = { directory: "", segmentBytes: 1, maxRecordBytes: 2 ** 30, maxQueuedBytes: 1000.5, maxTopics: 0 };
+  const wrong = {
+    directory: "",
+    segmentBytes: 1,
+    maxRecordBytes: 2 ** 30,
+    maxQueuedBytes: 1000.5,
+    maxTopics: 0,
+  };
   const error: unknown = await openWalrus(wrong).catch((reason: unknown) => reason);
   expect(isWalrusError(error, "OCTOPII_WALRUS_INVALID_OPTIONS")).toBe(true);
   for (const name of Object.keys(wrong)) expect(String(error)).toContain(name);
@@ -337,7 +409,12 @@ test("isWalrusError goes by the shape, not by the class", () => {
   expect(isWalrusError(foreign, "OCTOPII_WALRUS_BUSY")).toBe(true);
   expect(isWalrusError(foreign, "OCTOPII_WALRUS_CLOSED")).toBe(false);
   expect(isWalrusError(new WalrusError("OCTOPII_WALRUS_CLOSED", "x"))).toBe(true);
-  for (const other of [null, "OCTOPII_WALRUS_BUSY", new Error("x"), { code: "OCTOPII_WALRUS_BUSY" }])
+  for (const other of [
+    null,
+    "OCTOPII_WALRUS_BUSY",
+    new Error("x"),
+    { code: "OCTOPII_WALRUS_BUSY" },
+  ])
     expect(isWalrusError(other)).toBe(false);
 });
 

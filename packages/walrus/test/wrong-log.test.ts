@@ -19,8 +19,15 @@ afterEach(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-function refusal(directory: string, expected: string, found: string | null): Record<string, unknown> {
-  const fact = found === null ? `There is no log in ${directory}, but` : `The log in ${directory} is ${found}, but`;
+function refusal(
+  directory: string,
+  expected: string,
+  found: string | null,
+): Record<string, unknown> {
+  const fact =
+    found === null
+      ? `There is no log in ${directory}, but`
+      : `The log in ${directory} is ${found}, but`;
   const details = { directory, expected, found };
   return {
     code: "OCTOPII_WALRUS_WRONG_LOG",
@@ -61,7 +68,9 @@ test("another log than the expected one is refused, with every byte as it was, w
       await writeFile(`${directory}/${segment}`, "torn", { flag: "a" });
     }
     const before = await snapshotOf(root);
-    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(refusal(directory, stranger, id));
+    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(
+      refusal(directory, stranger, id),
+    );
     expect(await snapshotOf(root)).toEqual(before);
   }
   const log = await openWalrus({ directory, expectedLogId: id });
@@ -78,7 +87,9 @@ test("an expected log that is not there is not made, nor is its directory", asyn
   await writeFile(`${foreign}/notes.txt`, "not ours");
   const before = await snapshotOf(root);
   for (const directory of [root, foreign, `${root}/missing`, `${root}/missing/deeper`]) {
-    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(refusal(directory, stranger, null));
+    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(
+      refusal(directory, stranger, null),
+    );
     expect(await snapshotOf(root)).toEqual(before);
   }
 });
@@ -87,30 +98,39 @@ test("damage is reported as such, whatever log was expected", async () => {
   const directory = `${root}/log`;
   await makeLog(directory);
   await unlink(`${directory}/${segment}`);
-  await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CORRUPT" });
+  await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_CORRUPT",
+  });
 });
 
-test.each(["", "abc", stranger.toUpperCase(), `${stranger}0`, 7 as unknown as string])("%j is no id of a log", async (expectedLogId) => {
-  const opening = openWalrus({ directory: `${root}/log`, expectedLogId });
-  await expect(opening).rejects.toMatchObject({
-    code: "OCTOPII_WALRUS_INVALID_OPTIONS",
-    message: expect.stringContaining("expectedLogId"),
-  });
-  expect(await readdir(root)).toEqual([]);
-});
+test.each(["", "abc", stranger.toUpperCase(), `${stranger}0`, 7 as unknown as string])(
+  "%j is no id of a log",
+  async (expectedLogId) => {
+    const opening = openWalrus({ directory: `${root}/log`, expectedLogId });
+    await expect(opening).rejects.toMatchObject({
+      code: "OCTOPII_WALRUS_INVALID_OPTIONS",
+      message: expect.stringContaining("expectedLogId"),
+    });
+    expect(await readdir(root)).toEqual([]);
+  },
+);
 
 test("on a simulated disk too, neither another log nor an empty directory is changed", async () => {
   const world = createSimulation({ seed: 1 });
   const process = world.process("node");
   const { fileSystem, scheduler, random } = process;
   const open = (directory: string, expectedLogId?: string) =>
-    world.runUntilSettled(openWalrus({ directory, expectedLogId }, { fileSystem, scheduler, random }));
+    world.runUntilSettled(
+      openWalrus({ directory, expectedLogId }, { fileSystem, scheduler, random }),
+    );
   const log = await open("data/log");
   const { logId } = log.status();
   await world.runUntilSettled(log.close());
   await world.runUntilSettled(fileSystem.makeDirectory("empty"));
   const before = await simulatedSnapshotOf(world, process, "data/log");
-  await expect(open("data/log", stranger)).rejects.toMatchObject(refusal("data/log", stranger, logId));
+  await expect(open("data/log", stranger)).rejects.toMatchObject(
+    refusal("data/log", stranger, logId),
+  );
   await expect(open("empty", stranger)).rejects.toMatchObject(refusal("empty", stranger, null));
   await expect(open("missing", stranger)).rejects.toMatchObject(refusal("missing", stranger, null));
   expect(await simulatedSnapshotOf(world, process, "data/log")).toEqual(before);

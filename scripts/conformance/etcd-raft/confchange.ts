@@ -12,7 +12,12 @@ import {
 import type { Directive } from "../data-driven.js";
 import { describeConfiguration } from "./describe.js";
 
-const changeTypes: Readonly<Record<string, MemberChange["type"]>> = { v: "addVoter", l: "addLearner", r: "removeNode", u: "updateNode" };
+const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "removeNode",
+  u: "updateNode",
+};
 
 /** Begins a file of membership changes: nobody at first, and a log that grows by one entry with each directive. */
 export function createMembershipReplay(): (directive: Directive) => string {
@@ -22,11 +27,18 @@ export function createMembershipReplay(): (directive: Directive) => string {
     const outcome = carryOut(directive, membership, entries++);
     if (!outcome.accepted) return wordRefusal(outcome.refusal, directive.command);
     membership = outcome.membership;
-    return [describeConfiguration(membership.configuration), ...membership.progress.map(describeProgress)].join("\n");
+    return [
+      describeConfiguration(membership.configuration),
+      ...membership.progress.map(describeProgress),
+    ].join("\n");
   };
 }
 
-function carryOut(directive: Directive, membership: Membership, lastIndex: number): MembershipOutcome {
+function carryOut(
+  directive: Directive,
+  membership: Membership,
+  lastIndex: number,
+): MembershipOutcome {
   const { command, input } = directive;
   const autoLeave = readAutoLeave(directive);
   const changes = input.flatMap((line) => line.split(/\s+/).filter(Boolean)).map(parseChange);
@@ -62,7 +74,9 @@ function describeProgress({ id, matchIndex, nextIndex, isLearner }: MemberProgre
 function wordRefusal({ code, message }: MembershipRefusal, command: string): string {
   switch (code) {
     case "alreadyJoint":
-      return command === "simple" ? "can't apply simple config change in joint config" : "config is already joint";
+      return command === "simple"
+        ? "can't apply simple config change in joint config"
+        : "config is already joint";
     case "notJoint":
       return "can't leave a non-joint config";
     case "noVotersYet":

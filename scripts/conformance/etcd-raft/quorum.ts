@@ -18,7 +18,11 @@ interface Question {
   readonly values: readonly string[];
 }
 
-const voteWords: Readonly<Record<VoteResult, string>> = { won: "VoteWon", lost: "VoteLost", pending: "VotePending" };
+const voteWords: Readonly<Record<VoteResult, string>> = {
+  won: "VoteWon",
+  lost: "VoteLost",
+  pending: "VotePending",
+};
 
 /** Answers `committed` and `vote`. */
 export function replayQuorum(directive: Directive): string {
@@ -34,12 +38,14 @@ function ask({ args, input }: Directive, valuesKey: string): Question {
   let values: readonly string[] = [];
   for (const argument of args) {
     if (argument.key === "cfg") voters = argument.values.map(parseNatural);
-    else if (argument.key === "cfgj") votersOutgoing = argument.values.join() === "zero" ? [] : argument.values.map(parseNatural);
+    else if (argument.key === "cfgj")
+      votersOutgoing = argument.values.join() === "zero" ? [] : argument.values.map(parseNatural);
     else if (argument.key === valuesKey) values = argument.values;
     else throw new Error(`unknown argument ${argument.key}`);
   }
   const everybody = [...new Set([...voters, ...(votersOutgoing ?? [])])];
-  if (values.length !== everybody.length) throw new Error(`${values.length} values for ${everybody.length} voters`);
+  if (values.length !== everybody.length)
+    throw new Error(`${values.length} values for ${everybody.length} voters`);
   return { voters, votersOutgoing, everybody, values };
 }
 
@@ -58,12 +64,19 @@ function describeCommitted(question: Question): string {
   const committed = committedIndex(question, known);
   checkCommitted(question, known, committed);
   const text = committed === unboundedIndex ? "∞" : String(committed);
-  return everybody.length === 0 ? `<empty majority quorum>${text}` : `${drawIndexes(everybody, known)}\n${text}`;
+  return everybody.length === 0
+    ? `<empty majority quorum>${text}`
+    : `${drawIndexes(everybody, known)}\n${text}`;
 }
 
-function committedIndex({ voters, votersOutgoing }: Question, known: ReadonlyMap<number, number>): number {
+function committedIndex(
+  { voters, votersOutgoing }: Question,
+  known: ReadonlyMap<number, number>,
+): number {
   const matchIndexOf = (id: number): number => known.get(id) ?? 0;
-  return votersOutgoing === null ? majorityCommittedIndex(voters, matchIndexOf) : jointCommittedIndex(voters, votersOutgoing, matchIndexOf);
+  return votersOutgoing === null
+    ? majorityCommittedIndex(voters, matchIndexOf)
+    : jointCommittedIndex(voters, votersOutgoing, matchIndexOf);
 }
 
 /** A bar for each voter, as long as there are voters behind it. */
@@ -82,7 +95,11 @@ function drawIndexes(everybody: readonly number[], known: ReadonlyMap<number, nu
 }
 
 /** What must hold of every answer, beyond the printed one. */
-function checkCommitted(question: Question, known: ReadonlyMap<number, number>, committed: number): void {
+function checkCommitted(
+  question: Question,
+  known: ReadonlyMap<number, number>,
+  committed: number,
+): void {
   const { voters, votersOutgoing, everybody } = question;
   const expectSame = (what: string, other: Question, indexes = known): void => {
     const index = committedIndex(other, indexes);
@@ -92,7 +109,11 @@ function checkCommitted(question: Question, known: ReadonlyMap<number, number>, 
     expectSame("joint with nobody", { ...question, votersOutgoing: [] });
     expectSame("joint with itself", { ...question, votersOutgoing: voters });
   } else {
-    expectSame("the halves swapped", { ...question, voters: votersOutgoing, votersOutgoing: voters });
+    expectSame("the halves swapped", {
+      ...question,
+      voters: votersOutgoing,
+      votersOutgoing: voters,
+    });
   }
   for (const id of everybody) {
     const index = known.get(id) ?? 0;
@@ -112,11 +133,19 @@ function describeVote({ voters, votersOutgoing, everybody, values }: Question): 
     if (value !== "_") votes.set(id, value === "y");
   }
   const voteOf = (id: number): boolean | undefined => votes.get(id);
-  const result = votersOutgoing === null ? majorityVoteResult(voters, voteOf) : jointVoteResult(voters, votersOutgoing, voteOf);
+  const result =
+    votersOutgoing === null
+      ? majorityVoteResult(voters, voteOf)
+      : jointVoteResult(voters, votersOutgoing, voteOf);
   const others =
     votersOutgoing === null
-      ? [jointVoteResult(voters, [], voteOf), jointVoteResult([], voters, voteOf), jointVoteResult(voters, voters, voteOf)]
+      ? [
+          jointVoteResult(voters, [], voteOf),
+          jointVoteResult([], voters, voteOf),
+          jointVoteResult(voters, voters, voteOf),
+        ]
       : [jointVoteResult(votersOutgoing, voters, voteOf)];
-  if (others.some((other) => other !== result)) throw new Error(`${result}, but ${others.join(", ")} as an equal joint quorum`);
+  if (others.some((other) => other !== result))
+    throw new Error(`${result}, but ${others.join(", ")} as an equal joint quorum`);
   return voteWords[result];
 }

@@ -44,8 +44,18 @@ export const coreBugs: readonly Bug[] = [
     "      await this.#file.sync();\n      await this.#file.close();",
     "      await this.#file.close();",
   ),
-  bug("never let go of a peer's place for snapshots", "adapters/network/snapshot-streams.ts", "      this.#forget(nodeId);\n", ""),
-  bug("restore a snapshot over the old state", "state-machine/key-value-store.ts", "      values.clear();\n", ""),
+  bug(
+    "never let go of a peer's place for snapshots",
+    "adapters/network/snapshot-streams.ts",
+    "      this.#forget(nodeId);\n",
+    "",
+  ),
+  bug(
+    "restore a snapshot over the old state",
+    "state-machine/key-value-store.ts",
+    "      values.clear();\n",
+    "",
+  ),
   bug(
     "take a snapshot of a moving state",
     "state-machine/key-value-store.ts",
@@ -90,7 +100,12 @@ export const coreBugs: readonly Bug[] = [
     "if (cluster !== user.cluster || nodeId !== user.nodeId) {",
     "if (cluster !== user.cluster) {",
   ),
-  bug("dial a peer once and never again", "peers/backoff.ts", "      this.#timer = null;\n    });", "    });"),
+  bug(
+    "dial a peer once and never again",
+    "peers/backoff.ts",
+    "      this.#timer = null;\n    });",
+    "    });",
+  ),
   bug(
     "apply what a session repeats once more",
     "sessions/session-table.ts",

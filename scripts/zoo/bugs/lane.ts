@@ -32,5 +32,10 @@ export const laneBugs: readonly Bug[] = [
     "      this.#position += data.length;",
     "      this.#position += data.length - 1;",
   ),
-  bug("give a free place to nobody who waits", "sending/slots.ts", "      return proceed();", "      return;"),
+  bug(
+    "give a free place to nobody who waits",
+    "sending/slots.ts",
+    "      return proceed();",
+    "      return;",
+  ),
 ];

@@ -90,11 +90,19 @@ const own: readonly Bug[] = [
 
 const single = shown.map((name): Bug => {
   const mutation = mutations.find((one) => one.name === name);
-  if (mutation === undefined) throw new Error(`pnpm mutation has no mistake called "${name}" any more; bring the zoo up to date.`);
+  if (mutation === undefined)
+    throw new Error(
+      `pnpm mutation has no mistake called "${name}" any more; bring the zoo up to date.`,
+    );
   const file = `raft/src/${mutation.file}`;
   const { find, replace, also } = mutation;
   const patches = [{ file, find, replace }, ...(also === undefined ? [] : [{ file, ...also }])];
-  return { name, home: "raft", patches, ...(profileOf[name] !== undefined && { profile: profileOf[name] }) };
+  return {
+    name,
+    home: "raft",
+    patches,
+    ...(profileOf[name] !== undefined && { profile: profileOf[name] }),
+  };
 });
 
 /** Mistakes in @octopii/raft. */

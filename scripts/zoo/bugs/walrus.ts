@@ -25,8 +25,18 @@ export const walrusBugs: readonly Bug[] = [
     "    await file.write(buffers, 0);\n    await file.sync();",
     "    await file.write(buffers, 0);",
   ),
-  bug("build on a tail that is not on the disk", "open-walrus.ts", "    await settleTail(", "    if (log.tornBytes > 0) await settleTail("),
-  bug("leave a torn tail where it is", "recovery/settle-tail.ts", "      await file.truncate(end);", ""),
+  bug(
+    "build on a tail that is not on the disk",
+    "open-walrus.ts",
+    "    await settleTail(",
+    "    if (log.tornBytes > 0) await settleTail(",
+  ),
+  bug(
+    "leave a torn tail where it is",
+    "recovery/settle-tail.ts",
+    "      await file.truncate(end);",
+    "",
+  ),
   bug(
     "cut at a bad checksum that a valid frame follows",
     "recovery/segment-scan.ts",

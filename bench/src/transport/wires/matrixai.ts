@@ -1,7 +1,13 @@
 import { createHmac, randomFillSync, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import Logger, { LogLevel } from "@matrixai/logger";
-import { events, QUICClient, type QUICConnection, QUICServer, type QUICStream } from "@matrixai/quic";
+import {
+  events,
+  QUICClient,
+  type QUICConnection,
+  QUICServer,
+  type QUICStream,
+} from "@matrixai/quic";
 import type { Identities } from "../credentials.js";
 import { inParallel, messageBytes, pieceBytes, type Wire } from "./wire.js";
 
@@ -20,9 +26,13 @@ const windows = {
 const sign = async (key: ArrayBuffer, data: ArrayBuffer): Promise<ArrayBuffer> =>
   Uint8Array.from(createHmac("sha256", Buffer.from(key)).update(Buffer.from(data)).digest()).buffer;
 
-const verify = async (key: ArrayBuffer, data: ArrayBuffer, signature: ArrayBuffer): Promise<boolean> =>
-  timingSafeEqual(Buffer.from(await sign(key, data)), Buffer.from(signature));
-const randomBytes = async (data: ArrayBuffer): Promise<void> => void randomFillSync(new Uint8Array(data));
+const verify = async (
+  key: ArrayBuffer,
+  data: ArrayBuffer,
+  signature: ArrayBuffer,
+): Promise<boolean> => timingSafeEqual(Buffer.from(await sign(key, data)), Buffer.from(signature));
+const randomBytes = async (data: ArrayBuffer): Promise<void> =>
+  void randomFillSync(new Uint8Array(data));
 
 function configOf({ certificate, privateKey, authorities }: Identities["server"]) {
   return { verifyPeer: true, ca: authorities, key: privateKey, cert: certificate, ...windows };

@@ -19,11 +19,15 @@ export async function openNativeLoop({ server, client }: Identities): Promise<Wi
   const dialing = await End.open(createConfig(quiche, client));
   listening.acceptWith(quiche);
   dialing.dial(quiche, listening.port);
-  while (!(dialing.isReady && listening.isReady)) await new Promise((resolve) => setImmediate(resolve));
+  while (!(dialing.isReady && listening.isReady))
+    await new Promise((resolve) => setImmediate(resolve));
   return new NativeWire(listening, dialing);
 }
 
-function createConfig(quiche: Quiche, { certificate, privateKey, authorities }: Identities["server"]): Config {
+function createConfig(
+  quiche: Quiche,
+  { certificate, privateKey, authorities }: Identities["server"],
+): Config {
   const config = quiche.Config.withBoringSslCtx(
     true,
     false,
@@ -65,8 +69,11 @@ class End {
   }
 
   static async open(config: Config): Promise<End> {
-    const lookup = (address: string, _options: unknown, callback: (error: null, address: string, family: number) => void): void =>
-      callback(null, address, 4);
+    const lookup = (
+      address: string,
+      _options: unknown,
+      callback: (error: null, address: string, family: number) => void,
+    ): void => callback(null, address, 4);
     const socket = createSocket({ type: "udp4", lookup });
     const listening = once(socket, "listening");
     socket.bind(0, "127.0.0.1");
@@ -87,7 +94,13 @@ class End {
 
   dial(quiche: Quiche, port: number): void {
     this.#remotePort = port;
-    this.#connection = quiche.Connection.connect("node.octopii.internal", randomBytes(12), this.#near, this.#far, this.#config);
+    this.#connection = quiche.Connection.connect(
+      "node.octopii.internal",
+      randomBytes(12),
+      this.#near,
+      this.#far,
+      this.#config,
+    );
     this.#socket.on("message", (datagram) => this.#receive(datagram));
     this.schedule();
   }
@@ -95,7 +108,13 @@ class End {
   acceptWith(quiche: Quiche): void {
     this.#socket.on("message", (datagram, { port }) => {
       this.#remotePort = port;
-      this.#connection ??= quiche.Connection.accept(randomBytes(12), null, this.#near, this.#far, this.#config);
+      this.#connection ??= quiche.Connection.accept(
+        randomBytes(12),
+        null,
+        this.#near,
+        this.#far,
+        this.#config,
+      );
       this.#receive(datagram);
     });
   }
@@ -162,7 +181,12 @@ class NativeWire implements Wire {
     let left = bytes;
     this.#client.onTurn = () => {
       while (left > 0) {
-        const sent = this.#client.connection.streamSend(id, left >= pieceBytes ? piece : piece.subarray(0, left), left <= pieceBytes) ?? 0;
+        const sent =
+          this.#client.connection.streamSend(
+            id,
+            left >= pieceBytes ? piece : piece.subarray(0, left),
+            left <= pieceBytes,
+          ) ?? 0;
         left -= sent;
         if (sent < pieceBytes) break;
       }
@@ -182,7 +206,11 @@ class NativeWire implements Wire {
     this.#echoBack();
     return oneByOne(count, (answered) => {
       this.#client.onTurn = () => {
-        if (this.#client.connection.streamReadable(id) && receive(this.#client.connection, id).length > 0) answered();
+        if (
+          this.#client.connection.streamReadable(id) &&
+          receive(this.#client.connection, id).length > 0
+        )
+          answered();
       };
       return () => {
         this.#client.connection.streamSend(id, new Uint8Array(messageBytes), false);
@@ -233,7 +261,10 @@ class NativeWire implements Wire {
 }
 
 /** Reads all that is there; what it holds is in `scratch` if it was no more than that. */
-function receive(connection: Connection, id: number): { readonly length: number; readonly finished: boolean } {
+function receive(
+  connection: Connection,
+  id: number,
+): { readonly length: number; readonly finished: boolean } {
   let length = 0;
   for (;;) {
     const result = connection.streamRecv(id, scratch);

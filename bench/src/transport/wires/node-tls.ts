@@ -77,5 +77,7 @@ export async function openNodeTls({ server, client }: Identities): Promise<Omit<
 }
 
 function listen(server: Server | ReturnType<typeof createServer>): Promise<number> {
-  return new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port)));
+  return new Promise((resolve) =>
+    server.listen(0, "127.0.0.1", () => resolve((server.address() as AddressInfo).port)),
+  );
 }

@@ -6,7 +6,12 @@ import { inParallel, messageBytes, oneByOne, pieceBytes, type Wire } from "./wir
 
 type Kind = "quic" | "tcp";
 
-function createTransport(kind: Kind, credentials: Identities["server"], identify: Identities["identify"], streams: number): Transport {
+function createTransport(
+  kind: Kind,
+  credentials: Identities["server"],
+  identify: Identities["identify"],
+  streams: number,
+): Transport {
   const options = { credentials, identify, maxIncomingStreams: streams };
   return kind === "quic" ? createQuicTransport(options) : createTcpTransport(options);
 }
@@ -19,15 +24,29 @@ export interface OctopiiPair {
 }
 
 /** @param streams - how many each side may open at one time. */
-export async function openPair(kind: Kind, { server, client, identify }: Identities, streams = 4_096): Promise<OctopiiPair> {
-  const [listening, dialing] = [createTransport(kind, server, identify, streams), createTransport(kind, client, identify, streams)];
+export async function openPair(
+  kind: Kind,
+  { server, client, identify }: Identities,
+  streams = 4_096,
+): Promise<OctopiiPair> {
+  const [listening, dialing] = [
+    createTransport(kind, server, identify, streams),
+    createTransport(kind, client, identify, streams),
+  ];
   const accepted: Connection[] = [];
-  const listener = await listening.listen({ address: "127.0.0.1:0", onConnection: (connection) => accepted.push(connection) });
+  const listener = await listening.listen({
+    address: "127.0.0.1:0",
+    onConnection: (connection) => accepted.push(connection),
+  });
   const dialer = await dialing.connect(listener.address);
   while (accepted.length === 0) await new Promise((resolve) => setImmediate(resolve));
   const [acceptor] = accepted;
   if (acceptor === undefined) throw new Error("The listener was given no connection.");
-  return { dialer, acceptor, close: async () => void (await Promise.all([dialing.close(), listening.close()])) };
+  return {
+    dialer,
+    acceptor,
+    close: async () => void (await Promise.all([dialing.close(), listening.close()])),
+  };
 }
 
 /** Sends back what comes. */
@@ -70,7 +89,8 @@ export async function openOctopii(kind: Kind, identities: Identities): Promise<W
       return oneByOne(count, (answered) => {
         stream.onReadable = () => {
           let bytes = 0;
-          for (let piece = stream.read(); piece !== null; piece = stream.read()) bytes += piece.length;
+          for (let piece = stream.read(); piece !== null; piece = stream.read())
+            bytes += piece.length;
           if (bytes > 0) answered();
         };
         return () => void stream.write(new Uint8Array(messageBytes));

@@ -13,7 +13,11 @@ export const pieceBytes: number = 64 * 1024;
 export const messageBytes = 64;
 
 /** Runs `count` calls, `inFlight` at a time; `call` starts one and tells when it is over. */
-export function inParallel(count: number, inFlight: number, call: (done: () => void) => void): Promise<void> {
+export function inParallel(
+  count: number,
+  inFlight: number,
+  call: (done: () => void) => void,
+): Promise<void> {
   return new Promise((resolve) => {
     let started = 0;
     let ended = 0;
@@ -31,7 +35,10 @@ export function inParallel(count: number, inFlight: number, call: (done: () => v
 }
 
 /** Times `count` round trips, one after the other. @param send - starts one; its answer is told by calling what `begin` gave. */
-export function oneByOne(count: number, begin: (answered: () => void) => () => void): Promise<number[]> {
+export function oneByOne(
+  count: number,
+  begin: (answered: () => void) => () => void,
+): Promise<number[]> {
   return new Promise((resolve) => {
     const times: number[] = [];
     let startedAt = 0;

@@ -40,10 +40,17 @@ function serialNumberText(bytes: Uint8Array): string {
   return Buffer.from(positive).toString("hex");
 }
 
-async function extensionsOf(x509: X509, request: CertificateRequest, publicKey: webcrypto.CryptoKey, issuerKey: webcrypto.CryptoKey) {
+async function extensionsOf(
+  x509: X509,
+  request: CertificateRequest,
+  publicKey: webcrypto.CryptoKey,
+  issuerKey: webcrypto.CryptoKey,
+) {
   const crypto = webcrypto;
   const { digitalSignature, keyCertSign, cRLSign } = x509.KeyUsageFlags;
-  const alternatives: { type: "url" | "dns"; value: string }[] = [{ type: "url", value: request.uri }];
+  const alternatives: { type: "url" | "dns"; value: string }[] = [
+    { type: "url", value: request.uri },
+  ];
   if (request.dnsName !== null) alternatives.push({ type: "dns", value: request.dnsName });
   const usages = [
     ...(request.serverUse ? [x509.ExtendedKeyUsage.serverAuth] : []),
@@ -51,7 +58,9 @@ async function extensionsOf(x509: X509, request: CertificateRequest, publicKey: 
   ];
   return [
     // A path length of 0: this authority signs leaves only.
-    request.authority ? new x509.BasicConstraintsExtension(true, 0, true) : new x509.BasicConstraintsExtension(false, undefined, true),
+    request.authority
+      ? new x509.BasicConstraintsExtension(true, 0, true)
+      : new x509.BasicConstraintsExtension(false, undefined, true),
     new x509.KeyUsagesExtension(request.authority ? keyCertSign | cRLSign : digitalSignature, true),
     ...(usages.length > 0 ? [new x509.ExtendedKeyUsageExtension(usages)] : []),
     new x509.SubjectAlternativeNameExtension(alternatives),
@@ -83,8 +92,14 @@ async function build(
     },
     crypto,
   );
-  const privateKey = x509.PemConverter.encode(await crypto.subtle.exportKey("pkcs8", keys.privateKey), "PRIVATE KEY");
-  return { certificate: `${certificate.toString("pem").trim()}\n`, privateKey: `${privateKey.trim()}\n` };
+  const privateKey = x509.PemConverter.encode(
+    await crypto.subtle.exportKey("pkcs8", keys.privateKey),
+    "PRIVATE KEY",
+  );
+  return {
+    certificate: `${certificate.toString("pem").trim()}\n`,
+    privateKey: `${privateKey.trim()}\n`,
+  };
 }
 
 /** Makes a key pair and a certificate for it that it signs itself. */
@@ -93,13 +108,18 @@ export function issueSelfSigned(request: CertificateRequest): Promise<IssuedCert
 }
 
 /** Makes a key pair and a certificate for it that `authority` signs. The authority's key and certificate must belong together. */
-export async function issueSigned(request: CertificateRequest, authority: IssuedCertificate): Promise<IssuedCertificate> {
+export async function issueSigned(
+  request: CertificateRequest,
+  authority: IssuedCertificate,
+): Promise<IssuedCertificate> {
   const x509 = await loadX509();
   const crypto = webcrypto;
   const pkcs8 = createPrivateKey(authority.privateKey).export({ type: "pkcs8", format: "der" });
   const certificate = new x509.X509Certificate(authority.certificate);
   const keys = {
-    privateKey: await crypto.subtle.importKey("pkcs8", new Uint8Array(pkcs8), algorithm, false, ["sign"]),
+    privateKey: await crypto.subtle.importKey("pkcs8", new Uint8Array(pkcs8), algorithm, false, [
+      "sign",
+    ]),
     publicKey: await certificate.publicKey.export(algorithm, ["verify"], crypto),
   };
   return build(request, { name: certificate.subject, keys });

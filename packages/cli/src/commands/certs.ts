@@ -89,14 +89,22 @@ export const certsCommand: Command = {
       return 0;
     }
     const [action, ...files] = positionals;
-    const stray = Object.keys(values).find((name) => name !== "json" && optionsOf.get(action)?.includes(name) === false);
-    if (stray !== undefined) throw usageError(`--${stray} does not go with certs ${action}`, "certs");
+    const stray = Object.keys(values).find(
+      (name) => name !== "json" && optionsOf.get(action)?.includes(name) === false,
+    );
+    if (stray !== undefined)
+      throw usageError(`--${stray} does not go with certs ${action}`, "certs");
     if (action === "show") return show(files, values.json === true, io);
     if (files.length > 0) throw usageError(`Unexpected argument "${files[0]}"`, "certs");
     if (action === "init") return init(values, io);
     if (action === "issue") return issue(values, io);
     if (action === "rotate") return rotate(values, io);
-    throw usageError(action === undefined ? "Say what to do: init, issue, rotate or show" : `There is no "certs ${action}"`, "certs");
+    throw usageError(
+      action === undefined
+        ? "Say what to do: init, issue, rotate or show"
+        : `There is no "certs ${action}"`,
+      "certs",
+    );
   },
 };
 
@@ -111,14 +119,20 @@ async function init(values: Values, io: Io): Promise<number> {
 
 async function issue(values: Values, io: Io): Promise<number> {
   const { node, client } = values;
-  if ((typeof node === "string") === (typeof client === "string")) throw usageError("Give either --node ID or --client NAME", "certs");
+  if ((typeof node === "string") === (typeof client === "string"))
+    throw usageError("Give either --node ID or --client NAME", "certs");
   const authority = readAuthority(values);
   const cluster = clusterOf(authority);
   const name = typeof client === "string" ? client : `node-${String(node)}`;
   const make = (): Promise<IssuedCertificate> =>
     typeof client === "string"
       ? issueClientCertificate(authority, { cluster, name, ...validity(values) })
-      : issueNodeCertificate(authority, { cluster, name, nodeId: nodeIdOf(String(node)), ...validity(values) });
+      : issueNodeCertificate(authority, {
+          cluster,
+          name,
+          nodeId: nodeIdOf(String(node)),
+          ...validity(values),
+        });
   const issued = await checked(make);
   const out = typeof values.out === "string" ? values.out : ".";
   const paths = { certificate: join(out, `${name}.pem`), privateKey: join(out, `${name}.key`) };
@@ -129,8 +143,15 @@ async function issue(values: Values, io: Io): Promise<number> {
 
 async function rotate(values: Values, io: Io): Promise<number> {
   if (typeof values.config !== "string") throw usageError("--config FILE is missing", "certs");
-  const file = new ConfigFile(values.config, [...nodeConfigFields, "addresses", "connectTimeoutMs"]);
-  const paths = { certificate: file.filePath("certificate"), privateKey: file.filePath("privateKey") };
+  const file = new ConfigFile(values.config, [
+    ...nodeConfigFields,
+    "addresses",
+    "connectTimeoutMs",
+  ]);
+  const paths = {
+    certificate: file.filePath("certificate"),
+    privateKey: file.filePath("privateKey"),
+  };
   const authorities = file.filePath("authorities");
   if (paths.certificate !== "" && paths.certificate === paths.privateKey)
     file.problems.push("certificate and privateKey must be two files to be rotated");
@@ -140,7 +161,10 @@ async function rotate(values: Values, io: Io): Promise<number> {
   expectTrusted(authority, authorities);
   const { cluster, name, nodeId } = old;
   if (cluster === null || name === null) {
-    throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", `${paths.certificate} is the certificate of neither a node nor a client.`);
+    throw new CliError(
+      "OCTOPII_CLI_CONFIGURATION_INVALID",
+      `${paths.certificate} is the certificate of neither a node nor a client.`,
+    );
   }
   const issued = await checked(() =>
     nodeId === null
@@ -160,7 +184,12 @@ function expectTrusted({ certificate }: IssuedCertificate, authorities: string):
 }
 
 /** Says which files were written. */
-function tell({ json }: Values, { stdout }: Io, paths: Paths, text = `${paths.certificate}\n${paths.privateKey}`): number {
+function tell(
+  { json }: Values,
+  { stdout }: Io,
+  paths: Paths,
+  text = `${paths.certificate}\n${paths.privateKey}`,
+): number {
   stdout.write(`${json === true ? JSON.stringify(paths) : text}\n`);
   return 0;
 }
@@ -169,14 +198,22 @@ function show(files: readonly string[], json: boolean, io: Io): number {
   if (files.length === 0) throw usageError("Name the files to show", "certs");
   const found = files.flatMap((file) => readAll(file).map((info) => ({ file, info })));
   const states = found.map(({ info }) => checkValidity(info).state);
-  if (json) io.stdout.write(`${JSON.stringify(found.map(({ file, info }, i) => ({ file, state: states[i], ...info })))}\n`);
+  if (json)
+    io.stdout.write(
+      `${JSON.stringify(found.map(({ file, info }, i) => ({ file, state: states[i], ...info })))}\n`,
+    );
   else for (const { file, info } of found) io.stdout.write(`${describe(file, info)}\n`);
   return states.every((state) => state === "valid") ? 0 : 1;
 }
 
 function describe(file: string, info: CertificateInfo): string {
   const { kind, cluster, nodeId, name, fingerprint } = info;
-  const who = kind === "node" ? `node ${String(nodeId)} (${String(name)})` : kind === "client" ? `client ${String(name)}` : kind;
+  const who =
+    kind === "node"
+      ? `node ${String(nodeId)} (${String(name)})`
+      : kind === "client"
+        ? `client ${String(name)}`
+        : kind;
   const date = (ms: number): string => new Date(ms).toISOString().slice(0, 10);
   const until = `${date(info.notBeforeMs)} to ${date(info.notAfterMs)}`;
   return `${file}: ${who} of cluster ${String(cluster)}, ${until}. ${checkValidity(info).message}\n  SHA-256 ${fingerprint}`;
@@ -190,18 +227,28 @@ function read(path: string): CertificateInfo {
 function readAll(path: string): CertificateInfo[] {
   const blocks = readText(path).match(/-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----/gs);
   if (blocks !== null) return blocks.map((block) => readCertificate(block));
-  throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", `${path} holds no certificate in PEM; give the file that was issued.`);
+  throw new CliError(
+    "OCTOPII_CLI_CONFIGURATION_INVALID",
+    `${path} holds no certificate in PEM; give the file that was issued.`,
+  );
 }
 
 function readText(path: string): string {
   const text = readIfThere(path);
-  if (text === null) throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", `${path} does not exist; give the path of a certificate.`);
+  if (text === null)
+    throw new CliError(
+      "OCTOPII_CLI_CONFIGURATION_INVALID",
+      `${path} does not exist; give the path of a certificate.`,
+    );
   return text;
 }
 
 function authorityPaths({ authority }: Values): Paths {
   const directory = typeof authority === "string" ? authority : "authority";
-  return { certificate: join(directory, "authority.pem"), privateKey: join(directory, "authority.key") };
+  return {
+    certificate: join(directory, "authority.pem"),
+    privateKey: join(directory, "authority.key"),
+  };
 }
 
 function readAuthority(values: Values): IssuedCertificate {
@@ -211,7 +258,10 @@ function readAuthority(values: Values): IssuedCertificate {
     const message = `There is no authority in ${dirname(path)}: ${path} is missing; make one with octopii certs init, or give --authority DIR.`;
     throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message);
   }
-  return { certificate: readFileSync(paths.certificate, "utf8"), privateKey: readFileSync(paths.privateKey, "utf8") };
+  return {
+    certificate: readFileSync(paths.certificate, "utf8"),
+    privateKey: readFileSync(paths.privateKey, "utf8"),
+  };
 }
 
 function clusterOf({ certificate }: IssuedCertificate): string {
@@ -223,7 +273,9 @@ function nodeIdOf(text: string): number {
 }
 
 function validity({ days }: Values): { readonly validityDays?: number } {
-  return typeof days === "string" ? { validityDays: wholeNumber("certs", "days", days, 1, 36_500) } : {};
+  return typeof days === "string"
+    ? { validityDays: wholeNumber("certs", "days", days, 1, 36_500) }
+    : {};
 }
 
 function refuseExisting(paths: readonly string[]): void {

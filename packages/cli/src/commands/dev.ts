@@ -87,12 +87,16 @@ function parsePort(text: string, nodes: number): number | "auto" {
   return text === "auto" ? text : wholeNumber("dev", "base-port", text, 1, 65_536 - nodes);
 }
 
-async function runDev({ cluster: clusterOptions, once, json }: DevOptions, io: Io): Promise<number> {
+async function runDev(
+  { cluster: clusterOptions, once, json }: DevOptions,
+  io: Io,
+): Promise<number> {
   let cluster: DevCluster | null = null;
   const stopper = new Stopper(() => cluster?.abandon());
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
   const commands = new CommandQueue();
-  const interactive = !once && io.stdin.isTTY === true && io.stdout.isTTY === true && io.env.TERM !== "dumb";
+  const interactive =
+    !once && io.stdin.isTTY === true && io.stdout.isTTY === true && io.env.TERM !== "dumb";
   const current = (): DevCluster | null => cluster;
   const input = {
     line: (text: string) => commands.push(text),
@@ -111,7 +115,12 @@ async function runDev({ cluster: clusterOptions, once, json }: DevOptions, io: I
       if (view === null) io.stderr.write(`octopii: ${sentence}\n`);
       else view.say(` ${sentence}`);
     };
-    cluster = await openDevCluster({ ...clusterOptions, onUpdate, onChange: () => view?.update(), signal: stopper.signal });
+    cluster = await openDevCluster({
+      ...clusterOptions,
+      onUpdate,
+      onChange: () => view?.update(),
+      signal: stopper.signal,
+    });
     if (view === null) await showOnce(cluster, json, stopper.signal, io);
     else await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
     return 0;
@@ -129,7 +138,13 @@ async function runDev({ cluster: clusterOptions, once, json }: DevOptions, io: I
 }
 
 /** @param piped - where to read commands when there is no terminal. */
-async function serve(cluster: DevCluster, view: View, commands: CommandQueue, stopper: Stopper, piped: NodeJS.ReadStream | null) {
+async function serve(
+  cluster: DevCluster,
+  view: View,
+  commands: CommandQueue,
+  stopper: Stopper,
+  piped: NodeJS.ReadStream | null,
+) {
   view.update();
   const directory = shortPath(cluster.directory);
   view.say(` Data lies in ${directory}, what node N says in ${directory}/node-N/log.txt.`);
@@ -149,7 +164,12 @@ async function serve(cluster: DevCluster, view: View, commands: CommandQueue, st
   view.say(" Stopping the nodes…");
 }
 
-async function showOnce(cluster: DevCluster, json: boolean, signal: AbortSignal, io: Io): Promise<void> {
+async function showOnce(
+  cluster: DevCluster,
+  json: boolean,
+  signal: AbortSignal,
+  io: Io,
+): Promise<void> {
   await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs, signal });
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
   await settle(cluster, signal);
@@ -163,9 +183,12 @@ async function settle(cluster: DevCluster, signal: AbortSignal): Promise<void> {
   const isAtRest = (): boolean => {
     const statuses = cluster.report().map(({ status }) => status);
     const leader = statuses.find((status) => status?.role === "leader");
-    return statuses.every((status) => status?.leaderId === leader?.id && status?.appliedIndex === leader?.commitIndex);
+    return statuses.every(
+      (status) => status?.leaderId === leader?.id && status?.appliedIndex === leader?.commitIndex,
+    );
   };
-  while (!isAtRest() && performance.now() < deadline && !signal.aborted) await new Promise((next) => setTimeout(next, 50));
+  while (!isAtRest() && performance.now() < deadline && !signal.aborted)
+    await new Promise((next) => setTimeout(next, 50));
 }
 
 /** After so long a command waits for the cluster, and not only for its turn. */
@@ -234,7 +257,9 @@ class Stopper {
   /** @param atOnce - kills what would survive us. */
   constructor(atOnce: () => void) {
     this.#atOnce = atOnce;
-    this.asked = new Promise((resolve) => this.signal.addEventListener("abort", () => resolve(), { once: true }));
+    this.asked = new Promise((resolve) =>
+      this.signal.addEventListener("abort", () => resolve(), { once: true }),
+    );
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.ask);
   }
 

@@ -61,7 +61,11 @@ interface Action {
 }
 
 const actions: Readonly<Record<string, Action>> = {
-  put: { usage: "KEY VALUE, or KEY --file FILE", words: (hasFile) => (hasFile ? [1, 1] : [2, 2]), run: put },
+  put: {
+    usage: "KEY VALUE, or KEY --file FILE",
+    words: (hasFile) => (hasFile ? [1, 1] : [2, 2]),
+    run: put,
+  },
   get: { usage: "KEY", words: () => [1, 1], run: get },
   del: { usage: "KEY", words: () => [1, 1], run: del },
   keys: { usage: "[PREFIX]", words: () => [0, 1], run: keys },
@@ -84,15 +88,21 @@ export const kvCommand: Command = clusterCommand({
   },
 });
 
-function chooseAction({ values, positionals }: CommandLine): { action: Action; words: readonly string[]; file: string | null } {
+function chooseAction({ values, positionals }: CommandLine): {
+  action: Action;
+  words: readonly string[];
+  file: string | null;
+} {
   const [name, ...words] = positionals;
   if (name === undefined) throw usageError("What to do is missing: put, get, del or keys", "kv");
   const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action === undefined) throw usageError(`kv cannot "${name}"${suggestion(name, Object.keys(actions))}`, "kv");
+  if (action === undefined)
+    throw usageError(`kv cannot "${name}"${suggestion(name, Object.keys(actions))}`, "kv");
   const file = typeof values.file === "string" ? values.file : null;
   if (file !== null && name !== "put") throw usageError("--file goes with put", "kv");
   const [min, max] = action.words(file !== null);
-  if (words.length < min || words.length > max) throw usageError(`kv ${name} takes ${action.usage}`, "kv");
+  if (words.length < min || words.length > max)
+    throw usageError(`kv ${name} takes ${action.usage}`, "kv");
   return { action, words, file };
 }
 
@@ -106,9 +116,13 @@ async function put(call: Call): Promise<void> {
 
 async function get({ kv, words: [key = ""], timeoutMs, json, io }: Call): Promise<void> {
   const value = await read((limit) => kv.get(key, { timeoutMs: limit }), { timeoutMs });
-  if (json) io.stdout.write(`${JSON.stringify({ key, value: value === null ? null : Buffer.from(value).toString("base64") })}\n`);
+  if (json)
+    io.stdout.write(
+      `${JSON.stringify({ key, value: value === null ? null : Buffer.from(value).toString("base64") })}\n`,
+    );
   if (value === null) throw noSuchKey(key);
-  if (!json) io.stdout.write(io.stdout.isTTY === true ? Buffer.concat([value, Buffer.from("\n")]) : value);
+  if (!json)
+    io.stdout.write(io.stdout.isTTY === true ? Buffer.concat([value, Buffer.from("\n")]) : value);
 }
 
 async function del(call: Call): Promise<void> {
@@ -121,7 +135,9 @@ async function del(call: Call): Promise<void> {
 
 async function keys({ kv, words: [prefix = ""], timeoutMs, json, io }: Call): Promise<void> {
   const found = await read((limit) => kv.keys(prefix, { timeoutMs: limit }), { timeoutMs });
-  io.stdout.write(json ? `${JSON.stringify({ keys: found })}\n` : found.map((key) => `${key}\n`).join(""));
+  io.stdout.write(
+    json ? `${JSON.stringify({ keys: found })}\n` : found.map((key) => `${key}\n`).join(""),
+  );
 }
 
 async function write(
@@ -138,7 +154,8 @@ async function write(
       timeoutMs,
     });
   } catch (error) {
-    if (json && isCoreError(error) && error.outcome === "unknown") io.stdout.write(`${JSON.stringify({ key, outcome: "unknown" })}\n`);
+    if (json && isCoreError(error) && error.outcome === "unknown")
+      io.stdout.write(`${JSON.stringify({ key, outcome: "unknown" })}\n`);
     throw error;
   }
 }
@@ -162,5 +179,8 @@ async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
     throw new CliError("OCTOPII_CLI_USAGE", sentence, { cause: error });
   }
   if (size <= maxValueBytes) return Buffer.concat(chunks);
-  throw new CliError("OCTOPII_CLI_USAGE", `The value has more than ${maxValueBytes} bytes, the most that a node takes; store it in parts.`);
+  throw new CliError(
+    "OCTOPII_CLI_USAGE",
+    `The value has more than ${maxValueBytes} bytes, the most that a node takes; store it in parts.`,
+  );
 }

@@ -53,15 +53,19 @@ interface Change {
 
 const command = "members";
 const id = (text: string | undefined): number => nodeId(command, text);
-const memberOf = ({ members }: NodeStatus, text: string | undefined) => members.find((member) => member.id === id(text));
+const memberOf = ({ members }: NodeStatus, text: string | undefined) =>
+  members.find((member) => member.id === id(text));
 const noMember = (status: NodeStatus, [node]: readonly string[]): string | null =>
-  memberOf(status, node) === undefined ? `Node ${node} is no member; "octopii members" lists them.` : null;
+  memberOf(status, node) === undefined
+    ? `Node ${node} is no member; "octopii members" lists them.`
+    : null;
 
 const changes: Readonly<Record<string, Change>> = {
   add: {
     usage: "ID ADDRESS",
     words: 2,
-    make: (client, [node, address = ""], timeoutMs) => client.addLearner(id(node), address, { timeoutMs }),
+    make: (client, [node, address = ""], timeoutMs) =>
+      client.addLearner(id(node), address, { timeoutMs }),
     // It would keep its vote, but be moved to the address: more likely the id is a slip.
     obstacle: (status, [node]) =>
       memberOf(status, node)?.membership === "voter"
@@ -87,7 +91,8 @@ const changes: Readonly<Record<string, Change>> = {
   replace: {
     usage: "OLD ID ADDRESS",
     words: 3,
-    make: (client, [old, node, address = ""], timeoutMs) => client.replaceMember(id(old), id(node), address, { timeoutMs }),
+    make: (client, [old, node, address = ""], timeoutMs) =>
+      client.replaceMember(id(old), id(node), address, { timeoutMs }),
     obstacle: noMember,
     waitsForNewcomer: true,
     done: ([old, node]) => `node ${node} took the place of node ${old}`,
@@ -102,7 +107,8 @@ const changes: Readonly<Record<string, Change>> = {
   move: {
     usage: "ID ADDRESS",
     words: 2,
-    make: (client, [node, address = ""], timeoutMs) => client.updateAddress(id(node), address, { timeoutMs }),
+    make: (client, [node, address = ""], timeoutMs) =>
+      client.updateAddress(id(node), address, { timeoutMs }),
     obstacle: noMember,
     done: ([node, address]) => `node ${node} is reached at ${address}`,
   },
@@ -122,11 +128,15 @@ export const membersCommand: Command = clusterCommand({
 /** @returns null for the list. */
 function choose(name: string, words: readonly string[]): Change | null {
   const known = ["list", ...Object.keys(changes)];
-  if (!known.includes(name)) throw usageError(`members cannot "${name}"${suggestion(name, known)}`, command);
+  if (!known.includes(name))
+    throw usageError(`members cannot "${name}"${suggestion(name, known)}`, command);
   const chosen = changes[name] ?? null;
-  if (words.length !== (chosen?.words ?? 0)) throw usageError(`members ${name} takes ${chosen?.usage ?? "nothing more"}`, command);
+  if (words.length !== (chosen?.words ?? 0))
+    throw usageError(`members ${name} takes ${chosen?.usage ?? "nothing more"}`, command);
   // What is no id, or no address, is told before anything is asked of the cluster.
-  chosen?.usage.split(" ").forEach((what, i) => void (what === "ADDRESS" ? nodeAddress : nodeId)(command, words[i]));
+  chosen?.usage
+    .split(" ")
+    .forEach((what, i) => void (what === "ADDRESS" ? nodeAddress : nodeId)(command, words[i]));
   return chosen;
 }
 
@@ -140,8 +150,15 @@ async function make(
   const status = await askLeader(client, config, timeoutMs);
   const problem = obstacle(status, words);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem);
-  await change((limit) => carryOut(client, words, limit), { what, check: "octopii members", waitsForNewcomer, timeoutMs });
-  io.stdout.write(json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`);
+  await change((limit) => carryOut(client, words, limit), {
+    what,
+    check: "octopii members",
+    waitsForNewcomer,
+    timeoutMs,
+  });
+  io.stdout.write(
+    json ? `${JSON.stringify({ done: what })}\n` : `${what[0]?.toUpperCase()}${what.slice(1)}.\n`,
+  );
 }
 
 async function list({ client, config, timeoutMs, json, io }: ClusterCall): Promise<void> {
@@ -150,7 +167,10 @@ async function list({ client, config, timeoutMs, json, io }: ClusterCall): Promi
 }
 
 function asJson({ cluster, leaderId, lastIndex, members }: NodeStatus) {
-  const withLag = members.map((member) => ({ ...member, lag: lagOf(member.matchIndex, lastIndex) }));
+  const withLag = members.map((member) => ({
+    ...member,
+    lag: lagOf(member.matchIndex, lastIndex),
+  }));
   return { cluster, leader: leaderId === 0 ? null : leaderId, members: withLag };
 }
 
@@ -165,11 +185,17 @@ function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
   const widths = [0, 1, 2].map((column) => Math.max(...all.map((row) => row[column]?.length ?? 0)));
   return all
     .map(([node = "", part = "", lag = "", address = ""]) =>
-      [node.padStart(widths[0] ?? 0), part.padEnd(widths[1] ?? 0), lag.padStart(widths[2] ?? 0), address].join("  "),
+      [
+        node.padStart(widths[0] ?? 0),
+        part.padEnd(widths[1] ?? 0),
+        lag.padStart(widths[2] ?? 0),
+        address,
+      ].join("  "),
     )
     .map((row) => `${row}\n`)
     .join("");
 }
 
 /** How many entries a member does not hold yet; null where nobody told. */
-const lagOf = (matchIndex: number | null, lastIndex: number): number | null => (matchIndex === null ? null : lastIndex - matchIndex);
+const lagOf = (matchIndex: number | null, lastIndex: number): number | null =>
+  matchIndex === null ? null : lastIndex - matchIndex;

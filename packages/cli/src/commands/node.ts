@@ -63,9 +63,15 @@ export const nodeCommand: Command = {
     }
     const { config, "log-level": level = "info" } = values;
     if (typeof config !== "string") throw usageError("--config FILE is missing", "node");
-    if (!logLevels.includes(level as LogLevel)) throw usageError(`--log-level must be one of ${logLevels.join(", ")}`, "node");
+    if (!logLevels.includes(level as LogLevel))
+      throw usageError(`--log-level must be one of ${logLevels.join(", ")}`, "node");
     return runNode(
-      { config, inbox: typeof values.inbox === "string" ? values.inbox : null, level: level as LogLevel, json: values.json === true },
+      {
+        config,
+        inbox: typeof values.inbox === "string" ? values.inbox : null,
+        level: level as LogLevel,
+        json: values.json === true,
+      },
       io,
     );
   },
@@ -78,13 +84,18 @@ interface NodeRun {
   readonly json: boolean;
 }
 
-async function runNode({ config: configPath, inbox, level, json }: NodeRun, io: Io): Promise<number> {
+async function runNode(
+  { config: configPath, inbox, level, json }: NodeRun,
+  io: Io,
+): Promise<number> {
   const options = readNodeConfig(configPath);
   const logger = lineLogger((line) => io.stderr.write(line), level, json ? jsonLine : textLine);
   const onOffer: OfferHandler =
     inbox === null
       ? (offer) => offer.refuse("this node has no inbox; start it with --inbox DIR.")
-      : await openInbox(inbox, { replace: false, maxBytes: null }, (news) => logInbox(logger, news));
+      : await openInbox(inbox, { replace: false, maxBytes: null }, (news) =>
+          logInbox(logger, news),
+        );
   const life = new Life();
   const node = createNode(options, {
     stateMachine: keyValueStore(),
@@ -97,14 +108,19 @@ async function runNode({ config: configPath, inbox, level, json }: NodeRun, io: 
   let watch: CredentialsWatch | null = null;
   try {
     await startUnlessEnded(node, life);
-    if (!life.isOver && options.credentials !== undefined) watch = new CredentialsWatch(configPath, options.credentials, node, logger);
+    if (!life.isOver && options.credentials !== undefined)
+      watch = new CredentialsWatch(configPath, options.credentials, node, logger);
     if (!life.isOver) {
       const { address } = node.status();
-      logger.info({ node: options.id, cluster: options.cluster, address, directory: options.directory }, "The node takes part.");
+      logger.info(
+        { node: options.id, cluster: options.cluster, address, directory: options.directory },
+        "The node takes part.",
+      );
       process.send?.({ type: "started" } satisfies NodeMessage);
     }
     const ending = await life.over;
-    if (ending.by === "itself") io.stderr.write(`octopii: Node ${options.id} has stopped: ${describeError(ending.error)}\n`);
+    if (ending.by === "itself")
+      io.stderr.write(`octopii: Node ${options.id} has stopped: ${describeError(ending.error)}\n`);
     await node.close();
     if (ending.by === "request") logger.info({ node: options.id }, "The node closed.");
     return ending.by === "request" ? 0 : 1;

@@ -56,7 +56,15 @@ export const receiveCommand: Command = {
   async run(args, io) {
     const text = { type: "string" } as const;
     const flag = { type: "boolean" } as const;
-    const options = { config: text, listen: text, directory: text, replace: flag, "max-bytes": text, count: text, json: flag };
+    const options = {
+      config: text,
+      listen: text,
+      directory: text,
+      replace: flag,
+      "max-bytes": text,
+      count: text,
+      json: flag,
+    };
     const { help: wantsHelp, values } = parseCommandLine("receive", args, options);
     if (wantsHelp) {
       io.stdout.write(help);
@@ -73,9 +81,15 @@ export const receiveCommand: Command = {
         directory: String(directory),
         inbox: {
           replace: values.replace === true,
-          maxBytes: typeof maxBytes === "string" ? wholeNumber("receive", "max-bytes", maxBytes, 0, most) : null,
+          maxBytes:
+            typeof maxBytes === "string"
+              ? wholeNumber("receive", "max-bytes", maxBytes, 0, most)
+              : null,
         },
-        count: typeof count === "string" ? wholeNumber("receive", "count", count, 1, most) : Number.POSITIVE_INFINITY,
+        count:
+          typeof count === "string"
+            ? wholeNumber("receive", "count", count, 1, most)
+            : Number.POSITIVE_INFINITY,
         json: values.json === true,
       },
       io,
@@ -84,7 +98,10 @@ export const receiveCommand: Command = {
   },
 };
 
-async function receive({ config, listen, directory, inbox, count, json }: Receiving, io: Io): Promise<void> {
+async function receive(
+  { config, listen, directory, inbox, count, json }: Receiving,
+  io: Io,
+): Promise<void> {
   const transport = openTransport(config, { mustListen: true });
   const lane = createShippingLane();
   const interruption = new Interruption();
@@ -113,7 +130,8 @@ async function receive({ config, listen, directory, inbox, count, json }: Receiv
     if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);
     await over;
     // The last sender is still to hear that its file is safe, and hangs up then.
-    if (received >= count) await Promise.race([Promise.all(connections), pause(partingMs, null, { ref: false })]);
+    if (received >= count)
+      await Promise.race([Promise.all(connections), pause(partingMs, null, { ref: false })]);
   } finally {
     interruption.release();
     await lane.close();
@@ -124,12 +142,19 @@ async function receive({ config, listen, directory, inbox, count, json }: Receiv
 function report(news: InboxNews, line: ProgressLine, json: boolean, io: Io): void {
   if (news.event === "progress") return line.tell(`${news.name} from ${news.peer}`, news.progress);
   if (news.event === "failed") {
-    line.say(`octopii: ${news.name} from ${news.peer} was not received: ${describeError(news.error)}`);
+    line.say(
+      `octopii: ${news.name} from ${news.peer} was not received: ${describeError(news.error)}`,
+    );
     const { code = null } = news.error as { code?: string };
-    if (json) io.stdout.write(`${JSON.stringify({ event: "failed", name: news.name, peer: news.peer, code })}\n`);
+    if (json)
+      io.stdout.write(
+        `${JSON.stringify({ event: "failed", name: news.name, peer: news.peer, code })}\n`,
+      );
     return;
   }
   const { result } = news;
   line.say(`${result.name} came from ${result.peer.name}: ${summary(result)}`);
-  io.stdout.write(`${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`);
+  io.stdout.write(
+    `${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`,
+  );
 }

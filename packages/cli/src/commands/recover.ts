@@ -33,7 +33,11 @@ export const recoverCommand: Command = {
   name: "recover",
   summary: "go on with one node after most have lost their disks",
   async run(args, io) {
-    const options = { config: { type: "string" }, yes: { type: "boolean" }, json: { type: "boolean" } } as const;
+    const options = {
+      config: { type: "string" },
+      yes: { type: "boolean" },
+      json: { type: "boolean" },
+    } as const;
     const { help: wantsHelp, values } = parseCommandLine("recover", args, options);
     if (wantsHelp) {
       io.stdout.write(help);
@@ -44,15 +48,24 @@ export const recoverCommand: Command = {
     const isRecovered = values.yes === true;
     const log = await (isRecovered ? recoverCluster(node) : surveyNode(node));
     if (values.json === true)
-      io.stdout.write(`${JSON.stringify({ cluster: node.cluster, node: node.id, ...log, recovered: isRecovered })}\n`);
-    else io.stdout.write(`${describeLog(node.id, log)}\n${isRecovered ? recovered(node.cluster) : remedy(node.id, node.cluster)}\n`);
+      io.stdout.write(
+        `${JSON.stringify({ cluster: node.cluster, node: node.id, ...log, recovered: isRecovered })}\n`,
+      );
+    else
+      io.stdout.write(
+        `${describeLog(node.id, log)}\n${isRecovered ? recovered(node.cluster) : remedy(node.id, node.cluster)}\n`,
+      );
     return 0;
   },
 };
 
 function describeLog(id: number, { lastIndex, lastTerm, commitIndex }: SurvivingLog): string {
-  const known = commitIndex < lastIndex ? `, and knows of those up to ${commitIndex} that they were committed` : "";
-  const lost = commitIndex > lastIndex ? `; those up to ${commitIndex} were committed, and are lost` : "";
+  const known =
+    commitIndex < lastIndex
+      ? `, and knows of those up to ${commitIndex} that they were committed`
+      : "";
+  const lost =
+    commitIndex > lastIndex ? `; those up to ${commitIndex} were committed, and are lost` : "";
   return `Node ${id} has the state of all entries up to ${lastIndex}, which is of term ${lastTerm}${known}${lost}.`;
 }
 

@@ -58,7 +58,8 @@ export const sendCommand: Command = {
     const { to, name, config } = values;
     if (positionals.length === 0) throw usageError("Name the files to send", "send");
     if (typeof to !== "string") throw usageError("--to ADDRESS is missing", "send");
-    if (typeof name === "string" && positionals.length > 1) throw usageError("--name goes with one file", "send");
+    if (typeof name === "string" && positionals.length > 1)
+      throw usageError("--name goes with one file", "send");
     const sending: Sending = {
       files: positionals,
       to,
@@ -72,7 +73,10 @@ export const sendCommand: Command = {
 
 /** @returns the exit code. */
 async function send({ files, to, name, config, json }: Sending, io: Io): Promise<0 | 1> {
-  const remedies = config === clientConfigDefault ? { unreadable: "run octopii dev in this directory, or give --config FILE" } : {};
+  const remedies =
+    config === clientConfigDefault
+      ? { unreadable: "run octopii dev in this directory, or give --config FILE" }
+      : {};
   for (const file of files) expectFile(file);
   const transport = openTransport(config, { remedies });
   const lane = createShippingLane();
@@ -91,12 +95,17 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
           onProgress: (progress) => line.tell(file, progress),
         });
         line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
-        io.stdout.write(`${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`);
+        io.stdout.write(
+          `${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`,
+        );
       } catch (error) {
         // The same command, run again, has to get past what it delivered the first time, and past what will never be taken.
         if (!isLaneError(error) || !isOfOneFile(error.code, files.length)) throw error;
         line.say(`octopii: ${file}: ${describeError(error)}`);
-        if (json) io.stdout.write(`${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`);
+        if (json)
+          io.stdout.write(
+            `${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`,
+          );
         code = 1;
       }
     }
@@ -113,7 +122,11 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
 
 /** A lone file's bad name is bad input. */
 function isOfOneFile(code: string, fileCount: number): boolean {
-  return code === "OCTOPII_LANE_EXISTS" || code === "OCTOPII_LANE_TOO_LARGE" || (code === "OCTOPII_LANE_NAME_INVALID" && fileCount > 1);
+  return (
+    code === "OCTOPII_LANE_EXISTS" ||
+    code === "OCTOPII_LANE_TOO_LARGE" ||
+    (code === "OCTOPII_LANE_NAME_INVALID" && fileCount > 1)
+  );
 }
 
 /** @throws {CliError} `USAGE` for what cannot be sent: better before the first of several has gone than after it. */
@@ -123,10 +136,14 @@ function expectFile(path: string): void {
     accessSync(path, constants.R_OK);
     stats = statSync(path);
   } catch (error) {
-    throw new CliError("OCTOPII_CLI_USAGE", `${reasonOf(error, path)}; nothing was sent.`, { cause: error });
+    throw new CliError("OCTOPII_CLI_USAGE", `${reasonOf(error, path)}; nothing was sent.`, {
+      cause: error,
+    });
   }
   if (stats.isFile()) return;
-  const what = stats.isDirectory() ? "a directory; name the files in it" : "no ordinary file; send a copy of it";
+  const what = stats.isDirectory()
+    ? "a directory; name the files in it"
+    : "no ordinary file; send a copy of it";
   throw new CliError("OCTOPII_CLI_USAGE", `${path} is ${what}.`);
 }
 

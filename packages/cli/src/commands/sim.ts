@@ -19,12 +19,18 @@ export const simCommand: Command = {
 /** The simulator's program, as its package names it. */
 function simulator(): string {
   const manifestPath = require.resolve("@octopii/simulator/package.json");
-  const { bin } = JSON.parse(readFileSync(manifestPath, "utf8")) as { readonly bin: { readonly "octopii-sim": string } };
+  const { bin } = JSON.parse(readFileSync(manifestPath, "utf8")) as {
+    readonly bin: { readonly "octopii-sim": string };
+  };
   return join(dirname(manifestPath), bin["octopii-sim"]);
 }
 
 /** Runs a program to its end, in our place. @returns its exit code; 1 if a signal ended it. */
-async function runProgram(file: string, args: readonly string[], { stdout, stderr, env }: Io): Promise<number> {
+async function runProgram(
+  file: string,
+  args: readonly string[],
+  { stdout, stderr, env }: Io,
+): Promise<number> {
   const child = spawn(process.execPath, [file, ...args], {
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...env, OCTOPII_COMMAND: "octopii sim" },

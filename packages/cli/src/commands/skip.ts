@@ -49,8 +49,14 @@ export const skipCommand: Command = clusterCommand({
     const terms = { what: `entry ${index} was skipped`, check: "octopii status", timeoutMs };
     await change((limit) => client.skipEntry(index, { timeoutMs: limit }), terms);
     const needsRestart = (await askLeader(client, config)).halted?.needsRestart === true;
-    const remedy = needsRestart ? " Start all nodes again, one after the other: their state machine cannot go back by itself." : "";
-    io.stdout.write(json ? `${JSON.stringify({ skipped: index, needsRestart })}\n` : `Entry ${index} is skipped.${remedy}\n`);
+    const remedy = needsRestart
+      ? " Start all nodes again, one after the other: their state machine cannot go back by itself."
+      : "";
+    io.stdout.write(
+      json
+        ? `${JSON.stringify({ skipped: index, needsRestart })}\n`
+        : `Entry ${index} is skipped.${remedy}\n`,
+    );
     return 0;
   },
 });

@@ -48,22 +48,35 @@ export const snapshotCommand: Command = clusterCommand({
   parse: ({ positionals }) => positionals.map((text) => nodeId(command, text)),
   async run(ids, { client, config, timeoutMs, json, io }) {
     const chosen = choose(await askLeader(client, config, timeoutMs), ids);
-    const taken = await Promise.all(chosen.map(({ id, address }) => take(client, id, address, timeoutMs ?? patienceMs)));
+    const taken = await Promise.all(
+      chosen.map(({ id, address }) => take(client, id, address, timeoutMs ?? patienceMs)),
+    );
     if (json) io.stdout.write(`${JSON.stringify({ snapshots: taken })}\n`);
-    else for (const one of taken) (one.error === null ? io.stdout : io.stderr).write(`${sentence(one)}\n`);
+    else
+      for (const one of taken)
+        (one.error === null ? io.stdout : io.stderr).write(`${sentence(one)}\n`);
     return taken.every(({ error }) => error === null) ? 0 : 1;
   },
 });
 
-function choose({ members }: NodeStatus, ids: readonly number[]): readonly { readonly id: number; readonly address: string }[] {
+function choose(
+  { members }: NodeStatus,
+  ids: readonly number[],
+): readonly { readonly id: number; readonly address: string }[] {
   for (const id of ids) {
-    if (!members.some((member) => member.id === id)) throw usageError(`Node ${id} is no member of this cluster`, command);
+    if (!members.some((member) => member.id === id))
+      throw usageError(`Node ${id} is no member of this cluster`, command);
   }
   const chosen = ids.length === 0 ? members : members.filter(({ id }) => ids.includes(id));
   return chosen.flatMap(({ id, address }) => (address === null ? [] : [{ id, address }]));
 }
 
-async function take(client: Client, id: number, address: string, timeoutMs: number): Promise<Taken> {
+async function take(
+  client: Client,
+  id: number,
+  address: string,
+  timeoutMs: number,
+): Promise<Taken> {
   try {
     return { id, address, index: await client.snapshotAt(address, { timeoutMs }), error: null };
   } catch (error) {

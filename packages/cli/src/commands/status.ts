@@ -1,6 +1,11 @@
 import { type Client, type CoreError, isCoreError, type NodeStatus } from "@octopii/core";
 import { type Command, type Io, parseCommandLine } from "../command.js";
-import { type ClientConfig, clientConfigDefault, connect, readClientConfig } from "../config/client-config.js";
+import {
+  type ClientConfig,
+  clientConfigDefault,
+  connect,
+  readClientConfig,
+} from "../config/client-config.js";
 import { type NodeRow, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { statusJson } from "../status-json.js";
@@ -32,12 +37,17 @@ export const statusCommand: Command = {
   name: "status",
   summary: "ask the nodes of a cluster how they are",
   async run(args, io) {
-    const { help: wantsHelp, values } = parseCommandLine("status", args, { config: { type: "string" }, json: { type: "boolean" } });
+    const { help: wantsHelp, values } = parseCommandLine("status", args, {
+      config: { type: "string" },
+      json: { type: "boolean" },
+    });
     if (wantsHelp) {
       io.stdout.write(help);
       return 0;
     }
-    const config = readClientConfig(typeof values.config === "string" ? values.config : clientConfigDefault);
+    const config = readClientConfig(
+      typeof values.config === "string" ? values.config : clientConfigDefault,
+    );
     const answers = await askAll(config);
     const rows = toRows(answers);
     print(config.cluster, rows, values.json === true, io);
@@ -59,7 +69,10 @@ async function askAll(config: ClientConfig): Promise<Answer[]> {
   const client = connect(config);
   try {
     const answers = await Promise.all(config.addresses.map((address) => ask(client, address)));
-    return [...answers, ...(await Promise.all(notAsked(answers).map((address) => ask(client, address))))];
+    return [
+      ...answers,
+      ...(await Promise.all(notAsked(answers).map((address) => ask(client, address)))),
+    ];
   } finally {
     await client.close();
   }
@@ -68,7 +81,10 @@ async function askAll(config: ClientConfig): Promise<Answer[]> {
 /** Where members are of whom the configuration does not know: who came later, or has moved. */
 function notAsked(answers: readonly Answer[]): string[] {
   return membersOf(answers)
-    .filter(({ id, address }) => !answers.some((answer) => answer.status?.id === id || answer.address === address))
+    .filter(
+      ({ id, address }) =>
+        !answers.some((answer) => answer.status?.id === id || answer.address === address),
+    )
     .flatMap(({ address }) => address ?? []);
 }
 
@@ -80,9 +96,17 @@ function membersOf(answers: readonly Answer[]): NodeStatus["members"] {
 
 async function ask(client: Client, address: string): Promise<Answer> {
   try {
-    return { address, status: await client.status(address, { timeoutMs: answerTimeoutMs }), refusal: null };
+    return {
+      address,
+      status: await client.status(address, { timeoutMs: answerTimeoutMs }),
+      refusal: null,
+    };
   } catch (error) {
-    return { address, status: null, refusal: isCoreError(error, "OCTOPII_CORE_IDENTITY_REFUSED") ? error : null };
+    return {
+      address,
+      status: null,
+      refusal: isCoreError(error, "OCTOPII_CORE_IDENTITY_REFUSED") ? error : null,
+    };
   }
 }
 
@@ -94,16 +118,26 @@ function toRows(answers: readonly Answer[]): NodeRow[] {
   });
 }
 
-function stateOf(status: NodeStatus | null, refusal: CoreError | null, members: NodeStatus["members"]): NodeRow["state"] {
+function stateOf(
+  status: NodeStatus | null,
+  refusal: CoreError | null,
+  members: NodeStatus["members"],
+): NodeRow["state"] {
   if (status === null) return refusal === null ? "down" : "refused";
   return members.some(({ id }) => id === status.id) ? "up" : "no member";
 }
 
-function print(cluster: string, rows: readonly NodeRow[], json: boolean, { stdout, env }: Io): void {
+function print(
+  cluster: string,
+  rows: readonly NodeRow[],
+  json: boolean,
+  { stdout, env }: Io,
+): void {
   if (json) {
     stdout.write(`${JSON.stringify(statusJson(cluster, rows))}\n`);
     return;
   }
   const paint = wantsColour(stdout, env) ? colourful : plain;
-  for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint)) stdout.write(`${line}\n`);
+  for (const line of renderTable(rows, (stdout.columns || 81) - 1, paint))
+    stdout.write(`${line}\n`);
 }

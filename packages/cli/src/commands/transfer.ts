@@ -41,7 +41,8 @@ export const transferCommand: Command = clusterCommand({
     const problem = obstacle(status, id);
     if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
     const terms = { what: `node ${id} leads`, check: "octopii status", timeoutMs };
-    if (status.leaderId !== id) await change((limit) => client.transferLeadership(id, { timeoutMs: limit }), terms);
+    if (status.leaderId !== id)
+      await change((limit) => client.transferLeadership(id, { timeoutMs: limit }), terms);
     io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} leads.\n`);
     return 0;
   },
@@ -51,5 +52,7 @@ export const transferCommand: Command = clusterCommand({
 function obstacle({ members }: NodeStatus, id: number): string | null {
   const member = members.find((one) => one.id === id);
   if (member === undefined) return `Node ${id} is no member; "octopii members" lists them.`;
-  return member.membership === "learner" ? `Node ${id} has no vote, so it cannot lead; see "octopii members promote".` : null;
+  return member.membership === "learner"
+    ? `Node ${id} has no vote, so it cannot lead; see "octopii members promote".`
+    : null;
 }

@@ -12,7 +12,13 @@ import {
   tailWalrus,
   verifyWalrus,
 } from "@octopii/walrus";
-import { type Command, type CommandLine, type Io, parseCommandLine, usageError } from "../command.js";
+import {
+  type Command,
+  type CommandLine,
+  type Io,
+  parseCommandLine,
+  usageError,
+} from "../command.js";
 import { describeError } from "../errors.js";
 import { isReaderGone } from "../output.js";
 import { suggestion } from "../suggest.js";
@@ -54,7 +60,13 @@ interface Call {
   readonly io: Io;
 }
 
-const actions: Readonly<Record<string, (call: Call) => Promise<number>>> = { info, dump, verify, repair, tail };
+const actions: Readonly<Record<string, (call: Call) => Promise<number>>> = {
+  info,
+  dump,
+  verify,
+  repair,
+  tail,
+};
 
 export const walCommand: Command = {
   name: "wal",
@@ -76,13 +88,19 @@ export const walCommand: Command = {
   },
 };
 
-function wordsOf({ positionals }: CommandLine): { action: (call: Call) => Promise<number>; directory: string } {
+function wordsOf({ positionals }: CommandLine): {
+  action: (call: Call) => Promise<number>;
+  directory: string;
+} {
   const [name, directory, ...rest] = positionals;
   const names = Object.keys(actions);
-  if (name === undefined) throw usageError("What to do is missing: info, dump, verify, repair or tail", "wal");
+  if (name === undefined)
+    throw usageError("What to do is missing: info, dump, verify, repair or tail", "wal");
   const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action === undefined) throw usageError(`wal cannot "${name}"${suggestion(name, names)}`, "wal");
-  if (directory === undefined || directory === "" || rest.length > 0) throw usageError(`wal ${name} takes DIR`, "wal");
+  if (action === undefined)
+    throw usageError(`wal cannot "${name}"${suggestion(name, names)}`, "wal");
+  if (directory === undefined || directory === "" || rest.length > 0)
+    throw usageError(`wal ${name} takes DIR`, "wal");
   return { action, directory };
 }
 
@@ -94,14 +112,24 @@ async function info({ directory, json, io }: Call): Promise<number> {
     return 0;
   }
   const { logId, clean, tornBytes, bytes, liveBytes, segments, topics, formatVersion } = log;
-  const end = clean ? "closed properly" : tornBytes > 0 ? `open or crashed, ${tornBytes} unfinished bytes at its end` : "open or crashed";
+  const end = clean
+    ? "closed properly"
+    : tornBytes > 0
+      ? `open or crashed, ${tornBytes} unfinished bytes at its end`
+      : "open or crashed";
   io.stdout.write(`log ${logId}, format ${formatVersion}, ${end}\n`);
-  io.stdout.write(`${bytes} bytes, about ${liveBytes} of them live, in ${segments.length} segments\n`);
+  io.stdout.write(
+    `${bytes} bytes, about ${liveBytes} of them live, in ${segments.length} segments\n`,
+  );
   for (const { number, bytes: size, runs } of segments)
     io.stdout.write(`  segment ${number}: ${size} bytes${runs === null ? ", not sealed" : ""}\n`);
   for (const { name, first, next, cursors } of topics) {
-    const places = Object.entries(cursors).map(([cursor, position]) => `, ${JSON.stringify(cursor)} at ${position}`);
-    io.stdout.write(`  topic ${JSON.stringify(name)}: ${next - first} entries, [${first}, ${next})${places.join("")}\n`);
+    const places = Object.entries(cursors).map(
+      ([cursor, position]) => `, ${JSON.stringify(cursor)} at ${position}`,
+    );
+    io.stdout.write(
+      `  topic ${JSON.stringify(name)}: ${next - first} entries, [${first}, ${next})${places.join("")}\n`,
+    );
   }
   return 0;
 }
@@ -117,10 +145,15 @@ async function dump({ directory, json, io }: Call): Promise<number> {
   };
   stdout.once("error", stop);
   try {
-    const { isComplete } = await dumpWalrus(directory, print, { onProgress: progressTo(io), ready: () => drained(io, output) });
+    const { isComplete } = await dumpWalrus(directory, print, {
+      onProgress: progressTo(io),
+      ready: () => drained(io, output),
+    });
     output.signal.throwIfAborted();
     if (isComplete) return 0;
-    io.stderr.write("octopii: Segments were removed meanwhile, so records may be missing; dump to a file, or close the log first.\n");
+    io.stderr.write(
+      "octopii: Segments were removed meanwhile, so records may be missing; dump to a file, or close the log first.\n",
+    );
     return 1;
   } catch (error) {
     if (!isReaderGone(error)) throw error;
@@ -132,7 +165,10 @@ async function dump({ directory, json, io }: Call): Promise<number> {
 
 /** Resolves when stdout takes more, or the output is over. */
 async function drained({ stdout }: Io, output: AbortController): Promise<void> {
-  if (stdout.writableNeedDrain) await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) => output.abort(error));
+  if (stdout.writableNeedDrain)
+    await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) =>
+      output.abort(error),
+    );
 }
 
 function lineOf(record: DumpedRecord, json: boolean): string {
@@ -147,14 +183,22 @@ async function verify({ directory, json, io }: Call): Promise<number> {
   if (report.logId === null && report.problem === null) return noLog(directory, io);
   const { problem, ...rest } = report;
   if (json) {
-    const details = problem === null ? null : { code: problem.code, message: problem.message, ...problem.details };
+    const details =
+      problem === null
+        ? null
+        : { code: problem.code, message: problem.message, ...problem.details };
     io.stdout.write(`${JSON.stringify({ ...rest, problem: details })}\n`);
   } else if (problem === null) {
     const { segments, bytes, frames, records, tornBytes } = report;
-    const tail = tornBytes > 0 ? `; ${tornBytes} unfinished bytes at its end, which the next open cuts` : "";
-    io.stdout.write(`sound: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`);
+    const tail =
+      tornBytes > 0 ? `; ${tornBytes} unfinished bytes at its end, which the next open cuts` : "";
+    io.stdout.write(
+      `sound: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
+    );
     for (const { file, offset, problem: what } of report.deadDamage)
-      io.stdout.write(`${file} is damaged at offset ${offset}, where nothing counts any more: ${what}\n`);
+      io.stdout.write(
+        `${file} is damaged at offset ${offset}, where nothing counts any more: ${what}\n`,
+      );
   } else io.stdout.write(`damaged: ${problem.message}\n`);
   return report.sound ? 0 : 1;
 }
@@ -191,7 +235,10 @@ async function tail({ directory, json, io }: Call): Promise<number> {
   process.once("SIGTERM", stop);
   io.stdout.once("error", fail);
   try {
-    await tailWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), { signal, ready: () => drained(io, output) });
+    await tailWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), {
+      signal,
+      ready: () => drained(io, output),
+    });
     if (signal.reason !== null && !isReaderGone(signal.reason)) throw signal.reason;
   } finally {
     process.removeListener("SIGINT", stop);
@@ -203,7 +250,9 @@ async function tail({ directory, json, io }: Call): Promise<number> {
 
 function noLog(directory: string, io: Io): number {
   const inner = join(directory, "log");
-  io.stderr.write(`octopii: There is no log in ${directory}${existsSync(inner) ? `; a node keeps its own in ${inner}` : ""}.\n`);
+  io.stderr.write(
+    `octopii: There is no log in ${directory}${existsSync(inner) ? `; a node keeps its own in ${inner}` : ""}.\n`,
+  );
   return 1;
 }
 

@@ -6,7 +6,11 @@ import type { ClientConfig } from "./client-config.js";
  * What the leader says of its cluster; while nobody leads, what the member says that has applied most.
  * @param limitMs - how long to wait for it. Default: what a person at a terminal waits.
  */
-export function askLeader(client: Client, { addresses }: ClientConfig, limitMs?: number): Promise<NodeStatus> {
+export function askLeader(
+  client: Client,
+  { addresses }: ClientConfig,
+  limitMs?: number,
+): Promise<NodeStatus> {
   return read(
     async (timeoutMs) => {
       const answers: NodeStatus[] = [];
@@ -29,7 +33,11 @@ export function askLeader(client: Client, { addresses }: ClientConfig, limitMs?:
 }
 
 /** The leader of whom a member knows. One that was removed may know of none, or of an old one. @throws if that does not lead. */
-async function leaderBehind(client: Client, status: NodeStatus, timeoutMs: number): Promise<NodeStatus> {
+async function leaderBehind(
+  client: Client,
+  status: NodeStatus,
+  timeoutMs: number,
+): Promise<NodeStatus> {
   const { id, leaderId, members } = status;
   if (id === leaderId) return status;
   const address = members.find((member) => member.id === leaderId)?.address ?? null;

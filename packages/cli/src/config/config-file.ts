@@ -23,7 +23,8 @@ export class ConfigFile {
     this.path = path;
     this.#fields = readObject(path, remedies);
     for (const name of Object.keys(this.#fields)) {
-      if (!known.includes(name)) this.problems.push(`there is no option "${name}"${suggestion(name, known)}`);
+      if (!known.includes(name))
+        this.problems.push(`there is no option "${name}"${suggestion(name, known)}`);
     }
   }
 
@@ -60,7 +61,9 @@ export class ConfigFile {
 /** One error for any number of problems in a configuration file. @param remedy - what to do, where that is not plain. */
 export function invalid(path: string, problems: readonly string[], remedy?: string): CliError {
   const message = `The configuration ${path} cannot be used: ${[...problems.map(oneLine), ...(remedy === undefined ? [] : [remedy])].join("; ")}.`;
-  return new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, { details: { path, problems } });
+  return new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, {
+    details: { path, problems },
+  });
 }
 
 /** A value as an operator wrote it, for a complaint about it. */
@@ -71,7 +74,8 @@ export function show(value: unknown): string {
 /** The text of a file that ought to be small. Its size is checked before anything is read. */
 function readSmallFile(path: string): string {
   const { size } = statSync(path);
-  if (size > maxFileBytes) throw new Error(`${path} has ${size} bytes, more than any such file needs`);
+  if (size > maxFileBytes)
+    throw new Error(`${path} has ${size} bytes, more than any such file needs`);
   return readFileSync(path, "utf8");
 }
 
@@ -101,7 +105,8 @@ export function readObject(
   } catch (error) {
     throw invalid(path, [`it is not JSON${placeOf(error, text)}`], malformed);
   }
-  if (typeof value !== "object" || value === null || Array.isArray(value)) throw invalid(path, ["it must hold one JSON object"], malformed);
+  if (typeof value !== "object" || value === null || Array.isArray(value))
+    throw invalid(path, ["it must hold one JSON object"], malformed);
   return value as Readonly<Record<string, unknown>>;
 }
 
@@ -109,7 +114,10 @@ export function readObject(
 function placeOf(error: unknown, text: string): string {
   const { message } = error as Error;
   const position = / at position (\d+)/.exec(message)?.[1];
-  if (position === undefined) return text.trim() === "" ? ", it is empty" : `, it ends too early or holds what JSON does not know`;
+  if (position === undefined)
+    return text.trim() === ""
+      ? ", it is empty"
+      : `, it ends too early or holds what JSON does not know`;
   const before = text.slice(0, Number(position)).split("\n");
   return `, see line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
 }

@@ -18,7 +18,12 @@ export class CredentialsWatch {
   /** The last complaint, which is not repeated at every look. */
   #complaint: string | null = null;
 
-  constructor(path: string, current: TlsCredentials, node: Pick<Node, "replaceCredentials">, logger: Logger) {
+  constructor(
+    path: string,
+    current: TlsCredentials,
+    node: Pick<Node, "replaceCredentials">,
+    logger: Logger,
+  ) {
     this.#path = path;
     this.#node = node;
     this.#logger = logger;
@@ -41,11 +46,16 @@ export class CredentialsWatch {
         // What cannot be used now is tried again at the next look: half of a pair may be there already, or the machine be short of something.
         await this.#node.replaceCredentials(credentials);
         this.#current = text;
-        this.#logger.info({ config: this.#path }, "The node shows its new certificate from now on.");
+        this.#logger.info(
+          { config: this.#path },
+          "The node shows its new certificate from now on.",
+        );
       }
       this.#complaint = null;
     } catch (error) {
-      this.#complain(`The node keeps its old certificate, and looks again: ${describeError(error)}`);
+      this.#complain(
+        `The node keeps its old certificate, and looks again: ${describeError(error)}`,
+      );
     } finally {
       this.#isLooking = false;
     }

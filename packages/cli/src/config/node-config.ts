@@ -1,9 +1,18 @@
-import { createNode, isCoreError, keyValueStore, type Member, type NodeOptions } from "@octopii/core";
+import {
+  createNode,
+  isCoreError,
+  keyValueStore,
+  type Member,
+  type NodeOptions,
+} from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { ConfigFile, invalid, show } from "./config-file.js";
 
 /** The options of a node that a configuration file gives as they are. A new option of the core that is missing here fails to compile. */
-const plainOptions: Record<Exclude<keyof NodeOptions, "credentials" | "directory" | "members">, true> = {
+const plainOptions: Record<
+  Exclude<keyof NodeOptions, "credentials" | "directory" | "members">,
+  true
+> = {
   id: true,
   cluster: true,
   join: true,
@@ -48,7 +57,11 @@ const plainOptions: Record<Exclude<keyof NodeOptions, "credentials" | "directory
 
 const paths = ["directory", "certificate", "privateKey", "authorities"];
 /** Every field that the configuration of a node may have. */
-export const nodeConfigFields: readonly string[] = [...Object.keys(plainOptions), ...paths, "members"];
+export const nodeConfigFields: readonly string[] = [
+  ...Object.keys(plainOptions),
+  ...paths,
+  "members",
+];
 
 /**
  * Reads the configuration of `octopii node`. Nothing on disk is changed.
@@ -56,14 +69,19 @@ export const nodeConfigFields: readonly string[] = [...Object.keys(plainOptions)
  */
 export function readNodeConfig(path: string): NodeOptions {
   const file = new ConfigFile(path, nodeConfigFields);
-  const plain = Object.fromEntries(Object.keys(plainOptions).map((name) => [name, withoutNull(file, name)]));
+  const plain = Object.fromEntries(
+    Object.keys(plainOptions).map((name) => [name, withoutNull(file, name)]),
+  );
   const options = {
     ...plain,
     directory: file.filePath("directory"),
     members: readMembers(file),
     credentials: credentialsIn(file),
   } as unknown as NodeOptions;
-  const problems = [...file.problems, ...coreProblems(options).filter((problem) => !isReported(problem, file.problems))];
+  const problems = [
+    ...file.problems,
+    ...coreProblems(options).filter((problem) => !isReported(problem, file.problems)),
+  ];
   if (problems.length > 0) throw invalid(path, problems);
   return options;
 }
@@ -97,9 +115,12 @@ function withoutNull(file: ConfigFile, name: string): unknown {
 
 function readMembers(file: ConfigFile): readonly Member[] {
   const value = file.get("members");
-  const isMember = (member: unknown): boolean => typeof member === "object" && member !== null && !Array.isArray(member);
+  const isMember = (member: unknown): boolean =>
+    typeof member === "object" && member !== null && !Array.isArray(member);
   if (Array.isArray(value) && value.every(isMember)) return value as Member[];
-  file.problems.push(`members must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }], not ${show(value).slice(0, 80)}`);
+  file.problems.push(
+    `members must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }], not ${show(value).slice(0, 80)}`,
+  );
   return [];
 }
 

@@ -15,16 +15,29 @@ import type { KeyPairPaths, Layout } from "./layout.js";
  * good is kept; certificates near their end are issued anew.
  * @param isNew - whether the cluster is being founded; only then is an authority made.
  */
-export async function prepareCertificates(layout: Layout, cluster: string, ids: readonly number[], isNew: boolean): Promise<void> {
+export async function prepareCertificates(
+  layout: Layout,
+  cluster: string,
+  ids: readonly number[],
+  isNew: boolean,
+): Promise<void> {
   const authority = await prepareAuthority(layout, cluster, isNew);
   const issuer = new X509Certificate(authority.certificate);
-  await renew(layout.client, issuer, () => issueClientCertificate(authority, { cluster, name: "octopii-dev" }));
+  await renew(layout.client, issuer, () =>
+    issueClientCertificate(authority, { cluster, name: "octopii-dev" }),
+  );
   for (const id of ids) {
-    await renew(layout.node(id), issuer, () => issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` }));
+    await renew(layout.node(id), issuer, () =>
+      issueNodeCertificate(authority, { cluster, nodeId: id, name: `node-${id}` }),
+    );
   }
 }
 
-async function prepareAuthority(layout: Layout, cluster: string, isNew: boolean): Promise<IssuedCertificate> {
+async function prepareAuthority(
+  layout: Layout,
+  cluster: string,
+  isNew: boolean,
+): Promise<IssuedCertificate> {
   if (isNew) {
     const authority = await createAuthority({ cluster });
     writePair(layout.authority, authority);
@@ -36,18 +49,31 @@ async function prepareAuthority(layout: Layout, cluster: string, isNew: boolean)
   throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
 }
 
-async function renew(paths: KeyPairPaths, issuer: X509Certificate, issue: () => Promise<IssuedCertificate>): Promise<void> {
+async function renew(
+  paths: KeyPairPaths,
+  issuer: X509Certificate,
+  issue: () => Promise<IssuedCertificate>,
+): Promise<void> {
   const found = readPair(paths);
   if (found !== null && isUsable(found, ["valid"], issuer)) return;
   writePair(paths, await issue());
 }
 
 /** Whether a pair belongs together, stands in one of `states` of its life, and was signed by `issuer`, if one is given. */
-function isUsable({ certificate, privateKey }: IssuedCertificate, states: readonly string[], issuer?: X509Certificate): boolean {
+function isUsable(
+  { certificate, privateKey }: IssuedCertificate,
+  states: readonly string[],
+  issuer?: X509Certificate,
+): boolean {
   try {
     const parsed = new X509Certificate(certificate);
-    const isSigned = issuer === undefined || (parsed.checkIssued(issuer) && parsed.verify(issuer.publicKey));
-    return isSigned && parsed.checkPrivateKey(createPrivateKey(privateKey)) && states.includes(checkValidity(certificate).state);
+    const isSigned =
+      issuer === undefined || (parsed.checkIssued(issuer) && parsed.verify(issuer.publicKey));
+    return (
+      isSigned &&
+      parsed.checkPrivateKey(createPrivateKey(privateKey)) &&
+      states.includes(checkValidity(certificate).state)
+    );
   } catch {
     return false;
   }
@@ -60,7 +86,10 @@ function readPair(paths: KeyPairPaths): IssuedCertificate | null {
 }
 
 /** The key first: a certificate without its key would be taken for a whole pair. */
-export function writePair(paths: Pick<KeyPairPaths, "certificate" | "privateKey">, { certificate, privateKey }: IssuedCertificate): void {
+export function writePair(
+  paths: Pick<KeyPairPaths, "certificate" | "privateKey">,
+  { certificate, privateKey }: IssuedCertificate,
+): void {
   writeWhole(paths.privateKey, privateKey, 0o600);
   writeWhole(paths.certificate, certificate, 0o644);
 }

@@ -48,7 +48,10 @@ export interface DevCluster {
   /** The id of the node that leads, as far as is known. */
   leader(): number | null;
   /** @throws {CliError} `NO_LEADER` when none was elected in time. */
-  waitForLeader(options: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<number>;
+  waitForLeader(options: {
+    readonly timeoutMs: number;
+    readonly signal?: AbortSignal;
+  }): Promise<number>;
   /** Ends a node's process by SIGKILL; resolves when it is gone. */
   kill(id: number): Promise<void>;
   /** Has a node close cleanly. */
@@ -68,17 +71,32 @@ const pollMs = 50;
  * @throws {CliError} `DIRECTORY_UNUSABLE`, `ADDRESS_IN_USE`, `NODE_REFUSED`, `NODE_FAILED`. Nothing keeps running then.
  */
 export async function openDevCluster(options: DevClusterOptions): Promise<DevCluster> {
-  const { nodes, basePort, cluster = "dev", program = ownProgram(), onChange = () => undefined, signal } = options;
+  const {
+    nodes,
+    basePort,
+    cluster = "dev",
+    program = ownProgram(),
+    onChange = () => undefined,
+    signal,
+  } = options;
   const layout = layoutOf(resolve(options.directory));
   const lock = await takeDirectory(layout.directory);
   try {
-    const request = { cluster, ...(nodes !== undefined && { nodes }), ...(basePort !== undefined && { basePort }) };
+    const request = {
+      cluster,
+      ...(nodes !== undefined && { nodes }),
+      ...(basePort !== undefined && { basePort }),
+    };
     const { members, updates } = await prepareCluster(layout, request);
     if (updates !== null) options.onUpdate?.(updates);
     signal?.throwIfAborted();
     const clientConfig = readClientConfig(layout.client.config);
     const watches = members.map(({ id, address }) => {
-      return new NodeWatch(new NodeProcess(id, address, layout.node(id), program), clientConfig, onChange);
+      return new NodeWatch(
+        new NodeProcess(id, address, layout.node(id), program),
+        clientConfig,
+        onChange,
+      );
     });
     const dev = new ProcessCluster(cluster, layout.directory, members, clientConfig, watches, lock);
     await dev.open(signal);
@@ -167,7 +185,13 @@ class ProcessCluster implements DevCluster {
     return newest?.id ?? null;
   }
 
-  async waitForLeader({ timeoutMs, signal }: { readonly timeoutMs: number; readonly signal?: AbortSignal }): Promise<number> {
+  async waitForLeader({
+    timeoutMs,
+    signal,
+  }: {
+    readonly timeoutMs: number;
+    readonly signal?: AbortSignal;
+  }): Promise<number> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
       signal?.throwIfAborted();

@@ -17,7 +17,8 @@ export function makePrivateDirectory(path: string): void {
   if (makeOne(path)) return;
   const parent = dirname(path);
   if (parent !== path) makePrivateDirectory(parent);
-  if (!makeOne(path)) throw Object.assign(new Error(`ENOENT: ${path} cannot be made`), { code: "ENOENT", path });
+  if (!makeOne(path))
+    throw Object.assign(new Error(`ENOENT: ${path} cannot be made`), { code: "ENOENT", path });
 }
 
 /** @returns false if the parent is missing. */

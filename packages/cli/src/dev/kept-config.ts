@@ -14,7 +14,9 @@ export class KeptConfig {
   constructor(path: string) {
     this.#path = path;
     const remedy = "mend it, or remove it to have it written anew";
-    this.#found = existsSync(path) ? readObject(path, { unreadable: remedy, malformed: remedy }) : null;
+    this.#found = existsSync(path)
+      ? readObject(path, { unreadable: remedy, malformed: remedy })
+      : null;
   }
 
   /**
@@ -25,9 +27,15 @@ export class KeptConfig {
    */
   update(decided: Fields, initial: Fields = {}): readonly string[] {
     const found = this.#found;
-    const differing = Object.keys(decided).filter((name) => !isDeepStrictEqual(found?.[name], decided[name]));
+    const differing = Object.keys(decided).filter(
+      (name) => !isDeepStrictEqual(found?.[name], decided[name]),
+    );
     if (found !== null && differing.length === 0) return [];
-    writeWhole(this.#path, `${JSON.stringify({ ...(found ?? initial), ...decided }, null, 2)}\n`, 0o644);
+    writeWhole(
+      this.#path,
+      `${JSON.stringify({ ...(found ?? initial), ...decided }, null, 2)}\n`,
+      0o644,
+    );
     return found === null ? [] : differing;
   }
 }
@@ -36,7 +44,10 @@ export class KeptConfig {
  * What was updated, in a sentence that fits a line; null if nothing was.
  * @param nodes - the fields for each node, from node 1 on.
  */
-export function describeUpdates(nodes: readonly (readonly string[])[], client: readonly string[]): string | null {
+export function describeUpdates(
+  nodes: readonly (readonly string[])[],
+  client: readonly string[],
+): string | null {
   const list = new Intl.ListFormat("en");
   const idsByFields = new Map<string, number[]>();
   for (const [i, fields] of nodes.entries()) {
@@ -45,7 +56,10 @@ export function describeUpdates(nodes: readonly (readonly string[])[], client: r
     idsByFields.set(names, [...(idsByFields.get(names) ?? []), i + 1]);
   }
   // As a shell would take it.
-  const parts = [...idsByFields].map(([names, ids]) => `${names} in node-${ids.length === 1 ? ids[0] : `{${ids.join(",")}}`}/config.json`);
+  const parts = [...idsByFields].map(
+    ([names, ids]) =>
+      `${names} in node-${ids.length === 1 ? ids[0] : `{${ids.join(",")}}`}/config.json`,
+  );
   if (client.length > 0) parts.push(`${list.format([...client].sort())} in client.json`);
   return parts.length === 0 ? null : `Updated ${parts.join("; ")}.`;
 }

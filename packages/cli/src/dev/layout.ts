@@ -38,7 +38,12 @@ export function layoutOf(directory: string): Layout {
     client: { ...keyPair("client"), config: join(directory, "client.json") },
     node: (id) => {
       const folder = join(directory, `node-${id}`);
-      return { ...keyPair(`node-${id}`), config: join(folder, "config.json"), data: join(folder, "data"), log: join(folder, "log.txt") };
+      return {
+        ...keyPair(`node-${id}`),
+        config: join(folder, "config.json"),
+        data: join(folder, "data"),
+        log: join(folder, "log.txt"),
+      };
     },
   };
 }

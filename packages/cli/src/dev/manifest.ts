@@ -16,7 +16,10 @@ export function readManifest(path: string): Manifest | null {
   if (text === null) return null;
   const manifest = parse(text);
   if (manifest === null) {
-    throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", `${path} is damaged; remove its directory to begin anew, or choose another one.`);
+    throw new CliError(
+      "OCTOPII_CLI_DIRECTORY_UNUSABLE",
+      `${path} is damaged; remove its directory to begin anew, or choose another one.`,
+    );
   }
   if (manifest.format !== formatVersion) {
     const message = `${path} has format ${String(manifest.format)}; this release reads format ${formatVersion}: use the release that wrote it, or another directory.`;
@@ -39,7 +42,11 @@ function parse(text: string): Manifest | null {
   if (typeof value !== "object" || value === null || typeof value.format !== "number") return null;
   if (value.format !== formatVersion) return value as Manifest;
   const { cluster, nodes } = value;
-  const isPort = (port: unknown): boolean => Number.isSafeInteger(port) && (port as number) > 0 && (port as number) <= 65_535;
-  const good = typeof cluster === "string" && Array.isArray(nodes) && nodes.every((node, i) => node?.id === i + 1 && isPort(node.port));
+  const isPort = (port: unknown): boolean =>
+    Number.isSafeInteger(port) && (port as number) > 0 && (port as number) <= 65_535;
+  const good =
+    typeof cluster === "string" &&
+    Array.isArray(nodes) &&
+    nodes.every((node, i) => node?.id === i + 1 && isPort(node.port));
   return good ? (value as Manifest) : null;
 }

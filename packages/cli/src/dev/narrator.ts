@@ -36,13 +36,28 @@ export class Narrator {
       case "up":
         return [{ text: `node ${id} is up, pid ${pid}`, tone: "quiet" }];
       case "killed":
-        return [{ text: `node ${id}${leadership}, pid ${before.pid}, was killed by SIGKILL`, tone: "bad" }];
+        return [
+          {
+            text: `node ${id}${leadership}, pid ${before.pid}, was killed by SIGKILL`,
+            tone: "bad",
+          },
+        ];
       case "stopped":
         return [{ text: `node ${id} closed cleanly`, tone: "quiet" }];
       case "crashed":
-        return [{ text: `node ${id}${leadership}, pid ${before.pid}, ${this.#crash(report)}`, tone: "bad" }];
+        return [
+          {
+            text: `node ${id}${leadership}, pid ${before.pid}, ${this.#crash(report)}`,
+            tone: "bad",
+          },
+        ];
       case "refused":
-        return [{ text: `node ${id} refused to start: ${(lastWords ?? "without a word").replace(/^octopii: /, "")}`, tone: "bad" }];
+        return [
+          {
+            text: `node ${id} refused to start: ${(lastWords ?? "without a word").replace(/^octopii: /, "")}`,
+            tone: "bad",
+          },
+        ];
       case "down":
       case "starting":
       case "stopping":
@@ -56,7 +71,9 @@ export class Narrator {
   }
 
   #ofLeader(reports: readonly NodeReport[]): Happening[] {
-    const leaders = reports.flatMap(({ id, status }) => (status?.role === "leader" ? [{ id, term: status.term }] : []));
+    const leaders = reports.flatMap(({ id, status }) =>
+      status?.role === "leader" ? [{ id, term: status.term }] : [],
+    );
     const newest = leaders.sort((a, b) => b.term - a.term)[0] ?? null;
     const old = this.#leader;
     if (newest === null) {
@@ -67,7 +84,9 @@ export class Narrator {
     this.#leader = newest;
     if (old?.id === newest.id && old.term === newest.term) return [];
     const gap =
-      this.#leaderlessSince === null ? "" : `, ${formatDuration(this.#now() - this.#leaderlessSince)} after the last one was lost`;
+      this.#leaderlessSince === null
+        ? ""
+        : `, ${formatDuration(this.#now() - this.#leaderlessSince)} after the last one was lost`;
     this.#leaderlessSince = null;
     return [{ text: `node ${newest.id} leads in term ${newest.term}${gap}`, tone: "good" }];
   }

@@ -14,7 +14,15 @@ export const supervisedVariable = "OCTOPII_SUPERVISED";
  * The others have no process: `down` was not started yet, `stopped` closed on request, `killed` was killed by us, `crashed` ended by
  * itself, `refused` did not start.
  */
-export type ProcessState = "down" | "starting" | "up" | "stopping" | "stopped" | "killed" | "crashed" | "refused";
+export type ProcessState =
+  | "down"
+  | "starting"
+  | "up"
+  | "stopping"
+  | "stopped"
+  | "killed"
+  | "crashed"
+  | "refused";
 
 /** A log file that has grown beyond this begins anew at the next start; the old one is kept beside it. */
 const maxLogBytes = 1024 * 1024;
@@ -71,7 +79,11 @@ export class NodeProcess {
     const { size: logStart } = fstatSync(log);
     const args = [this.#program, "node", "--config", this.paths.config];
     const env = { ...process.env, [supervisedVariable]: "1" };
-    const child = spawn(process.execPath, args, { env, stdio: ["ignore", log, log, "ipc"], windowsHide: true });
+    const child = spawn(process.execPath, args, {
+      env,
+      stdio: ["ignore", log, log, "ipc"],
+      windowsHide: true,
+    });
     closeSync(log);
     this.#child = child;
     this.#intent = null;
@@ -87,7 +99,9 @@ export class NodeProcess {
     });
     this.#ended = new Promise<string>((resolve) => {
       child.once("error", (error) => resolve(error.message));
-      child.once("exit", (code, signal) => resolve(code === null ? String(signal) : `exit code ${code}`));
+      child.once("exit", (code, signal) =>
+        resolve(code === null ? String(signal) : `exit code ${code}`),
+      );
     }).then((by) => this.#onEnd(by, logStart));
     await Promise.race([started, this.#ended]);
     // Asked to end meanwhile, it owes nobody an explanation.
@@ -124,7 +138,8 @@ export class NodeProcess {
   #openLog(): number {
     const { log } = this.paths;
     makePrivateDirectory(dirname(log));
-    if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) > maxLogBytes) renameSync(log, `${log}.old`);
+    if ((statSync(log, { throwIfNoEntry: false })?.size ?? 0) > maxLogBytes)
+      renameSync(log, `${log}.old`);
     return openSync(log, "a");
   }
 
@@ -138,7 +153,9 @@ export class NodeProcess {
   }
 
   #refusal(): CliError {
-    const words = this.lastWords?.replace(/^octopii: /, "") ?? `its process was ended by ${this.endedBy}, see ${this.paths.log}.`;
+    const words =
+      this.lastWords?.replace(/^octopii: /, "") ??
+      `its process was ended by ${this.endedBy}, see ${this.paths.log}.`;
     const details = { node: this.id, log: this.paths.log };
     const kind = this.#state === "refused" ? "OCTOPII_CLI_NODE_REFUSED" : "OCTOPII_CLI_NODE_FAILED";
     return new CliError(kind, `Node ${this.id} did not start: ${words}`, { details });

@@ -50,7 +50,9 @@ export class NodeWatch {
   async refresh(): Promise<void> {
     const client = this.#client;
     if (client === null) return;
-    const status = await client.status(this.process.address, { timeoutMs: answerTimeoutMs }).catch(() => null);
+    const status = await client
+      .status(this.process.address, { timeoutMs: answerTimeoutMs })
+      .catch(() => null);
     if (this.#client !== client) return;
     this.#status = status;
     this.#onChange();

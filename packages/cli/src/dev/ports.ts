@@ -16,19 +16,24 @@ export function isFree(port: number): Promise<boolean> {
       if (error.code === "EADDRINUSE" || error.code === "EACCES") resolve(false);
       else reject(error);
     });
-    socket.bind({ address: "127.0.0.1", port, exclusive: true }, () => socket.close(() => resolve(true)));
+    socket.bind({ address: "127.0.0.1", port, exclusive: true }, () =>
+      socket.close(() => resolve(true)),
+    );
   });
 }
 
 /** Free UDP ports on loopback, one after the other. @throws if so many in a row cannot be found. */
 export async function findFreePorts(count: number): Promise<number[]> {
   for (let attempt = 0; attempt < attempts; attempt++) {
-    const base = range.first + 10 * Math.floor((Math.random() * (range.last - range.first)) / 10) + 1;
+    const base =
+      range.first + 10 * Math.floor((Math.random() * (range.last - range.first)) / 10) + 1;
     const ports = portsFrom(base, count);
     const free = await Promise.all(ports.map(isFree));
     if (!free.includes(false)) return ports;
   }
-  throw new Error(`No ${count} free UDP ports in a row were found between ${range.first} and ${range.last} on 127.0.0.1.`);
+  throw new Error(
+    `No ${count} free UDP ports in a row were found between ${range.first} and ${range.last} on 127.0.0.1.`,
+  );
 }
 
 /** `count` ports from `base` on. */

@@ -30,7 +30,10 @@ export interface PreparedCluster {
  * Brings a development cluster's directory into the state from which its nodes can start: certificates, addresses and configurations.
  * What cannot be is refused before anything is written.
  */
-export async function prepareCluster(layout: Layout, request: ClusterRequest): Promise<PreparedCluster> {
+export async function prepareCluster(
+  layout: Layout,
+  request: ClusterRequest,
+): Promise<PreparedCluster> {
   const found = readManifest(layout.manifest);
   checkSameCluster(layout, found, request);
   const { cluster } = request;
@@ -41,14 +44,26 @@ export async function prepareCluster(layout: Layout, request: ClusterRequest): P
   const ports = await choosePorts(found, count, request.basePort);
   const members = ports.map((port, i): Member => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   await prepareCertificates(layout, cluster, ids, found === null);
-  const nodeUpdates = nodeConfigs.map((config, i) => config.update(nodeFields(layout, cluster, i + 1, members)));
-  const clientUpdates = clientConfig.update(clientFields(layout, cluster, members), { connectTimeoutMs });
+  const nodeUpdates = nodeConfigs.map((config, i) =>
+    config.update(nodeFields(layout, cluster, i + 1, members)),
+  );
+  const clientUpdates = clientConfig.update(clientFields(layout, cluster, members), {
+    connectTimeoutMs,
+  });
   // Last: where it stands, everything else does too.
-  writeManifest(layout.manifest, { format: 1, cluster, nodes: ports.map((port, i) => ({ id: i + 1, port })) });
+  writeManifest(layout.manifest, {
+    format: 1,
+    cluster,
+    nodes: ports.map((port, i) => ({ id: i + 1, port })),
+  });
   return { members, updates: describeUpdates(nodeUpdates, clientUpdates) };
 }
 
-function checkSameCluster({ directory }: Layout, found: Manifest | null, request: ClusterRequest): void {
+function checkSameCluster(
+  { directory }: Layout,
+  found: Manifest | null,
+  request: ClusterRequest,
+): void {
   if (found === null) return;
   const { cluster, nodes } = found;
   if (cluster !== request.cluster) {
@@ -61,9 +76,17 @@ function checkSameCluster({ directory }: Layout, found: Manifest | null, request
   }
 }
 
-async function choosePorts(found: Manifest | null, count: number, basePort: ClusterRequest["basePort"]): Promise<number[]> {
-  if (basePort === "auto" || (found === null && basePort === undefined)) return findFreePorts(count);
-  const ports = basePort === undefined ? (found?.nodes ?? []).map(({ port }) => port) : portsFrom(basePort, count);
+async function choosePorts(
+  found: Manifest | null,
+  count: number,
+  basePort: ClusterRequest["basePort"],
+): Promise<number[]> {
+  if (basePort === "auto" || (found === null && basePort === undefined))
+    return findFreePorts(count);
+  const ports =
+    basePort === undefined
+      ? (found?.nodes ?? []).map(({ port }) => port)
+      : portsFrom(basePort, count);
   for (const [i, port] of ports.entries()) {
     if (await isFree(port)) continue;
     const message = `127.0.0.1:${port}, the address of node ${i + 1}, is used by another program; stop it, or let free ports be found with --base-port auto.`;
@@ -72,18 +95,41 @@ async function choosePorts(found: Manifest | null, count: number, basePort: Clus
   return ports;
 }
 
-function nodeFields(layout: Layout, cluster: string, id: number, members: readonly Member[]): Record<string, unknown> {
+function nodeFields(
+  layout: Layout,
+  cluster: string,
+  id: number,
+  members: readonly Member[],
+): Record<string, unknown> {
   const paths = layout.node(id);
   const fromConfig = (path: string): string => relative(dirname(paths.config), path);
-  return { cluster, id, directory: fromConfig(paths.data), members, ...credentials(paths, layout, fromConfig) };
+  return {
+    cluster,
+    id,
+    directory: fromConfig(paths.data),
+    members,
+    ...credentials(paths, layout, fromConfig),
+  };
 }
 
-function clientFields(layout: Layout, cluster: string, members: readonly Member[]): Record<string, unknown> {
+function clientFields(
+  layout: Layout,
+  cluster: string,
+  members: readonly Member[],
+): Record<string, unknown> {
   const fromConfig = (path: string): string => relative(layout.directory, path);
-  return { cluster, addresses: members.map(({ address }) => address), ...credentials(layout.client, layout, fromConfig) };
+  return {
+    cluster,
+    addresses: members.map(({ address }) => address),
+    ...credentials(layout.client, layout, fromConfig),
+  };
 }
 
-function credentials(own: KeyPairPaths, layout: Layout, fromConfig: (path: string) => string): Record<string, string> {
+function credentials(
+  own: KeyPairPaths,
+  layout: Layout,
+  fromConfig: (path: string) => string,
+): Record<string, string> {
   return {
     certificate: fromConfig(own.certificate),
     privateKey: fromConfig(own.privateKey),

@@ -33,7 +33,12 @@ export class Screen {
   #drawn: readonly string[] | null = null;
   #closed = false;
 
-  constructor(input: NodeJS.ReadStream, output: NodeJS.WriteStream, paint: Paint, handlers: ScreenHandlers) {
+  constructor(
+    input: NodeJS.ReadStream,
+    output: NodeJS.WriteStream,
+    paint: Paint,
+    handlers: ScreenHandlers,
+  ) {
     this.#output = output;
     this.#paint = paint;
     this.#prompt = "octopii> ";
@@ -44,7 +49,10 @@ export class Screen {
       prompt: this.#prompt,
       historySize: 200,
       removeHistoryDuplicates: true,
-      completer: (text: string): [string[], string] => [handlers.complete(text), text.split(" ").at(-1) ?? ""],
+      completer: (text: string): [string[], string] => [
+        handlers.complete(text),
+        text.split(" ").at(-1) ?? "",
+      ],
     });
     this.#readline.on("line", (text) => {
       this.#entered(text);
@@ -93,10 +101,14 @@ export class Screen {
   #draw(history: readonly string[], rowsBelow: number = this.#readline.getCursorPos().rows): void {
     if (this.#closed) return;
     const up = this.#drawnRows() + rowsBelow;
-    const lines = [...history, ...this.#fitting()].map((line) => `${line}${clearToEndOfLine}\n`).join("");
+    const lines = [...history, ...this.#fitting()]
+      .map((line) => `${line}${clearToEndOfLine}\n`)
+      .join("");
     this.#drawn = this.#fitting();
     this.#output.cork();
-    this.#output.write(`${beginFrame}${hideCursor}\r${up > 0 ? `\x1b[${up}A` : ""}${lines}${clearBelow}`);
+    this.#output.write(
+      `${beginFrame}${hideCursor}\r${up > 0 ? `\x1b[${up}A` : ""}${lines}${clearBelow}`,
+    );
     // Readline begins by going up to the row where it believes the prompt to be; we are there.
     (this.#readline as { prevRows?: number }).prevRows = 0;
     this.#readline.prompt(true);
@@ -111,7 +123,10 @@ export class Screen {
 
   /** How many rows the block takes now. A terminal that was made narrower has wrapped its lines. */
   #drawnRows(): number {
-    return (this.#drawn ?? []).reduce((rows, line) => rows + Math.max(1, Math.ceil(widthOf(line) / this.columns)), 0);
+    return (this.#drawn ?? []).reduce(
+      (rows, line) => rows + Math.max(1, Math.ceil(widthOf(line) / this.columns)),
+      0,
+    );
   }
 
   readonly #onResize = (): void => this.#draw([]);

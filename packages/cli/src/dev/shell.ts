@@ -4,7 +4,15 @@ import { describeError, isCliError } from "../errors.js";
 import { type KeyValueChange, SessionWriter } from "../session-writer.js";
 import { suggestion } from "../suggest.js";
 import type { DevCluster } from "./cluster.js";
-import { formatBytes, formatDuration, type Paint, showBytes, type Tone, widthOf, wrap } from "./text.js";
+import {
+  formatBytes,
+  formatDuration,
+  type Paint,
+  showBytes,
+  type Tone,
+  widthOf,
+  wrap,
+} from "./text.js";
 
 /** Where the shell's answers go. */
 export interface ShellOutput {
@@ -32,7 +40,12 @@ export class Shell {
   readonly #commands: ReadonlyMap<string, ShellCommand>;
 
   /** @param signal - ends what waits for the cluster's answer. */
-  constructor(cluster: DevCluster, output: ShellOutput, quit: () => void, signal: AbortSignal = new AbortController().signal) {
+  constructor(
+    cluster: DevCluster,
+    output: ShellOutput,
+    quit: () => void,
+    signal: AbortSignal = new AbortController().signal,
+  ) {
     this.#cluster = cluster;
     this.#output = output;
     this.#quit = quit;
@@ -41,15 +54,47 @@ export class Shell {
     this.#commands = new Map<string, ShellCommand>([
       [
         "put",
-        { usage: "put KEY VALUE", what: "store a value; it is safe on a majority of the nodes then", run: (rest) => this.#put(rest) },
+        {
+          usage: "put KEY VALUE",
+          what: "store a value; it is safe on a majority of the nodes then",
+          run: (rest) => this.#put(rest),
+        },
       ],
-      ["get", { usage: "get KEY", what: "read a value; never an old one", run: (rest) => this.#get(rest) }],
+      [
+        "get",
+        {
+          usage: "get KEY",
+          what: "read a value; never an old one",
+          run: (rest) => this.#get(rest),
+        },
+      ],
       ["del", { usage: "del KEY", what: "remove a value", run: (rest) => this.#delete(rest) }],
-      ["kill", { usage: "kill N", what: "end the process of node N by SIGKILL", run: (rest) => this.#kill(rest) }],
-      ["restart", { usage: "restart N", what: "start node N again; close it before if it runs", run: (rest) => this.#restart(rest) }],
+      [
+        "kill",
+        {
+          usage: "kill N",
+          what: "end the process of node N by SIGKILL",
+          run: (rest) => this.#kill(rest),
+        },
+      ],
+      [
+        "restart",
+        {
+          usage: "restart N",
+          what: "start node N again; close it before if it runs",
+          run: (rest) => this.#restart(rest),
+        },
+      ],
       ["status", { usage: "status", what: "show the nodes", run: () => this.#status() }],
       ["help", { usage: "help", what: "show this", run: () => this.#help() }],
-      ["quit", { usage: "quit", what: "stop all nodes and leave; so does Ctrl-C", run: () => this.#quit() }],
+      [
+        "quit",
+        {
+          usage: "quit",
+          what: "stop all nodes and leave; so does Ctrl-C",
+          run: () => this.#quit(),
+        },
+      ],
     ]);
   }
 
@@ -60,12 +105,15 @@ export class Shell {
     const command = this.#commands.get(name === "exit" ? "quit" : name);
     if (command === undefined) {
       const hint = suggestion(name, [...this.#commands.keys()]) || "; help lists them";
-      return this.#complain(`There is no command "${showBytes(new TextEncoder().encode(name), 20)}"${hint}`);
+      return this.#complain(
+        `There is no command "${showBytes(new TextEncoder().encode(name), 20)}"${hint}`,
+      );
     }
     try {
       await command.run(rest);
     } catch (error) {
-      if (this.#signal.aborted) this.#complain(`"${name}" was given up before its answer came; it may have happened`);
+      if (this.#signal.aborted)
+        this.#complain(`"${name}" was given up before its answer came; it may have happened`);
       else this.#complain(describeError(error));
     }
   }
@@ -80,8 +128,15 @@ export class Shell {
     const words = text.trimStart().split(/\s+/);
     const last = words.at(-1) ?? "";
     const ids = this.#cluster.members.map(({ id }) => String(id));
-    const candidates = words.length === 1 ? [...this.#commands.keys()] : words.length === 2 && takesNode(words[0]) ? ids : [];
-    return candidates.filter((word) => word.startsWith(last)).map((word) => (words.length === 1 ? `${word} ` : word));
+    const candidates =
+      words.length === 1
+        ? [...this.#commands.keys()]
+        : words.length === 2 && takesNode(words[0])
+          ? ids
+          : [];
+    return candidates
+      .filter((word) => word.startsWith(last))
+      .map((word) => (words.length === 1 ? `${word} ` : word));
   }
 
   async #put(rest: string): Promise<void> {
@@ -90,7 +145,10 @@ export class Shell {
     const bytes = new TextEncoder().encode(value);
     const started = performance.now();
     const existed = await this.#write(key, "stored", (kv, limits) => kv.put(key, bytes, limits));
-    this.#answer(`${existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`, started);
+    this.#answer(
+      `${existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`,
+      started,
+    );
   }
 
   async #get(rest: string): Promise<void> {
@@ -98,7 +156,10 @@ export class Shell {
     if (key === "" || extra !== null) return this.#complain("Usage: get KEY");
     const started = performance.now();
     const signal = this.#signal;
-    const value = await read((timeoutMs) => keyValueClient(this.#cluster.client).get(key, { timeoutMs, signal }), { signal });
+    const value = await read(
+      (timeoutMs) => keyValueClient(this.#cluster.client).get(key, { timeoutMs, signal }),
+      { signal },
+    );
     if (value === null) this.#answer(`there is no "${this.#show(key)}"`, started, "warning");
     else this.#answer(showBytes(value, this.#output.columns() - 14), started);
   }
@@ -108,7 +169,10 @@ export class Shell {
     if (key === "" || extra !== null) return this.#complain("Usage: del KEY");
     const started = performance.now();
     const existed = await this.#write(key, "removed", (kv, limits) => kv.delete(key, limits));
-    this.#answer(existed ? `removed "${this.#show(key)}"` : `there is no "${this.#show(key)}"`, started);
+    this.#answer(
+      existed ? `removed "${this.#show(key)}"` : `there is no "${this.#show(key)}"`,
+      started,
+    );
   }
 
   /** Killing leaders in the middle of a write is what this prompt is for: it is sent until there is an answer, and happens once. */
@@ -125,7 +189,8 @@ export class Shell {
   async #kill(rest: string): Promise<void> {
     const id = this.#nodeId("kill", rest);
     if (id === null) return;
-    if (this.#stateOf(id).pid === null) return this.#complain(`Node ${id} does not run; restart ${id} starts it`);
+    if (this.#stateOf(id).pid === null)
+      return this.#complain(`Node ${id} does not run; restart ${id} starts it`);
     await this.#cluster.kill(id);
   }
 
@@ -137,7 +202,11 @@ export class Shell {
       await this.#cluster.start(id);
     } catch (error) {
       // Whoever watches the nodes tells that this one did not come up, and why; twice would look like two failures.
-      if (!isCliError(error, "OCTOPII_CLI_NODE_REFUSED") && !isCliError(error, "OCTOPII_CLI_NODE_FAILED")) throw error;
+      if (
+        !isCliError(error, "OCTOPII_CLI_NODE_REFUSED") &&
+        !isCliError(error, "OCTOPII_CLI_NODE_FAILED")
+      )
+        throw error;
     }
   }
 
@@ -161,7 +230,11 @@ export class Shell {
     const ids = this.#cluster.members.map(({ id }) => id);
     const id = /^\d+$/.test(rest) ? Number(rest) : Number.NaN;
     if (ids.includes(id)) return id;
-    this.#complain(rest === "" ? `Usage: ${command} N` : `There is no node "${this.#show(rest)}"; there are ${ids.join(", ")}`);
+    this.#complain(
+      rest === ""
+        ? `Usage: ${command} N`
+        : `There is no node "${this.#show(rest)}"; there are ${ids.join(", ")}`,
+    );
     return null;
   }
 
@@ -185,7 +258,11 @@ export class Shell {
 
   #complain(text: string): void {
     const { paint, columns, print } = this.#output;
-    print(wrap(`  ${/[.?)]$/.test(text) ? text : `${text}.`}`, columns()).map((line) => paint("warning", line)));
+    print(
+      wrap(`  ${/[.?)]$/.test(text) ? text : `${text}.`}`, columns()).map((line) =>
+        paint("warning", line),
+      ),
+    );
   }
 }
 
@@ -198,7 +275,8 @@ function takesNode(command: string | undefined): boolean {
  * An empty key where there is none, or its quotation mark is not closed.
  */
 function splitKey(rest: string): [key: string, value: string | null] {
-  const [, quote, quotedKey, word, value] = /^(?:(["'])(.+?)\1|([^\s"']\S*))(?:\s+(.+))?$/su.exec(rest) ?? [];
+  const [, quote, quotedKey, word, value] =
+    /^(?:(["'])(.+?)\1|([^\s"']\S*))(?:\s+(.+))?$/su.exec(rest) ?? [];
   const key = (quote === undefined ? word : quotedKey) ?? "";
   if (value === undefined) return [key, null];
   const quoted = /^(["'])(.*)\1$/su.exec(value)?.[2];

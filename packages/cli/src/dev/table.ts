@@ -26,10 +26,25 @@ const nothing: Cell = { text: "-", tone: "quiet" };
 
 const columns: readonly Column[] = [
   { title: "node", numeric: true, rank: 0, cell: ({ id }) => numberCell(id ?? undefined) },
-  { title: "role", numeric: false, rank: 0, cell: ({ status }) => (status === null ? nothing : roleCell(status.role)) },
+  {
+    title: "role",
+    numeric: false,
+    rank: 0,
+    cell: ({ status }) => (status === null ? nothing : roleCell(status.role)),
+  },
   { title: "term", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.term) },
-  { title: "commit", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.commitIndex) },
-  { title: "applied", numeric: true, rank: 0, cell: ({ status }) => numberCell(status?.appliedIndex) },
+  {
+    title: "commit",
+    numeric: true,
+    rank: 0,
+    cell: ({ status }) => numberCell(status?.commitIndex),
+  },
+  {
+    title: "applied",
+    numeric: true,
+    rank: 0,
+    cell: ({ status }) => numberCell(status?.appliedIndex),
+  },
   { title: "lag", numeric: true, rank: 0, cell: lagCell },
   { title: "address", numeric: false, rank: 1, cell: ({ address }) => ({ text: address }) },
   { title: "pid", numeric: true, rank: 2, cell: ({ pid }) => numberCell(pid ?? undefined) },
@@ -62,20 +77,38 @@ export function leaderCommitOf(rows: readonly NodeRow[]): number | null {
 
 /** How far a node is behind; null if that cannot be said. */
 export function lagOf({ status }: NodeRow, leaderCommit: number | null): number | null {
-  return status === null || leaderCommit === null ? null : Math.max(0, leaderCommit - status.appliedIndex);
+  return status === null || leaderCommit === null
+    ? null
+    : Math.max(0, leaderCommit - status.appliedIndex);
 }
 
-function layOut(shown: readonly Column[], rows: readonly NodeRow[], commit: number | null, gap: number, paint: Paint): string[] {
+function layOut(
+  shown: readonly Column[],
+  rows: readonly NodeRow[],
+  commit: number | null,
+  gap: number,
+  paint: Paint,
+): string[] {
   const cells = rows.map((row) => shown.map(({ cell }) => cell(row, commit)));
-  const widths = shown.map(({ title }, i) => Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)));
+  const widths = shown.map(({ title }, i) =>
+    Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)),
+  );
   const head = shown.map(({ title }): Cell => ({ text: title, tone: "quiet" }));
   return [head, ...cells].map((line) => {
-    const parts = line.map((cell, i) => alignCell(cell, widths[i] ?? 0, shown[i]?.numeric ?? false, i === shown.length - 1, paint));
+    const parts = line.map((cell, i) =>
+      alignCell(cell, widths[i] ?? 0, shown[i]?.numeric ?? false, i === shown.length - 1, paint),
+    );
     return ` ${parts.join(" ".repeat(gap))}`;
   });
 }
 
-function alignCell({ text, tone }: Cell, width: number, numeric: boolean, isLast: boolean, paint: Paint): string {
+function alignCell(
+  { text, tone }: Cell,
+  width: number,
+  numeric: boolean,
+  isLast: boolean,
+  paint: Paint,
+): string {
   const space = " ".repeat(width - text.length);
   const painted = tone === undefined ? text : paint(tone, text);
   if (numeric) return `${space}${painted}`;
@@ -100,7 +133,8 @@ function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
 
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
-  if (state === "up") return status === null ? { text: "silent", tone: "warning" } : { text: "up", tone: "good" };
+  if (state === "up")
+    return status === null ? { text: "silent", tone: "warning" } : { text: "up", tone: "good" };
   if (state === "starting" || state === "stopping") return { text: state, tone: "warning" };
   return { text: state, tone: state === "down" || state === "stopped" ? "quiet" : "bad" };
 }

@@ -15,11 +15,15 @@ const codes: Readonly<Record<Tone, readonly [begin: number, end: number]>> = {
   strong: [1, 22],
 };
 
-export const colourful: Paint = (tone, text) => (text === "" ? "" : `\x1b[${codes[tone][0]}m${text}\x1b[${codes[tone][1]}m`);
+export const colourful: Paint = (tone, text) =>
+  text === "" ? "" : `\x1b[${codes[tone][0]}m${text}\x1b[${codes[tone][1]}m`;
 export const plain: Paint = (_, text) => text;
 
 /** Whether a stream's reader wants colours: a terminal, unless NO_COLOR is set (no-color.org) or it cannot show them. */
-export function wantsColour(stream: { readonly isTTY?: boolean }, env: Readonly<Record<string, string | undefined>>): boolean {
+export function wantsColour(
+  stream: { readonly isTTY?: boolean },
+  env: Readonly<Record<string, string | undefined>>,
+): boolean {
   return stream.isTTY === true && (env.NO_COLOR ?? "") === "" && env.TERM !== "dumb";
 }
 
@@ -52,7 +56,9 @@ export function cut(text: string, columns: number): string {
  * @param indent - how many blanks later lines begin with. Default: as many as the first. Where they would leave no room, it is two.
  */
 export function wrap(text: string, columns: number, indent?: number): string[] {
-  return text.split("\n").flatMap((line) => wrapLine(line, columns, indent ?? line.length - line.trimStart().length));
+  return text
+    .split("\n")
+    .flatMap((line) => wrapLine(line, columns, indent ?? line.length - line.trimStart().length));
 }
 
 function wrapLine(line: string, columns: number, indent: number): string[] {
@@ -124,5 +130,7 @@ export function formatDuration(ms: number): string {
 
 /** The time of day, for a line that tells what happened. */
 export function clockTime(time: Date): string {
-  return [time.getHours(), time.getMinutes(), time.getSeconds()].map((part) => String(part).padStart(2, "0")).join(":");
+  return [time.getHours(), time.getMinutes(), time.getSeconds()]
+    .map((part) => String(part).padStart(2, "0"))
+    .join(":");
 }

@@ -31,13 +31,20 @@ export interface ViewInput {
 /** A path as it is shortest to say from here. */
 export function shortPath(path: string): string {
   const fromHere = relative(process.cwd(), path);
-  return fromHere !== "" && fromHere.length < path.length && !fromHere.startsWith("..") ? fromHere : path;
+  return fromHere !== "" && fromHere.length < path.length && !fromHere.startsWith("..")
+    ? fromHere
+    : path;
 }
 
 /** For pipes and files: a line for each thing that happens, and the table when somebody asks for it. */
-export function createPlainView(cluster: () => DevCluster | null, output: NodeJS.WriteStream, paint: Paint): View {
+export function createPlainView(
+  cluster: () => DevCluster | null,
+  output: NodeJS.WriteStream,
+  paint: Paint,
+): View {
   const narrator = new Narrator(() => performance.now());
-  const columns = (): number => (output.isTTY === true ? output.columns || 80 : Number.POSITIVE_INFINITY);
+  const columns = (): number =>
+    output.isTTY === true ? output.columns || 80 : Number.POSITIVE_INFINITY;
   const print = (lines: readonly string[]): void => {
     for (const line of lines) output.write(`${line}\n`);
   };
@@ -47,7 +54,8 @@ export function createPlainView(cluster: () => DevCluster | null, output: NodeJS
     print,
     say: (sentence) => print(wrap(sentence, columns())),
     update: () => {
-      for (const { text } of narrator.tell(cluster()?.report() ?? [])) print(wrapNews(text, columns()));
+      for (const { text } of narrator.tell(cluster()?.report() ?? []))
+        print(wrapNews(text, columns()));
     },
     status: () => print(renderTable(cluster()?.report() ?? [], (output.columns || 81) - 1, paint)),
     close: () => undefined,
@@ -70,7 +78,10 @@ export function createLiveView(
   const update = (): void => {
     const reports = cluster()?.report() ?? [];
     const news = narrator.tell(reports).flatMap(({ text, tone }) => {
-      return wrapNews(text, columns()).map((line) => paint("quiet", line.slice(0, clockColumns)) + paint(tone, line.slice(clockColumns)));
+      return wrapNews(text, columns()).map(
+        (line) =>
+          paint("quiet", line.slice(0, clockColumns)) + paint(tone, line.slice(clockColumns)),
+      );
     });
     if (news.length > 0) screen.print(news);
     screen.show(liveBlock(cluster(), columns(), paint));
@@ -104,7 +115,10 @@ function liveBlock(cluster: DevCluster | null, width: number, paint: Paint): str
   const reports = cluster.report();
   const up = reports.filter(({ state }) => state === "up").length;
   const state = stateOf(cluster.leader(), up, reports.length, paint);
-  const rest = cut(` · ${up} of ${reports.length} up · data in ${shortPath(cluster.directory)}`, width - widthOf(state) - 1);
+  const rest = cut(
+    ` · ${up} of ${reports.length} up · data in ${shortPath(cluster.directory)}`,
+    width - widthOf(state) - 1,
+  );
   return ["", ...renderTable(reports, width, paint), "", ` ${state}${paint("quiet", rest)}`];
 }
 

@@ -14,19 +14,32 @@ import { CliError } from "../errors.js";
  */
 export function openTransport(
   path: string,
-  { remedies = {}, mustListen = false }: { readonly remedies?: Remedies; readonly mustListen?: boolean } = {},
+  {
+    remedies = {},
+    mustListen = false,
+  }: { readonly remedies?: Remedies; readonly mustListen?: boolean } = {},
 ): Transport {
-  const file = new ConfigFile(path, [...nodeConfigFields, "addresses", "connectTimeoutMs"], remedies);
+  const file = new ConfigFile(
+    path,
+    [...nodeConfigFields, "addresses", "connectTimeoutMs"],
+    remedies,
+  );
   const cluster = file.get("cluster");
-  if (typeof cluster !== "string" || cluster === "") file.problems.push(`cluster must be a name, not ${show(cluster)}`);
+  if (typeof cluster !== "string" || cluster === "")
+    file.problems.push(`cluster must be a name, not ${show(cluster)}`);
   const kind = file.get("transport") ?? "quic";
-  if (kind !== "quic" && kind !== "tcp") file.problems.push(`transport must be "quic" or "tcp", not ${show(kind)}`);
+  if (kind !== "quic" && kind !== "tcp")
+    file.problems.push(`transport must be "quic" or "tcp", not ${show(kind)}`);
   const credentials = {
     certificate: file.fileText("certificate"),
     privateKey: file.fileText("privateKey"),
     authorities: file.fileText("authorities"),
   };
-  if (mustListen && credentials.certificate !== "" && !readCertificate(credentials.certificate).serverUse) {
+  if (
+    mustListen &&
+    credentials.certificate !== "" &&
+    !readCertificate(credentials.certificate).serverUse
+  ) {
     file.problems.push("certificate must be a node's, as octopii certs issue --node ID makes one");
   }
   file.check();
@@ -35,7 +48,11 @@ export function openTransport(
 }
 
 /** @throws {CliError} `UNREACHABLE`; or the transport's error, where an identity is refused or the address makes no sense. */
-export async function reach(transport: Transport, address: string, signal: AbortSignal): Promise<Connection> {
+export async function reach(
+  transport: Transport,
+  address: string,
+  signal: AbortSignal,
+): Promise<Connection> {
   try {
     return await transport.connect(address, { signal });
   } catch (error) {
@@ -47,7 +64,11 @@ export async function reach(transport: Transport, address: string, signal: Abort
 }
 
 /** @throws {CliError} `ADDRESS_IN_USE`; or the transport's error, where the address makes no sense. */
-export async function listenAt(transport: Transport, address: string, onConnection: (connection: Connection) => void): Promise<Listener> {
+export async function listenAt(
+  transport: Transport,
+  address: string,
+  onConnection: (connection: Connection) => void,
+): Promise<Listener> {
   try {
     return await transport.listen({ address, onConnection });
   } catch (error) {
@@ -59,7 +80,9 @@ export async function listenAt(transport: Transport, address: string, onConnecti
 
 /** Nobody is there, or nobody who speaks this transport: as far as one can tell from here. */
 function isAbsence(error: unknown): boolean {
-  return /_(CONNECT_REFUSED|CONNECT_TIMEOUT|HANDSHAKE_FAILED|CONNECTION_CLOSED|UNRESOLVED_ADDRESS)$/.test(codeOf(error));
+  return /_(CONNECT_REFUSED|CONNECT_TIMEOUT|HANDSHAKE_FAILED|CONNECTION_CLOSED|UNRESOLVED_ADDRESS)$/.test(
+    codeOf(error),
+  );
 }
 
 function codeOf(error: unknown): string {

@@ -7,9 +7,19 @@ import { CliError } from "../errors.js";
 
 /** What happens in an inbox. */
 export type InboxNews =
-  | { readonly event: "progress"; readonly name: string; readonly peer: string; readonly progress: TransferProgress }
+  | {
+      readonly event: "progress";
+      readonly name: string;
+      readonly peer: string;
+      readonly progress: TransferProgress;
+    }
   | { readonly event: "received"; readonly result: TransferResult & { readonly path: string } }
-  | { readonly event: "failed"; readonly name: string; readonly peer: string; readonly error: unknown };
+  | {
+      readonly event: "failed";
+      readonly name: string;
+      readonly peer: string;
+      readonly error: unknown;
+    };
 
 /** How an inbox receives. */
 export interface InboxOptions {
@@ -22,7 +32,11 @@ export interface InboxOptions {
  * Receives everything into a directory, which is made if it is missing.
  * @throws {CliError} `DIRECTORY_UNUSABLE`.
  */
-export async function openInbox(directory: string, options: InboxOptions, tell: (news: InboxNews) => void): Promise<OfferHandler> {
+export async function openInbox(
+  directory: string,
+  options: InboxOptions,
+  tell: (news: InboxNews) => void,
+): Promise<OfferHandler> {
   try {
     await mkdir(directory, { recursive: true });
     await access(directory);
@@ -50,8 +64,14 @@ export async function openInbox(directory: string, options: InboxOptions, tell: 
 export function logInbox(logger: Logger, news: InboxNews): void {
   if (news.event === "received") {
     const { name, peer, bytes, resumedBytes, checksum, path } = news.result;
-    logger.info({ file: name, peer: peer.name, bytes, resumedBytes, checksum, path }, "A file was received.");
+    logger.info(
+      { file: name, peer: peer.name, bytes, resumedBytes, checksum, path },
+      "A file was received.",
+    );
   } else if (news.event === "failed") {
-    logger.warn({ file: news.name, peer: news.peer, error: news.error }, "A file was not received.");
+    logger.warn(
+      { file: news.name, peer: news.peer, error: news.error },
+      "A file was not received.",
+    );
   }
 }

@@ -20,6 +20,11 @@ export class Interruption {
 
   readonly #onSignal = (): void => {
     if (this.signal.aborted) process.exit(1);
-    this.#controller.abort(new CliError("OCTOPII_CLI_INTERRUPTED", "Interrupted; what was under way resumes when it is sent again."));
+    this.#controller.abort(
+      new CliError(
+        "OCTOPII_CLI_INTERRUPTED",
+        "Interrupted; what was under way resumes when it is sent again.",
+      ),
+    );
   };
 }

@@ -22,7 +22,9 @@ export class ProgressLine {
     this.#toldAt = now;
     const percent = totalBytes === 0 ? 100 : Math.floor((100 * transferredBytes) / totalBytes);
     const line = `${name}  ${percent} %  ${size(transferredBytes)} of ${size(totalBytes)}`;
-    this.#stderr.write(isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`);
+    this.#stderr.write(
+      isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`,
+    );
     this.#isOnLine = isTerminal;
   }
 
@@ -35,7 +37,8 @@ export class ProgressLine {
 
 /** How much a transfer was and how long it took, for people. */
 export function summary({ bytes, resumedBytes, durationMs }: TransferResult): string {
-  const resumed = resumedBytes === 0 ? "" : `, resumed with ${size(resumedBytes)} from an earlier attempt`;
+  const resumed =
+    resumedBytes === 0 ? "" : `, resumed with ${size(resumedBytes)} from an earlier attempt`;
   return `${size(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
 }
 

@@ -54,43 +54,83 @@ describe("octopii node refuses", () => {
     const socket = createSocket("udp4");
     await new Promise<void>((resolve) => socket.bind(node.port, "127.0.0.1", resolve));
     try {
-      await expectRefusal(config, new RegExp(`Another program listens on 127\\.0\\.0\\.1:${node.port} already; stop it`));
+      await expectRefusal(
+        config,
+        new RegExp(`Another program listens on 127\\.0\\.0\\.1:${node.port} already; stop it`),
+      );
     } finally {
       socket.close();
     }
   });
 
   it("a data directory of another node", async () => {
-    const certificate = await issueNodeCertificate(node.authority, { cluster: "lone", nodeId: 2, name: "node-2" });
+    const certificate = await issueNodeCertificate(node.authority, {
+      cluster: "lone",
+      nodeId: 2,
+      name: "node-2",
+    });
     writeFileSync(join(node.directory, "second.pem"), certificate.certificate);
     writeFileSync(join(node.directory, "second.key"), certificate.privateKey);
     const members = [{ id: 2, address: `127.0.0.1:${node.port}` }];
-    const config = node.configure("node", { id: 2, members, certificate: "second.pem", privateKey: "second.key" });
-    await expectRefusal(config, /data belongs to node 1 of cluster lone, not to node 2 of cluster lone; give each node a directory/);
+    const config = node.configure("node", {
+      id: 2,
+      members,
+      certificate: "second.pem",
+      privateKey: "second.key",
+    });
+    await expectRefusal(
+      config,
+      /data belongs to node 1 of cluster lone, not to node 2 of cluster lone; give each node a directory/,
+    );
   });
 
   it("a data directory of another cluster", async () => {
     const authority = await createAuthority({ cluster: "other" });
-    const certificate = await issueNodeCertificate(authority, { cluster: "other", nodeId: 1, name: "node-1" });
+    const certificate = await issueNodeCertificate(authority, {
+      cluster: "other",
+      nodeId: 1,
+      name: "node-1",
+    });
     writeFileSync(join(node.directory, "other-authority.pem"), authority.certificate);
     writeFileSync(join(node.directory, "other.pem"), certificate.certificate);
     writeFileSync(join(node.directory, "other.key"), certificate.privateKey);
-    const own = { certificate: "other.pem", privateKey: "other.key", authorities: "other-authority.pem" };
+    const own = {
+      certificate: "other.pem",
+      privateKey: "other.key",
+      authorities: "other-authority.pem",
+    };
     const config = node.configure("cluster", { cluster: "other", ...own });
-    await expectRefusal(config, /data belongs to node 1 of cluster lone, not to node 1 of cluster other/);
+    await expectRefusal(
+      config,
+      /data belongs to node 1 of cluster lone, not to node 1 of cluster other/,
+    );
   });
 
   it("a certificate of another authority", async () => {
     const authority = await createAuthority({ cluster: "lone" });
-    const certificate = await issueNodeCertificate(authority, { cluster: "lone", nodeId: 1, name: "node-1" });
+    const certificate = await issueNodeCertificate(authority, {
+      cluster: "lone",
+      nodeId: 1,
+      name: "node-1",
+    });
     writeFileSync(join(node.directory, "stranger.pem"), certificate.certificate);
     writeFileSync(join(node.directory, "stranger.key"), certificate.privateKey);
-    const config = node.configure("authority", { certificate: "stranger.pem", privateKey: "stranger.key" });
-    await expectRefusal(config, /certificate was signed by another authority than the one given; issue it with this cluster's authority/);
+    const config = node.configure("authority", {
+      certificate: "stranger.pem",
+      privateKey: "stranger.key",
+    });
+    await expectRefusal(
+      config,
+      /certificate was signed by another authority than the one given; issue it with this cluster's authority/,
+    );
   });
 
   it("a certificate of another node", async () => {
-    const certificate = await issueNodeCertificate(node.authority, { cluster: "lone", nodeId: 7, name: "node-7" });
+    const certificate = await issueNodeCertificate(node.authority, {
+      cluster: "lone",
+      nodeId: 7,
+      name: "node-7",
+    });
     writeFileSync(join(node.directory, "seven.pem"), certificate.certificate);
     writeFileSync(join(node.directory, "seven.key"), certificate.privateKey);
     const config = node.configure("seven", { certificate: "seven.pem", privateKey: "seven.key" });
@@ -98,7 +138,14 @@ describe("octopii node refuses", () => {
   });
 
   it("a malformed configuration, with all its problems at once", async () => {
-    const changes = { id: "one", tickMs: -1, electionTick: 5, privateKey: "missing.key", listenAddress: "nowhere", members: 3 };
+    const changes = {
+      id: "one",
+      tickMs: -1,
+      electionTick: 5,
+      privateKey: "missing.key",
+      listenAddress: "nowhere",
+      members: 3,
+    };
     const problems = [
       'there is no option "electionTick" \\(did you mean electionTicks\\?\\)',
       "members must be a list such as .*, not 3",
@@ -107,7 +154,10 @@ describe("octopii node refuses", () => {
       'listenAddress must be host:port, not "nowhere"',
       "tickMs must be above 0, not -1",
     ];
-    await expectRefusal(node.configure("malformed", changes), new RegExp(`malformed\\.json cannot be used: ${problems.join("; ")}\\.`));
+    await expectRefusal(
+      node.configure("malformed", changes),
+      new RegExp(`malformed\\.json cannot be used: ${problems.join("; ")}\\.`),
+    );
   });
 
   it("a configuration that is not JSON, and says where", async () => {
@@ -120,7 +170,10 @@ describe("octopii node refuses", () => {
     const data = copyOfData("flipped");
     const [, second = ""] = segmentsOf(data);
     flipByte(second, 4_000);
-    await expectRefusal(node.configure("flipped", { directory: "flipped" }), /0000000000000002\.wal is corrupt at offset \d+: .*restore/);
+    await expectRefusal(
+      node.configure("flipped", { directory: "flipped" }),
+      /0000000000000002\.wal is corrupt at offset \d+: .*restore/,
+    );
   });
 
   it("a flipped byte in the middle of a log that was not closed", async () => {
@@ -128,20 +181,29 @@ describe("octopii node refuses", () => {
     rmSync(join(data, "log", "closed.mark"));
     const [, second = ""] = segmentsOf(data);
     flipByte(second, 4_000);
-    await expectRefusal(node.configure("crashed", { directory: "crashed" }), /0000000000000002\.wal is corrupt at offset \d+/);
+    await expectRefusal(
+      node.configure("crashed", { directory: "crashed" }),
+      /0000000000000002\.wal is corrupt at offset \d+/,
+    );
   });
 
   it("a missing segment in the middle of the log", async () => {
     const data = copyOfData("missing");
     const [, second = ""] = segmentsOf(data);
     rmSync(second);
-    await expectRefusal(node.configure("missing", { directory: "missing" }), /0000000000000002\.wal is missing: .* follows it\. .*restore/);
+    await expectRefusal(
+      node.configure("missing", { directory: "missing" }),
+      /0000000000000002\.wal is missing: .* follows it\. .*restore/,
+    );
   });
 
   it("a log without the name of its owner", async () => {
     const data = copyOfData("nameless");
     rmSync(join(data, "node.json"));
-    await expectRefusal(node.configure("nameless", { directory: "nameless" }), /holds a log but no node\.json/);
+    await expectRefusal(
+      node.configure("nameless", { directory: "nameless" }),
+      /holds a log but no node\.json/,
+    );
   });
 });
 
@@ -149,20 +211,27 @@ describe("octopii dev refuses", () => {
   it("a remembered port that another program has taken", async () => {
     const directory = join(house, "dev");
     expect((await octopii("dev", "--once", "--nodes", "1", "--directory", directory)).code).toBe(0);
-    const { nodes } = JSON.parse(readFileSync(join(directory, "cluster.json"), "utf8")) as { nodes: [{ port: number }] };
+    const { nodes } = JSON.parse(readFileSync(join(directory, "cluster.json"), "utf8")) as {
+      nodes: [{ port: number }];
+    };
     const before = hashOf(directory);
     const socket = createSocket("udp4");
     await new Promise<void>((resolve) => socket.bind(nodes[0].port, "127.0.0.1", resolve));
     try {
       const { code, stderr } = await octopii("dev", "--once", "--directory", directory);
-      expect(stderr).toMatch(/^octopii: 127\.0\.0\.1:\d+, the address of node 1, is used by another program; stop it, .*\n$/);
+      expect(stderr).toMatch(
+        /^octopii: 127\.0\.0\.1:\d+, the address of node 1, is used by another program; stop it, .*\n$/,
+      );
       expect(code).toBe(2);
     } finally {
       socket.close();
     }
     expect(hashOf(directory)).toBe(before);
     const other = await octopii("dev", "--once", "--nodes", "3", "--directory", directory);
-    expect(other).toMatchObject({ code: 2, stderr: expect.stringMatching(/^octopii: .* holds a cluster of 1 nodes, .*\n$/) });
+    expect(other).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/^octopii: .* holds a cluster of 1 nodes, .*\n$/),
+    });
     expect(hashOf(directory)).toBe(before);
   });
 
@@ -171,9 +240,20 @@ describe("octopii dev refuses", () => {
     mkdirSync(directory);
     writeFileSync(join(directory, "cluster.json"), "{");
     const damaged = await octopii("dev", "--once", "--directory", directory);
-    expect(damaged).toMatchObject({ code: 2, stderr: expect.stringMatching(/^octopii: .*cluster\.json is damaged; remove .*\n$/) });
-    const below = await octopii("dev", "--once", "--directory", join(directory, "cluster.json", "below"));
-    expect(below).toMatchObject({ code: 2, stderr: expect.stringMatching(/^octopii: The directory .* cannot be used: .*\n$/) });
+    expect(damaged).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/^octopii: .*cluster\.json is damaged; remove .*\n$/),
+    });
+    const below = await octopii(
+      "dev",
+      "--once",
+      "--directory",
+      join(directory, "cluster.json", "below"),
+    );
+    expect(below).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/^octopii: The directory .* cannot be used: .*\n$/),
+    });
   });
 
   it("a data directory of another cluster, in the node's own words", async () => {
@@ -183,7 +263,9 @@ describe("octopii dev refuses", () => {
     writeFileSync(identity, readFileSync(identity, "utf8").replace('"dev"', '"shop"'));
     const before = hashOf(join(directory, "node-1", "data"));
     const { code, stderr } = await octopii("dev", "--once", "--directory", directory);
-    expect(stderr).toMatch(/^octopii: Node 1 did not start: .*belongs to node 1 of cluster shop, not to node 1 of cluster dev; give .*\n$/);
+    expect(stderr).toMatch(
+      /^octopii: Node 1 did not start: .*belongs to node 1 of cluster shop, not to node 1 of cluster dev; give .*\n$/,
+    );
     expect(code).toBe(2);
     expect(hashOf(join(directory, "node-1", "data"))).toBe(before);
   });
@@ -215,7 +297,8 @@ async function fillUntilFull(node: LoneNode): Promise<void> {
   const credentials = { ...node.client, authorities: node.authority.certificate };
   const client = connect({ cluster: "lone", addresses: [`127.0.0.1:${node.port}`], credentials });
   try {
-    for (let i = 0; i < 20; i++) await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024), { timeoutMs: 2_000 });
+    for (let i = 0; i < 20; i++)
+      await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024), { timeoutMs: 2_000 });
   } finally {
     await client.close();
   }

@@ -16,12 +16,17 @@ afterEach(async () => {
 });
 
 /** Starts `octopii dev` in a directory of its own, and waits for its table. */
-async function dev(name: string, input: string | null = null): Promise<{ run: Run; directory: string; config: string; pids: number[] }> {
+async function dev(
+  name: string,
+  input: string | null = null,
+): Promise<{ run: Run; directory: string; config: string; pids: number[] }> {
   const directory = join(house, name);
   const run = start(["dev", "--directory", directory], input);
   running.push(run);
   await run.seen(/ up\n.* up\n.* up\n/);
-  const pids = [...run.output.stdout.matchAll(/ (\d+) {2}up$/gm)].map(([, pid]) => Number(pid)).slice(0, 3);
+  const pids = [...run.output.stdout.matchAll(/ (\d+) {2}up$/gm)]
+    .map(([, pid]) => Number(pid))
+    .slice(0, 3);
   return { run, directory, config: join(directory, "client.json"), pids };
 }
 
@@ -29,10 +34,24 @@ describe("octopii dev", () => {
   it("serves the other commands, and leaves no process when it is interrupted", async () => {
     const { run, directory, config, pids } = await dev("serve");
     expect(pids.map(isAlive)).toEqual([true, true, true]);
-    expect(await octopii("kv", "put", "colour", "green", "--config", config)).toMatchObject({ code: 0, stdout: "", stderr: "" });
-    expect(await octopii("kv", "get", "colour", "--config", config)).toMatchObject({ code: 0, stdout: "green", stderr: "" });
-    expect(await octopii("kv", "keys", "--json", "--config", config)).toMatchObject({ code: 0, stdout: '{"keys":["colour"]}\n' });
-    expect(await octopii("kv", "del", "colour", "--config", config)).toMatchObject({ code: 0, stdout: "" });
+    expect(await octopii("kv", "put", "colour", "green", "--config", config)).toMatchObject({
+      code: 0,
+      stdout: "",
+      stderr: "",
+    });
+    expect(await octopii("kv", "get", "colour", "--config", config)).toMatchObject({
+      code: 0,
+      stdout: "green",
+      stderr: "",
+    });
+    expect(await octopii("kv", "keys", "--json", "--config", config)).toMatchObject({
+      code: 0,
+      stdout: '{"keys":["colour"]}\n',
+    });
+    expect(await octopii("kv", "del", "colour", "--config", config)).toMatchObject({
+      code: 0,
+      stdout: "",
+    });
     const gone = await octopii("kv", "get", "colour", "--config", config);
     expect(gone).toMatchObject({ code: 1, stdout: "", stderr: 'octopii: There is no "colour".\n' });
     const status = await octopii("status", "--json", "--config", config);
@@ -49,7 +68,9 @@ describe("octopii dev", () => {
     expect(await run.ended).toMatchObject({ code: 0, signal: null, stderr: "" });
     expect(pids.map(isAlive)).toEqual([false, false, false]);
     for (const id of [1, 2, 3])
-      expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(/The node closed\. node=\d\n$/);
+      expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(
+        /The node closed\. node=\d\n$/,
+      );
   });
 
   it("takes commands from a pipe", async () => {
@@ -83,10 +104,14 @@ describe("octopii dev", () => {
     expect(second).toMatchObject({
       code: 2,
       stdout: "",
-      stderr: expect.stringMatching(/^octopii: A cluster is running from .* already; stop it .*\n$/),
+      stderr: expect.stringMatching(
+        /^octopii: A cluster is running from .* already; stop it .*\n$/,
+      ),
     });
     process.kill(pids[1] ?? 0, "SIGKILL");
-    await run.seen(/node 2.*, pid \d+, ended unasked by SIGKILL, its last words: .* \(log: .*node-2\/log\.txt\)/);
+    await run.seen(
+      /node 2.*, pid \d+, ended unasked by SIGKILL, its last words: .* \(log: .*node-2\/log\.txt\)/,
+    );
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
   });
@@ -97,20 +122,44 @@ describe("octopii dev", () => {
     await run.ended;
     await eventually(() => !pids.some(isAlive), "the nodes end");
     for (const id of [1, 2, 3])
-      expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(/The node closed\. node=\d\n$/);
+      expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(
+        /The node closed\. node=\d\n$/,
+      );
   });
 
   it("comes up once as JSON, and again with the same cluster", async () => {
     const directory = join(house, "once");
-    const first = await octopii("dev", "--once", "--json", "--nodes", "1", "--directory", directory);
+    const first = await octopii(
+      "dev",
+      "--once",
+      "--json",
+      "--nodes",
+      "1",
+      "--directory",
+      directory,
+    );
     const second = await octopii("dev", "--once", "--json", "--directory", directory);
     const [before, after] = [first, second].map(({ stdout }) => JSON.parse(stdout) as ClusterJson);
     expect([first.code, second.code, first.stderr, second.stderr]).toEqual([0, 0, "", ""]);
-    expect(before).toMatchObject({ cluster: "dev", leader: 1, nodes: [{ id: 1, role: "leader", state: "up", lag: 0 }] });
+    expect(before).toMatchObject({
+      cluster: "dev",
+      leader: 1,
+      nodes: [{ id: 1, role: "leader", state: "up", lag: 0 }],
+    });
     expect(after?.nodes[0]?.address).toBe(before?.nodes[0]?.address);
     expect(after?.nodes[0]?.term).toBeGreaterThan(before?.nodes[0]?.term ?? Number.NaN);
-    const moved = await octopii("dev", "--once", "--json", "--base-port", "auto", "--directory", directory);
-    expect(moved.stderr).toMatch(/^octopii: Updated members in node-1\/config\.json; addresses in client\.json\.\n$/);
+    const moved = await octopii(
+      "dev",
+      "--once",
+      "--json",
+      "--base-port",
+      "auto",
+      "--directory",
+      directory,
+    );
+    expect(moved.stderr).toMatch(
+      /^octopii: Updated members in node-1\/config\.json; addresses in client\.json\.\n$/,
+    );
     expect((JSON.parse(moved.stdout) as ClusterJson).leader).toBe(1);
   });
 });

@@ -39,9 +39,15 @@ function storeAt({ address }: Member): KeyValueClient {
 
 /** Whether every node has applied all that its leader has committed. */
 async function hasConverged(): Promise<boolean> {
-  const statuses = await Promise.all(cluster.members.map(({ address }) => cluster.client.status(address).catch(() => null)));
+  const statuses = await Promise.all(
+    cluster.members.map(({ address }) => cluster.client.status(address).catch(() => null)),
+  );
   const leader = statuses.find((status) => status?.role === "leader");
-  return leader !== undefined && leader !== null && statuses.every((status) => status?.appliedIndex === leader.commitIndex);
+  return (
+    leader !== undefined &&
+    leader !== null &&
+    statuses.every((status) => status?.appliedIndex === leader.commitIndex)
+  );
 }
 
 async function expectEveryNodeToHoldEverything(): Promise<void> {
@@ -51,10 +57,15 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
   await repeatUntilDone((timeoutMs) => kv.keys("", { timeoutMs }), patience);
   await eventually(hasConverged, "the nodes converge", 30_000);
   for (const member of cluster.members) {
-    expect(await storeAt(member).keys("", { consistency: "stale" })).toEqual([...stored.keys()].sort());
+    expect(await storeAt(member).keys("", { consistency: "stale" })).toEqual(
+      [...stored.keys()].sort(),
+    );
     for (const [key, value] of stored) {
       const found = await storeAt(member).get(key, { consistency: "stale" });
-      expect(found !== null && Buffer.compare(found, value) === 0, `${key} on node ${member.id}`).toBe(true);
+      expect(
+        found !== null && Buffer.compare(found, value) === 0,
+        `${key} on node ${member.id}`,
+      ).toBe(true);
     }
   }
 }
@@ -79,7 +90,10 @@ describe("three nodes in processes of their own", () => {
     });
     await eventually(() => stored.has("during-0-5"), "some writes are acknowledged");
     await cluster.kill(leader);
-    expect(cluster.report().find(({ id }) => id === leader)).toMatchObject({ state: "killed", pid: null });
+    expect(cluster.report().find(({ id }) => id === leader)).toMatchObject({
+      state: "killed",
+      pid: null,
+    });
     await Promise.all(writers);
     const next = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     expect(next).not.toBe(leader);
@@ -102,7 +116,10 @@ describe("three nodes in processes of their own", () => {
         (reason: unknown) => reason,
       );
       // Either it was forwarded, and the outcome is unknown, or the follower had noticed, and waited for the next leader.
-      if (error !== null) expect(isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown").toBe(true);
+      if (error !== null)
+        expect(isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown").toBe(
+          true,
+        );
       expect(performance.now() - began).toBeLessThan(15_000);
     } finally {
       await client.close();

@@ -13,9 +13,11 @@ const house = temporaryDirectory();
 let node: LoneNode;
 let client: string;
 const path = (...names: string[]): string => join(house, ...names);
-const digest = (file: string): string => createHash("sha256").update(readFileSync(file)).digest("hex");
+const digest = (file: string): string =>
+  createHash("sha256").update(readFileSync(file)).digest("hex");
 /** Whether a file in the directory has several chunks. */
-const hasBegun = (inbox: string): boolean => readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 1_000_000);
+const hasBegun = (inbox: string): boolean =>
+  readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 1_000_000);
 const partial = expect.stringMatching(/^\.octopii-lane-/);
 
 beforeAll(async () => {
@@ -23,7 +25,11 @@ beforeAll(async () => {
   node = await createLoneNode(path("node"));
   writeFileSync(path("node", "client.pem"), node.client.certificate);
   writeFileSync(path("node", "client.key"), node.client.privateKey);
-  const other = await issueNodeCertificate(node.authority, { cluster: "lone", nodeId: 2, name: "node-2" });
+  const other = await issueNodeCertificate(node.authority, {
+    cluster: "lone",
+    nodeId: 2,
+    name: "node-2",
+  });
   writeFileSync(path("node", "other.pem"), other.certificate);
   writeFileSync(path("node", "other.key"), other.privateKey);
   client = node.configure("client", { certificate: "client.pem", privateKey: "client.key" });
@@ -38,8 +44,18 @@ describe("octopii send", () => {
     const inbox = path("inbox");
     const run = start(["node", "--config", node.configure("with-inbox", {}), "--inbox", inbox]);
     await run.seen(/takes part/);
-    const { code, stdout } = await octopii("send", path("file.bin"), "--to", `127.0.0.1:${node.port}`, "--config", client);
-    expect({ code, stdout }).toEqual({ code: 0, stdout: `${digest(path("file.bin"))}  file.bin\n` });
+    const { code, stdout } = await octopii(
+      "send",
+      path("file.bin"),
+      "--to",
+      `127.0.0.1:${node.port}`,
+      "--config",
+      client,
+    );
+    expect({ code, stdout }).toEqual({
+      code: 0,
+      stdout: `${digest(path("file.bin"))}  file.bin\n`,
+    });
     expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
@@ -49,10 +65,18 @@ describe("octopii send", () => {
   it("hears of a node without an inbox how it gets one", async () => {
     const run = start(["node", "--config", node.configure("without-inbox", {})]);
     await run.seen(/takes part/);
-    const { code, stderr } = await octopii("send", path("file.bin"), "--to", `127.0.0.1:${node.port}`, "--config", client);
+    const { code, stderr } = await octopii(
+      "send",
+      path("file.bin"),
+      "--to",
+      `127.0.0.1:${node.port}`,
+      "--config",
+      client,
+    );
     expect({ code, stderr }).toEqual({
       code: 1,
-      stderr: "octopii: node-1 did not take the transfer: this node has no inbox; start it with --inbox DIR.\n",
+      stderr:
+        "octopii: node-1 did not take the transfer: this node has no inbox; start it with --inbox DIR.\n",
     });
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
@@ -63,13 +87,37 @@ describe("octopii send", () => {
     const inbox = path("killed");
     mkdirSync(inbox);
     // TCP, where the loss of a process is noticed at once.
-    const config = node.configure("receiver-tcp", { certificate: "other.pem", privateKey: "other.key", transport: "tcp" });
-    const sender = node.configure("client-tcp", { certificate: "client.pem", privateKey: "client.key", transport: "tcp" });
+    const config = node.configure("receiver-tcp", {
+      certificate: "other.pem",
+      privateKey: "other.key",
+      transport: "tcp",
+    });
+    const sender = node.configure("client-tcp", {
+      certificate: "client.pem",
+      privateKey: "client.key",
+      transport: "tcp",
+    });
     const receive = (...more: string[]) =>
-      start(["receive", "--config", config, "--listen", `127.0.0.1:${port}`, "--directory", inbox, ...more]);
+      start([
+        "receive",
+        "--config",
+        config,
+        "--listen",
+        `127.0.0.1:${port}`,
+        "--directory",
+        inbox,
+        ...more,
+      ]);
     const first = receive();
     await first.seen(/go into/);
-    const sending = octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender);
+    const sending = octopii(
+      "send",
+      path("file.bin"),
+      "--to",
+      `127.0.0.1:${port}`,
+      "--config",
+      sender,
+    );
     await eventually(() => hasBegun(inbox), "the transfer begins");
     first.child.kill("SIGKILL");
     await first.ended;
@@ -80,7 +128,9 @@ describe("octopii send", () => {
     const second = receive("--count", "1");
     await second.seen(/go into/);
     const resumed = { code: 0, stderr: expect.stringMatching(/resumed with [\d.]+ MiB/) };
-    expect(await octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender)).toMatchObject(resumed);
+    expect(
+      await octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender),
+    ).toMatchObject(resumed);
     expect(await second.ended).toMatchObject(resumed);
     expect(readdirSync(inbox)).toEqual(["file.bin"]);
     expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
@@ -90,21 +140,59 @@ describe("octopii send", () => {
     const [port = 0] = await findFreePorts(1);
     const inbox = path("cancelled");
     mkdirSync(inbox);
-    const config = node.configure("receiver", { certificate: "other.pem", privateKey: "other.key" });
-    const receiver = start(["receive", "--config", config, "--listen", `127.0.0.1:${port}`, "--directory", inbox]);
+    const config = node.configure("receiver", {
+      certificate: "other.pem",
+      privateKey: "other.key",
+    });
+    const receiver = start([
+      "receive",
+      "--config",
+      config,
+      "--listen",
+      `127.0.0.1:${port}`,
+      "--directory",
+      inbox,
+    ]);
     await receiver.seen(/go into/);
-    const sender = start(["send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", client]);
+    const sender = start([
+      "send",
+      path("file.bin"),
+      "--to",
+      `127.0.0.1:${port}`,
+      "--config",
+      client,
+    ]);
     await eventually(() => hasBegun(inbox), "the transfer begins");
     sender.child.kill("SIGINT");
-    expect(await sender.ended).toMatchObject({ code: 1, stdout: "", stderr: expect.stringContaining("Interrupted") });
+    expect(await sender.ended).toMatchObject({
+      code: 1,
+      stdout: "",
+      stderr: expect.stringContaining("Interrupted"),
+    });
     await receiver.seen(/was not received/);
     const kept = readdirSync(inbox);
     expect(kept).toEqual([partial]);
-    const interrupted = octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", client);
-    await eventually(() => readdirSync(inbox).some((name) => !kept.includes(name)), "the next transfer begins");
+    const interrupted = octopii(
+      "send",
+      path("file.bin"),
+      "--to",
+      `127.0.0.1:${port}`,
+      "--config",
+      client,
+    );
+    await eventually(
+      () => readdirSync(inbox).some((name) => !kept.includes(name)),
+      "the next transfer begins",
+    );
     receiver.child.kill("SIGINT");
-    expect(await receiver.ended).toMatchObject({ code: 0, stderr: expect.stringContaining("was not received: Interrupted; ") });
-    expect(await interrupted).toMatchObject({ code: 1, stderr: expect.stringContaining("its shipping lane was closed.") });
+    expect(await receiver.ended).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("was not received: Interrupted; "),
+    });
+    expect(await interrupted).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("its shipping lane was closed."),
+    });
     expect(readdirSync(inbox)).toEqual([partial]);
   });
 });

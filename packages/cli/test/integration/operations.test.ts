@@ -31,7 +31,12 @@ const askAnew = (...args: string[]): Promise<Ended> => start([...args, ...asJson
 
 interface Listed {
   readonly leader: number;
-  readonly members: readonly { readonly id: number; readonly membership: string; readonly lag: number; readonly address: string }[];
+  readonly members: readonly {
+    readonly id: number;
+    readonly membership: string;
+    readonly lag: number;
+    readonly address: string;
+  }[];
 }
 
 async function members(): Promise<Listed> {
@@ -44,7 +49,11 @@ async function startNewcomer(address: string) {
     certificate: readFileSync(layout.authority.certificate, "utf8"),
     privateKey: readFileSync(layout.authority.privateKey, "utf8"),
   };
-  const issued = await issueNodeCertificate(authority, { cluster: "test", nodeId: 4, name: "node-4" });
+  const issued = await issueNodeCertificate(authority, {
+    cluster: "test",
+    nodeId: 4,
+    name: "node-4",
+  });
   const path = (name: string): string => join(directory, name);
   writeFileSync(path("4.pem"), issued.certificate);
   writeFileSync(path("4.key"), issued.privateKey, { mode: 0o600 });
@@ -74,7 +83,9 @@ describe("an operator", () => {
     const taken = await askAnew("snapshot", String(next));
     expect(taken.code, taken.stderr).toBe(0);
     expect(JSON.parse(taken.stdout)).toEqual({
-      snapshots: [{ id: next, address: expect.any(String), index: expect.any(Number), error: null }],
+      snapshots: [
+        { id: next, address: expect.any(String), index: expect.any(Number), error: null },
+      ],
     });
   });
 
@@ -86,24 +97,49 @@ describe("an operator", () => {
     expect(await askAnew("members", "add", "4", address)).toMatchObject({ code: 0 });
     // Its process may still be starting.
     await newcomer.seen(/takes part/);
-    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({ membership: "learner", address });
+    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
+      membership: "learner",
+      address,
+    });
     // The client's configuration does not know of it; the members do.
     const { nodes } = JSON.parse((await ask("status")).stdout) as ClusterJson;
-    expect(nodes.map(({ id, state }) => `${id} ${state}`)).toEqual(["1 up", "2 up", "3 up", "4 up"]);
+    expect(nodes.map(({ id, state }) => `${id} ${state}`)).toEqual([
+      "1 up",
+      "2 up",
+      "3 up",
+      "4 up",
+    ]);
     const promoted = await ask("members", "promote", "4");
     expect(promoted.code, promoted.stderr).toBe(0);
-    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({ membership: "voter" });
-    const kv = keyValueClient({ propose: () => Promise.reject(new Error("read")), query: (r) => cluster.client.queryAt(address, r) });
+    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
+      membership: "voter",
+    });
+    const kv = keyValueClient({
+      propose: () => Promise.reject(new Error("read")),
+      query: (r) => cluster.client.queryAt(address, r),
+    });
     expect(new TextDecoder().decode((await kv.get("before")) ?? undefined)).toBe("it came");
     expect(await ask("members", "demote", "4")).toMatchObject({ code: 0 });
-    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({ membership: "learner", address });
+    expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
+      membership: "learner",
+      address,
+    });
     expect(await ask("members", "remove", "4")).toMatchObject({ code: 0 });
     await eventually(async () => (await members()).members.length === 3, "the newcomer is out");
     const config = join(directory, "with-4.json");
-    const client = JSON.parse(readFileSync(layout.client.config, "utf8")) as { readonly addresses: readonly string[] };
+    const client = JSON.parse(readFileSync(layout.client.config, "utf8")) as {
+      readonly addresses: readonly string[];
+    };
     writeFileSync(config, JSON.stringify({ ...client, addresses: [...client.addresses, address] }));
-    const after = JSON.parse((await octopii("status", "--config", config, "--json")).stdout) as ClusterJson;
-    expect(after.nodes.map(({ id, state }) => `${id} ${state}`)).toEqual(["1 up", "2 up", "3 up", "4 no member"]);
+    const after = JSON.parse(
+      (await octopii("status", "--config", config, "--json")).stdout,
+    ) as ClusterJson;
+    expect(after.nodes.map(({ id, state }) => `${id} ${state}`)).toEqual([
+      "1 up",
+      "2 up",
+      "3 up",
+      "4 no member",
+    ]);
     newcomer.child.kill("SIGTERM");
     expect(await newcomer.ended).toMatchObject({ code: 0 });
   });
@@ -115,7 +151,11 @@ describe("an operator", () => {
       [["members", "promote", "9"], 1, /Node 9 is no member/],
       [["members", "remove", "9"], 1, /Node 9 is no member/],
       [["members", "add", String(leader), "127.0.0.1:1"], 1, /is a member already, with a vote/],
-      [["members", "add", "5", listed[0]?.address ?? ""], 1, /Node 1 is the member at .*; give another address/],
+      [
+        ["members", "add", "5", listed[0]?.address ?? ""],
+        1,
+        /Node 1 is the member at .*; give another address/,
+      ],
       [["members", "add", "four", "127.0.0.1:1"], 2, /id is a whole number above 0, not "four"/],
       [["members", "add", "4", "nowhere"], 2, /address is host:port, not "nowhere"/],
       [["members", "remvoe", "1"], 2, /did you mean remove\?/],

@@ -5,9 +5,13 @@ beforeAll(checkBuild);
 
 describe("octopii sim", () => {
   it("comes to the same end on one thread and on two", { timeout: 120_000 }, async () => {
-    const run = (workers: string) => octopii("sim", "--seeds", "2", "--start", "1", "--repeat", "0", "--workers", workers);
+    const run = (workers: string) =>
+      octopii("sim", "--seeds", "2", "--start", "1", "--repeat", "0", "--workers", workers);
     const alone = await run("1");
-    expect(alone).toMatchObject({ code: 0, stdout: expect.stringMatching(/\b2 seeds\b.*\b0 failures\b/) });
+    expect(alone).toMatchObject({
+      code: 0,
+      stdout: expect.stringMatching(/\b2 seeds\b.*\b0 failures\b/),
+    });
     // All but how fast it was.
     const counted = (line: string): string => line.replace(/ \(\d+ per second and thread\)/, "");
     const both = await run("2");
@@ -15,22 +19,42 @@ describe("octopii sim", () => {
   });
 
   it("prints the verdict as JSON where --json names no file", { timeout: 60_000 }, async () => {
-    const { code, stdout } = await octopii("sim", "--json", "--seeds", "1", "--start", "1", "--repeat", "0", "--profile", "calm");
+    const { code, stdout } = await octopii(
+      "sim",
+      "--json",
+      "--seeds",
+      "1",
+      "--start",
+      "1",
+      "--repeat",
+      "0",
+      "--profile",
+      "calm",
+    );
     expect(code).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ passed: 1, failed: 0 });
   });
 
   it("refuses a file that it could not write in the end, before it runs anything", async () => {
-    const { code, stdout, stderr } = await octopii("sim", "--seeds", "1", "--json", "/nowhere/verdict.json");
+    const { code, stdout, stderr } = await octopii(
+      "sim",
+      "--seeds",
+      "1",
+      "--json",
+      "/nowhere/verdict.json",
+    );
     expect([code, stdout]).toEqual([2, ""]);
-    expect(stderr).toBe("octopii sim: ENOENT: no such file or directory, open '/nowhere/verdict.json'; see \"octopii sim --help\".\n");
+    expect(stderr).toBe(
+      "octopii sim: ENOENT: no such file or directory, open '/nowhere/verdict.json'; see \"octopii sim --help\".\n",
+    );
   });
 
   it("names itself where it complains", async () => {
     expect(await octopii("sim", "--seeds", "none")).toMatchObject({
       code: 2,
       stdout: "",
-      stderr: 'octopii sim: --seeds takes a whole number from 1, not none; see "octopii sim --help".\n',
+      stderr:
+        'octopii sim: --seeds takes a whole number from 1, not none; see "octopii sim --help".\n',
     });
   });
 });

@@ -10,7 +10,10 @@ const directory = temporaryDirectory();
 it("closes a node on SIGINT under a process manager that gives it a channel", async () => {
   checkBuild();
   const config = (await createLoneNode(directory)).configure("node", {});
-  const child = fork(program, ["node", "--config", config], { stdio: ["ignore", "ignore", "ignore", "ipc"], execArgv: [] });
+  const child = fork(program, ["node", "--config", config], {
+    stdio: ["ignore", "ignore", "ignore", "ipc"],
+    execArgv: [],
+  });
   onTestFinished(() => void child.kill("SIGKILL"));
   await once(child, "message");
   child.kill("SIGINT");

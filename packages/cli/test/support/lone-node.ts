@@ -1,6 +1,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority, type IssuedCertificate, issueClientCertificate, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import { keyValueClient } from "@octopii/core";
 import { connect } from "../../src/config/client-config.js";
 import { findFreePorts } from "../../src/dev/ports.js";
@@ -55,7 +60,8 @@ export async function fill(node: LoneNode, values: number): Promise<void> {
   const credentials = { ...node.client, authorities: node.authority.certificate };
   const client = connect({ cluster: "lone", addresses: [`127.0.0.1:${node.port}`], credentials });
   try {
-    for (let i = 0; i < values; i++) await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024).fill(i));
+    for (let i = 0; i < values; i++)
+      await keyValueClient(client).put(`key-${i}`, new Uint8Array(2 * 1024).fill(i));
   } finally {
     await client.close();
   }

@@ -1,6 +1,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { createAuthority, identifyForCluster, issueClientCertificate, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  identifyForCluster,
+  issueClientCertificate,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import { type Client, createNode, keyValueStore, type Member } from "@octopii/core";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
@@ -47,7 +52,10 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
     },
     query: store.query,
   };
-  const node = createNode({ cluster, id: 1, directory: join(directory, "data"), members, tickMs: 10 }, { stateMachine, transport });
+  const node = createNode(
+    { cluster, id: 1, directory: join(directory, "data"), members, tickMs: 10 },
+    { stateMachine, transport },
+  );
   await node.start();
   const config = await writeClient(directory, cluster, authority, members);
   const client = connect(readClientConfig(config));
@@ -73,7 +81,11 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
 }
 
 /** The transport, with its accepted connections kept in a set; while the node is gone, it accepts none. */
-function remembering(transport: Transport, connections: Set<Connection>, isGone: () => boolean): Transport {
+function remembering(
+  transport: Transport,
+  connections: Set<Connection>,
+  isGone: () => boolean,
+): Transport {
   return {
     listen: ({ address, onConnection }) => {
       const remember = (connection: Connection): void => {
@@ -96,12 +108,22 @@ export async function writeClient(
   authority: Awaited<ReturnType<typeof createAuthority>>,
   members: readonly Member[],
 ): Promise<string> {
-  const { certificate, privateKey } = await issueClientCertificate(authority, { cluster, name: "test" });
+  const { certificate, privateKey } = await issueClientCertificate(authority, {
+    cluster,
+    name: "test",
+  });
   writeFileSync(join(directory, "client.pem"), certificate);
   writeFileSync(join(directory, "client.key"), privateKey);
   writeFileSync(join(directory, "authority.pem"), authority.certificate);
-  const paths = { certificate: "client.pem", privateKey: "client.key", authorities: "authority.pem" };
+  const paths = {
+    certificate: "client.pem",
+    privateKey: "client.key",
+    authorities: "authority.pem",
+  };
   const path = join(directory, "client.json");
-  writeFileSync(path, JSON.stringify({ cluster, addresses: members.map(({ address }) => address), ...paths }));
+  writeFileSync(
+    path,
+    JSON.stringify({ cluster, addresses: members.map(({ address }) => address), ...paths }),
+  );
   return path;
 }

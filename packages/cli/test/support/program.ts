@@ -44,9 +44,14 @@ function isBuilt(dist: string): boolean {
   const reached = new Set(entries);
   for (const name of reached) {
     if (!existsSync(join(dist, name)) || !existsSync(join(dist, `${name}.map`))) return false;
-    for (const [, chunk = ""] of readFileSync(join(dist, name), "utf8").matchAll(/(?:from |import\(?)"\.\/([^"]+)"/g)) reached.add(chunk);
+    for (const [, chunk = ""] of readFileSync(join(dist, name), "utf8").matchAll(
+      /(?:from |import\(?)"\.\/([^"]+)"/g,
+    ))
+      reached.add(chunk);
   }
-  const maps = [...reached].map((name) => JSON.parse(readFileSync(join(dist, `${name}.map`), "utf8")) as SourceMap);
+  const maps = [...reached].map(
+    (name) => JSON.parse(readFileSync(join(dist, `${name}.map`), "utf8")) as SourceMap,
+  );
   return maps.length > 0 && maps.every((map) => isCurrent(dist, map));
 }
 
@@ -83,9 +88,16 @@ export interface Run {
 }
 
 /** Starts `octopii` with `args`. @param input - its standard input, which then ends; null for none at all. */
-export function start(args: readonly string[], input: string | null = null, command: readonly string[] = [process.execPath, program]): Run {
+export function start(
+  args: readonly string[],
+  input: string | null = null,
+  command: readonly string[] = [process.execPath, program],
+): Run {
   const [file = "", ...rest] = [...command, ...args];
-  const child = spawn(file, rest, { stdio: [input === null ? "ignore" : "pipe", "pipe", "pipe"], cwd: dirname(program) });
+  const child = spawn(file, rest, {
+    stdio: [input === null ? "ignore" : "pipe", "pipe", "pipe"],
+    cwd: dirname(program),
+  });
   children.push(child);
   const output = { stdout: "", stderr: "" };
   let look: () => void = () => undefined;
@@ -108,7 +120,13 @@ export function start(args: readonly string[], input: string | null = null, comm
         if (pattern.test(output.stdout) || pattern.test(output.stderr)) resolve();
       };
       look();
-      ended.then(() => reject(new Error(`It ended without ${String(pattern)}:\n${output.stdout}${output.stderr}`)), reject);
+      ended.then(
+        () =>
+          reject(
+            new Error(`It ended without ${String(pattern)}:\n${output.stdout}${output.stderr}`),
+          ),
+        reject,
+      );
     });
   return { child, output, ended, seen };
 }
@@ -129,10 +147,15 @@ export function isAlive(pid: number): boolean {
 }
 
 /** Waits until something holds. */
-export async function eventually(holds: () => boolean | Promise<boolean>, what: string, timeoutMs = 15_000): Promise<void> {
+export async function eventually(
+  holds: () => boolean | Promise<boolean>,
+  what: string,
+  timeoutMs = 15_000,
+): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await holds())) {
-    if (performance.now() > deadline) throw new Error(`It did not happen within ${timeoutMs} ms: ${what}`);
+    if (performance.now() > deadline)
+      throw new Error(`It did not happen within ${timeoutMs} ms: ${what}`);
     await new Promise((next) => setTimeout(next, 20));
   }
 }

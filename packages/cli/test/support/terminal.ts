@@ -71,7 +71,8 @@ export class Terminal extends Writable {
     else if (kind === "J") {
       this.#setLine(this.#line().slice(0, this.#column));
       this.#lines.length = this.#row + 1;
-    } else if (kind !== "m" && kind !== "h" && kind !== "l") throw new Error(`The terminal does not know ${JSON.stringify(sequence)}`);
+    } else if (kind !== "m" && kind !== "h" && kind !== "l")
+      throw new Error(`The terminal does not know ${JSON.stringify(sequence)}`);
   }
 
   #line(): string {

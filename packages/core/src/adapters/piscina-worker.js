@@ -17,17 +17,27 @@ export default async function call({ module, name, input }) {
     const work = await functionOf(module, name);
     const value = await work(input);
     if (value?.[transferableSymbol] === undefined) return { value };
-    return move({ [transferableSymbol]: value[transferableSymbol], [valueSymbol]: { value: value[valueSymbol] } });
+    return move({
+      [transferableSymbol]: value[transferableSymbol],
+      [valueSymbol]: { value: value[valueSymbol] },
+    });
   } catch (error) {
     return { thrown: takenApart(error, maxCauses) };
   }
 }
 
 async function functionOf(module, name) {
-  if (!modules.has(module)) modules.set(module, await exportsOf(module.startsWith("file:") ? fileURLToPath(module) : module));
+  if (!modules.has(module))
+    modules.set(
+      module,
+      await exportsOf(module.startsWith("file:") ? fileURLToPath(module) : module),
+    );
   const exported = modules.get(module);
   const work = await (exported[name] ?? (name === "default" ? exported : undefined));
-  if (typeof work !== "function") throw new TypeError(`${module} exports no function "${name}": give defineWorkerTask the name of one.`);
+  if (typeof work !== "function")
+    throw new TypeError(
+      `${module} exports no function "${name}": give defineWorkerTask the name of one.`,
+    );
   return work;
 }
 
@@ -44,8 +54,13 @@ function exportsOf(path) {
 function takenApart(thrown, causesLeft) {
   if (!(thrown instanceof Error)) return { value: canBeCopied(thrown) ? thrown : inspect(thrown) };
   const { name, message, stack, code, cause } = thrown;
-  const Kind = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError].find((kind) => thrown instanceof kind) ?? Error;
-  const fields = Object.entries({ ...thrown, name, code }).filter(([, value]) => value !== undefined && canBeCopied(value));
+  const Kind =
+    [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError].find(
+      (kind) => thrown instanceof kind,
+    ) ?? Error;
+  const fields = Object.entries({ ...thrown, name, code }).filter(
+    ([, value]) => value !== undefined && canBeCopied(value),
+  );
   return {
     value: Object.assign(new Kind(message), { stack }),
     fields: Object.fromEntries(fields),

@@ -1,14 +1,33 @@
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
-import { createRpc, isRpcError, type Method, type Rpc, type RpcClient, type RpcError } from "@octopii/rpc";
+import {
+  createRpc,
+  isRpcError,
+  type Method,
+  type Rpc,
+  type RpcClient,
+  type RpcError,
+} from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import { isAddress } from "../address.js";
 import type { CallOptions, QueryOptions } from "../call-options.js";
-import { CoreError, type CoreErrorCode, configurationError, notBytes, refusalOf } from "../errors.js";
+import {
+  CoreError,
+  type CoreErrorCode,
+  configurationError,
+  notBytes,
+  refusalOf,
+} from "../errors.js";
 import type { NodeStatus } from "../node/status.js";
 import { type Operations, Operator } from "../operations/operations.js";
 import { type OperationRequest, operateMethod, operationProblem } from "../operations/request.js";
 import { toCallerError } from "../service/error-mapping.js";
-import { proposeMethod, queryMethod, snapshotMethod, staleQueryMethod, statusMethod } from "../service/methods.js";
+import {
+  proposeMethod,
+  queryMethod,
+  snapshotMethod,
+  staleQueryMethod,
+  statusMethod,
+} from "../service/methods.js";
 import { Pauses } from "../service/pauses.js";
 import { Attempts, longestCallMs } from "../service/retry.js";
 import { encodePlain } from "../sessions/envelope.js";
@@ -88,7 +107,8 @@ const envelopeBytes = 64 * 1024;
 export function createClient(options: ClientOptions, parts: ClientParts): Client {
   const problems: string[] = [];
   if (options.addresses.length === 0) problems.push("addresses must name at least one member");
-  for (const address of options.addresses) if (!isAddress(address, 1)) problems.push(`${address} is not host:port`);
+  for (const address of options.addresses)
+    if (!isAddress(address, 1)) problems.push(`${address} is not host:port`);
   if (problems.length > 0) throw configurationError(problems);
   return new ClusterClient(options, parts);
 }
@@ -114,12 +134,23 @@ class ClusterClient extends Operator implements Client {
     this.#scheduler = parts.scheduler ?? systemScheduler;
     this.#pauses = new Pauses(this.#scheduler);
     const maxFrameBytes = (options.maxEntryBytes ?? entryBytesMaxDefault) + envelopeBytes;
-    const ports = { clock: this.#clock, scheduler: this.#scheduler, logger: parts.logger ?? silence };
-    const limits = { maxFrameBytes, maxQueuedBytes: 4 * maxFrameBytes, maxInboundBytes: 4 * maxFrameBytes, maxTimeoutMs: longestCallMs };
+    const ports = {
+      clock: this.#clock,
+      scheduler: this.#scheduler,
+      logger: parts.logger ?? silence,
+    };
+    const limits = {
+      maxFrameBytes,
+      maxQueuedBytes: 4 * maxFrameBytes,
+      maxInboundBytes: 4 * maxFrameBytes,
+      maxTimeoutMs: longestCallMs,
+    };
     this.#rpc = createRpc(ports, limits);
     const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = options;
     this.#connections = new MemberConnections(parts.transport, this.#rpc, connectTimeoutMs);
-    this.#search = new LeaderSearch(addresses, this.#clock, (address) => this.status(address, { timeoutMs: connectTimeoutMs }));
+    this.#search = new LeaderSearch(addresses, this.#clock, (address) =>
+      this.status(address, { timeoutMs: connectTimeoutMs }),
+    );
     // Many clients with the same list begin at different members.
     this.#preferred = (parts.random ?? systemRandom).uint32() % options.addresses.length;
   }
@@ -131,13 +162,15 @@ class ClusterClient extends Operator implements Client {
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
-    const { maxEntryBytes = entryBytesMaxDefault, requestTimeoutMs = requestTimeoutMsDefault } = this.#options;
+    const { maxEntryBytes = entryBytesMaxDefault, requestTimeoutMs = requestTimeoutMsDefault } =
+      this.#options;
     const host = {
       clock: this.#clock,
       pauses: this.#pauses,
       requestTimeoutMs,
       refusalOf: (command: Uint8Array) => refusalOf(command, maxEntryBytes),
-      send: (bytes: Uint8Array, limits: CallOptions) => this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
+      send: (bytes: Uint8Array, limits: CallOptions) =>
+        this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
     return openSession(host, options);
@@ -168,7 +201,8 @@ class ClusterClient extends Operator implements Client {
 
   protected operate(request: OperationRequest, options: CallOptions): Promise<void> {
     const problem = operationProblem(request);
-    if (problem !== null) return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem));
+    if (problem !== null)
+      return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem));
     return this.#callAny(operateMethod, { request, isPassedOn: false }, this.#attempts(options));
   }
 
@@ -205,7 +239,8 @@ class ClusterClient extends Operator implements Client {
     return attempts.run(async () => {
       const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = this.#options;
       const first = this.#preferred;
-      const reached = this.#liveAt(addresses[first] as string) ?? (await this.#reachFrom(first, attempts));
+      const reached =
+        this.#liveAt(addresses[first] as string) ?? (await this.#reachFrom(first, attempts));
       const chosen = (first + reached.position) % addresses.length;
       this.#preferred = chosen;
       // A machine that has lost power closes no connection, and the transport takes as long to notice as a call may last.
@@ -216,7 +251,8 @@ class ClusterClient extends Operator implements Client {
       try {
         const response = await reached.value.call(method, request, attempts.options);
         // Stale reads need no leader, and are better spread.
-        if (method.name !== staleQueryMethod.name && this.#search.isDue) void this.#turnToLeader(chosen);
+        if (method.name !== staleQueryMethod.name && this.#search.isDue)
+          void this.#turnToLeader(chosen);
         return response;
       } catch (error) {
         // A rejection is a result: the member has served.
@@ -235,7 +271,8 @@ class ClusterClient extends Operator implements Client {
   }
 
   #turnFrom(position: number): void {
-    if (this.#preferred === position) this.#preferred = (position + 1) % this.#options.addresses.length;
+    if (this.#preferred === position)
+      this.#preferred = (position + 1) % this.#options.addresses.length;
   }
 
   async #turnToLeader(served: number): Promise<void> {
@@ -255,7 +292,11 @@ class ClusterClient extends Operator implements Client {
     const { addresses } = this.#options;
     let dialed = 0;
     try {
-      return await this.#reach([...addresses.slice(first), ...addresses.slice(0, first)], attempts, () => dialed++);
+      return await this.#reach(
+        [...addresses.slice(first), ...addresses.slice(0, first)],
+        attempts,
+        () => dialed++,
+      );
     } catch (error) {
       // The time of a call may suffice for a few dials only: the next call begins with those whose turn has not come.
       if (this.#preferred === first) this.#preferred = (first + dialed) % addresses.length;
@@ -264,7 +305,11 @@ class ClusterClient extends Operator implements Client {
   }
 
   /** The first of some members that can be reached. */
-  async #reach(addresses: readonly string[], attempts: Attempts, onDial: () => void = () => undefined): Promise<RaceWon<RpcClient>> {
+  async #reach(
+    addresses: readonly string[],
+    attempts: Attempts,
+    onDial: () => void = () => undefined,
+  ): Promise<RaceWon<RpcClient>> {
     const dials = addresses.map((address) => () => {
       onDial();
       return this.#connections.dial(address);
@@ -284,7 +329,12 @@ class ClusterClient extends Operator implements Client {
   }
 
   #attempts(options: CallOptions): Attempts {
-    return new Attempts(this.#clock, this.#pauses, options, this.#options.requestTimeoutMs ?? requestTimeoutMsDefault);
+    return new Attempts(
+      this.#clock,
+      this.#pauses,
+      options,
+      this.#options.requestTimeoutMs ?? requestTimeoutMsDefault,
+    );
   }
 
   async #close(): Promise<void> {
@@ -296,8 +346,12 @@ class ClusterClient extends Operator implements Client {
 
 const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client was closed.");
 
-const isHalted = (error: unknown): boolean => isRpcError(error) && error.details?.code === ("OCTOPII_CORE_HALTED" satisfies CoreErrorCode);
+const isHalted = (error: unknown): boolean =>
+  isRpcError(error) && error.details?.code === ("OCTOPII_CORE_HALTED" satisfies CoreErrorCode);
 
 function toHaltedError(error: RpcError): CoreError {
-  return new CoreError("OCTOPII_CORE_HALTED", error.message, { outcome: error.outcome, cause: error });
+  return new CoreError("OCTOPII_CORE_HALTED", error.message, {
+    outcome: error.outcome,
+    cause: error,
+  });
 }

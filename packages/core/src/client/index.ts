@@ -11,6 +11,10 @@ export type { Operations } from "../operations/operations.js";
 export type { Halt } from "../replica/halt.js";
 export type { Session, SessionCallOptions } from "../sessions/session.js";
 export { type CounterClient, counterClient } from "../state-machine/counter.js";
-export { type KeyValueClient, keyValueClient, type Replicated } from "../state-machine/key-value-client.js";
+export {
+  type KeyValueClient,
+  keyValueClient,
+  type Replicated,
+} from "../state-machine/key-value-client.js";
 export { isRejection, Rejection } from "../state-machine/state-machine.js";
 export { type Client, type ClientOptions, type ClientParts, createClient } from "./client.js";

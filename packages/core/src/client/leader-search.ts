@@ -15,7 +15,11 @@ export class LeaderSearch {
   readonly #avoidedUntil = new Map<string, number>();
   #dueAt: number;
 
-  constructor(addresses: readonly string[], clock: Clock, statusOf: (address: string) => Promise<NodeStatus>) {
+  constructor(
+    addresses: readonly string[],
+    clock: Clock,
+    statusOf: (address: string) => Promise<NodeStatus>,
+  ) {
     this.#addresses = addresses;
     this.#clock = clock;
     this.#statusOf = statusOf;
@@ -45,7 +49,9 @@ export class LeaderSearch {
     if (status.role === "leader") return null;
     const address = status.members.find(({ id }) => id === status.leaderId)?.address ?? null;
     if (address === null || !this.#addresses.includes(address)) return null;
-    return this.#clock.now() < (this.#avoidedUntil.get(address) ?? Number.NEGATIVE_INFINITY) ? null : address;
+    return this.#clock.now() < (this.#avoidedUntil.get(address) ?? Number.NEGATIVE_INFINITY)
+      ? null
+      : address;
   }
 
   async #leads(address: string): Promise<boolean> {

@@ -45,7 +45,12 @@ export class MemberConnections {
       entry.client = this.#rpc.client(connection);
       return entry.client;
     };
-    const entry: Entry = { dialed: this.#transport.connect(address, { timeoutMs: this.#connectTimeoutMs }).then(connected), client: null };
+    const entry: Entry = {
+      dialed: this.#transport
+        .connect(address, { timeoutMs: this.#connectTimeoutMs })
+        .then(connected),
+      client: null,
+    };
     this.#entries.set(address, entry);
     entry.dialed.catch(forget);
     return entry.dialed;

@@ -37,7 +37,9 @@ export function race<Value>(
   scheduler: Scheduler,
   options: RaceOptions,
 ): Promise<RaceWon<Value>> {
-  return new Promise((resolve, reject) => new Race(starts, scheduler, options, resolve, reject).begin());
+  return new Promise((resolve, reject) =>
+    new Race(starts, scheduler, options, resolve, reject).begin(),
+  );
 }
 
 class Race<Value> {
@@ -71,7 +73,9 @@ class Race<Value> {
   begin(): void {
     const { timeoutMs, signal } = this.#options;
     signal?.addEventListener("abort", this.#onAbort, { once: true });
-    this.#deadline = this.#scheduler.setTimer(timeoutMs, () => this.#lose(new RaceLost(this.#failures)));
+    this.#deadline = this.#scheduler.setTimer(timeoutMs, () =>
+      this.#lose(new RaceLost(this.#failures)),
+    );
     this.#startNext();
   }
 

@@ -17,12 +17,16 @@ interface RefusingMember extends IdentityRefusal {
  * merely slow, for one wrongly configured member must not speak for the others.
  * @param wasAccepted - some member has accepted the client before: members that do not answer count as slow then, they may be restarting.
  */
-export function unreachedError(members: readonly UnreachedMember[], wasAccepted: boolean): CoreError {
+export function unreachedError(
+  members: readonly UnreachedMember[],
+  wasAccepted: boolean,
+): CoreError {
   const refusals = members.flatMap(({ address, failure }): RefusingMember[] => {
     const refusal = refusalOf(failure);
     return refusal === null ? [] : [{ address, ...refusal }];
   });
-  const isSlow = ({ failure }: UnreachedMember): boolean => failure === undefined || (wasAccepted && refusalOf(failure) === null);
+  const isSlow = ({ failure }: UnreachedMember): boolean =>
+    failure === undefined || (wasAccepted && refusalOf(failure) === null);
   if (refusals.length > 0 && !members.some(isSlow)) return refusedError(members, refusals);
   // Whom nobody refused is named first: there lies the hope.
   const silent = members.find(({ failure }) => refusalOf(failure) === null) ?? members[0];
@@ -31,7 +35,10 @@ export function unreachedError(members: readonly UnreachedMember[], wasAccepted:
   return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { cause: silent?.failure });
 }
 
-function refusedError(members: readonly UnreachedMember[], refusals: readonly RefusingMember[]): CoreError {
+function refusedError(
+  members: readonly UnreachedMember[],
+  refusals: readonly RefusingMember[],
+): CoreError {
   const groups = new Map<string, string[]>();
   for (const { address, by, reason } of refusals) {
     const group = `${by} ${reason}`;
@@ -43,13 +50,19 @@ function refusedError(members: readonly UnreachedMember[], refusals: readonly Re
       ? `the identity of ${list} is refused by this client: ${group.slice("local ".length)}`
       : `the identity of this client is refused by ${list}: ${group.slice("remote ".length)}`;
   });
-  const dead = members.filter(({ address }) => !refusals.some((refusal) => refusal.address === address)).map(({ address }) => address);
+  const dead = members
+    .filter(({ address }) => !refusals.some((refusal) => refusal.address === address))
+    .map(({ address }) => address);
   if (dead.length > 0) clauses.push(`${dead.join(", ")} cannot be reached`);
   clauses.push(
     "see that the client's certificate, its authorities and the name it knows the cluster by are those of this cluster, and still valid",
   );
   const text = clauses.join("; ");
-  return new CoreError("OCTOPII_CORE_IDENTITY_REFUSED", `${text.charAt(0).toUpperCase()}${text.slice(1)}.`, { details: { refusals } });
+  return new CoreError(
+    "OCTOPII_CORE_IDENTITY_REFUSED",
+    `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
+    { details: { refusals } },
+  );
 }
 
 function whyOf(failure: unknown): string {

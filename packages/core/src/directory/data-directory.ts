@@ -1,7 +1,14 @@
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError, isCoreError } from "../errors.js";
 import type { Memory, Origin } from "../peers/acquaintances.js";
-import { type DirectoryIdentity, foreign, identityFile, ifMissing, readIdentity, writeIdentity } from "./identity-file.js";
+import {
+  type DirectoryIdentity,
+  foreign,
+  identityFile,
+  ifMissing,
+  readIdentity,
+  writeIdentity,
+} from "./identity-file.js";
 
 /** Who wants a data directory. */
 export interface DirectoryUser {
@@ -57,7 +64,9 @@ export class DataDirectory {
    * @throws {CoreError} `DIRECTORY_FOREIGN`, naming the owner; `DIRECTORY_UNUSABLE`.
    */
   async check(): Promise<void> {
-    this.#identity = await readIdentity(this.#fileSystem, this.#path).catch((error: unknown) => this.#unusable(error));
+    this.#identity = await readIdentity(this.#fileSystem, this.#path).catch((error: unknown) =>
+      this.#unusable(error),
+    );
     if (this.#identity !== null) return this.#checkOwner(this.#identity);
     const names = await this.#fileSystem.readDirectory(this.logPath).catch(ifMissing<string[]>([]));
     if (names.length === 0) return;
@@ -69,7 +78,9 @@ export class DataDirectory {
   /** Writes this node's name into the directory if it is nobody's, durably. */
   async claim(): Promise<void> {
     if (this.#identity !== null) return;
-    await this.#fileSystem.makeDirectory(this.#path).catch((error: unknown) => this.#unusable(error));
+    await this.#fileSystem
+      .makeDirectory(this.#path)
+      .catch((error: unknown) => this.#unusable(error));
     await this.#write({});
   }
 
@@ -79,14 +90,16 @@ export class DataDirectory {
    */
   async record(logId: string): Promise<void> {
     const { authorities = null, log } = this.#identity ?? {};
-    const isSame = this.#user.authorities === null || sameItems(this.#user.authorities, authorities ?? []);
+    const isSame =
+      this.#user.authorities === null || sameItems(this.#user.authorities, authorities ?? []);
     if (log !== logId || !isSame) await this.#write({ log: logId });
   }
 
   /** The log is empty: with whom the node begins is what it is told today, for an operator may have corrected that. */
   async beginAnew(): Promise<void> {
     const { founders, isFounder } = this.#user.origin;
-    if (this.#identity?.founders !== founders || this.#identity.isFounder !== isFounder) await this.#write({ founders, isFounder });
+    if (this.#identity?.founders !== founders || this.#identity.isFounder !== isFounder)
+      await this.#write({ founders, isFounder });
   }
 
   /** The node goes on as the first of another cluster, which has nothing to do with whoever belonged to the old one. */
@@ -136,15 +149,24 @@ export class DataDirectory {
     if (cluster !== user.cluster || nodeId !== user.nodeId) {
       const owner = `node ${nodeId} of cluster ${cluster}`;
       const wanted = `node ${user.nodeId} of cluster ${user.cluster}`;
-      throw foreign(`${this.#path} belongs to ${owner}, not to ${wanted}; give each node a directory of its own.`);
+      throw foreign(
+        `${this.#path} belongs to ${owner}, not to ${wanted}; give each node a directory of its own.`,
+      );
     }
-    if (authorities === undefined || user.authorities === null || authorities.some((one) => user.authorities?.includes(one))) return;
+    if (
+      authorities === undefined ||
+      user.authorities === null ||
+      authorities.some((one) => user.authorities?.includes(one))
+    )
+      return;
     throw foreign(
       `${this.#path} belongs to node ${nodeId} of another cluster ${cluster}: it trusted none of the authorities given; give each node a directory of its own, or, if the authority was replaced, start once with both in authorities.`,
     );
   }
 
-  #write(changes: Partial<Pick<DirectoryIdentity, "log" | "founders" | "isFounder" | "peers">>): Promise<void> {
+  #write(
+    changes: Partial<Pick<DirectoryIdentity, "log" | "founders" | "isFounder" | "peers">>,
+  ): Promise<void> {
     const { cluster, nodeId, authorities: trusted, origin } = this.#user;
     const authorities = trusted ?? this.#identity?.authorities;
     const owner = { cluster, nodeId, ...(authorities !== undefined && { authorities }) };

@@ -26,30 +26,42 @@ export interface DirectoryIdentity {
 }
 
 /** What a directory's file says; null if there is none. @throws {CoreError} `DIRECTORY_FOREIGN` if it makes no sense. */
-export async function readIdentity(fileSystem: FileSystem, directory: string): Promise<DirectoryIdentity | null> {
+export async function readIdentity(
+  fileSystem: FileSystem,
+  directory: string,
+): Promise<DirectoryIdentity | null> {
   const path = `${directory}/${identityFile}`;
   const text = await readText(fileSystem, path);
   if (text === null) return null;
   const parsed = parse(text);
   // Older ones do not say whom the node has met.
-  const value: Record<string, unknown> | null = parsed === null ? null : { disk: 0, founders: 0, isFounder: false, peers: [], ...parsed };
+  const value: Record<string, unknown> | null =
+    parsed === null ? null : { disk: 0, founders: 0, isFounder: false, peers: [], ...parsed };
   if (typeof value?.format === "number" && value.format !== formatVersion) {
     throw foreign(
       `${path} has format ${value.format}; this release reads format ${formatVersion}: run the release that wrote it, or a newer one.`,
     );
   }
-  if (value === null || !isIdentity(value)) throw foreign(`${path} is damaged; restore it from a backup, or choose another directory.`);
+  if (value === null || !isIdentity(value))
+    throw foreign(`${path} is damaged; restore it from a backup, or choose another directory.`);
   const { format: _, ...identity } = value;
   return identity;
 }
 
 /** Puts an identity in place of what a directory's file says, durably: after a crash the file is the old one or the new one. */
-export async function writeIdentity(fileSystem: FileSystem, directory: string, identity: DirectoryIdentity): Promise<void> {
+export async function writeIdentity(
+  fileSystem: FileSystem,
+  directory: string,
+  identity: DirectoryIdentity,
+): Promise<void> {
   const temporary = `${directory}/${identityFile}.new`;
   await fileSystem.remove(temporary).catch(ifMissing(undefined));
   const file = await fileSystem.open(temporary, { mode: "create" });
   try {
-    await file.write([new TextEncoder().encode(`${JSON.stringify({ format: formatVersion, ...identity })}\n`)], 0);
+    await file.write(
+      [new TextEncoder().encode(`${JSON.stringify({ format: formatVersion, ...identity })}\n`)],
+      0,
+    );
     await file.sync();
   } finally {
     await file.close();
@@ -80,12 +92,29 @@ function parse(text: string): Record<string, unknown> | null {
   }
 }
 
-function isIdentity(value: Record<string, unknown>): value is Record<string, unknown> & DirectoryIdentity {
+function isIdentity(
+  value: Record<string, unknown>,
+): value is Record<string, unknown> & DirectoryIdentity {
   const { format, cluster, nodeId, authorities, log, disk, founders, isFounder, peers } = value;
-  if (format !== formatVersion || typeof cluster !== "string" || !Number.isSafeInteger(nodeId)) return false;
-  if (authorities !== undefined && !(Array.isArray(authorities) && authorities.every((one) => isHex(one, 64)))) return false;
-  if (!Number.isSafeInteger(disk) || !Number.isSafeInteger(founders) || typeof isFounder !== "boolean") return false;
-  if (!Array.isArray(peers) || !peers.every((peer) => Array.isArray(peer) && peer.length === 2 && peer.every(Number.isSafeInteger)))
+  if (format !== formatVersion || typeof cluster !== "string" || !Number.isSafeInteger(nodeId))
+    return false;
+  if (
+    authorities !== undefined &&
+    !(Array.isArray(authorities) && authorities.every((one) => isHex(one, 64)))
+  )
+    return false;
+  if (
+    !Number.isSafeInteger(disk) ||
+    !Number.isSafeInteger(founders) ||
+    typeof isFounder !== "boolean"
+  )
+    return false;
+  if (
+    !Array.isArray(peers) ||
+    !peers.every(
+      (peer) => Array.isArray(peer) && peer.length === 2 && peer.every(Number.isSafeInteger),
+    )
+  )
     return false;
   return log === undefined || isHex(log, 32);
 }

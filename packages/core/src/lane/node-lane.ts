@@ -1,5 +1,10 @@
 import type { Connection, NodeId } from "@octopii/interfaces";
-import type { SendOptions, ShippingLane, ShippingLaneStats, TransferResult } from "@octopii/shipping-lane";
+import type {
+  SendOptions,
+  ShippingLane,
+  ShippingLaneStats,
+  TransferResult,
+} from "@octopii/shipping-lane";
 import type { CallOptions } from "../call-options.js";
 import { CoreError } from "../errors.js";
 
@@ -20,14 +25,21 @@ export interface NodeLane {
    */
   sendFile(member: NodeId, path: string, options?: NodeSendOptions): Promise<TransferResult>;
   /** Sends bytes from memory, which are not copied: leave them alone until the promise settles. As {@link NodeLane.sendFile}. */
-  sendBytes(member: NodeId, bytes: Uint8Array, options: NodeSendOptions & { readonly name: string }): Promise<TransferResult>;
+  sendBytes(
+    member: NodeId,
+    bytes: Uint8Array,
+    options: NodeSendOptions & { readonly name: string },
+  ): Promise<TransferResult>;
   /** Removes all that interrupted transfers have left in a directory; as `ShippingLane.cleanUp`. */
   cleanUp(directory: string): Promise<number>;
   stats(): ShippingLaneStats;
 }
 
 /** Waits for the live connection to a member, within the options' time. */
-type Connect = (connectionNow: (peers: ConnectedPeers) => Connection, options: CallOptions) => Promise<Connection>;
+type Connect = (
+  connectionNow: (peers: ConnectedPeers) => Connection,
+  options: CallOptions,
+) => Promise<Connection>;
 
 /** Who knows the connections. */
 export interface ConnectedPeers {
@@ -44,12 +56,20 @@ export class MemberLane implements NodeLane {
     this.#connect = connect;
   }
 
-  async sendFile(member: NodeId, path: string, options: NodeSendOptions = {}): Promise<TransferResult> {
+  async sendFile(
+    member: NodeId,
+    path: string,
+    options: NodeSendOptions = {},
+  ): Promise<TransferResult> {
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendFile(await this.#connectionTo(member, options), path, sendOptions);
   }
 
-  async sendBytes(member: NodeId, bytes: Uint8Array, options: NodeSendOptions & { readonly name: string }): Promise<TransferResult> {
+  async sendBytes(
+    member: NodeId,
+    bytes: Uint8Array,
+    options: NodeSendOptions & { readonly name: string },
+  ): Promise<TransferResult> {
     const { connectTimeoutMs, ...sendOptions } = options;
     return this.#lane.sendBytes(await this.#connectionTo(member, options), bytes, sendOptions);
   }
@@ -62,7 +82,10 @@ export class MemberLane implements NodeLane {
     return this.#lane.stats();
   }
 
-  #connectionTo(member: NodeId, { connectTimeoutMs, signal }: NodeSendOptions): Promise<Connection> {
+  #connectionTo(
+    member: NodeId,
+    { connectTimeoutMs, signal }: NodeSendOptions,
+  ): Promise<Connection> {
     const options: CallOptions = {
       ...(connectTimeoutMs !== undefined && { timeoutMs: connectTimeoutMs }),
       ...(signal !== undefined && { signal }),

@@ -58,7 +58,10 @@ export class Background {
     const create: SnapshotStorage["create"] = async (group, metadata) => {
       const writer = await storage.create(group, metadata);
       try {
-        return new SnapshotTask(writer, this.tasks, { name: `snapshot ${metadata.index}`, ...this.#policy });
+        return new SnapshotTask(writer, this.tasks, {
+          name: `snapshot ${metadata.index}`,
+          ...this.#policy,
+        });
       } catch (error) {
         // The runtime is full or closed, and nobody else has the writer.
         await writer.abort();

@@ -35,10 +35,14 @@ import { progressOf, statusOf } from "./status-of.js";
 export function createNode(options: NodeOptions, parts: NodeParts): Node {
   const machine: Partial<StateMachine> | undefined = parts?.stateMachine;
   if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
-    throw configurationError(["the second argument needs a stateMachine with the methods apply and query"]);
+    throw configurationError([
+      "the second argument needs a stateMachine with the methods apply and query",
+    ]);
   }
   if (parts.services !== undefined && typeof parts.services?.find !== "function") {
-    throw configurationError(["services must be a router, as createRouter of @octopii/rpc makes one"]);
+    throw configurationError([
+      "services must be a router, as createRouter of @octopii/rpc makes one",
+    ]);
   }
   return new ClusterNode(resolveNodeOptions(options, parts.transport !== undefined), parts);
 }
@@ -56,12 +60,21 @@ class ClusterNode extends Operator implements Node {
     super();
     const ports = completeParts(parts, config, () => this.close());
     this.#pauses = new Pauses(ports.scheduler);
-    const lane = createShippingLane({ ...ports, random: ports.random.fork("shipping-lane") }, config.shippingLane);
+    const lane = createShippingLane(
+      { ...ports, random: ports.random.fork("shipping-lane") },
+      config.shippingLane,
+    );
     lane.onOffer = ports.onOffer;
     this.shippingLane = new MemberLane(lane, (connectionNow, options) =>
       this.#attempts(options).run(async () => connectionNow(this.#expectRunning().peers)),
     );
-    this.#frame = { config, ports, lane, book: new AddressBook(config.members), news: new NodeNews(ports.scheduler, ports.logger) };
+    this.#frame = {
+      config,
+      ports,
+      lane,
+      book: new AddressBook(config.members),
+      news: new NodeNews(ports.scheduler, ports.logger),
+    };
   }
 
   get events(): NodeEvents {
@@ -73,14 +86,19 @@ class ClusterNode extends Operator implements Node {
   }
 
   start(): Promise<void> {
-    if (this.#closing !== null) return Promise.reject(new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node was closed; make a new one."));
+    if (this.#closing !== null)
+      return Promise.reject(
+        new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node was closed; make a new one."),
+      );
     this.#starting ??= this.#start();
     return this.#starting;
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
     const refusal = refusalOf(command, this.#frame.config.maxEntryBytes);
-    return refusal === null ? this.#proposeEntry(encodePlain(command), options) : Promise.reject(refusal);
+    return refusal === null
+      ? this.#proposeEntry(encodePlain(command), options)
+      : Promise.reject(refusal);
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
@@ -108,7 +126,8 @@ class ClusterNode extends Operator implements Node {
     return this.#attempts(options).run(async (attempt) => {
       const { raft, replica } = this.#expectRunning();
       const limits = { lease: consistency === "lease", ...attempt };
-      if (consistency !== "stale") await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
+      if (consistency !== "stale")
+        await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
       return replica.query(request);
     });
   }
@@ -141,7 +160,9 @@ class ClusterNode extends Operator implements Node {
   }
 
   snapshot(options: CallOptions = {}): Promise<number> {
-    return this.#attempts(options).once(async (attempt) => (await this.#expectRunning().raft.snapshot(attempt)).index);
+    return this.#attempts(options).once(
+      async (attempt) => (await this.#expectRunning().raft.snapshot(attempt)).index,
+    );
   }
 
   campaign(): void {
@@ -164,16 +185,28 @@ class ClusterNode extends Operator implements Node {
     { metadata, ...options }: CallOptions & { readonly metadata?: RpcMetadata } = {},
   ): Promise<Response> {
     const { memberCalls } = this.#expectRunning();
-    return memberCalls.call(member, method, request, this.#attempts(options), metadata === undefined ? {} : { metadata });
+    return memberCalls.call(
+      member,
+      method,
+      request,
+      this.#attempts(options),
+      metadata === undefined ? {} : { metadata },
+    );
   }
 
-  notify<Message>(member: NodeId, method: OneWayMethod<Message>, message: Message, options: NotifyOptions = {}): boolean {
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options: NotifyOptions = {},
+  ): boolean {
     return this.#expectRunning().memberCalls.notify(member, method, message, options);
   }
 
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const { own } = this.#expectRunning();
-    if (own === null) throw configurationError(["the transport was passed in: replace the credentials there"]);
+    if (own === null)
+      throw configurationError(["the transport was passed in: replace the credentials there"]);
     await own.replace(credentials);
   }
 
@@ -205,12 +238,15 @@ class ClusterNode extends Operator implements Node {
     const { config, ports } = this.#frame;
     const { contact } = config;
     if (contact === null) return;
-    const join = (context: TaskContext): Promise<void> => joinCluster(this.#frame, running, contact, context);
+    const join = (context: TaskContext): Promise<void> =>
+      joinCluster(this.#frame, running, contact, context);
     ports.background.tasks.spawn(join, { name: "join", onClose: "cancel" });
   }
 
   get #isStopped(): boolean {
-    return this.#running === null || this.#running.raft.stoppedBy !== null || this.#closing !== null;
+    return (
+      this.#running === null || this.#running.raft.stoppedBy !== null || this.#closing !== null
+    );
   }
 
   /** @param data - as it is to stand in the log. */
@@ -239,7 +275,9 @@ class ClusterNode extends Operator implements Node {
 
   #expectRunning(): Running {
     if (this.#running !== null && this.#closing === null) return this.#running;
-    throw this.#closing === null ? new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is not started yet.") : closed();
+    throw this.#closing === null
+      ? new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is not started yet.")
+      : closed();
   }
 
   #attempts(options: AttemptOptions): Attempts {
@@ -255,7 +293,10 @@ function refusalOfEntry(data: Uint8Array, maxEntryBytes: number): Error | null {
   const envelope = decodeEnvelope(data);
   // An operator's decision: the leader alone knows whether it can be carried out.
   if (envelope.kind === "skip") {
-    return new CoreError("OCTOPII_CORE_CHANGE_REFUSED", "Nobody can propose that an entry is skipped: ask for it by skipEntry.");
+    return new CoreError(
+      "OCTOPII_CORE_CHANGE_REFUSED",
+      "Nobody can propose that an entry is skipped: ask for it by skipEntry.",
+    );
   }
   return "command" in envelope ? refusalOf(envelope.command, maxEntryBytes) : null;
 }

@@ -22,7 +22,9 @@ export interface NodeEventMap {
   /** This node has another part in the cluster. */
   "role:changed": [{ readonly role: Role; readonly term: Term }];
   /** Another membership is in effect on this node. */
-  "membership:changed": [{ readonly voters: readonly NodeId[]; readonly learners: readonly NodeId[] }];
+  "membership:changed": [
+    { readonly voters: readonly NodeId[]; readonly learners: readonly NodeId[] },
+  ];
   /** A snapshot up to `index` is safe, from which the log can be compacted and others brought up. */
   "snapshot:taken": [{ readonly index: Index }];
   /** A snapshot of the state could not be taken. Nothing is lost, but the log grows until one can: look at the disk. */
@@ -88,7 +90,8 @@ export class NodeNews {
         return this.tell("membership:changed", { voters, learners });
       }
       case "snapshot":
-        if (event.phase === "available") this.tell("snapshot:taken", { index: event.snapshot.index });
+        if (event.phase === "available")
+          this.tell("snapshot:taken", { index: event.snapshot.index });
         return;
       case "snapshotFailed":
         return this.tell("snapshot:failed", { error: event.error });

@@ -22,7 +22,12 @@ const maxDoubts = 6;
  * Has the cluster add this node as a learner, by way of one member, until it belongs to it. Harmless for a node that does already, and for one that
  * was removed: a restart does not undo that.
  */
-export async function joinCluster(frame: NodeFrame, running: Running, contact: string, { signal, sleep }: TaskContext): Promise<void> {
+export async function joinCluster(
+  frame: NodeFrame,
+  running: Running,
+  contact: string,
+  { signal, sleep }: TaskContext,
+): Promise<void> {
   const { config, ports } = frame;
   const { clock, scheduler, random, logger } = ports;
   const { transport, raft } = running;
@@ -32,17 +37,24 @@ export async function joinCluster(frame: NodeFrame, running: Running, contact: s
     listen: transport.listen.bind(transport),
     close: () => Promise.resolve(),
   };
-  const client = createClient({ addresses: [contact] }, { transport: shared, clock, scheduler, random: random.fork("joining"), logger });
+  const client = createClient(
+    { addresses: [contact] },
+    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
+  );
   let listings = 0;
   let doubts = 0;
   let wasHalted = false;
   /** What the contact knew to be committed when it was asked before. */
   let committed: number | null = null;
   try {
-    for (let delayMs = pauseMs.first; raft.stoppedBy === null && !membersOf(raft.status().configuration).includes(config.id); ) {
+    for (
+      let delayMs = pauseMs.first;
+      raft.stoppedBy === null && !membersOf(raft.status().configuration).includes(config.id);
+    ) {
       try {
         const status = await client.status(contact, { signal });
-        if (status.halted !== null && !wasHalted) logger.warn({ contact }, haltedMessage(contact, status.halted));
+        if (status.halted !== null && !wasHalted)
+          logger.warn({ contact }, haltedMessage(contact, status.halted));
         wasHalted = status.halted !== null;
         let answer = judgeContact(status, committed, config.id, raft.status());
         committed = status.commitIndex;
@@ -59,7 +71,10 @@ export async function joinCluster(frame: NodeFrame, running: Running, contact: s
       } catch (error) {
         if (signal.aborted) return;
         const why = error instanceof Error ? error.message : String(error);
-        logger.warn({ contact, error }, `This node could not join the cluster by way of ${contact} yet, and tries again: ${why}`);
+        logger.warn(
+          { contact, error },
+          `This node could not join the cluster by way of ${contact} yet, and tries again: ${why}`,
+        );
       }
       await sleep(delayMs);
       delayMs = Math.min(2 * delayMs, pauseMs.most);
@@ -73,7 +88,12 @@ export async function joinCluster(frame: NodeFrame, running: Running, contact: s
  * What a contact's words mean for this node. @param committed - what the contact knew to be committed when it was asked before; null if it never was.
  */
 export function judgeContact(
-  { members, leaderId, appliedIndex, commitIndex }: Pick<NodeStatus, "members" | "leaderId" | "appliedIndex" | "commitIndex">,
+  {
+    members,
+    leaderId,
+    appliedIndex,
+    commitIndex,
+  }: Pick<NodeStatus, "members" | "leaderId" | "appliedIndex" | "commitIndex">,
   committed: number | null,
   id: NodeId,
   own: Pick<RaftStatus, "lastIndex" | "leaderId">,
@@ -90,11 +110,23 @@ export function judgeContact(
   return isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
 }
 
-function removedMessage({ id, address }: { readonly id: number; readonly address: string }): string {
+function removedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
   return `This node seems to have been removed from the cluster, and stays out: "octopii members add ${id} ${address}", or addLearner, takes it back.`;
 }
 
-function unreachedMessage({ id, address }: { readonly id: number; readonly address: string }): string {
+function unreachedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
   return `The cluster counts node ${id} among its members, but its leader has sent nothing yet; see that the others can reach it at ${address}, and that this is where they look for it: updateAddress, or "octopii members add ${id} ${address}", tells them.`;
 }
 

@@ -35,7 +35,8 @@ export async function committedEntries(
   { to = Number.MAX_SAFE_INTEGER, maxBytes = defaultMaxBytes }: LogEntriesOptions,
 ): Promise<readonly LogEntry[]> {
   for (const [name, value] of Object.entries({ from, to, maxBytes })) {
-    if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be a whole number from 1 on, not ${String(value)}.`);
+    if (!Number.isSafeInteger(value) || value < 1)
+      throw new RangeError(`${name} must be a whole number from 1 on, not ${String(value)}.`);
   }
   while (true) {
     const { compactedIndex, commitIndex, durableIndex } = raft.status();

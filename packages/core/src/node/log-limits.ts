@@ -15,7 +15,10 @@ export function logLimits(
     maxAppendBytes = raftCoreDefaults.maxAppendBytes,
   }: RaftNodeOptions,
 ): Required<Pick<WalrusOptions, "maxRecordBytes" | "maxQueuedBytes">> {
-  const maxRecordBytes = Math.min(highest.maxRecordBytes, Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + roomBytes));
+  const maxRecordBytes = Math.min(
+    highest.maxRecordBytes,
+    Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + roomBytes),
+  );
   // As a leader, and as a follower.
   const underWayBytes = Math.max(maxUncommittedBytes, maxInflightBytes + maxAppendBytes);
   const queuedBytes = Math.max(walrusDefaults.maxQueuedBytes, underWayBytes + maxRecordBytes);

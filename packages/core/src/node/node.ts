@@ -62,7 +62,12 @@ export interface Node extends Operations {
     options?: CallOptions & { readonly metadata?: RpcMetadata },
   ): Promise<Response>;
   /** Sends the application on another member a message that nobody answers. @returns false if it will never be sent. */
-  notify<Message>(member: NodeId, method: OneWayMethod<Message>, message: Message, options?: NotifyOptions): boolean;
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options?: NotifyOptions,
+  ): boolean;
   /** Bulk transfer to other members. */
   readonly shippingLane: NodeLane;
   /**

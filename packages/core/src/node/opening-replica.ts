@@ -27,12 +27,15 @@ export async function openReplica(
   const { clock, scheduler, random, logger, onEvent, background } = ports;
   const files = snapshotFiles(frame);
   await files.prepare();
-  const snapshots = background.snapshots(compactingSnapshots(files, (index) => ports.stateMachine.compact?.(index)));
+  const snapshots = background.snapshots(
+    compactingSnapshots(files, (index) => ports.stateMachine.compact?.(index)),
+  );
   const skips = new LoggedSkips();
   const storage = new WalrusLogStorage(wal, {
     onEntry: (entry) => skips.read(entry),
     onLoaded: ({ hardState }) => {
-      for (const index of skips.committedBy(hardState?.commitIndex ?? 0)) replica.expectSkipped(index);
+      for (const index of skips.committedBy(hardState?.commitIndex ?? 0))
+        replica.expectSkipped(index);
       return recordLog();
     },
   });
@@ -50,8 +53,22 @@ export async function openReplica(
   };
   const replica = new Replica(ports.stateMachine, book, history, eventsOf(frame, peers, tell));
   await replica.begin();
-  const raftPorts = { storage, snapshots, network, stateMachine: replica.forRaft(), clock, scheduler, random, logger };
-  raft = await openRaftNode({ id: config.id, configuration: foundersOf(frame) }, raftPorts, config.raft, background.replica(tell));
+  const raftPorts = {
+    storage,
+    snapshots,
+    network,
+    stateMachine: replica.forRaft(),
+    clock,
+    scheduler,
+    random,
+    logger,
+  };
+  raft = await openRaftNode(
+    { id: config.id, configuration: foundersOf(frame) },
+    raftPorts,
+    config.raft,
+    background.replica(tell),
+  );
   return { raft, replica, storage };
 }
 
@@ -60,12 +77,19 @@ function foundersOf({ config: { members, join } }: NodeFrame) {
   return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
-function eventsOf({ book, news, ports: { logger } }: NodeFrame, peers: Peers, tell: (event: NodeEvent) => void): ReplicaEvents {
+function eventsOf(
+  { book, news, ports: { logger } }: NodeFrame,
+  peers: Peers,
+  tell: (event: NodeEvent) => void,
+): ReplicaEvents {
   return {
     addressesChanged: () => peers.reach(book.members()),
     halted: (halt, error) => {
       const { index, term, reason } = halt;
-      logger.error({ error, index, term }, `The state machine has stopped at entry ${index} of term ${term}: ${reason}`);
+      logger.error(
+        { error, index, term },
+        `The state machine has stopped at entry ${index} of term ${term}: ${reason}`,
+      );
       tell({ type: "halted", ...halt, error });
     },
     resumed: () => {

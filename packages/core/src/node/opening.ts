@@ -78,12 +78,14 @@ export async function openParts(frame: NodeFrame): Promise<Running> {
     let refusals = 0;
     peers.onRefused = (by, objection) => {
       // A leader who was elected in this moment may not know yet that we were removed, and are a newcomer.
-      if (objection === "lostDisk" && raft.status().lastIndex === 0 && ++refusals > 1) raft.fail(directory.disownedBy(by));
+      if (objection === "lostDisk" && raft.status().lastIndex === 0 && ++refusals > 1)
+        raft.fail(directory.disownedBy(by));
     };
     // Only now is it known who has moved, or taken another's place.
     peers.reach(frame.book.members());
     const connectionTo = (member: NodeId): Connection | null => {
-      if (member === config.id) throw new RangeError(`Node ${member} is this node; give the id of another member.`);
+      if (member === config.id)
+        throw new RangeError(`Node ${member} is this node; give the id of another member.`);
       return ports.faults?.of(member).isCut ? null : peers.connectionTo(member);
     };
     const reached = { connectionTo };
@@ -111,13 +113,20 @@ export async function openParts(frame: NodeFrame): Promise<Running> {
     };
   } catch (error) {
     await closeAll(closers.reverse()).catch((closeError: unknown) => {
-      ports.logger.warn({ error: closeError }, "What a failed start had opened could not be closed in full.");
+      ports.logger.warn(
+        { error: closeError },
+        "What a failed start had opened could not be closed in full.",
+      );
     });
     throw error;
   }
 }
 
-function acquaintancesOf({ ports: { logger } }: NodeFrame, directory: DataDirectory, raft: RaftNode<ApplyResult>): Acquaintances {
+function acquaintancesOf(
+  { ports: { logger } }: NodeFrame,
+  directory: DataDirectory,
+  raft: RaftNode<ApplyResult>,
+): Acquaintances {
   const countsOn = (id: NodeId): boolean | null => {
     const { role, configuration, progress } = raft.status();
     if (role !== "leader" || raft.stoppedBy !== null) return null;
@@ -127,39 +136,70 @@ function acquaintancesOf({ ports: { logger } }: NodeFrame, directory: DataDirect
   const view = { countsOn, isBlank: () => raft.status().lastIndex === 0 };
   return new Acquaintances(directory.disk, directory.memory, view, (memory) => {
     directory.remember(memory).catch((error: unknown) => {
-      logger.warn({ error }, "Whom this node has met could not be recorded; it learns it again after its next start.");
+      logger.warn(
+        { error },
+        "Whom this node has met could not be recorded; it learns it again after its next start.",
+      );
     });
   });
 }
 
-async function openTransport({ config, ports }: NodeFrame): Promise<{ own: OwnTransport | null; transport: Transport }> {
+async function openTransport({
+  config,
+  ports,
+}: NodeFrame): Promise<{ own: OwnTransport | null; transport: Transport }> {
   if (ports.transport !== null) return { own: null, transport: ports.transport };
   const own = await OwnTransport.load(config, ports);
   return { own, transport: own.transport };
 }
 
-function openRpc({ config, ports: { clock, scheduler, logger, services, authorize } }: NodeFrame): Rpc {
+function openRpc({
+  config,
+  ports: { clock, scheduler, logger, services, authorize },
+}: NodeFrame): Rpc {
   const maxFrameBytes = config.maxEntryBytes + envelopeBytes;
   const maxQueuedBytes = Math.max(4 * maxFrameBytes, 64 * 1024 * 1024);
   const router = nodeRouter(services, authorize, logger);
-  const limits = { maxFrameBytes, maxQueuedBytes, maxInboundBytes: maxQueuedBytes, maxTimeoutMs: longestCallMs };
+  const limits = {
+    maxFrameBytes,
+    maxQueuedBytes,
+    maxInboundBytes: maxQueuedBytes,
+    maxTimeoutMs: longestCallMs,
+  };
   return createRpc({ clock, scheduler, logger, router }, limits);
 }
 
-function openPeers({ config, ports, lane }: NodeFrame, transport: Transport, rpc: Rpc): { peers: Peers; network: PeerNetwork } {
+function openPeers(
+  { config, ports, lane }: NodeFrame,
+  transport: Transport,
+  rpc: Rpc,
+): { peers: Peers; network: PeerNetwork } {
   const { clock, scheduler, random, logger, faults } = ports;
   const { id, cluster, reconnectMinMs, reconnectMaxMs } = config;
   const linkPorts = { transport, clock, scheduler, random: random.fork("reconnect"), logger };
   const served: Pick<Rpc, "acceptStream"> = {
-    acceptStream: (stream, connection) => lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
+    acceptStream: (stream, connection) =>
+      lane.acceptStream(stream, connection) || rpc.acceptStream(stream, connection),
   };
-  const peers = new Peers({ cluster, id }, served, linkPorts, { minMs: reconnectMinMs, maxMs: reconnectMaxMs });
+  const peers = new Peers({ cluster, id }, served, linkPorts, {
+    minMs: reconnectMinMs,
+    maxMs: reconnectMaxMs,
+  });
   const { maxEntryBytes, maxAppendBytes, maxInflightBytes } = config;
-  const limits = { maxFrameBytes: maxEntryBytes + maxAppendBytes + envelopeBytes, maxQueuedBytes: 2 * maxInflightBytes };
+  const limits = {
+    maxFrameBytes: maxEntryBytes + maxAppendBytes + envelopeBytes,
+    maxQueuedBytes: 2 * maxInflightBytes,
+  };
   const network = new TransportPeerNetwork((peer) => peers.connectionTo(peer), limits, logger);
   peers.network = network;
-  const faulty = faults === null ? network : new FaultyNetwork(network, faults, scheduler, random.fork("faults"));
-  return { peers, network: ports.onMessage === null ? faulty : tappedNetwork(faulty, ports.onMessage) };
+  const faulty =
+    faults === null
+      ? network
+      : new FaultyNetwork(network, faults, scheduler, random.fork("faults"));
+  return {
+    peers,
+    network: ports.onMessage === null ? faulty : tappedNetwork(faulty, ports.onMessage),
+  };
 }
 
 /** Closes everything, whatever fails on the way. @throws the first failure, at the end. */
@@ -177,11 +217,17 @@ async function closeAll(closers: readonly (() => unknown)[]): Promise<void> {
 
 async function listen(transport: Transport, address: string, peers: Peers): Promise<Listener> {
   try {
-    return await transport.listen({ address, onConnection: (connection) => peers.accept(connection) });
+    return await transport.listen({
+      address,
+      onConnection: (connection) => peers.accept(connection),
+    });
   } catch (error) {
     if (!isAddressInUse(error)) throw error;
     const message = `Another program listens on ${address} already; stop it, or give this node another address.`;
-    throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, { cause: error, details: { address } });
+    throw new CoreError("OCTOPII_CORE_ADDRESS_IN_USE", message, {
+      cause: error,
+      details: { address },
+    });
   }
 }
 

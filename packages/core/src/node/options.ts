@@ -7,7 +7,11 @@ import {
   resolveRaftCoreOptions,
   resolveRaftNodeOptions,
 } from "@octopii/raft";
-import { resolveShippingLaneOptions, type ShippingLaneConfig, type ShippingLaneOptions } from "@octopii/shipping-lane";
+import {
+  resolveShippingLaneOptions,
+  type ShippingLaneConfig,
+  type ShippingLaneOptions,
+} from "@octopii/shipping-lane";
 import { isWalrusError, resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { isAddress } from "../address.js";
 import { configurationError } from "../errors.js";
@@ -27,7 +31,8 @@ type ConformanceOnly = "settleChanges" | "stepDownOnRemoval" | "validateChanges"
 const raftAlone = ["zones", "maxApplyAheadBytes", "quiesceTicks", "traceSteps"] as const;
 
 /** Who a node is, where it lives, and how it behaves. */
-export interface NodeOptions extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftAlone)[number]> {
+export interface NodeOptions
+  extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftAlone)[number]> {
   /** This node's number: a safe integer above 0, unique in the cluster for all time. */
   readonly id: NodeId;
   /** The cluster's name: 1 to 63 of `a-z`, `0-9` and `-`. It stands in every certificate and data directory. */
@@ -109,12 +114,21 @@ const clusterPattern = /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/;
 
 /** Fills in defaults and checks. @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem at once. */
 export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
-  if (typeof options !== "object" || options === null) throw configurationError(["its options are missing"]);
-  const strangers = Object.keys(options).filter((name) => !Object.hasOwn(ownOptions, name) && !raftNames.includes(name));
+  if (typeof options !== "object" || options === null)
+    throw configurationError(["its options are missing"]);
+  const strangers = Object.keys(options).filter(
+    (name) => !Object.hasOwn(ownOptions, name) && !raftNames.includes(name),
+  );
   const problems = strangers.map((name) => `${name} is not an option`);
-  problems.push(...identityProblems(options), ...memberProblems(options), ...timingProblems(options));
+  problems.push(
+    ...identityProblems(options),
+    ...memberProblems(options),
+    ...timingProblems(options),
+  );
   if (!hasTransport && options.credentials === undefined) {
-    problems.push("credentials are missing: give the node its certificate, its key and the cluster's authority, or pass a transport");
+    problems.push(
+      "credentials are missing: give the node its certificate, its key and the cluster's authority, or pass a transport",
+    );
   }
   if (problems.length > 0) throw configurationError(problems);
   const raft = { ...raftCoreDefaults, ...raftPart(options) };
@@ -147,14 +161,20 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
 
 function identityProblems(options: NodeOptions): string[] {
   const problems: string[] = [];
-  if (!isId(options.id)) problems.push(`id must be a whole number above 0, not ${show(options.id)}`);
+  if (!isId(options.id))
+    problems.push(`id must be a whole number above 0, not ${show(options.id)}`);
   if (typeof options.cluster !== "string" || !clusterPattern.test(options.cluster)) {
     problems.push(`cluster must be 1 to 63 of a-z, 0-9 and -, not ${show(options.cluster)}`);
   }
-  if (options.join !== undefined && typeof options.join !== "boolean" && !isAddress(options.join, 1)) {
+  if (
+    options.join !== undefined &&
+    typeof options.join !== "boolean" &&
+    !isAddress(options.join, 1)
+  ) {
     problems.push(`join must be true, false, or a member's host:port, not ${show(options.join)}`);
   }
-  if (typeof options.directory !== "string" || options.directory === "") problems.push("directory must be a path");
+  if (typeof options.directory !== "string" || options.directory === "")
+    problems.push("directory must be a path");
   if (options.transport !== undefined && !["quic", "tcp"].includes(options.transport)) {
     problems.push(`transport must be "quic" or "tcp", not ${show(options.transport)}`);
   }
@@ -165,17 +185,22 @@ function identityProblems(options: NodeOptions): string[] {
 }
 
 function memberProblems(options: NodeOptions): string[] {
-  if (!Array.isArray(options.members) || options.members.length === 0) return ["members must list at least this node"];
+  if (!Array.isArray(options.members) || options.members.length === 0)
+    return ["members must list at least this node"];
   const problems: string[] = [];
   const members = options.members.map((member: Partial<Member> | null | undefined) => member ?? {});
   members.forEach((member, i) => {
-    if (!isId(member.id)) problems.push(`members[${i}].id must be a whole number above 0, not ${show(member.id)}`);
-    if (!isAddress(member.address, 1)) problems.push(`members[${i}].address must be host:port, not ${show(member.address)}`);
-    if (members.findIndex(({ id }) => id === member.id) !== i) problems.push(`member ${show(member.id)} is listed twice`);
+    if (!isId(member.id))
+      problems.push(`members[${i}].id must be a whole number above 0, not ${show(member.id)}`);
+    if (!isAddress(member.address, 1))
+      problems.push(`members[${i}].address must be host:port, not ${show(member.address)}`);
+    if (members.findIndex(({ id }) => id === member.id) !== i)
+      problems.push(`member ${show(member.id)} is listed twice`);
     if (members.findIndex(({ address }) => address === member.address) !== i)
       problems.push(`address ${show(member.address)} is listed twice`);
   });
-  if (isId(options.id) && !members.some(({ id }) => id === options.id)) problems.push(`members must include this node, ${options.id}`);
+  if (isId(options.id) && !members.some(({ id }) => id === options.id))
+    problems.push(`members must include this node, ${options.id}`);
   return problems;
 }
 
@@ -197,7 +222,9 @@ function timingProblems(options: NodeOptions): string[] {
   problems.push(...logProblems(options), ...laneProblems(options));
   const { reconnectMinMs = 100, reconnectMaxMs = 2_000 } = options;
   if (!(reconnectMinMs > 0) || !(reconnectMaxMs >= reconnectMinMs)) {
-    problems.push(`reconnectMinMs (${reconnectMinMs}) must be above 0 and at most reconnectMaxMs (${reconnectMaxMs})`);
+    problems.push(
+      `reconnectMinMs (${reconnectMinMs}) must be above 0 and at most reconnectMaxMs (${reconnectMaxMs})`,
+    );
   }
   return problems;
 }
@@ -227,13 +254,24 @@ const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefa
 );
 
 function raftPart(options: NodeOptions): RaftNodeOptions {
-  return Object.fromEntries(Object.entries(options).filter(([name, value]) => raftNames.includes(name) && value !== undefined));
+  return Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) => raftNames.includes(name) && value !== undefined,
+    ),
+  );
 }
 
 /** Raft counts what surrounds a command in the log; whoever sends one need not. */
-function raftWithRoom(options: NodeOptions, { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig): RaftNodeOptions {
+function raftWithRoom(
+  options: NodeOptions,
+  { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig,
+): RaftNodeOptions {
   const bytes = maxEntryBytes + maxEnvelopeOverheadBytes;
-  return { ...raftPart(options), maxEntryBytes: bytes, maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes) };
+  return {
+    ...raftPart(options),
+    maxEntryBytes: bytes,
+    maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes),
+  };
 }
 
 const isId = (id: unknown): id is NodeId => Number.isSafeInteger(id) && (id as number) > 0;

@@ -1,4 +1,13 @@
-import type { Clock, FileSystem, Logger, NodeId, PeerIdentity, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type {
+  Clock,
+  FileSystem,
+  Logger,
+  NodeId,
+  PeerIdentity,
+  Random,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
 import type { RpcRouter } from "@octopii/rpc";
 import type { OfferHandler } from "@octopii/shipping-lane";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
@@ -77,7 +86,11 @@ export function completeParts(
 ): NodePorts {
   const { runtime, logger = silence } = parts;
   const clock = runtime?.clock ?? parts.clock ?? systemClock;
-  const background = new Background(id, { ...parts, clock, scheduler: parts.scheduler ?? systemScheduler, logger }, closeNode);
+  const background = new Background(
+    id,
+    { ...parts, clock, scheduler: parts.scheduler ?? systemScheduler, logger },
+    closeNode,
+  );
   return {
     stateMachine: parts.stateMachine,
     transport: parts.transport ?? null,

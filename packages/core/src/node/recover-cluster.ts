@@ -82,7 +82,10 @@ async function withSurvivor(
   const wal = await openLog({ config, ports }, directory, true);
   let survey: SurvivingLog;
   try {
-    const disk = { storage: new WalrusLogStorage(wal), snapshots: snapshotFiles({ config, ports }) };
+    const disk = {
+      storage: new WalrusLogStorage(wal),
+      snapshots: snapshotFiles({ config, ports }),
+    };
     const found = await surveyGroup(disk);
     await use({ directory, wal, disk, found });
     const { lastTerm, lastIndex, commitIndex } = found;

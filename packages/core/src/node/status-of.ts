@@ -39,8 +39,17 @@ export function statusOf(
 function membersOf({ configuration, progress }: RaftStatus, book: Addresses): MemberStatus[] {
   const { voters, learners } = configuration;
   return idsOf(configuration).map((id): MemberStatus => {
-    const membership = voters.includes(id) ? "voter" : learners.includes(id) ? "learner" : "leaving";
-    return { id, address: book.addressOf(id), membership, matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null };
+    const membership = voters.includes(id)
+      ? "voter"
+      : learners.includes(id)
+        ? "learner"
+        : "leaving";
+    return {
+      id,
+      address: book.addressOf(id),
+      membership,
+      matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
+    };
   });
 }
 
@@ -48,5 +57,11 @@ function membersOf({ configuration, progress }: RaftStatus, book: Addresses): Me
 export function progressOf({ id: ownId, lastIndex, progress }: RaftStatus): PeerProgress[] {
   return progress
     .filter(({ id }) => id !== ownId)
-    .map(({ id, matchIndex, state, recentlyActive }) => ({ id, matchIndex, lag: lastIndex - matchIndex, state, recentlyActive }));
+    .map(({ id, matchIndex, state, recentlyActive }) => ({
+      id,
+      matchIndex,
+      lag: lastIndex - matchIndex,
+      state,
+      recentlyActive,
+    }));
 }

@@ -29,7 +29,12 @@ export interface Operations {
   /** Takes a member's vote; it still receives the log. Refused for the only voter. */
   demote(id: NodeId, options?: CallOptions): Promise<void>;
   /** Puts a new member in the place of an old one, once it has caught up. It may have the old one's address. Refused as by {@link addVoter}. */
-  replaceMember(oldId: NodeId, newId: NodeId, address: string, options?: CallOptions): Promise<void>;
+  replaceMember(
+    oldId: NodeId,
+    newId: NodeId,
+    address: string,
+    options?: CallOptions,
+  ): Promise<void>;
   /**
    * Takes a member out, which may be switched off when the call has succeeded. Refused if those that stay could not commit anything. One that
    * leads hands leadership over.
@@ -68,7 +73,12 @@ export abstract class Operator implements Operations {
     return this.operate({ type: "demote", id }, options);
   }
 
-  replaceMember(oldId: NodeId, newId: NodeId, address: string, options: CallOptions = {}): Promise<void> {
+  replaceMember(
+    oldId: NodeId,
+    newId: NodeId,
+    address: string,
+    options: CallOptions = {},
+  ): Promise<void> {
     return this.operate({ type: "replace", id: oldId, newId, address }, options);
   }
 

@@ -28,12 +28,18 @@ export async function operateOrPassOn(
     const running = expectRunning();
     const { leaderId } = running.raft;
     if (leaderId === id || leaderId === 0) return operateOnLeader(running, request, limits);
-    return running.memberCalls.callNow(leaderId, operateMethod, { request, isPassedOn: true }, limits);
+    return running.memberCalls.callNow(
+      leaderId,
+      operateMethod,
+      { request, isPassedOn: true },
+      limits,
+    );
   };
   try {
     await tries.run(attempt);
   } catch (error) {
-    const isAnswerLost = isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown";
+    const isAnswerLost =
+      isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown";
     if (request.type !== "updateAddress" || !isAnswerLost) throw error;
     // A move of this node or the leader may close the connection between the two before the answer has passed. Twice is as good as once.
     await tries.run(attempt, true).catch((later: unknown) => {

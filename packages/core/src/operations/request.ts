@@ -4,10 +4,19 @@ import { isAddress } from "../address.js";
 
 /** One operation, as it travels. */
 export type OperationRequest =
-  | { readonly type: "addLearner" | "addVoter" | "updateAddress"; readonly id: NodeId; readonly address: string }
+  | {
+      readonly type: "addLearner" | "addVoter" | "updateAddress";
+      readonly id: NodeId;
+      readonly address: string;
+    }
   | { readonly type: "promote" | "demote" | "remove" | "transfer"; readonly id: NodeId }
   | { readonly type: "skip"; readonly index: number }
-  | { readonly type: "replace"; readonly id: NodeId; readonly newId: NodeId; readonly address: string };
+  | {
+      readonly type: "replace";
+      readonly id: NodeId;
+      readonly newId: NodeId;
+      readonly address: string;
+    };
 
 /** An operation for whoever takes it, or, if a member has passed it on already, for the leader and nobody else. */
 export interface OperationMessage {
@@ -15,18 +24,35 @@ export interface OperationMessage {
   readonly isPassedOn: boolean;
 }
 
-const withAddress: readonly unknown[] = ["addLearner", "addVoter", "updateAddress", "replace"] satisfies OperationRequest["type"][];
-const withoutAddress: readonly unknown[] = ["promote", "demote", "remove", "transfer"] satisfies OperationRequest["type"][];
+const withAddress: readonly unknown[] = [
+  "addLearner",
+  "addVoter",
+  "updateAddress",
+  "replace",
+] satisfies OperationRequest["type"][];
+const withoutAddress: readonly unknown[] = [
+  "promote",
+  "demote",
+  "remove",
+  "transfer",
+] satisfies OperationRequest["type"][];
 
 /** What is wrong with a request, as a sentence; null if nothing is. It may come from a peer, so nothing of its shape is taken for granted. */
 export function operationProblem(request: OperationRequest): string | null {
-  const { type, id, newId, address, index } = (request ?? {}) as Partial<Record<"type" | "id" | "newId" | "address" | "index", unknown>>;
-  if (type === "skip") return isCount(index) ? null : `An entry's index is a whole number above 0, not ${JSON.stringify(index)}.`;
-  if (!withAddress.includes(type) && !withoutAddress.includes(type)) return `There is no operation ${JSON.stringify(type)}.`;
+  const { type, id, newId, address, index } = (request ?? {}) as Partial<
+    Record<"type" | "id" | "newId" | "address" | "index", unknown>
+  >;
+  if (type === "skip")
+    return isCount(index)
+      ? null
+      : `An entry's index is a whole number above 0, not ${JSON.stringify(index)}.`;
+  if (!withAddress.includes(type) && !withoutAddress.includes(type))
+    return `There is no operation ${JSON.stringify(type)}.`;
   for (const one of type === "replace" ? [id, newId] : [id]) {
     if (!isCount(one)) return `A node's id is a whole number above 0, not ${JSON.stringify(one)}.`;
   }
-  if (type === "replace" && id === newId) return `Node ${String(id)} cannot take its own place; give the newcomer another id.`;
+  if (type === "replace" && id === newId)
+    return `Node ${String(id)} cannot take its own place; give the newcomer another id.`;
   if (!withAddress.includes(type) || isAddress(address, 1)) return null;
   return `A member's address is host:port, not ${JSON.stringify(address)}.`;
 }

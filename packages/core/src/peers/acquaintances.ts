@@ -63,8 +63,12 @@ export class Acquaintances {
   }
 
   /** Whether we take a peer for the member that it says to be; `yield` if that is to be seen later. */
-  judge(id: NodeId, { disk, founders, isFounder, isBlank }: Origin): "accept" | "yield" | Objection {
-    if (founders !== 0 && this.#founders !== 0 && founders !== this.#founders) return "otherFounders";
+  judge(
+    id: NodeId,
+    { disk, founders, isFounder, isBlank }: Origin,
+  ): "accept" | "yield" | Objection {
+    if (founders !== 0 && this.#founders !== 0 && founders !== this.#founders)
+      return "otherFounders";
     const known = this.#disks.get(id);
     if (known === undefined || disk === 0 || disk === known) return "accept";
     // One that has a log by now: as a newcomer it was brought up by a leader, who has seen to it that it was one. Founders have begun anew.
@@ -77,11 +81,16 @@ export class Acquaintances {
 
   /** We have agreed with a peer, whom we accept, on a connection. */
   met(id: NodeId, { disk, founders }: Origin): void {
-    const isNews = (disk !== 0 && disk !== this.#disks.get(id)) || (this.#founders === 0 && founders !== 0);
+    const isNews =
+      (disk !== 0 && disk !== this.#disks.get(id)) || (this.#founders === 0 && founders !== 0);
     if (!isNews) return;
     if (disk !== 0) this.#keep(id, disk);
     if (this.#founders === 0) this.#founders = founders;
-    this.#remember({ founders: this.#founders, isFounder: this.#own.isFounder, disks: this.#disks });
+    this.#remember({
+      founders: this.#founders,
+      isFounder: this.#own.isFounder,
+      disks: this.#disks,
+    });
   }
 
   #keep(id: NodeId, disk: number): void {
@@ -96,6 +105,7 @@ export class Acquaintances {
 export function fingerprintOf(founders: readonly NodeId[]): number {
   // FNV-1a: nobody gains by a collision, for certificates prove who is who.
   let hash = 0x811c9dc5;
-  for (const character of [...founders].sort((a, b) => a - b).join(" ")) hash = Math.imul(hash ^ character.charCodeAt(0), 0x01000193);
+  for (const character of [...founders].sort((a, b) => a - b).join(" "))
+    hash = Math.imul(hash ^ character.charCodeAt(0), 0x01000193);
   return hash >>> 0 || 1;
 }

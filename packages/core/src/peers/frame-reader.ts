@@ -48,7 +48,8 @@ export class FrameReader {
 
   #fillPrefix(chunk: Uint8Array, position: number): number {
     const taken = Math.min(prefixBytes - this.#prefixFilled, chunk.length - position);
-    for (let i = 0; i < taken; i++) this.#prefix[this.#prefixFilled++] = chunk[position + i] as number;
+    for (let i = 0; i < taken; i++)
+      this.#prefix[this.#prefixFilled++] = chunk[position + i] as number;
     return taken;
   }
 

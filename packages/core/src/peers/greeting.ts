@@ -43,9 +43,22 @@ function decode(bytes: Uint8Array): Greeting | null {
   const view = new DataView(bytes.buffer);
   const kind = kinds[view.getUint8(0)];
   if (kind === undefined) return null;
-  const [life, hellos, disk, founders] = [1, 5, 9, 13].map((at) => view.getUint32(at)) as [number, number, number, number];
+  const [life, hellos, disk, founders] = [1, 5, 9, 13].map((at) => view.getUint32(at)) as [
+    number,
+    number,
+    number,
+    number,
+  ];
   const flags = view.getUint8(17);
-  return { kind, life, hellos, disk, founders, isFounder: (flags & founderFlag) !== 0, isBlank: (flags & blankFlag) !== 0 };
+  return {
+    kind,
+    life,
+    hellos,
+    disk,
+    founders,
+    isFounder: (flags & founderFlag) !== 0,
+    isBlank: (flags & blankFlag) !== 0,
+  };
 }
 
 /** Reads the one greeting of a stream, and no more. Calls `onRead` once: with null where the stream is over, or has held something else. */
@@ -75,7 +88,11 @@ function read(stream: Stream, onRead: (greeting: Greeting | null) => void): void
  * @param onAnswer - called once, with null where no answer can come any more; not after the returned function was called.
  * @returns gives the wait for the answer up. @throws what the connection throws if it is closed already.
  */
-export function sayHello(connection: Connection, hello: Greeting, onAnswer: (answer: Greeting | null) => void): () => void {
+export function sayHello(
+  connection: Connection,
+  hello: Greeting,
+  onAnswer: (answer: Greeting | null) => void,
+): () => void {
   const stream = connection.openStream(linkProtocol);
   stream.write(encode(hello));
   stream.end();

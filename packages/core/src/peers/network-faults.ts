@@ -41,12 +41,14 @@ class FaultTable implements NetworkFaults {
   readonly #links = new Map<NodeId, LinkFaults>();
 
   drop(probability: number, members?: readonly NodeId[]): void {
-    if (!(probability >= 0 && probability <= 1)) throw new RangeError(`A probability is a number from 0 to 1, not ${String(probability)}.`);
+    if (!(probability >= 0 && probability <= 1))
+      throw new RangeError(`A probability is a number from 0 to 1, not ${String(probability)}.`);
     this.#set({ drop: probability }, members);
   }
 
   delay(delayMs: number, members?: readonly NodeId[]): void {
-    if (!(delayMs >= 0 && Number.isFinite(delayMs))) throw new RangeError(`A delay is a number of milliseconds, not ${String(delayMs)}.`);
+    if (!(delayMs >= 0 && Number.isFinite(delayMs)))
+      throw new RangeError(`A delay is a number of milliseconds, not ${String(delayMs)}.`);
     this.#set({ delayMs }, members);
   }
 
@@ -99,16 +101,23 @@ export class FaultyNetwork implements PeerNetwork {
 
   attach(group: number, receiver: PeerReceiver): () => void {
     return this.#network.attach(group, {
-      receive: (from, messages) => this.#pass(from, messages, (passed) => receiver.receive(from, passed)),
-      receiveSnapshot: (from, message, chunks) => receiver.receiveSnapshot(from, message, this.#passing(from, chunks)),
+      receive: (from, messages) =>
+        this.#pass(from, messages, (passed) => receiver.receive(from, passed)),
+      receiveSnapshot: (from, message, chunks) =>
+        receiver.receiveSnapshot(from, message, this.#passing(from, chunks)),
       unreachable: (peer) => receiver.unreachable(peer),
     });
   }
 
-  #pass(member: NodeId, messages: readonly Message[], deliver: (messages: readonly Message[]) => void): void {
+  #pass(
+    member: NodeId,
+    messages: readonly Message[],
+    deliver: (messages: readonly Message[]) => void,
+  ): void {
     const { drop, delayMs, isCut } = this.#faults.of(member);
     if (isCut) return;
-    const passed = drop === 0 ? messages : messages.filter(() => this.#random.uint32() / 2 ** 32 >= drop);
+    const passed =
+      drop === 0 ? messages : messages.filter(() => this.#random.uint32() / 2 ** 32 >= drop);
     if (passed.length === 0) return;
     if (delayMs === 0) return deliver(passed);
     this.#scheduler.setTimer(delayMs, () => {
@@ -117,9 +126,15 @@ export class FaultyNetwork implements PeerNetwork {
     });
   }
 
-  async *#passing(member: NodeId, chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  async *#passing(
+    member: NodeId,
+    chunks: AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array, void, void> {
     const check = (): void => {
-      if (this.#faults.of(member).isCut) throw new Error(`A partition that a test has made lies between this node and node ${member}.`);
+      if (this.#faults.of(member).isCut)
+        throw new Error(
+          `A partition that a test has made lies between this node and node ${member}.`,
+        );
     };
     check();
     for await (const chunk of chunks) {

@@ -1,4 +1,13 @@
-import type { Clock, Connection, Logger, NodeId, Random, Scheduler, Timer, Transport } from "@octopii/interfaces";
+import type {
+  Clock,
+  Connection,
+  Logger,
+  NodeId,
+  Random,
+  Scheduler,
+  Timer,
+  Transport,
+} from "@octopii/interfaces";
 import type { Acquaintances, Objection } from "./acquaintances.js";
 import { Backoff, type BackoffOptions } from "./backoff.js";
 import { type Greeting, sayHello } from "./greeting.js";
@@ -35,7 +44,15 @@ export interface LinkObserver {
 }
 
 /** Close codes of connections between members. */
-const closeCodes = { gone: 0, wrongNode: 1, superseded: 2, noAnswer: 3, lostDisk: 4, otherFounders: 5, unsure: 6 };
+const closeCodes = {
+  gone: 0,
+  wrongNode: 1,
+  superseded: 2,
+  noAnswer: 3,
+  lostDisk: 4,
+  otherFounders: 5,
+  unsure: 6,
+};
 
 /** How long a peer that has just shown its certificate may take to answer: an event loop that is held up longer is as good as down. */
 const answerTimeoutMs = 5_000;
@@ -74,7 +91,14 @@ export class PeerLink {
   #closed = false;
 
   /** @param address - null for a peer that may come to us, but whose address we have not learned. */
-  constructor(peerId: NodeId, address: string | null, self: LinkSelf, ports: LinkPorts, backoff: BackoffOptions, observer: LinkObserver) {
+  constructor(
+    peerId: NodeId,
+    address: string | null,
+    self: LinkSelf,
+    ports: LinkPorts,
+    backoff: BackoffOptions,
+    observer: LinkObserver,
+  ) {
     this.peerId = peerId;
     this.#address = address;
     this.#self = self;
@@ -103,7 +127,14 @@ export class PeerLink {
   /** Starts to make a connection if there is none, and none is being made. */
   dial(): void {
     const address = this.#address;
-    if (this.#closed || this.#connection !== null || this.#attempt !== null || this.#backoff.isPaused || address === null) return;
+    if (
+      this.#closed ||
+      this.#connection !== null ||
+      this.#attempt !== null ||
+      this.#backoff.isPaused ||
+      address === null
+    )
+      return;
     const attempt: Attempt = { address, abort: new AbortController(), asked: null };
     this.#attempt = attempt;
     this.#ports.transport.connect(address, { signal: attempt.abort.signal }).then(
@@ -161,13 +192,20 @@ export class PeerLink {
   }
 
   #dialed(attempt: Attempt, connection: Connection): void {
-    if (attempt !== this.#attempt) return connection.close(closeCodes.superseded, "the dial was given up");
+    if (attempt !== this.#attempt)
+      return connection.close(closeCodes.superseded, "the dial was given up");
     const { name, nodeId } = connection.peer;
     if (nodeId !== this.peerId) {
-      connection.close(closeCodes.wrongNode, `expected node ${this.peerId} at ${attempt.address}, found ${name}`);
+      connection.close(
+        closeCodes.wrongNode,
+        `expected node ${this.peerId} at ${attempt.address}, found ${name}`,
+      );
       // Whoever took the peer's place may have taken its address too.
       if (this.#observer.isHomeOf(nodeId, attempt.address))
-        this.#ports.logger.debug({ peer: this.peerId, found: nodeId }, "Another member is where a peer was.");
+        this.#ports.logger.debug(
+          { peer: this.peerId, found: nodeId },
+          "Another member is where a peer was.",
+        );
       else this.#warnings.wrongNode(attempt.address, name);
       return this.#unreached();
     }
@@ -178,10 +216,16 @@ export class PeerLink {
   #ask(attempt: Attempt, connection: Connection): void {
     this.#hellos += 1;
     const noAnswer = (): void => this.#answered(attempt, connection, null);
-    const asked = { connection, timer: this.#ports.scheduler.setTimer(answerTimeoutMs, noAnswer), stop: (): void => undefined };
+    const asked = {
+      connection,
+      timer: this.#ports.scheduler.setTimer(answerTimeoutMs, noAnswer),
+      stop: (): void => undefined,
+    };
     attempt.asked = asked;
     try {
-      asked.stop = sayHello(connection, this.#greeting("hello"), (answer) => this.#answered(attempt, connection, answer));
+      asked.stop = sayHello(connection, this.#greeting("hello"), (answer) =>
+        this.#answered(attempt, connection, answer),
+      );
     } catch {
       // It was closed in this very moment.
       noAnswer();
@@ -228,7 +272,9 @@ export class PeerLink {
     const code = verdict === "yield" ? closeCodes.unsure : closeCodes[verdict];
     this.#withdraw(
       code,
-      verdict === "yield" ? "nobody can tell yet whether it is the member that it was" : "the two do not belong together",
+      verdict === "yield"
+        ? "nobody can tell yet whether it is the member that it was"
+        : "the two do not belong together",
     );
     this.#unreached();
   }
@@ -242,7 +288,10 @@ export class PeerLink {
     const openedAt = this.#ports.clock.now();
     void connection.closed.then((close) => {
       if (connection !== this.#connection) return;
-      this.#ports.logger.debug({ peer: this.peerId, ...close }, "The connection to a peer was closed.");
+      this.#ports.logger.debug(
+        { peer: this.peerId, ...close },
+        "The connection to a peer was closed.",
+      );
       this.#forget();
       // A peer that dialed us learned only by our answer who we are.
       const objection = close.by === "remote" ? objectionOf(close.code) : null;
@@ -273,7 +322,11 @@ export class PeerLink {
     if (attempt !== this.#attempt) return;
     const { address } = attempt;
     const refusal = refusalOf(error);
-    if (refusal === null) this.#ports.logger.debug({ peer: this.peerId, address, error }, "A peer could not be reached.");
+    if (refusal === null)
+      this.#ports.logger.debug(
+        { peer: this.peerId, address, error },
+        "A peer could not be reached.",
+      );
     else this.#warnings.refused(address, refusal);
     this.#unreached();
   }
@@ -285,7 +338,12 @@ export class PeerLink {
   }
 
   #greeting(kind: Greeting["kind"]): Greeting {
-    return { kind, life: this.#self.life, hellos: this.#hellos, ...this.#self.acquaintances.origin };
+    return {
+      kind,
+      life: this.#self.life,
+      hellos: this.#hellos,
+      ...this.#self.acquaintances.origin,
+    };
   }
 }
 

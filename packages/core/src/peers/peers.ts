@@ -1,7 +1,10 @@
 import type { Connection, NodeId, Stream } from "@octopii/interfaces";
 import type { Rpc } from "@octopii/rpc";
 import { snapshotProtocol } from "../adapters/network/snapshot-streams.js";
-import { raftProtocol, type TransportPeerNetwork } from "../adapters/network/transport-peer-network.js";
+import {
+  raftProtocol,
+  type TransportPeerNetwork,
+} from "../adapters/network/transport-peer-network.js";
 import type { Member } from "../node/options.js";
 import type { Acquaintances, Objection } from "./acquaintances.js";
 import type { BackoffOptions } from "./backoff.js";
@@ -91,7 +94,8 @@ export class Peers {
 
   #greeted(stream: Stream, connection: Connection): void {
     const { nodeId } = connection.peer;
-    if (nodeId === null || nodeId === this.#id || this.#isForeign(connection)) return refuse(stream, notForYou);
+    if (nodeId === null || nodeId === this.#id || this.#isForeign(connection))
+      return refuse(stream, notForYou);
     answerHello(stream, (hello) => {
       if (this.#self === null) return notYet(this.#life);
       const answer = this.#linkTo(nodeId, this.#self).take(connection, hello);
@@ -103,7 +107,8 @@ export class Peers {
   #take(stream: Stream, connection: Connection): void {
     if (this.#network !== null && !this.#isForeign(connection)) {
       if (stream.protocol === raftProtocol) return this.#network.accept(stream, connection);
-      if (stream.protocol === snapshotProtocol) return this.#network.acceptSnapshot(stream, connection);
+      if (stream.protocol === snapshotProtocol)
+        return this.#network.acceptSnapshot(stream, connection);
     }
     if (this.#rpc.acceptStream(stream, connection)) return;
     this.#ports.logger.warn(
@@ -142,7 +147,15 @@ export class Peers {
 }
 
 /** The peer asks again after a pause, or is asked. */
-const notYet = (life: number): Greeting => ({ kind: "yield", life, hellos: 0, disk: 0, founders: 0, isFounder: false, isBlank: false });
+const notYet = (life: number): Greeting => ({
+  kind: "yield",
+  life,
+  hellos: 0,
+  disk: 0,
+  founders: 0,
+  isFounder: false,
+  isBlank: false,
+});
 
 function refuse(stream: Stream, code: number): void {
   stream.reset(code);

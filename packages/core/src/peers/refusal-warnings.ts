@@ -7,14 +7,22 @@ const maxWarnings = 10;
 /** With pauses that grow to seconds. */
 const maxDoubts = 10;
 
-const certificateRemedy = "see that the certificates of both are valid, of one cluster, and signed by an authority that the other accepts";
-const addressRemedy = "see that members gives its address, and that the node there has a certificate of its own";
+const certificateRemedy =
+  "see that the certificates of both are valid, of one cluster, and signed by an authority that the other accepts";
+const addressRemedy =
+  "see that members gives its address, and that the node there has a certificate of its own";
 
 /** @param by - who objects. */
-const objections: Readonly<Record<Objection, (by: IdentityRefusal["by"]) => { readonly reason: string; readonly remedy: string }>> = {
+const objections: Readonly<
+  Record<
+    Objection,
+    (by: IdentityRefusal["by"]) => { readonly reason: string; readonly remedy: string }
+  >
+> = {
   lostDisk: (by) => ({
     reason: `${by === "local" ? "it" : "this one"} is a member, and comes without the data directory that it had`,
-    remedy: "restore that directory, or remove the node from the cluster, and have it join again with an empty one",
+    remedy:
+      "restore that directory, or remove the node from the cluster, and have it join again with an empty one",
   }),
   otherFounders: () => ({
     reason: "the two were set up as founders of different clusters, or some of them began anew",
@@ -43,7 +51,11 @@ export class RefusalWarnings {
 
   /** Another node than the one that was to be dialed has answered. */
   wrongNode(address: string, found: string): void {
-    this.#tell(address, { by: "local", reason: `the certificate there is that of ${found}` }, addressRemedy);
+    this.#tell(
+      address,
+      { by: "local", reason: `the certificate there is that of ${found}` },
+      addressRemedy,
+    );
   }
 
   objected(address: string, by: IdentityRefusal["by"], objection: Objection): void {
@@ -58,7 +70,11 @@ export class RefusalWarnings {
     this.#doubts += 1;
     if (this.#doubts !== maxDoubts) return;
     const reason = "it comes without the data directory that it had, and no leader has admitted it";
-    this.#tell(address, { by: "local", reason }, "bring the other members back with theirs, or restore its own");
+    this.#tell(
+      address,
+      { by: "local", reason },
+      "bring the other members back with theirs, or restore its own",
+    );
   }
 
   /** The peer was reached: the next refusal is news again. */
@@ -68,7 +84,10 @@ export class RefusalWarnings {
 
   #tell(address: string, { by, reason }: IdentityRefusal, remedy: string): void {
     const peer = `node ${this.#peerId} at ${address}`;
-    const who = by === "local" ? `This node refuses the identity of ${peer}` : `N${peer.slice(1)} refuses the identity of this node`;
+    const who =
+      by === "local"
+        ? `This node refuses the identity of ${peer}`
+        : `N${peer.slice(1)} refuses the identity of this node`;
     const message = `${who}: ${reason}; ${remedy}.`;
     const isNews = !this.#told.has(message) && this.#told.size < maxWarnings;
     if (isNews) this.#told.add(message);

@@ -65,10 +65,14 @@ export class AddressBook {
       if (kind !== "configuration") continue;
       const change = decodeConfigurationChange(data);
       if (!change.accepted) continue;
-      for (const { nodeId, context } of change.value.changes) if (context !== undefined) this.#take(nodeId, context);
+      for (const { nodeId, context } of change.value.changes)
+        if (context !== undefined) this.#take(nodeId, context);
     }
     const after = this.members();
-    return after.length !== before.length || after.some(({ address }, at) => address !== before[at]?.address);
+    return (
+      after.length !== before.length ||
+      after.some(({ address }, at) => address !== before[at]?.address)
+    );
   }
 
   #take(nodeId: NodeId, context: Uint8Array): void {
@@ -89,8 +93,14 @@ export class AddressBook {
 
   /** What is replicated: `version u8, count u32`, then for each member `id u64, length u15, repeated u1, address`; little-endian. */
   encode(): Uint8Array {
-    const members = sorted(this.#replicated).map(({ id, address }) => ({ id, bytes: new TextEncoder().encode(address) }));
-    const length = members.reduce((sum, { bytes }) => sum + memberHeaderBytes + bytes.length, headerBytes);
+    const members = sorted(this.#replicated).map(({ id, address }) => ({
+      id,
+      bytes: new TextEncoder().encode(address),
+    }));
+    const length = members.reduce(
+      (sum, { bytes }) => sum + memberHeaderBytes + bytes.length,
+      headerBytes,
+    );
     const encoded = new Uint8Array(length);
     const view = new DataView(encoded.buffer);
     view.setUint8(0, formatVersion);
@@ -115,14 +125,18 @@ export class AddressBook {
         `The snapshot has format ${version}; this release reads format ${formatVersion}: run the release that wrote it, or a newer one.`,
       );
     const count = header.getUint32(1, true);
-    if (count > maxMembers) throw new Error(`The snapshot tells of ${count} members; that cannot be.`);
+    if (count > maxMembers)
+      throw new Error(`The snapshot tells of ${count} members; that cannot be.`);
     this.#replicated.clear();
     this.#repeated.clear();
     for (let i = 0; i < count; i++) {
       const member = viewOf(await reader.expect(memberHeaderBytes));
       const id = member.getUint32(4, true) * twoTo32 + member.getUint32(0, true);
       const length = member.getUint16(8, true);
-      this.#replicated.set(id, new TextDecoder().decode(await reader.expect(length & ~repeatedFlag)));
+      this.#replicated.set(
+        id,
+        new TextDecoder().decode(await reader.expect(length & ~repeatedFlag)),
+      );
       if ((length & repeatedFlag) !== 0) this.#repeated.add(id);
     }
   }
@@ -131,4 +145,5 @@ export class AddressBook {
 const sorted = (addresses: ReadonlyMap<NodeId, string>): Member[] =>
   [...addresses].map(([id, address]) => ({ id, address })).sort((a, b) => a.id - b.id);
 
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

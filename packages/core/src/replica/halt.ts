@@ -15,7 +15,10 @@ export interface Halt {
 }
 
 /** What callers of a halted replica hear. @param outcome - `unknown` for a command that is in the log already: it may be applied some day. */
-export function haltedError({ index, term, reason }: Halt, outcome: "failed" | "unknown"): CoreError {
+export function haltedError(
+  { index, term, reason }: Halt,
+  outcome: "failed" | "unknown",
+): CoreError {
   const message = `This node's state machine has stopped at entry ${index} of term ${term}: ${reason}`;
   return new CoreError("OCTOPII_CORE_HALTED", message, { outcome, details: { index, term } });
 }

@@ -12,7 +12,10 @@ import type { History } from "./history.js";
 import { SkippedEntries } from "./skipped-entries.js";
 
 /** What became of one command: its result, the state machine's refusal, that its session does not admit it, or that nothing is applied here. */
-export type ApplyResult = KeptResult | { readonly refused: SessionRefusal } | { readonly halted: Halt };
+export type ApplyResult =
+  | KeptResult
+  | { readonly refused: SessionRefusal }
+  | { readonly halted: Halt };
 
 /** Whom a replica tells what became of it. */
 export interface ReplicaEvents {
@@ -26,14 +29,19 @@ export interface ReplicaEvents {
 /** A state machine that begins with more is built anew by a restart of its node. */
 const maxBeginningBytes = 1024 * 1024;
 const nothing = new Uint8Array(0);
-const skippedResult = { rejection: "The command was skipped: no replica could apply it, and an operator had the cluster leave it out." };
+const skippedResult = {
+  rejection:
+    "The command was skipped: no replica could apply it, and an operator had the cluster leave it out.",
+};
 
 /**
  * A Buffer that is proposed stays one only on the leader, until its restart, and its `toString` and `slice` do other things than a Uint8Array's:
  * replicas that use them would part. Some transports deliver Buffers, too.
  */
 const plainView = (bytes: Uint8Array): Uint8Array =>
-  bytes.constructor === Uint8Array ? bytes : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+  bytes.constructor === Uint8Array
+    ? bytes
+    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /**
  * A replica of the application's state, as Raft sees it: refusals become results, commands of sessions are applied once, and the sessions and
@@ -75,7 +83,10 @@ export class Replica {
   /** To be called before anything is restored or applied. */
   async begin(): Promise<void> {
     const machine = this.#machine;
-    this.#reset = machine.reset === undefined ? await rememberBeginning(machine, maxBeginningBytes) : () => machine.reset?.();
+    this.#reset =
+      machine.reset === undefined
+        ? await rememberBeginning(machine, maxBeginningBytes)
+        : () => machine.reset?.();
     await machine.reset?.();
   }
 
@@ -86,7 +97,11 @@ export class Replica {
 
   /** @throws {CoreError} `HALTED`; `UNAVAILABLE` for a moment, while the state is being replaced. */
   query(request: Uint8Array): Uint8Array {
-    if (this.#isInFlux) throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "This node's state is being replaced; ask again in a moment.");
+    if (this.#isInFlux)
+      throw new CoreError(
+        "OCTOPII_CORE_UNAVAILABLE",
+        "This node's state is being replaced; ask again in a moment.",
+      );
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
     return this.#machine.query(plainView(request));
   }
@@ -100,20 +115,38 @@ export class Replica {
       },
     };
     if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
-    return { ...machine, snapshot: () => this.#snapshot(), restore: (chunks) => this.#install(chunks) };
+    return {
+      ...machine,
+      snapshot: () => this.#snapshot(),
+      restore: (chunks) => this.#install(chunks),
+    };
   }
 
-  #apply(commands: readonly Entry[], from: number, results: ApplyResult[]): ApplyResult[] | Promise<ApplyResult[]> {
+  #apply(
+    commands: readonly Entry[],
+    from: number,
+    results: ApplyResult[],
+  ): ApplyResult[] | Promise<ApplyResult[]> {
     for (let i = from; i < commands.length; i++) {
       const room = this.#backPressure();
       if (room !== null) return room.then(() => this.#apply(commands, i, results));
       const entry = commands[i] as Entry;
       const envelope = decodeEnvelope(entry.data);
       // No later entry can be meant: nobody has seen it.
-      if (envelope.kind === "skip" && envelope.index < entry.index && !this.#skipped.has(envelope.index)) {
-        return this.#leaveOut(envelope.index, entry.index).then(() => this.#apply(commands, i + 1, [...results, { result: nothing }]));
+      if (
+        envelope.kind === "skip" &&
+        envelope.index < entry.index &&
+        !this.#skipped.has(envelope.index)
+      ) {
+        return this.#leaveOut(envelope.index, entry.index).then(() =>
+          this.#apply(commands, i + 1, [...results, { result: nothing }]),
+        );
       }
-      results.push(this.#halt === null || envelope.kind === "skip" ? this.#applyOne(entry, envelope) : { halted: this.#halt });
+      results.push(
+        this.#halt === null || envelope.kind === "skip"
+          ? this.#applyOne(entry, envelope)
+          : { halted: this.#halt },
+      );
     }
     return results;
   }
@@ -138,7 +171,9 @@ export class Replica {
       case "plain":
         return this.#applyCommand(entry, envelope.command);
       case "command": {
-        const outcome = this.#sessions.apply(envelope, () => this.#applyCommand(entry, envelope.command));
+        const outcome = this.#sessions.apply(envelope, () =>
+          this.#applyCommand(entry, envelope.command),
+        );
         return typeof outcome === "string" ? { refused: outcome } : outcome;
       }
       case "open":
@@ -150,7 +185,9 @@ export class Replica {
       case "skip":
         return { result: nothing };
       case "malformed":
-        return { rejection: `The command is an envelope that cannot be read: ${envelope.problem}.` };
+        return {
+          rejection: `The command is an envelope that cannot be read: ${envelope.problem}.`,
+        };
     }
   }
 
@@ -177,7 +214,10 @@ export class Replica {
       for (let before: Index | null = -1; ; ) {
         const from = await this.#goBackBefore(index);
         if (from === null) return this.#awaitRestart(index);
-        if (from === before) throw new Error(`The log gave no entry ${from + 1}, from which the state is to be built anew.`);
+        if (from === before)
+          throw new Error(
+            `The log gave no entry ${from + 1}, from which the state is to be built anew.`,
+          );
         if (await this.#replay(from + 1, decidedAt - 1)) break;
         // A newer snapshot has taken the place of what was to be read: from there, then.
         before = from;
@@ -189,7 +229,8 @@ export class Replica {
   }
 
   #awaitRestart(index: Index): void {
-    const reason = "the cluster skips it now; start this node again, for its state machine cannot go back by itself.";
+    const reason =
+      "the cluster skips it now; start this node again, for its state machine cannot go back by itself.";
     this.#halt = { index, term: this.#halt?.term ?? 0, reason, needsRestart: true };
   }
 
@@ -219,8 +260,10 @@ export class Replica {
       const entries = await this.#history.read(next, to);
       if (entries.length === 0) return false;
       for (const entry of entries) {
-        for (let room = this.#backPressure(); room !== null; room = this.#backPressure()) await room;
-        if (entry.kind === "command" && this.#halt === null) this.#applyOne(entry, decodeEnvelope(entry.data));
+        for (let room = this.#backPressure(); room !== null; room = this.#backPressure())
+          await room;
+        if (entry.kind === "command" && this.#halt === null)
+          this.#applyOne(entry, decodeEnvelope(entry.data));
       }
       next += entries.length;
     }

@@ -53,9 +53,12 @@ export class SkippedEntries {
     const version = head[0];
     const count = new DataView(head.buffer, head.byteOffset).getUint32(1, true);
     if (version !== formatVersion) {
-      throw new Error(`The snapshot's list of skipped entries has format ${version}; this release reads format ${formatVersion}.`);
+      throw new Error(
+        `The snapshot's list of skipped entries has format ${version}; this release reads format ${formatVersion}.`,
+      );
     }
-    if (count > maxSkipped) throw new Error(`The snapshot tells of ${count} skipped entries; that cannot be.`);
+    if (count > maxSkipped)
+      throw new Error(`The snapshot tells of ${count} skipped entries; that cannot be.`);
     this.#skipped.clear();
     for (let i = 0; i < count; i++) {
       const item = await reader.expect(8);

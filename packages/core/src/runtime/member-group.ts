@@ -5,7 +5,14 @@ import { GroupScheduler } from "./group-scheduler.js";
 import type { RuntimeConfig } from "./options.js";
 import { errorPolicies } from "./options.js";
 import type { RuntimeEvent } from "./runtime-events.js";
-import { FunctionTask, type RunningTask, type Task, type TaskContext, type TaskOptions, type TaskOwner } from "./task.js";
+import {
+  FunctionTask,
+  type RunningTask,
+  type Task,
+  type TaskContext,
+  type TaskOptions,
+  type TaskOwner,
+} from "./task.js";
 import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
 import type { RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
@@ -57,20 +64,38 @@ export class MemberGroup implements TaskGroup, TaskOwner {
     return this.#tasks.size;
   }
 
-  spawn<Value>(run: (context: TaskContext) => Value | PromiseLike<Value>, options: TaskOptions = {}): Task<Value> {
-    const { name = "task", signal, onError = this.#host.config.onError, onClose = "join" } = options;
+  spawn<Value>(
+    run: (context: TaskContext) => Value | PromiseLike<Value>,
+    options: TaskOptions = {},
+  ): Task<Value> {
+    const {
+      name = "task",
+      signal,
+      onError = this.#host.config.onError,
+      onClose = "join",
+    } = options;
     if (typeof run !== "function") throw new TypeError(`A task is a function, not ${typeof run}.`);
     if (!errorPolicies.includes(onError))
-      throw new TypeError(`onError must be one of ${errorPolicies.join(", ")}, not ${String(onError)}.`);
-    if (onClose !== "join" && onClose !== "cancel") throw new TypeError(`onClose must be join or cancel, not ${String(onClose)}.`);
+      throw new TypeError(
+        `onError must be one of ${errorPolicies.join(", ")}, not ${String(onError)}.`,
+      );
+    if (onClose !== "join" && onClose !== "cancel")
+      throw new TypeError(`onClose must be join or cancel, not ${String(onClose)}.`);
     this.#admit(name);
-    const task = new FunctionTask<Value>({ name, policy: onError, onClose, signal, scheduler: this.scheduler }, this);
+    const task = new FunctionTask<Value>(
+      { name, policy: onError, onClose, signal, scheduler: this.scheduler },
+      this,
+    );
     this.#tasks.add(task as FunctionTask<unknown>);
     task.start(run);
     return task;
   }
 
-  async run<Input, Output>(task: WorkerTask<Input, Output>, input: Input, options: RunOptions = {}): Promise<Output> {
+  async run<Input, Output>(
+    task: WorkerTask<Input, Output>,
+    input: Input,
+    options: RunOptions = {},
+  ): Promise<Output> {
     if (this.#closing !== null) throw this.#closedError("failed", task.name);
     this.#runs += 1;
     try {
@@ -100,7 +125,10 @@ export class MemberGroup implements TaskGroup, TaskOwner {
     try {
       await close();
     } catch (error) {
-      this.#host.logger.warn({ group: this.name, error }, "What belongs to a group did not close in full.");
+      this.#host.logger.warn(
+        { group: this.name, error },
+        "What belongs to a group did not close in full.",
+      );
     }
     this.#isOwnerClosing = false;
     if (this.#isClosed) this.scheduler.close();
@@ -113,7 +141,11 @@ export class MemberGroup implements TaskGroup, TaskOwner {
 
   failed({ name, policy }: RunningTask, error: unknown): void {
     const { logger } = this.#host;
-    if (policy === "ignore") return logger.debug({ task: name, group: this.name, error }, "A task failed; its owner wants that ignored.");
+    if (policy === "ignore")
+      return logger.debug(
+        { task: name, group: this.name, error },
+        "A task failed; its owner wants that ignored.",
+      );
     logger.error({ task: name, group: this.name, error, policy }, "A task failed.");
     this.#host.tell({ type: "taskFailed", task: name, group: this.name, error, policy });
     if (policy === "close-runtime") this.#host.closeFor(error);
@@ -128,7 +160,8 @@ export class MemberGroup implements TaskGroup, TaskOwner {
   }
 
   async #close(deadlineMs: number): Promise<CloseSummary> {
-    for (const task of this.#tasks) if (task.onClose === "cancel") task.cancel(this.#closedError("unknown", task.name));
+    for (const task of this.#tasks)
+      if (task.onClose === "cancel") task.cancel(this.#closedError("unknown", task.name));
     await this.#idleWithin(deadlineMs / 2);
     for (const task of this.#tasks) task.cancel(this.#closedError("unknown", task.name));
     this.#endOfRuns.abort(this.#closedError("unknown", "run"));
@@ -144,7 +177,10 @@ export class MemberGroup implements TaskGroup, TaskOwner {
   #abandon(task: FunctionTask<unknown>): void {
     task.abandon();
     this.#tasks.delete(task);
-    this.#host.logger.warn({ task: task.name, group: this.name }, "A task did not stop within the deadline, and was abandoned.");
+    this.#host.logger.warn(
+      { task: task.name, group: this.name },
+      "A task did not stop within the deadline, and was abandoned.",
+    );
     this.#host.tell({ type: "taskAbandoned", task: task.name, group: this.name });
   }
 
@@ -171,8 +207,12 @@ export class MemberGroup implements TaskGroup, TaskOwner {
   }
 
   #closedError(outcome: "failed" | "unknown", what: string): RuntimeError {
-    return new RuntimeError("OCTOPII_RUNTIME_CLOSED", `"${what}" cannot run: the group "${this.name}" of the runtime is closed.`, {
-      outcome,
-    });
+    return new RuntimeError(
+      "OCTOPII_RUNTIME_CLOSED",
+      `"${what}" cannot run: the group "${this.name}" of the runtime is closed.`,
+      {
+        outcome,
+      },
+    );
   }
 }

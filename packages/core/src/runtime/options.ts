@@ -32,7 +32,9 @@ export const runtimeDefaults: RuntimeConfig = Object.freeze({
   closeDeadlineMs: 5_000,
 });
 
-const limits: Readonly<Record<Exclude<keyof RuntimeConfig, "onError">, readonly [least: number, most: number]>> = {
+const limits: Readonly<
+  Record<Exclude<keyof RuntimeConfig, "onError">, readonly [least: number, most: number]>
+> = {
   workers: [0, 1_024],
   maxQueuedRuns: [0, 1_048_576],
   maxTasks: [1, 16_777_216],
@@ -55,12 +57,18 @@ export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConf
   for (const [name, [least, most]] of Object.entries(limits)) {
     const value = config[name];
     if (!Number.isSafeInteger(value) || (value as number) < least || (value as number) > most) {
-      problems.push(`${name} must be a whole number from ${least} to ${most}, not ${String(value)}`);
+      problems.push(
+        `${name} must be a whole number from ${least} to ${most}, not ${String(value)}`,
+      );
     }
   }
-  if (!errorPolicies.includes(config.onError as ErrorPolicy)) problems.push(`onError must be one of ${errorPolicies.join(", ")}`);
+  if (!errorPolicies.includes(config.onError as ErrorPolicy))
+    problems.push(`onError must be one of ${errorPolicies.join(", ")}`);
   if (problems.length > 0) {
-    throw new RuntimeError("OCTOPII_RUNTIME_OPTIONS_INVALID", `The options of createRuntime are wrong: ${problems.join("; ")}.`);
+    throw new RuntimeError(
+      "OCTOPII_RUNTIME_OPTIONS_INVALID",
+      `The options of createRuntime are wrong: ${problems.join("; ")}.`,
+    );
   }
   return Object.freeze(config) as RuntimeConfig;
 }

@@ -86,7 +86,12 @@ class GroupedRuntime implements Runtime {
   #resolveClosed: (summary: CloseSummary) => void = () => undefined;
 
   constructor(config: RuntimeConfig, parts: RuntimeParts) {
-    const { clock = systemClock, scheduler = systemScheduler, logger = silence, onEvent = null } = parts;
+    const {
+      clock = systemClock,
+      scheduler = systemScheduler,
+      logger = silence,
+      onEvent = null,
+    } = parts;
     this.#config = config;
     this.#onEvent = onEvent;
     this.#runs = new WorkerRuns(config, parts.createWorkerPool ?? createPiscinaPool, (error) => {
@@ -112,12 +117,19 @@ class GroupedRuntime implements Runtime {
     return this.#state;
   }
 
-  spawn<Value>(run: (context: TaskContext) => Value | PromiseLike<Value>, options: TaskOptions = {}): Task<Value> {
+  spawn<Value>(
+    run: (context: TaskContext) => Value | PromiseLike<Value>,
+    options: TaskOptions = {},
+  ): Task<Value> {
     this.#expectOpen(options.name ?? "task");
     return this.#own.spawn(run, options);
   }
 
-  async run<Input, Output>(task: WorkerTask<Input, Output>, input: Input, options: RunOptions = {}): Promise<Output> {
+  async run<Input, Output>(
+    task: WorkerTask<Input, Output>,
+    input: Input,
+    options: RunOptions = {},
+  ): Promise<Output> {
     this.#expectOpen(task.name);
     return this.#own.run(task, input, options);
   }
@@ -152,7 +164,9 @@ class GroupedRuntime implements Runtime {
     if (this.#state === "open") {
       this.#state = "closing";
       this.#tell({ type: "closing", cause });
-      void this.#close(options.deadlineMs ?? this.#config.closeDeadlineMs).then(this.#resolveClosed);
+      void this.#close(options.deadlineMs ?? this.#config.closeDeadlineMs).then(
+        this.#resolveClosed,
+      );
     }
     return this.closed;
   }
@@ -162,11 +176,19 @@ class GroupedRuntime implements Runtime {
     const deadline = clock.now() + deadlineMs;
     const leftMs = (): number => Math.max(0, deadline - clock.now());
     const groups = [...this.#groups];
-    const owners = groups.flatMap(([group, { beforeClose }]) => (beforeClose === undefined ? [] : [group.closeOwner(beforeClose)]));
+    const owners = groups.flatMap(([group, { beforeClose }]) =>
+      beforeClose === undefined ? [] : [group.closeOwner(beforeClose)],
+    );
     await this.#within(deadlineMs / 2, owners);
-    const summaries = await Promise.all([...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })));
+    const summaries = await Promise.all(
+      [...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })),
+    );
     await this.#within(leftMs(), owners);
-    await this.#runs.close().catch((error: unknown) => this.#host.logger.warn({ error }, "Worker threads could not be ended in full."));
+    await this.#runs
+      .close()
+      .catch((error: unknown) =>
+        this.#host.logger.warn({ error }, "Worker threads could not be ended in full."),
+      );
     this.#state = "closed";
     this.#tell({ type: "closed" });
     const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
@@ -199,7 +221,10 @@ class GroupedRuntime implements Runtime {
 
   #expectOpen(what: string): void {
     if (this.#state === "open") return;
-    throw new RuntimeError("OCTOPII_RUNTIME_CLOSED", `"${what}" cannot run: the runtime is ${this.#state}.`);
+    throw new RuntimeError(
+      "OCTOPII_RUNTIME_CLOSED",
+      `"${what}" cannot run: the runtime is ${this.#state}.`,
+    );
   }
 
   #tell(event: RuntimeEvent): void {

@@ -39,13 +39,20 @@ export interface TaskGroup {
    * Calls a function, up to its first `await` at once, and follows it to its end.
    * @throws {RuntimeError} `CLOSED`, `TASKS_FULL`; then the function was not called.
    */
-  spawn<Value>(run: (context: TaskContext) => Value | PromiseLike<Value>, options?: TaskOptions): Task<Value>;
+  spawn<Value>(
+    run: (context: TaskContext) => Value | PromiseLike<Value>,
+    options?: TaskOptions,
+  ): Task<Value>;
   /**
    * Has a worker thread call a function. Input and result are copied, or handed over where they are listed for transfer.
    * @throws what the function threw, copied: an error keeps `name`, `code`, `cause` and the fields that can be copied, but no class of your own;
    * {@link RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING`, `WORKER_LOST`; the reason of `signal`.
    */
-  run<Input, Output>(task: WorkerTask<Input, Output>, input: Input, options?: RunOptions): Promise<Output>;
+  run<Input, Output>(
+    task: WorkerTask<Input, Output>,
+    input: Input,
+    options?: RunOptions,
+  ): Promise<Output>;
   /** What runs in this group now. */
   tasks(): readonly TaskInfo[];
   /** Takes no new work, and settles all that runs in this group. Repeating the call waits for the same end. Never rejects. */

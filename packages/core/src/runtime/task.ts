@@ -112,7 +112,11 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     const { signal } = this.#abort;
     if (this.#outerSignal?.aborted === true) return this.#neverBegun(this.#outerSignal.reason);
     this.#outerSignal?.addEventListener("abort", this.#onOuterAbort, { once: true });
-    const context = { name: this.name, signal, sleep: (delayMs: number) => sleep(this.#scheduler, delayMs, signal) };
+    const context = {
+      name: this.name,
+      signal,
+      sleep: (delayMs: number) => sleep(this.#scheduler, delayMs, signal),
+    };
     // An async function, so that what `run` throws at once is a rejection like any other.
     (async () => run(context))().then(
       (value) => this.#succeeded(value),
@@ -127,7 +131,9 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     return new Promise((resolve, reject) => {
       const onAbort = (): void => reject(signal.reason);
       signal.addEventListener("abort", onAbort, { once: true });
-      this.#settled.then(resolve, reject).finally(() => signal.removeEventListener("abort", onAbort));
+      this.#settled
+        .then(resolve, reject)
+        .finally(() => signal.removeEventListener("abort", onAbort));
     });
   }
 
@@ -138,7 +144,9 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   abandon(): void {
     const message = `The task "${this.name}" did not stop before the deadline of the close; it may still run. Let it watch its signal.`;
     this.#end("abandoned");
-    this.#reject(new RuntimeError("OCTOPII_RUNTIME_TASK_ABANDONED", message, { outcome: "unknown" }));
+    this.#reject(
+      new RuntimeError("OCTOPII_RUNTIME_TASK_ABANDONED", message, { outcome: "unknown" }),
+    );
   }
 
   #succeeded(value: Value): void {
@@ -165,7 +173,11 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   }
 
   #cancelled(outcome: Outcome, cause: unknown): RuntimeError {
-    return new RuntimeError("OCTOPII_RUNTIME_TASK_CANCELLED", `The task "${this.name}" was cancelled.`, { outcome, cause });
+    return new RuntimeError(
+      "OCTOPII_RUNTIME_TASK_CANCELLED",
+      `The task "${this.name}" was cancelled.`,
+      { outcome, cause },
+    );
   }
 
   #end(status: TaskStatus): void {

@@ -18,7 +18,10 @@ export interface WorkerPool {
 }
 
 /** Makes a pool of `workers` threads, once, at the first call. @param onFailure - told of a thread that breaks without a call. */
-export type CreateWorkerPool = (workers: number, onFailure: (error: unknown) => void) => Promise<WorkerPool>;
+export type CreateWorkerPool = (
+  workers: number,
+  onFailure: (error: unknown) => void,
+) => Promise<WorkerPool>;
 
 /** The thread of a call ended before it answered. */
 export class WorkerLost extends Error {}

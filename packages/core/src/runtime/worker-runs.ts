@@ -38,7 +38,12 @@ export class WorkerRuns {
     return this.#pending;
   }
 
-  async run(task: WorkerTask<unknown, unknown>, input: unknown, options: RunOptions, closing: AbortSignal): Promise<unknown> {
+  async run(
+    task: WorkerTask<unknown, unknown>,
+    input: unknown,
+    options: RunOptions,
+    closing: AbortSignal,
+  ): Promise<unknown> {
     options.signal?.throwIfAborted();
     this.#admit(task);
     this.#pending += 1;
@@ -53,7 +58,13 @@ export class WorkerRuns {
         const pool = await this.#open();
         call.signal.throwIfAborted();
         const { module, name } = task;
-        return await pool.run({ module, name, input, transfer: options.transfer ?? [], signal: call.signal });
+        return await pool.run({
+          module,
+          name,
+          input,
+          transfer: options.transfer ?? [],
+          signal: call.signal,
+        });
       } finally {
         this.#slots.give();
       }

@@ -27,7 +27,8 @@ export function defineWorkerTask<Work extends (input: never) => unknown>(
       `A worker's module is named by a file: URL or an absolute path, not "${path}": write new URL("…", import.meta.url).`,
     );
   }
-  if (typeof name !== "string" || name === "") throw new TypeError("A worker's function has a name, that of its export.");
+  if (typeof name !== "string" || name === "")
+    throw new TypeError("A worker's function has a name, that of its export.");
   return Object.freeze({ module: path, name });
 }
 

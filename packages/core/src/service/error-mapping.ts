@@ -47,7 +47,11 @@ const ofRaft: Record<RaftErrorCode, CoreErrorCode> = {
 };
 
 /** That another node has stopped, or was removed, is no reason for the caller's own to be called so: there may be a better one to ask. */
-const ofOneNode: readonly CoreErrorCode[] = ["OCTOPII_CORE_NOT_RUNNING", "OCTOPII_CORE_HALTED", "OCTOPII_CORE_NOT_MEMBER"];
+const ofOneNode: readonly CoreErrorCode[] = [
+  "OCTOPII_CORE_NOT_RUNNING",
+  "OCTOPII_CORE_HALTED",
+  "OCTOPII_CORE_NOT_MEMBER",
+];
 
 /** What is not here may pass: even that a method is unknown, on a member that has just begun to listen. */
 const ofRpc: Partial<Record<RpcStatus, CoreErrorCode>> = {
@@ -61,7 +65,11 @@ const ofRpc: Partial<Record<RpcStatus, CoreErrorCode>> = {
 /** What a caller of a node or client gets for an error from below. Errors that are none of ours pass through. */
 export function toCallerError(error: unknown): unknown {
   if (isRaftError(error)) {
-    return new CoreError(ofRaft[error.code], error.message, { outcome: error.outcome, cause: error, details: error.details });
+    return new CoreError(ofRaft[error.code], error.message, {
+      outcome: error.outcome,
+      cause: error,
+      details: error.details,
+    });
   }
   if (isRpcError(error)) return fromRpcError(error);
   return error;
@@ -70,9 +78,17 @@ export function toCallerError(error: unknown): unknown {
 /** The error as it travels to another process. */
 export function toRpcError(error: unknown): unknown {
   const own = toCallerError(error);
-  if (isRejection(own)) return new RpcError("FAILED_PRECONDITION", own.message, { outcome: "failed", details: { code: rejectionCode } });
+  if (isRejection(own))
+    return new RpcError("FAILED_PRECONDITION", own.message, {
+      outcome: "failed",
+      details: { code: rejectionCode },
+    });
   if (isCoreError(own))
-    return new RpcError(statuses[own.code], own.message, { outcome: own.outcome, cause: own, details: { code: own.code } });
+    return new RpcError(statuses[own.code], own.message, {
+      outcome: own.outcome,
+      cause: own,
+      details: { code: own.code },
+    });
   return own;
 }
 
@@ -81,7 +97,8 @@ function fromRpcError(error: RpcError): Error {
   if (code === rejectionCode) return new Rejection(error.message);
   const known = typeof code === "string" && code in statuses ? (code as CoreErrorCode) : undefined;
   const fallback = ofRpc[error.status] ?? "OCTOPII_CORE_UNAVAILABLE";
-  const told = known !== undefined && ofOneNode.includes(known) ? "OCTOPII_CORE_UNAVAILABLE" : known;
+  const told =
+    known !== undefined && ofOneNode.includes(known) ? "OCTOPII_CORE_UNAVAILABLE" : known;
   return new CoreError(told ?? fallback, error.message, { outcome: error.outcome, cause: error });
 }
 

@@ -1,5 +1,12 @@
 import type { Connection, NodeId } from "@octopii/interfaces";
-import type { Method, NotifyOptions, OneWayMethod, Rpc, CallOptions as RpcCallOptions, RpcClient } from "@octopii/rpc";
+import type {
+  Method,
+  NotifyOptions,
+  OneWayMethod,
+  Rpc,
+  CallOptions as RpcCallOptions,
+  RpcClient,
+} from "@octopii/rpc";
 import { CoreError } from "../errors.js";
 import type { Attempts } from "./retry.js";
 
@@ -36,7 +43,12 @@ export class MemberCalls {
     return this.#clientOf(member).call(method, request, options);
   }
 
-  notify<Message>(member: NodeId, method: OneWayMethod<Message>, message: Message, options: NotifyOptions): boolean {
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options: NotifyOptions,
+  ): boolean {
     const connection = this.#connectionTo(member);
     return connection !== null && this.#clientFor(connection).notify(method, message, options);
   }

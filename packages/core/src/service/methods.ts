@@ -8,13 +8,19 @@ export const proposeMethod: Method<Uint8Array, Uint8Array> = defineMethod("octop
 });
 
 /** A linearizable query of the replica asked. */
-export const queryMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.query", { request: bytesCodec, response: bytesCodec });
-
-/** A query of the replica asked, as far as it has applied. */
-export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.query-stale", {
+export const queryMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.query", {
   request: bytesCodec,
   response: bytesCodec,
 });
+
+/** A query of the replica asked, as far as it has applied. */
+export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
+  "octopii.query-stale",
+  {
+    request: bytesCodec,
+    response: bytesCodec,
+  },
+);
 
 export const statusMethod: Method<void, NodeStatus> = defineMethod("octopii.status", {
   request: voidCodec,

@@ -1,5 +1,11 @@
 import type { Logger, PeerIdentity } from "@octopii/interfaces";
-import { createRouter, type OneWayHandler, RpcError, type RpcHandler, type RpcRouter } from "@octopii/rpc";
+import {
+  createRouter,
+  type OneWayHandler,
+  RpcError,
+  type RpcHandler,
+  type RpcRouter,
+} from "@octopii/rpc";
 
 /** Methods under this prefix are the node's own; no other handler is ever asked for them. */
 const ownPrefix = "octopii.";
@@ -9,7 +15,11 @@ const ownPrefix = "octopii.";
  * `context.peer` for themselves.
  * @param application - may gain and lose handlers while the node runs.
  */
-export function nodeRouter(application: RpcRouter | null, mayUseCluster: (peer: PeerIdentity) => boolean, logger: Logger): RpcRouter {
+export function nodeRouter(
+  application: RpcRouter | null,
+  mayUseCluster: (peer: PeerIdentity) => boolean,
+  logger: Logger,
+): RpcRouter {
   const own = createRouter();
   const guarded = new Map<RpcHandler, RpcHandler>();
   const guard = (handler: RpcHandler, method: string): RpcHandler => {

@@ -5,7 +5,13 @@ import { CoreError } from "../errors.js";
 import type { NodeStatus } from "../node/status.js";
 import { type OperationMessage, operateMethod } from "../operations/request.js";
 import { toRpcError } from "./error-mapping.js";
-import { proposeMethod, queryMethod, snapshotMethod, staleQueryMethod, statusMethod } from "./methods.js";
+import {
+  proposeMethod,
+  queryMethod,
+  snapshotMethod,
+  staleQueryMethod,
+  statusMethod,
+} from "./methods.js";
 
 /** What a node offers to others over RPC. */
 export interface ServedNode {
@@ -23,24 +29,33 @@ const answerRoomBytes = 32 * 1024;
 export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: number): void {
   const checked = async (answer: Promise<Uint8Array>, outcome: Outcome): Promise<Uint8Array> => {
     const bytes = await answer;
-    if (bytes.length > maxEntryBytes + answerRoomBytes) throw answerTooLarge(bytes.length, maxEntryBytes, outcome);
+    if (bytes.length > maxEntryBytes + answerRoomBytes)
+      throw answerTooLarge(bytes.length, maxEntryBytes, outcome);
     return bytes;
   };
   router.handle(
     proposeMethod,
-    translated((command: Uint8Array, options) => checked(node.propose(command.slice(), options), "unknown")),
+    translated((command: Uint8Array, options) =>
+      checked(node.propose(command.slice(), options), "unknown"),
+    ),
   );
   router.handle(
     queryMethod,
-    translated((request: Uint8Array, options) => checked(node.query(request.slice(), options), "failed")),
+    translated((request: Uint8Array, options) =>
+      checked(node.query(request.slice(), options), "failed"),
+    ),
   );
   router.handle(
     staleQueryMethod,
-    translated((request: Uint8Array, options) => checked(node.query(request.slice(), { ...options, consistency: "stale" }), "failed")),
+    translated((request: Uint8Array, options) =>
+      checked(node.query(request.slice(), { ...options, consistency: "stale" }), "failed"),
+    ),
   );
   router.handle(
     operateMethod,
-    translated((message: OperationMessage, options) => node.operate(message, withTimeToAnswer(options))),
+    translated((message: OperationMessage, options) =>
+      node.operate(message, withTimeToAnswer(options)),
+    ),
   );
   router.handle(
     snapshotMethod,
@@ -53,7 +68,9 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
  * Passes on the caller's deadline and cancellation, and gives errors the form in which they travel. Bytes are views of what the transport
  * delivered; the log keeps commands for long, so handlers take copies.
  */
-function translated<Request, Response>(handler: (request: Request, options: CallOptions) => Promise<Response>) {
+function translated<Request, Response>(
+  handler: (request: Request, options: CallOptions) => Promise<Response>,
+) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
     try {
       return await handler(request, { timeoutMs: context.remainingMs(), signal: context.signal });

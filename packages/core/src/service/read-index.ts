@@ -18,4 +18,8 @@ export async function readIndexForClient(
 }
 
 const unconfirmed = (cause?: unknown): CoreError =>
-  new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader confirmed the read to this node; ask another one.", { cause });
+  new CoreError(
+    "OCTOPII_CORE_UNAVAILABLE",
+    "No leader confirmed the read to this node; ask another one.",
+    { cause },
+  );

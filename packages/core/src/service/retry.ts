@@ -32,7 +32,9 @@ export class Attempts {
     const given = options.timeoutMs ?? defaultTimeoutMs;
     this.#misuse = isDuration(given)
       ? null
-      : new RangeError(`timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(given)}.`);
+      : new RangeError(
+          `timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(given)}.`,
+        );
     const timeoutMs = Math.min(given, longestCallMs);
     this.#deadline = clock.now() + timeoutMs;
     this.#retryUntil = Math.min(this.#deadline, clock.now() + (options.retryMs ?? timeoutMs));
@@ -58,7 +60,9 @@ export class Attempts {
   }
 
   /** Runs `attempt` once, and gives its error the form that callers know. */
-  async once<Value>(attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>): Promise<Value> {
+  async once<Value>(
+    attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
+  ): Promise<Value> {
     this.#check();
     try {
       return await attempt(this.options);
@@ -71,7 +75,10 @@ export class Attempts {
    * Runs `attempt` until it succeeds, fails for good, or time is up; then its last error is thrown.
    * @param harmless - it changes nothing, so it may be repeated though it may have happened.
    */
-  async run<Value>(attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>, harmless = false): Promise<Value> {
+  async run<Value>(
+    attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
+    harmless = false,
+  ): Promise<Value> {
     for (;;) {
       this.#check();
       try {
@@ -91,7 +98,8 @@ export class Attempts {
   }
 }
 
-const isDuration = (value: unknown): boolean => typeof value === "number" && Number.isFinite(value) && value >= 0;
+const isDuration = (value: unknown): boolean =>
+  typeof value === "number" && Number.isFinite(value) && value >= 0;
 
 const outOfTimeWords = "The cluster could not serve this in time: ";
 

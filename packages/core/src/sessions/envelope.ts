@@ -50,7 +50,12 @@ export function encodeOpen(): Uint8Array {
 export const encodeClose = (session: number): Uint8Array => encodeNumber("close", session);
 export const encodeSkip = (index: number): Uint8Array => encodeNumber("skip", index);
 
-export function encodeSessionCommand({ session, sequence, answered, command }: Omit<SessionCommand, "kind">): Uint8Array {
+export function encodeSessionCommand({
+  session,
+  sequence,
+  answered,
+  command,
+}: Omit<SessionCommand, "kind">): Uint8Array {
   const bytes = envelope("command", commandHeaderBytes + command.length);
   const view = viewOf(bytes);
   setSafe(view, headerBytes, session);
@@ -64,7 +69,10 @@ export function encodeSessionCommand({ session, sequence, answered, command }: O
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
   if (!beginsAsEnvelope(bytes)) return { kind: "plain", command: bytes };
   if (bytes.length < headerBytes) return malformed("it ends within its header");
-  if (bytes[4] !== formatVersion) return malformed(`its format ${String(bytes[4])} is unknown; this release reads format ${formatVersion}`);
+  if (bytes[4] !== formatVersion)
+    return malformed(
+      `its format ${String(bytes[4])} is unknown; this release reads format ${formatVersion}`,
+    );
   const view = viewOf(bytes);
   switch (bytes[5]) {
     case kinds.plain:
@@ -72,9 +80,13 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
     case kinds.open:
       return bytes.length === headerBytes ? { kind: "open" } : malformed("something follows it");
     case kinds.close:
-      return bytes.length === headerBytes + 8 ? { kind: "close", session: getSafe(view, headerBytes) } : malformed("its length is wrong");
+      return bytes.length === headerBytes + 8
+        ? { kind: "close", session: getSafe(view, headerBytes) }
+        : malformed("its length is wrong");
     case kinds.skip:
-      return bytes.length === headerBytes + 8 ? { kind: "skip", index: getSafe(view, headerBytes) } : malformed("its length is wrong");
+      return bytes.length === headerBytes + 8
+        ? { kind: "skip", index: getSafe(view, headerBytes) }
+        : malformed("its length is wrong");
     case kinds.command:
       if (bytes.length < commandHeaderBytes) return malformed("it ends within its header");
       return {
@@ -92,7 +104,9 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
 const malformed = (problem: string): Envelope => ({ kind: "malformed", problem });
 
 function beginsAsEnvelope(bytes: Uint8Array): boolean {
-  return bytes[0] === magic[0] && bytes[1] === magic[1] && bytes[2] === magic[2] && bytes[3] === magic[3];
+  return (
+    bytes[0] === magic[0] && bytes[1] === magic[1] && bytes[2] === magic[2] && bytes[3] === magic[3]
+  );
 }
 
 function envelope(kind: keyof typeof kinds, length: number): Uint8Array {
@@ -109,7 +123,8 @@ function encodeNumber(kind: "close" | "skip", value: number): Uint8Array {
   return bytes;
 }
 
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const twoTo32 = 2 ** 32;
 
 function setSafe(view: DataView, at: number, value: number): void {

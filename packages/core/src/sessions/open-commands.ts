@@ -45,7 +45,9 @@ export class OpenCommands {
     const doubt = session === this.#session ? this.#doubts.get(sequence as number) : undefined;
     if (doubt === undefined) throw notRepeatable(error);
     if (doubt.digest !== digestOf(command))
-      throw new TypeError("The error in `again` is about another command; send the same bytes again.");
+      throw new TypeError(
+        "The error in `again` is about another command; send the same bytes again.",
+      );
     this.#doubts.delete(sequence as number);
     return sequence as number;
   }
@@ -76,9 +78,11 @@ export class OpenCommands {
   }
 }
 
-const digestOf = (command: Uint8Array): string => createHash("sha256").update(command).digest("base64");
+const digestOf = (command: Uint8Array): string =>
+  createHash("sha256").update(command).digest("base64");
 
 function notRepeatable(cause: unknown): CoreError {
-  const message = "The session does not keep this command: it was given up, has its answer, is on its way again, or is another session's.";
+  const message =
+    "The session does not keep this command: it was given up, has its answer, is on its way again, or is another session's.";
   return new CoreError("OCTOPII_CORE_NOT_REPEATABLE", message, { outcome: "unknown", cause });
 }

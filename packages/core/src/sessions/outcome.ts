@@ -15,15 +15,25 @@ export function resultOf(outcome: ApplyResult): Uint8Array {
 function refusalError(refusal: SessionRefusal): CoreError {
   switch (refusal) {
     case "expired":
-      return new CoreError("OCTOPII_CORE_SESSION_EXPIRED", "The cluster does not know this session, or has forgotten it; open another.");
+      return new CoreError(
+        "OCTOPII_CORE_SESSION_EXPIRED",
+        "The cluster does not know this session, or has forgotten it; open another.",
+      );
     case "answered":
       // Whoever asks has said before that nobody waits for this answer.
-      return new CoreError("OCTOPII_CORE_NOT_REPEATABLE", "The command is an old one of its session; its result is kept no more.", {
-        outcome: "unknown",
-      });
+      return new CoreError(
+        "OCTOPII_CORE_NOT_REPEATABLE",
+        "The command is an old one of its session; its result is kept no more.",
+        {
+          outcome: "unknown",
+        },
+      );
     case "crowded": {
       const limits = `${maxResults} results or ${maxResultBytes} bytes of them`;
-      return new CoreError("OCTOPII_CORE_SESSION_CROWDED", `The session waits for more than ${limits}; send less at once.`);
+      return new CoreError(
+        "OCTOPII_CORE_SESSION_CROWDED",
+        `The session waits for more than ${limits}; send less at once.`,
+      );
     }
   }
 }

@@ -105,22 +105,32 @@ export class SessionTable {
       );
     }
     const count = head.getUint32(1, true);
-    if (count > maxSessions) throw new Error(`The snapshot tells of ${count} sessions; there are ${maxSessions} at most.`);
+    if (count > maxSessions)
+      throw new Error(`The snapshot tells of ${count} sessions; there are ${maxSessions} at most.`);
     for (let i = 0; i < count; i++) await this.#restoreOne(reader);
   }
 
   async #restoreOne(reader: ChunkReader): Promise<void> {
     const head = viewOf(await reader.expect(20));
-    const session: Session = { id: getU64(head, 0), answered: getU64(head, 8), results: new Map(), bytes: 0 };
+    const session: Session = {
+      id: getU64(head, 0),
+      answered: getU64(head, 8),
+      results: new Map(),
+      bytes: 0,
+    };
     const count = head.getUint32(16, true);
-    if (count > maxResults) throw new Error(`The snapshot tells of ${count} results in a session; there are ${maxResults} at most.`);
+    if (count > maxResults)
+      throw new Error(
+        `The snapshot tells of ${count} results in a session; there are ${maxResults} at most.`,
+      );
     this.#sessions.set(session.id, session);
     for (let i = 0; i < count; i++) {
       const result = viewOf(await reader.expect(13));
       const length = result.getUint32(9, true);
       // One result alone may be longer than all that are kept beside others.
       const bytes = (await reader.expect(length)).slice();
-      const kept = result.getUint8(8) === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
+      const kept =
+        result.getUint8(8) === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
       session.results.set(getU64(result, 0), kept);
       this.#count(session, costOf(kept));
     }
@@ -161,12 +171,16 @@ function hasRoom({ answered, bytes }: Session, sequence: number): boolean {
 }
 
 /** A result of one's own, which keeps no larger buffer alive. Not by `slice`, which does not copy what is a Buffer. */
-const copyOf = (kept: KeptResult): KeptResult => ("result" in kept ? { result: new Uint8Array(kept.result) } : kept);
-const bytesOf = (kept: KeptResult): Uint8Array => ("result" in kept ? kept.result : encoder.encode(kept.rejection));
+const copyOf = (kept: KeptResult): KeptResult =>
+  "result" in kept ? { result: new Uint8Array(kept.result) } : kept;
+const bytesOf = (kept: KeptResult): Uint8Array =>
+  "result" in kept ? kept.result : encoder.encode(kept.rejection);
 const costOf = (kept: KeptResult): number => bytesOf(kept).length + resultOverheadBytes;
-const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 const twoTo32 = 2 ** 32;
-const getU64 = (view: DataView, at: number): number => view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
+const getU64 = (view: DataView, at: number): number =>
+  view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
 
 function setU64(view: DataView, at: number, value: number): void {
   view.setUint32(at, value % twoTo32, true);
@@ -174,7 +188,11 @@ function setU64(view: DataView, at: number, value: number): void {
 }
 
 function encodeSession({ id, answered, results }: Session): Uint8Array {
-  const all = [...results].map(([sequence, kept]) => ({ sequence, isRejection: "rejection" in kept, bytes: bytesOf(kept) }));
+  const all = [...results].map(([sequence, kept]) => ({
+    sequence,
+    isRejection: "rejection" in kept,
+    bytes: bytesOf(kept),
+  }));
   const encoded = new Uint8Array(all.reduce((sum, { bytes }) => sum + 13 + bytes.length, 20));
   const view = viewOf(encoded);
   setU64(view, 0, id);

@@ -12,9 +12,18 @@ import { OpenCommands } from "./open-commands.js";
 const firstAttemptMs = 1_000;
 /** So much longer for all that the session has on its way: sent again too soon, large commands hold each other up. The pace of a slow disk. */
 const bytesPerMs = 1_000;
-const passing = ["OCTOPII_CORE_UNAVAILABLE", "OCTOPII_CORE_TIMEOUT", "OCTOPII_CORE_BUSY", "OCTOPII_CORE_SESSION_CROWDED"] as const;
+const passing = [
+  "OCTOPII_CORE_UNAVAILABLE",
+  "OCTOPII_CORE_TIMEOUT",
+  "OCTOPII_CORE_BUSY",
+  "OCTOPII_CORE_SESSION_CROWDED",
+] as const;
 /** After these the cluster says nothing else of a command, however often it is asked. */
-const final = ["OCTOPII_CORE_ANSWER_TOO_LARGE", "OCTOPII_CORE_SESSION_EXPIRED", "OCTOPII_CORE_NOT_REPEATABLE"] as const;
+const final = [
+  "OCTOPII_CORE_ANSWER_TOO_LARGE",
+  "OCTOPII_CORE_SESSION_EXPIRED",
+  "OCTOPII_CORE_NOT_REPEATABLE",
+] as const;
 
 /** Options of a command in a session. */
 export interface SessionCallOptions extends CallOptions {
@@ -82,7 +91,10 @@ class OpenSession implements Session {
     this.#commands = new OpenCommands(id);
   }
 
-  async propose(command: Uint8Array, { again, ...options }: SessionCallOptions = {}): Promise<Uint8Array> {
+  async propose(
+    command: Uint8Array,
+    { again, ...options }: SessionCallOptions = {},
+  ): Promise<Uint8Array> {
     const refusal = this.#host.refusalOf(command);
     if (refusal !== null) throw refusal;
     // That was the answer.
@@ -91,12 +103,19 @@ class OpenSession implements Session {
     const sequence = isNew ? this.#commands.begin() : this.#commands.repeat(command, again);
     this.#bytesUnderWay += command.length;
     try {
-      const send = (limits: CallOptions): Promise<Uint8Array> => this.#send(sequence, command, limits);
-      const result = await sendUntilDone(this.#host, send, options, { wasInDoubt: !isNew, bytes: () => this.#bytesUnderWay });
+      const send = (limits: CallOptions): Promise<Uint8Array> =>
+        this.#send(sequence, command, limits);
+      const result = await sendUntilDone(this.#host, send, options, {
+        wasInDoubt: !isNew,
+        bytes: () => this.#bytesUnderWay,
+      });
       this.#commands.end(sequence);
       return result;
     } catch (error) {
-      const isDoubt = isCoreError(error) && error.outcome === "unknown" && !final.some((code) => error.code === code);
+      const isDoubt =
+        isCoreError(error) &&
+        error.outcome === "unknown" &&
+        !final.some((code) => error.code === code);
       // A repetition that was aborted says nothing new: the error before it still names the command.
       const isAsBefore = !isNew && !isCoreError(error) && !isRejection(error);
       if (isDoubt || isAsBefore) this.#commands.doubt(sequence, command);
@@ -112,14 +131,21 @@ class OpenSession implements Session {
   }
 
   async close(options: CallOptions = {}): Promise<void> {
-    await sendUntilDone(this.#host, (limits) => this.#host.send(encodeClose(this.id), limits), options);
+    await sendUntilDone(
+      this.#host,
+      (limits) => this.#host.send(encodeClose(this.id), limits),
+      options,
+    );
   }
 
   async #send(sequence: number, command: Uint8Array, limits: CallOptions): Promise<Uint8Array> {
     // Anew for each sending: what was answered meanwhile makes room for this one.
     const answered = this.#commands.oldest;
     try {
-      return await this.#host.send(encodeSessionCommand({ session: this.id, sequence, answered, command }), limits);
+      return await this.#host.send(
+        encodeSessionCommand({ session: this.id, sequence, answered, command }),
+        limits,
+      );
     } catch (error) {
       if (isCoreError(error, "OCTOPII_CORE_SESSION_CROWDED")) this.#commands.giveUp(answered);
       throw error;
@@ -144,11 +170,16 @@ async function sendUntilDone(
   for (;;) {
     const { timeoutMs, ...rest } = attempts.checked();
     try {
-      return await send({ ...rest, timeoutMs: Math.min(timeoutMs, attemptMs + bytes() / bytesPerMs) });
+      return await send({
+        ...rest,
+        timeoutMs: Math.min(timeoutMs, attemptMs + bytes() / bytesPerMs),
+      });
     } catch (error) {
       isInDoubt ||= isCoreError(error) && error.outcome === "unknown";
       const mayPass = passing.some((code) => isCoreError(error, code));
-      const last = mayPass ? await attempts.pauseIfTimeIsLeft().then((hasTime) => (hasTime ? null : error), ended) : error;
+      const last = mayPass
+        ? await attempts.pauseIfTimeIsLeft().then((hasTime) => (hasTime ? null : error), ended)
+        : error;
       if (last !== null) throw isInDoubt ? withDoubt(last) : last;
       attemptMs *= 2;
     }
@@ -161,11 +192,19 @@ const ended = (reason: unknown): unknown => reason;
 /** What the last sending certainly did not do, an earlier one may have done; but a refusal by the cluster itself is its last word. */
 function withDoubt(last: unknown): unknown {
   if (!isCoreError(last) || last.outcome === "unknown") return last;
-  return new CoreError(last.code, last.message, { outcome: "unknown", cause: last, details: last.details });
+  return new CoreError(last.code, last.message, {
+    outcome: "unknown",
+    cause: last,
+    details: last.details,
+  });
 }
 
 /** The error says which command it is about, so that this can be sent again. */
 function naming(error: CoreError, session: number, sequence: number): CoreError {
   const { code, message, outcome, details } = error;
-  return new CoreError(code, message, { outcome, cause: error.cause ?? error, details: { ...details, session, sequence } });
+  return new CoreError(code, message, {
+    outcome,
+    cause: error.cause ?? error,
+    details: { ...details, session, sequence },
+  });
 }

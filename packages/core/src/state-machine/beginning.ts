@@ -5,7 +5,10 @@ import type { StateMachine } from "./state-machine.js";
  * @param maxBytes - how much may be kept.
  * @returns puts the state back; null if it is larger, or cannot leave the state machine.
  */
-export async function rememberBeginning(machine: StateMachine, maxBytes: number): Promise<(() => Promise<void>) | null> {
+export async function rememberBeginning(
+  machine: StateMachine,
+  maxBytes: number,
+): Promise<(() => Promise<void>) | null> {
   if (machine.snapshot === undefined || machine.restore === undefined) return null;
   const kept: Uint8Array[] = [];
   let size = 0;

@@ -35,7 +35,8 @@ export class ChunkReader {
   /** As {@link read}, where the stream must not end. */
   async expect(length: number): Promise<Uint8Array> {
     const bytes = await this.read(length);
-    if (bytes === null) throw new Error(`The snapshot ends where ${length} more bytes were expected.`);
+    if (bytes === null)
+      throw new Error(`The snapshot ends where ${length} more bytes were expected.`);
     return bytes;
   }
 

@@ -6,7 +6,8 @@ export function concatenated(
   head: readonly Uint8Array[],
   rest: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
-  const iterator = Symbol.asyncIterator in rest ? rest[Symbol.asyncIterator]() : rest[Symbol.iterator]();
+  const iterator =
+    Symbol.asyncIterator in rest ? rest[Symbol.asyncIterator]() : rest[Symbol.iterator]();
   const first = Promise.resolve(iterator.next());
   // Whoever reads gets to know; perhaps nobody does.
   first.catch(() => undefined);

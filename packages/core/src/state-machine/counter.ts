@@ -21,7 +21,8 @@ export function counter(): Counter {
     },
     apply(command) {
       const next = value + numberOf(command);
-      if (!Number.isSafeInteger(next)) throw new Rejection(`The counter cannot hold ${next}: it counts exactly, to 2^53 - 1.`);
+      if (!Number.isSafeInteger(next))
+        throw new Rejection(`The counter cannot hold ${next}: it counts exactly, to 2^53 - 1.`);
       value = next;
       return encoder.encode(String(value));
     },
@@ -43,7 +44,9 @@ export interface CounterClient<Options extends CallOptions = CallOptions> {
 }
 
 /** Speaks to a cluster whose state machine is `counter()`. In a session, a count that is sent again counts once. */
-export function counterClient<Options extends CallOptions = CallOptions>(target: Replicated<Options>): CounterClient<Options> {
+export function counterClient<Options extends CallOptions = CallOptions>(
+  target: Replicated<Options>,
+): CounterClient<Options> {
   return {
     async add(amount, options) {
       return Number(decoder.decode(await target.propose(encoder.encode(String(amount)), options)));
@@ -57,6 +60,7 @@ export function counterClient<Options extends CallOptions = CallOptions>(target:
 function numberOf(command: Uint8Array): number {
   const text = decoder.decode(command);
   const amount = /^-?\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
-  if (!Number.isSafeInteger(amount)) throw new Rejection("A counter adds whole numbers, in decimal digits.");
+  if (!Number.isSafeInteger(amount))
+    throw new Rejection("A counter adds whole numbers, in decimal digits.");
   return amount;
 }

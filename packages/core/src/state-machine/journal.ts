@@ -19,7 +19,12 @@ const kinds: readonly JournalRecord["kind"][] = ["command", "begin", "chunk", "e
 const headBytes = { command: 18, begin: 10, chunk: 2, end: 10 } as const;
 const nothing = new Uint8Array(0);
 
-export function encodeRecord(kind: JournalRecord["kind"], index: number, bytes: Uint8Array = nothing, term = 0): Uint8Array {
+export function encodeRecord(
+  kind: JournalRecord["kind"],
+  index: number,
+  bytes: Uint8Array = nothing,
+  term = 0,
+): Uint8Array {
   const record = new Uint8Array(headBytes[kind] + bytes.length);
   record[0] = formatVersion;
   record[1] = kinds.indexOf(kind);
@@ -38,7 +43,14 @@ export function decodeRecord(record: Uint8Array): JournalRecord {
     );
   }
   if (record.length < headBytes[kind])
-    throw new Error("The state machine's log holds a record that is too short; it is none of this program.");
+    throw new Error(
+      "The state machine's log holds a record that is too short; it is none of this program.",
+    );
   const index = kind === "chunk" ? 0 : readU64(record, 2);
-  return { kind, index, term: kind === "command" ? readU64(record, 10) : 0, bytes: record.subarray(headBytes[kind]) };
+  return {
+    kind,
+    index,
+    term: kind === "command" ? readU64(record, 10) : 0,
+    bytes: record.subarray(headBytes[kind]),
+  };
 }

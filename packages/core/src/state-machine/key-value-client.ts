@@ -20,19 +20,29 @@ export interface KeyValueClient<Options extends CallOptions = CallOptions> {
 }
 
 /** Speaks to a cluster whose state machine is `keyValueStore()`. */
-export function keyValueClient<Options extends CallOptions = CallOptions>(target: Replicated<Options>): KeyValueClient<Options> {
+export function keyValueClient<Options extends CallOptions = CallOptions>(
+  target: Replicated<Options>,
+): KeyValueClient<Options> {
   return {
     async put(key, value, options) {
-      return flag(await target.propose(encodeKeyValueRequest({ operation: "put", key, value }), options));
+      return flag(
+        await target.propose(encodeKeyValueRequest({ operation: "put", key, value }), options),
+      );
     },
     async get(key, options) {
-      return decodeFound(await target.query(encodeKeyValueRequest({ operation: "get", key }), options));
+      return decodeFound(
+        await target.query(encodeKeyValueRequest({ operation: "get", key }), options),
+      );
     },
     async delete(key, options) {
-      return flag(await target.propose(encodeKeyValueRequest({ operation: "delete", key }), options));
+      return flag(
+        await target.propose(encodeKeyValueRequest({ operation: "delete", key }), options),
+      );
     },
     async keys(prefix = "", options) {
-      return decodeKeys(await target.query(encodeKeyValueRequest({ operation: "keys", key: prefix }), options));
+      return decodeKeys(
+        await target.query(encodeKeyValueRequest({ operation: "keys", key: prefix }), options),
+      );
     },
   };
 }

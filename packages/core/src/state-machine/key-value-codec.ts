@@ -22,9 +22,12 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
   // Whatever is no text would be stored under a name that nobody gave it.
-  if (typeof request.key !== "string") throw new TypeError(`A key is a string, not ${typeof request.key}.`);
+  if (typeof request.key !== "string")
+    throw new TypeError(`A key is a string, not ${typeof request.key}.`);
   if (/\p{Surrogate}/u.test(request.key)) {
-    throw new TypeError("A key is text, and this one has half of a character in it, which UTF-8 cannot tell from any other half.");
+    throw new TypeError(
+      "A key is text, and this one has half of a character in it, which UTF-8 cannot tell from any other half.",
+    );
   }
   const key = encoder.encode(request.key);
   const value = request.operation === "put" ? request.value : empty;
@@ -41,7 +44,8 @@ export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
 
 /** @returns a sentence instead, if the bytes are no request of this format. The value is a view, not a copy. */
 export function decodeKeyValueRequest(bytes: Uint8Array): KeyValueRequest | string {
-  if (bytes.length < headerBytes) return `A key-value request has at least ${headerBytes} bytes, not ${bytes.length}.`;
+  if (bytes.length < headerBytes)
+    return `A key-value request has at least ${headerBytes} bytes, not ${bytes.length}.`;
   if (bytes[0] !== formatVersion)
     return `Key-value requests of format ${String(bytes[0])} are unknown; this store reads format ${formatVersion}.`;
   const operation = operations[bytes[1] as number];

@@ -1,4 +1,9 @@
-import { decodeKeyValueRequest, encodeFound, encodeKeys, type KeyValueRequest } from "./key-value-codec.js";
+import {
+  decodeKeyValueRequest,
+  encodeFound,
+  encodeKeys,
+  type KeyValueRequest,
+} from "./key-value-codec.js";
 import { readSnapshot, snapshotChunks } from "./key-value-snapshot.js";
 import { Rejection } from "./state-machine.js";
 import type { Restorable } from "./wal-backed.js";
@@ -18,7 +23,8 @@ export function keyValueStore(): KeyValueStore {
     get size() {
       return values.size;
     },
-    entries: () => [...values].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, value]) => [key, value.slice()]),
+    entries: () =>
+      [...values].sort(([a], [b]) => (a < b ? -1 : 1)).map(([key, value]) => [key, value.slice()]),
     apply(command) {
       const request = decode(command);
       if (request.operation === "put") {
@@ -27,13 +33,15 @@ export function keyValueStore(): KeyValueStore {
         values.set(request.key, request.value.slice());
         return new Uint8Array([existed ? 1 : 0]);
       }
-      if (request.operation === "delete") return new Uint8Array([values.delete(request.key) ? 1 : 0]);
+      if (request.operation === "delete")
+        return new Uint8Array([values.delete(request.key) ? 1 : 0]);
       throw new Rejection(`A ${request.operation} changes nothing: send it as a query.`);
     },
     query(bytes) {
       const request = decode(bytes);
       if (request.operation === "get") return encodeFound(values.get(request.key));
-      if (request.operation === "keys") return encodeKeys([...values.keys()].filter((key) => key.startsWith(request.key)).sort());
+      if (request.operation === "keys")
+        return encodeKeys([...values.keys()].filter((key) => key.startsWith(request.key)).sort());
       throw new Rejection(`A ${request.operation} changes the store: propose it.`);
     },
     // Values are never changed in place, so a copy of the references is a copy of the state.

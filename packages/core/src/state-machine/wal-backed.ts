@@ -52,13 +52,22 @@ const twoTo32 = 2 ** 32;
  * @throws {CoreError} `CONFIGURATION_INVALID` if `inner` lacks `snapshot` or `restore`.
  * @throws Error if the log holds what this release cannot read.
  */
-export async function walBacked(inner: Restorable, wal: Walrus, { topic = "state-machine" }: WalBackedOptions = {}): Promise<WalBacked> {
+export async function walBacked(
+  inner: Restorable,
+  wal: Walrus,
+  { topic = "state-machine" }: WalBackedOptions = {},
+): Promise<WalBacked> {
   // It could not be put back to its beginning, and Raft would apply each command on top of what our log has given.
   if (typeof inner?.snapshot !== "function" || typeof inner.restore !== "function") {
-    throw configurationError(["walBacked needs a state machine with the methods snapshot and restore"]);
+    throw configurationError([
+      "walBacked needs a state machine with the methods snapshot and restore",
+    ]);
   }
-  const remembered = inner.reset === undefined ? await rememberBeginning(inner, Number.POSITIVE_INFINITY) : null;
-  const machine = new WalBackedStateMachine(inner, wal, topic, async () => (remembered === null ? inner.reset?.() : remembered()));
+  const remembered =
+    inner.reset === undefined ? await rememberBeginning(inner, Number.POSITIVE_INFINITY) : null;
+  const machine = new WalBackedStateMachine(inner, wal, topic, async () =>
+    remembered === null ? inner.reset?.() : remembered(),
+  );
   await machine.replay();
   return machine;
 }
@@ -95,7 +104,8 @@ class WalBackedStateMachine implements WalBacked {
 
   apply(command: Uint8Array, context: ApplyContext): Uint8Array {
     const { failure } = this.#journal;
-    if (failure !== null) throw new Error("The state machine's own log has failed; open it anew.", { cause: failure });
+    if (failure !== null)
+      throw new Error("The state machine's own log has failed; open it anew.", { cause: failure });
     const result = this.#applyInner(command, context);
     this.#appliedIndex = context.index;
     if (context.index > this.#loggedIndex) {
@@ -139,7 +149,9 @@ class WalBackedStateMachine implements WalBacked {
     const reader = new ChunkReader(chunks);
     const head = await reader.expect(headBytes);
     if (head[0] !== snapshotVersion)
-      throw new Error(`The snapshot has format ${String(head[0])}; this release reads format ${snapshotVersion}.`);
+      throw new Error(
+        `The snapshot has format ${String(head[0])}; this release reads format ${snapshotVersion}.`,
+      );
     const view = new DataView(head.buffer, head.byteOffset);
     const index = view.getUint32(5, true) * twoTo32 + view.getUint32(1, true);
     if (index <= this.#loggedIndex) await this.#inner.restore(reader.remaining());
@@ -177,7 +189,10 @@ class WalBackedStateMachine implements WalBacked {
       await this.#inner.restore(this.#chunks(snapshot.from, snapshot.to));
       this.#appliedIndex = snapshot.index;
     }
-    for await (const { payload } of this.#wal.entries(this.#topic, snapshot?.from ?? this.#wal.bounds(this.#topic).first)) {
+    for await (const { payload } of this.#wal.entries(
+      this.#topic,
+      snapshot?.from ?? this.#wal.bounds(this.#topic).first,
+    )) {
       const record = decodeRecord(payload);
       if (record.kind !== "command" || record.index <= this.#appliedIndex) continue;
       await this.#inner.backPressure?.();
@@ -191,7 +206,10 @@ class WalBackedStateMachine implements WalBacked {
   async #lastSnapshot(): Promise<{ from: number; to: number; index: number } | null> {
     let from: number | null = null;
     let whole: { from: number; to: number; index: number } | null = null;
-    for await (const { index: at, payload } of this.#wal.entries(this.#topic, this.#wal.bounds(this.#topic).first)) {
+    for await (const { index: at, payload } of this.#wal.entries(
+      this.#topic,
+      this.#wal.bounds(this.#topic).first,
+    )) {
       const { kind, index } = decodeRecord(payload);
       if (kind === "begin") from = at;
       else if (kind === "end" && from !== null) whole = { from, to: at, index };
@@ -229,10 +247,14 @@ class WalBackedStateMachine implements WalBacked {
     }
   }
 
-  async *#copied(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+  async *#copied(
+    chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
+  ): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of chunks) {
       for (let from = 0; from < chunk.length; from += pieceBytes) {
-        await this.#journal.append(encodeRecord("chunk", 0, chunk.subarray(from, from + pieceBytes)));
+        await this.#journal.append(
+          encodeRecord("chunk", 0, chunk.subarray(from, from + pieceBytes)),
+        );
       }
       yield chunk;
     }

@@ -1,5 +1,9 @@
 import type { LogStorage, SnapshotStorage } from "@octopii/raft";
-import { type ConformanceCase, testLogStorage, testSnapshotStorage } from "@octopii/raft/conformance";
+import {
+  type ConformanceCase,
+  testLogStorage,
+  testSnapshotStorage,
+} from "@octopii/raft/conformance";
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, test } from "vitest";
@@ -11,7 +15,9 @@ import { noting } from "./snapshot-lab.js";
 const stepMs = 0.05;
 
 async function openLog({ fileSystem, scheduler, random }: SimulatedProcess): Promise<LogStorage> {
-  return new WalrusLogStorage(await openWalrus({ directory: "/log" }, { fileSystem, scheduler, random }));
+  return new WalrusLogStorage(
+    await openWalrus({ directory: "/log" }, { fileSystem, scheduler, random }),
+  );
 }
 
 async function openSnapshots({ fileSystem }: SimulatedProcess): Promise<SnapshotStorage> {

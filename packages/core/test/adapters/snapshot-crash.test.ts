@@ -27,7 +27,12 @@ async function prepared({ hasOld }: Scenario, seed: number): Promise<SnapshotLab
 }
 
 /** Crashes after so many events of {@link replace}. @returns whether it had come to its end by then. */
-async function crashAfter(events: number, scenario: Scenario, powerLoss: PowerLossOptions | null, seed: number): Promise<boolean> {
+async function crashAfter(
+  events: number,
+  scenario: Scenario,
+  powerLoss: PowerLossOptions | null,
+  seed: number,
+): Promise<boolean> {
   const lab = await prepared(scenario, seed);
   const start = lab.world.events;
   let isCommitted = false;
@@ -45,20 +50,31 @@ async function crashAfter(events: number, scenario: Scenario, powerLoss: PowerLo
   const indexes = await lab.list();
   const contents = new Map<number, string>();
   for (const index of indexes) contents.set(index, await lab.read(0, index));
-  const [isOld, isFresh] = [contents.get(5) === oldPrint, contents.get(scenario.index) === freshPrint];
+  const [isOld, isFresh] = [
+    contents.get(5) === oldPrint,
+    contents.get(scenario.index) === freshPrint,
+  ];
   // Never a damaged one, never none where there was one, and the new one for sure once that was said.
-  expect([label, [...contents.values()].every((one) => one === oldPrint || one === freshPrint)]).toEqual([label, true]);
+  expect([
+    label,
+    [...contents.values()].every((one) => one === oldPrint || one === freshPrint),
+  ]).toEqual([label, true]);
   if (scenario.hasOld) expect([label, isOld || isFresh]).toEqual([label, true]);
   if (isCommitted) expect([label, isFresh]).toEqual([label, true]);
   expect([label, (await lab.names.catch(() => [])).length]).toEqual([label, indexes.length]);
 
   // And the work can be done again.
   await lab.wait(replace(lab, scenario.index, () => undefined));
-  expect([label, await lab.list(), await lab.read(0, scenario.index)]).toEqual([label, [scenario.index], freshPrint]);
+  expect([label, await lab.list(), await lab.read(0, scenario.index)]).toEqual([
+    label,
+    [scenario.index],
+    freshPrint,
+  ]);
   lab.restart({ unsynced: "lose" });
   // What was removed may be back, and is whole then.
   expect([label, (await lab.list()).at(-1)]).toEqual([label, scenario.index]);
-  for (const index of await lab.list()) expect([oldPrint, freshPrint]).toContain(await lab.read(0, index));
+  for (const index of await lab.list())
+    expect([oldPrint, freshPrint]).toContain(await lab.read(0, index));
   return isOver;
 }
 

@@ -1,11 +1,22 @@
 import { describe, expect, it } from "vitest";
-import { content, directory, errorOf, inChunks, metadataOf, print, SnapshotLab } from "./snapshot-lab.js";
+import {
+  content,
+  directory,
+  errorOf,
+  inChunks,
+  metadataOf,
+  print,
+  SnapshotLab,
+} from "./snapshot-lab.js";
 
 const isDamaged = { code: "OCTOPII_CORE_SNAPSHOT_DAMAGED" };
 const chunkBytes = 256 * 1024;
 
 /** A disk with one snapshot, index 5, of each content, with what `change` makes of the file. */
-async function damagedLab(bytes: Uint8Array, change: (file: Uint8Array, path: string) => Map<string, Uint8Array>): Promise<SnapshotLab> {
+async function damagedLab(
+  bytes: Uint8Array,
+  change: (file: Uint8Array, path: string) => Map<string, Uint8Array>,
+): Promise<SnapshotLab> {
   const lab = new SnapshotLab();
   await lab.store(0, metadataOf(5), bytes);
   const [[path, file] = ["", new Uint8Array(0)]] = [...lab.disk.durableImage()];
@@ -30,7 +41,9 @@ describe("a damaged snapshot", () => {
       lab.restart(null);
       const listed = await errorOf(lab.list());
       expect(listed).toMatchObject({ ...isDamaged, details: { path, offset: expect.any(Number) } });
-      expect(isTold(listed)).toMatch(/^The snapshot \/data\/snapshots\/.* is damaged at offset \d+: .*; restore the file .*\.$/);
+      expect(isTold(listed)).toMatch(
+        /^The snapshot \/data\/snapshots\/.* is damaged at offset \d+: .*; restore the file .*\.$/,
+      );
       expect(await errorOf(lab.read(0, 5))).toMatchObject(isDamaged);
       expect(lab.disk.durableImage()).toEqual(new Map([[path, file]]));
     }
@@ -48,7 +61,9 @@ describe("a damaged snapshot", () => {
       lab.disk.restore(new Map([[path, file]]));
       lab.restart(null);
       const error = await errorOf(lab.read(0, 5));
-      expect(error).toMatchObject({ code: expect.stringMatching(/^OCTOPII_CORE_SNAPSHOT_(DAMAGED|VERSION_UNKNOWN)$/) });
+      expect(error).toMatchObject({
+        code: expect.stringMatching(/^OCTOPII_CORE_SNAPSHOT_(DAMAGED|VERSION_UNKNOWN)$/),
+      });
     }
   });
 
@@ -77,7 +92,10 @@ describe("a damaged snapshot", () => {
     const footer = 52;
     const swap = (file: Uint8Array, path: string): Map<string, Uint8Array> => {
       const head = file.length - footer - 3 * size;
-      const [first, second] = [file.slice(head, head + size), file.slice(head + size, head + 2 * size)];
+      const [first, second] = [
+        file.slice(head, head + size),
+        file.slice(head + size, head + 2 * size),
+      ];
       file.set(second, head);
       file.set(first, head + size);
       return new Map([[path, file]]);
@@ -133,7 +151,10 @@ describe("a damaged snapshot", () => {
         [newer, file.slice(0, -1)],
       ]);
     });
-    expect(await errorOf(lab.list())).toMatchObject({ ...isDamaged, details: { path: expect.stringMatching(/-99\.snapshot$/) } });
+    expect(await errorOf(lab.list())).toMatchObject({
+      ...isDamaged,
+      details: { path: expect.stringMatching(/-99\.snapshot$/) },
+    });
     expect(await lab.names).toHaveLength(2);
   });
 
@@ -151,7 +172,10 @@ describe("a snapshot of another format", () => {
       return new Map([[path, file]]);
     });
     const error = await errorOf(lab.list());
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", details: { version: 2 } });
+    expect(error).toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN",
+      details: { version: 2 },
+    });
     expect(isTold(error)).toMatch(
       /^The snapshot \/data\/.* has format 2; this release reads format 1: run the release that wrote it, or a newer one\.$/,
     );
@@ -165,12 +189,26 @@ describe("files that go wrong under a snapshot", () => {
     await lab.store(0, metadataOf(5), content(10));
     const [path = ""] = [...lab.disk.durableImage().keys()];
     await lab.wait(lab.process.fileSystem.remove(path));
-    expect(await errorOf(lab.read(0, 5))).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_MISSING", details: { path } });
-    expect(await errorOf(lab.list())).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_MISSING", details: { path } });
+    expect(await errorOf(lab.read(0, 5))).toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_MISSING",
+      details: { path },
+    });
+    expect(await errorOf(lab.list())).toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_MISSING",
+      details: { path },
+    });
   });
 
   it("fail the writer with the system's error wherever it comes, leave the old snapshot, and leave nothing of the new one", async () => {
-    for (const operation of ["open", "write", "sync", "close", "rename", "syncDirectory", "makeDirectory"] as const) {
+    for (const operation of [
+      "open",
+      "write",
+      "sync",
+      "close",
+      "rename",
+      "syncDirectory",
+      "makeDirectory",
+    ] as const) {
       for (let skip = 0; ; skip++) {
         const lab = new SnapshotLab();
         await lab.store(0, metadataOf(5), content(10, 1));
@@ -180,7 +218,8 @@ describe("files that go wrong under a snapshot", () => {
         const write = async (): Promise<void> => {
           const writer = await lab.storage.create(0, metadataOf(5));
           try {
-            for await (const chunk of inChunks(content(300_000, 2), 70_000)) await writer.write(chunk);
+            for await (const chunk of inChunks(content(300_000, 2), 70_000))
+              await writer.write(chunk);
             await writer.commit();
           } finally {
             await writer.abort();

@@ -1,27 +1,45 @@
 import { describe, expect, it } from "vitest";
 import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
-import { content, directory, errorOf, metadataOf, noting, print, printed, SnapshotLab, store, watched } from "./snapshot-lab.js";
+import {
+  content,
+  directory,
+  errorOf,
+  metadataOf,
+  noting,
+  print,
+  printed,
+  SnapshotLab,
+  store,
+  watched,
+} from "./snapshot-lab.js";
 
 const missing = { code: "OCTOPII_CORE_SNAPSHOT_MISSING" };
 const chunkBytes = 256 * 1024;
 
 describe("snapshots in files", () => {
-  it.each([0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3 * chunkBytes, 1_000_000])("keep %i bytes as they were", async (length) => {
-    const lab = new SnapshotLab();
-    expect(await lab.list()).toEqual([]);
-    await lab.store(7, metadataOf(42, 3), content(length));
-    expect(await lab.read(7, 42)).toBe(print(content(length)));
-    lab.restart({ unsynced: "lose" });
-    expect(await lab.wait(lab.storage.list(7))).toEqual([metadataOf(42, 3)]);
-    expect(await lab.read(7, 42)).toBe(print(content(length)));
-    expect(lab.disk.openFiles).toBe(0);
-  });
+  it.each([0, 1, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3 * chunkBytes, 1_000_000])(
+    "keep %i bytes as they were",
+    async (length) => {
+      const lab = new SnapshotLab();
+      expect(await lab.list()).toEqual([]);
+      await lab.store(7, metadataOf(42, 3), content(length));
+      expect(await lab.read(7, 42)).toBe(print(content(length)));
+      lab.restart({ unsynced: "lose" });
+      expect(await lab.wait(lab.storage.list(7))).toEqual([metadataOf(42, 3)]);
+      expect(await lab.read(7, 42)).toBe(print(content(length)));
+      expect(lab.disk.openFiles).toBe(0);
+    },
+  );
 
   it("lists oldest first, each group its own", async () => {
     const lab = new SnapshotLab();
     for (const index of [100, 9, 20]) await lab.store(0, metadataOf(index), content(index, 1));
     for (const index of [8, 100]) await lab.store(1, metadataOf(index), content(index, 2));
-    expect([await lab.list(0), await lab.list(1), await lab.list(2)]).toEqual([[9, 20, 100], [8, 100], []]);
+    expect([await lab.list(0), await lab.list(1), await lab.list(2)]).toEqual([
+      [9, 20, 100],
+      [8, 100],
+      [],
+    ]);
     expect(await lab.read(0, 100)).toBe(print(content(100, 1)));
     expect(await lab.read(1, 100)).toBe(print(content(100, 2)));
     await lab.wait(lab.storage.removeBelow(0, 100));
@@ -70,7 +88,9 @@ describe("snapshots in files", () => {
     await lab.wait(two.return());
     expect(await lab.names).toHaveLength(2);
     expect(await lab.wait(printed(one, [first.value as Uint8Array]))).toBe(print(content(600_000)));
-    expect(await lab.names).toEqual([expect.stringMatching(/^0-0000000000000006-1-\d+\.snapshot$/)]);
+    expect(await lab.names).toEqual([
+      expect.stringMatching(/^0-0000000000000006-1-\d+\.snapshot$/),
+    ]);
     expect(lab.disk.openFiles).toBe(0);
   });
 
@@ -125,8 +145,12 @@ describe("a snapshot that is given up", () => {
     await lab.wait(writer.write(content(600_000, 2)));
     await lab.wait(Promise.all([writer.abort(), writer.abort()]));
     await lab.wait(writer.abort());
-    expect(await lab.wait(errorOf(writer.write(content(1))))).toMatchObject({ message: expect.stringMatching(/aborted/) });
-    expect(await lab.wait(errorOf(writer.commit()))).toMatchObject({ message: expect.stringMatching(/aborted/) });
+    expect(await lab.wait(errorOf(writer.write(content(1))))).toMatchObject({
+      message: expect.stringMatching(/aborted/),
+    });
+    expect(await lab.wait(errorOf(writer.commit()))).toMatchObject({
+      message: expect.stringMatching(/aborted/),
+    });
     expect(await lab.read(0, 5)).toBe(print(content(10, 1)));
     expect(await lab.names).toHaveLength(1);
     expect(lab.disk.openFiles).toBe(0);
@@ -143,7 +167,11 @@ describe("a snapshot that is given up", () => {
   it("while it is written waits for the write, and comes before what is called later", async () => {
     const lab = new SnapshotLab();
     const writer = await lab.create(0, metadataOf(5));
-    const [write, abort, late] = [writer.write(content(600_000)), writer.abort(), errorOf(writer.commit())];
+    const [write, abort, late] = [
+      writer.write(content(600_000)),
+      writer.abort(),
+      errorOf(writer.commit()),
+    ];
     await lab.wait(Promise.all([write, abort]));
     expect(await lab.wait(late)).toMatchObject({ message: expect.stringMatching(/aborted/) });
     expect(await lab.names).toEqual([]);
@@ -208,19 +236,27 @@ describe("a directory for snapshots", () => {
     expect(await lab.wait(storage.list(0))).toEqual([]);
     await lab.wait(storage.removeBelow(0, 9));
     await lab.wait(store(storage, 0, metadataOf(1), content(10)));
-    expect([...lab.disk.durableImage().keys()]).toEqual([expect.stringMatching(/^\/a\/b\/c\/0-0000000000000001-1-\d+\.snapshot$/)]);
+    expect([...lab.disk.durableImage().keys()]).toEqual([
+      expect.stringMatching(/^\/a\/b\/c\/0-0000000000000001-1-\d+\.snapshot$/),
+    ]);
   });
 
   it("is not used if it could go away in a crash, while those above it that were there may be closed to us", async () => {
     const lab = new SnapshotLab();
-    const open = (): FileSnapshotStorage => new FileSnapshotStorage(lab.process.fileSystem, "/a/b", noting([]));
+    const open = (): FileSnapshotStorage =>
+      new FileSnapshotStorage(lab.process.fileSystem, "/a/b", noting([]));
     const failAt = (place: string, code: string): void => {
-      lab.disk.faults.hook = (operation, path) => (operation === "syncDirectory" && path === place ? code : null);
+      lab.disk.faults.hook = (operation, path) =>
+        operation === "syncDirectory" && path === place ? code : null;
     };
     failAt("/", "EACCES");
-    expect(await lab.wait(errorOf(open().create(0, metadataOf(1))))).toMatchObject({ code: "EACCES" });
+    expect(await lab.wait(errorOf(open().create(0, metadataOf(1))))).toMatchObject({
+      code: "EACCES",
+    });
     failAt("/a", "EACCES");
-    expect(await lab.wait(errorOf(open().create(0, metadataOf(1))))).toMatchObject({ code: "EACCES" });
+    expect(await lab.wait(errorOf(open().create(0, metadataOf(1))))).toMatchObject({
+      code: "EACCES",
+    });
     failAt("/", "EACCES");
     await lab.wait(store(open(), 0, metadataOf(1), content(10)));
     failAt("/", "EIO");
@@ -230,7 +266,10 @@ describe("a directory for snapshots", () => {
   it("is given up for good by a flush that fails: the next one would succeed, and the directory would not be there after a crash", async () => {
     const lab = new SnapshotLab();
     lab.disk.failNext("syncDirectory", { code: "EIO", path: "/data" });
-    for (let i = 0; i < 3; i++) expect(await lab.wait(errorOf(lab.storage.create(0, metadataOf(1))))).toMatchObject({ code: "EIO" });
+    for (let i = 0; i < 3; i++)
+      expect(await lab.wait(errorOf(lab.storage.create(0, metadataOf(1))))).toMatchObject({
+        code: "EIO",
+      });
     lab.restart({ unsynced: "lose" });
     await lab.store(0, metadataOf(1), content(10));
     lab.restart({ unsynced: "lose" });
@@ -249,10 +288,15 @@ describe("a directory for snapshots", () => {
   it("loses no snapshot to the failed flush of another", async () => {
     const lab = new SnapshotLab();
     await lab.wait(lab.storage.prepare());
-    const [first, second] = [await lab.create(0, metadataOf(1)), await lab.create(1, metadataOf(1))];
+    const [first, second] = [
+      await lab.create(0, metadataOf(1)),
+      await lab.create(1, metadataOf(1)),
+    ];
     for (const writer of [first, second]) await lab.wait(writer.write(content(10)));
     lab.disk.failNext("syncDirectory", { code: "EIO" });
-    const outcomes = await lab.wait(Promise.all([first, second].map((writer) => errorOf(writer.commit()))));
+    const outcomes = await lab.wait(
+      Promise.all([first, second].map((writer) => errorOf(writer.commit()))),
+    );
     expect(outcomes.filter((error) => error === null)).toHaveLength(1);
     lab.restart({ unsynced: "lose" });
     const held = [await lab.list(0), await lab.list(1)];
@@ -261,7 +305,12 @@ describe("a directory for snapshots", () => {
 
   it("keeps files that are none of ours", async () => {
     const lab = new SnapshotLab();
-    const strange = ["notes.txt", "0-0000000000000001-1-1.snapshot.bak", "0-1-1-1.snapshot", "00-0000000000000001-1-1.snapshot"];
+    const strange = [
+      "notes.txt",
+      "0-0000000000000001-1-1.snapshot.bak",
+      "0-1-1-1.snapshot",
+      "00-0000000000000001-1-1.snapshot",
+    ];
     lab.process.kill();
     lab.disk.restore(new Map(strange.map((name) => [`${directory}/${name}`, content(5)])));
     lab.restart(null);

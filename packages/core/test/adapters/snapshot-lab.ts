@@ -1,13 +1,29 @@
 import { crc32 } from "node:zlib";
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
 import type { GroupId, SnapshotMetadata, SnapshotStorage, SnapshotWriter } from "@octopii/raft";
-import { createSimulation, type PowerLossOptions, type SimulatedDisk, type SimulatedProcess, type World } from "@octopii/testing";
+import {
+  createSimulation,
+  type PowerLossOptions,
+  type SimulatedDisk,
+  type SimulatedProcess,
+  type World,
+} from "@octopii/testing";
 import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
 
 export const directory = "/data/snapshots";
 
 export function metadataOf(index: number, term = 1): SnapshotMetadata {
-  return { index, term, configuration: { voters: [1, 2, 3], votersOutgoing: [], learners: [4], learnersNext: [], autoLeave: false } };
+  return {
+    index,
+    term,
+    configuration: {
+      voters: [1, 2, 3],
+      votersOutgoing: [],
+      learners: [4],
+      learnersNext: [],
+      autoLeave: false,
+    },
+  };
 }
 
 /** Bytes that differ from place to place, and from those of another seed. */
@@ -25,12 +41,18 @@ export function print(bytes: Uint8Array): string {
   return `${bytes.length}:${bytes.length < 20 ? bytes.join() : crc32(bytes).toString(16)}`;
 }
 
-export async function* inChunks(bytes: Uint8Array, chunkBytes: number): AsyncGenerator<Uint8Array, void, void> {
+export async function* inChunks(
+  bytes: Uint8Array,
+  chunkBytes: number,
+): AsyncGenerator<Uint8Array, void, void> {
   for (let at = 0; at < bytes.length; at += chunkBytes) yield bytes.slice(at, at + chunkBytes);
 }
 
 /** The {@link print} of all chunks together, with `before` before them. */
-export async function printed(chunks: AsyncIterable<Uint8Array>, before: readonly Uint8Array[] = []): Promise<string> {
+export async function printed(
+  chunks: AsyncIterable<Uint8Array>,
+  before: readonly Uint8Array[] = [],
+): Promise<string> {
   const parts = [...before];
   for await (const chunk of chunks) parts.push(chunk);
   return print(Buffer.concat(parts));
@@ -120,7 +142,10 @@ export class SnapshotLab {
 }
 
 /** A file system that tells of each buffer. */
-export function watched(fileSystem: FileSystem, saw: (operation: "read" | "write" | "sync", bytes: number) => void): FileSystem {
+export function watched(
+  fileSystem: FileSystem,
+  saw: (operation: "read" | "write" | "sync", bytes: number) => void,
+): FileSystem {
   const watch = (file: File): File => ({
     write: (buffers, position) => {
       for (const buffer of buffers) saw("write", buffer.length);

@@ -21,7 +21,8 @@ afterEach(async () => {
   expect(warnings.splice(0)).toEqual([]);
 });
 
-const open = (): FileSnapshotStorage => new FileSnapshotStorage(nodeFileSystem, directory, noting(warnings));
+const open = (): FileSnapshotStorage =>
+  new FileSnapshotStorage(nodeFileSystem, directory, noting(warnings));
 
 describe("snapshots in real files", () => {
   it("are found again, replaced and removed", async () => {

@@ -1,7 +1,16 @@
 import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import type { InstallSnapshot } from "@octopii/raft";
-import { createManualTime, createMemoryNetwork, createMemoryTransport, type ManualTime } from "@octopii/testing";
-import { type ReceiveSnapshot, SnapshotStreams, snapshotStreamDefaults } from "../../src/adapters/network/snapshot-streams.js";
+import {
+  createManualTime,
+  createMemoryNetwork,
+  createMemoryTransport,
+  type ManualTime,
+} from "@octopii/testing";
+import {
+  type ReceiveSnapshot,
+  SnapshotStreams,
+  snapshotStreamDefaults,
+} from "../../src/adapters/network/snapshot-streams.js";
 import { metadataOf, noting } from "./snapshot-lab.js";
 
 /** What a stream may hold back: bytes that were sent and not read, and bytes that were written and not sent. */
@@ -14,12 +23,16 @@ export function messageFrom(from: number, index = 100): InstallSnapshot {
 
 /** Chunks, and what became of their iteration. */
 export class Source implements AsyncIterable<Uint8Array> {
-  readonly #chunks: () => AsyncGenerator<Uint8Array, void, void> | Generator<Uint8Array, void, void>;
+  readonly #chunks: () =>
+    | AsyncGenerator<Uint8Array, void, void>
+    | Generator<Uint8Array, void, void>;
   pulledBytes = 0;
   returned = 0;
   finished = false;
 
-  constructor(chunks: () => AsyncGenerator<Uint8Array, void, void> | Generator<Uint8Array, void, void>) {
+  constructor(
+    chunks: () => AsyncGenerator<Uint8Array, void, void> | Generator<Uint8Array, void, void>,
+  ) {
     this.#chunks = chunks;
   }
 
@@ -52,7 +65,10 @@ export function chunksOf(count: number, bytes: number): Source {
 export class StreamLab {
   readonly time: ManualTime = createManualTime();
   readonly warnings: string[] = [];
-  readonly streams: SnapshotStreams = new SnapshotStreams(snapshotStreamDefaults, noting(this.warnings));
+  readonly streams: SnapshotStreams = new SnapshotStreams(
+    snapshotStreamDefaults,
+    noting(this.warnings),
+  );
   /** Node 2's ends of the connections, in the order in which they came. */
   readonly accepted: Connection[] = [];
   receive: ReceiveSnapshot = async () => undefined;
@@ -111,6 +127,10 @@ export class StreamLab {
 
   #transport(nodeId: number | null): Transport {
     const identity = { name: `node-${nodeId ?? "client"}`, cluster: "test", nodeId };
-    return createMemoryTransport(this.#network, { identity, streamWindowBytes: windowBytes, sendBufferBytes });
+    return createMemoryTransport(this.#network, {
+      identity,
+      streamWindowBytes: windowBytes,
+      sendBufferBytes,
+    });
   }
 }

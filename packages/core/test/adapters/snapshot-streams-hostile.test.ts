@@ -28,10 +28,21 @@ function endFrame(length: number, ...hashed: readonly Uint8Array[]): Uint8Array 
 }
 
 const good = [frame(1, message), frame(2, data), endFrame(1_000, message, data)];
-const heartbeat: Message = { type: "Heartbeat", group: 0, from: 1, to: 2, term: 3, commitIndex: 0, readRound: 0 };
+const heartbeat: Message = {
+  type: "Heartbeat",
+  group: 0,
+  from: 1,
+  to: 2,
+  term: 3,
+  commitIndex: 0,
+  readRound: 0,
+};
 
 /** Sends `bytes`, ends, and gives what the acceptor made of them and what it answered. */
-async function feed(lab: StreamLab, bytes: readonly Uint8Array[]): Promise<{ received: unknown; answer: string }> {
+async function feed(
+  lab: StreamLab,
+  bytes: readonly Uint8Array[],
+): Promise<{ received: unknown; answer: string }> {
   let received: unknown = "never called";
   lab.receive = async (_from, _message, incoming) => {
     received = await printed(incoming).catch((error: unknown) => error);
@@ -83,8 +94,13 @@ describe("what a peer sends as a snapshot", () => {
   });
 
   it("is refused if it claims to be from somebody else", async () => {
-    const { received, answer } = await feed(await StreamLab.open(), [frame(1, encoded(messageFrom(3)))]);
-    expect([received, answer]).toEqual(["never called", "5 The snapshot of node 1 claims to be from node 3."]);
+    const { received, answer } = await feed(await StreamLab.open(), [
+      frame(1, encoded(messageFrom(3))),
+    ]);
+    expect([received, answer]).toEqual([
+      "never called",
+      "5 The snapshot of node 1 claims to be from node 3.",
+    ]);
   });
 
   it.each([
@@ -113,36 +129,50 @@ describe("what a peer sends as a snapshot", () => {
   it.each([
     ["4 GiB", Uint8Array.of(255, 255, 255, 255)],
     ["a byte too many", Uint8Array.of(1, 0, 2, 0)],
-  ])("is refused, and its stream closed, as soon as it announces a frame of %s", async (_what, prefix) => {
-    const lab = await StreamLab.open();
-    let received: unknown = null;
-    lab.receive = async (_from, _message, incoming) => {
-      received = await errorOf(printed(incoming));
-      throw received;
-    };
-    for (const begin of [[], good.slice(0, 2)]) {
-      const connection = await lab.connect(1);
-      const stream = connection.openStream(snapshotProtocol);
-      for (const part of [...begin, prefix]) stream.write(part);
-      await lab.rest();
-      // The sender did nothing to end it.
-      expect(() => stream.write(data)).toThrow(/gave up reading/);
-      expect(stream.read()?.subarray(4)).toEqual(new TextEncoder().encode("\x05A frame is longer than 131072 bytes."));
-      await lab.rest();
-      expect(lab.accepted.at(-1)?.stats().openStreams).toBe(0);
-    }
-    expect(received).toMatchObject({ ...interrupted, message: "A frame is longer than 131072 bytes." });
-  });
+  ])(
+    "is refused, and its stream closed, as soon as it announces a frame of %s",
+    async (_what, prefix) => {
+      const lab = await StreamLab.open();
+      let received: unknown = null;
+      lab.receive = async (_from, _message, incoming) => {
+        received = await errorOf(printed(incoming));
+        throw received;
+      };
+      for (const begin of [[], good.slice(0, 2)]) {
+        const connection = await lab.connect(1);
+        const stream = connection.openStream(snapshotProtocol);
+        for (const part of [...begin, prefix]) stream.write(part);
+        await lab.rest();
+        // The sender did nothing to end it.
+        expect(() => stream.write(data)).toThrow(/gave up reading/);
+        expect(stream.read()?.subarray(4)).toEqual(
+          new TextEncoder().encode("\x05A frame is longer than 131072 bytes."),
+        );
+        await lab.rest();
+        expect(lab.accepted.at(-1)?.stats().openStreams).toBe(0);
+      }
+      expect(received).toMatchObject({
+        ...interrupted,
+        message: "A frame is longer than 131072 bytes.",
+      });
+    },
+  );
 
   it("never throws out of a callback, and is never taken with other data, whatever the bytes", async () => {
     const whole = new Uint8Array(Buffer.concat(good));
     const property = fc.asyncProperty(
-      fc.array(fc.record({ at: fc.nat(whole.length - 1), byte: fc.nat(255) }), { minLength: 1, maxLength: 3 }),
+      fc.array(fc.record({ at: fc.nat(whole.length - 1), byte: fc.nat(255) }), {
+        minLength: 1,
+        maxLength: 3,
+      }),
       fc.nat(whole.length),
       async (changes, cut) => {
         const bytes = whole.slice();
         for (const { at, byte } of changes) bytes[at] = byte;
-        const { received, answer } = await feed(await StreamLab.open(), [bytes.subarray(0, cut), bytes.subarray(cut)]);
+        const { received, answer } = await feed(await StreamLab.open(), [
+          bytes.subarray(0, cut),
+          bytes.subarray(cut),
+        ]);
         if (answer === "4 ") expect([received, print(bytes)]).toEqual([print(data), print(whole)]);
         else expect(answer).toMatch(/^5 /);
       },
@@ -189,7 +219,9 @@ describe("what a peer answers to a snapshot", () => {
       stream.end();
     };
     const source = chunksOf(1_000, 100_000);
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never)));
+    const error = await lab.settle(
+      errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never)),
+    );
     expect(error).toMatchObject(interrupted);
     expect(source.returned).toBe(1);
   });
@@ -200,8 +232,15 @@ describe("what a peer answers to a snapshot", () => {
       stream.reset(9);
       stream.stop(9);
     };
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(9, 100_000), never)));
-    expect(error).toMatchObject({ ...interrupted, message: expect.stringMatching(/^The stream to node-2 broke \(\w+, code 9\)/) });
+    const error = await lab.settle(
+      errorOf(
+        lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(9, 100_000), never),
+      ),
+    );
+    expect(error).toMatchObject({
+      ...interrupted,
+      message: expect.stringMatching(/^The stream to node-2 broke \(\w+, code 9\)/),
+    });
   });
 
   it("is waited for after the peer has stopped reading, until the sender gives up", async () => {
@@ -209,7 +248,9 @@ describe("what a peer answers to a snapshot", () => {
     lab.onStream = (stream) => stream.stop(9);
     const aborting = new AbortController();
     const source = chunksOf(1_000, 100_000);
-    const sent = errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, aborting.signal));
+    const sent = errorOf(
+      lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, aborting.signal),
+    );
     await lab.rest();
     const pulled = source.pulledBytes;
     await lab.rest();

@@ -1,7 +1,14 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { content, errorOf, print, printed } from "./snapshot-lab.js";
-import { chunksOf, messageFrom, Source, StreamLab, sendBufferBytes, windowBytes } from "./snapshot-stream-lab.js";
+import {
+  chunksOf,
+  messageFrom,
+  Source,
+  StreamLab,
+  sendBufferBytes,
+  windowBytes,
+} from "./snapshot-stream-lab.js";
 
 const never = new AbortController().signal;
 const interrupted = { code: "OCTOPII_CORE_SNAPSHOT_INTERRUPTED" };
@@ -18,24 +25,29 @@ function gate(): { readonly opened: Promise<void>; open: () => void } {
 
 describe("a snapshot on a stream", () => {
   it("arrives as it was sent, with its message, however it is cut", async () => {
-    const property = fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 200_000 }), { maxLength: 5 }), async (lengths) => {
-      const lab = await StreamLab.open();
-      const connection = await lab.connect();
-      const chunks = lengths.map((length, at) => content(length, at));
-      const taken: unknown[] = [];
-      lab.receive = async (from, message, incoming) => {
-        taken.push(from, message, await printed(incoming));
-      };
-      const source = new Source(function* () {
-        yield* chunks;
-      });
-      await lab.settle(lab.streams.sendSnapshot(connection, messageFrom(1), source, never));
-      expect(taken).toEqual([1, messageFrom(1), print(Buffer.concat(chunks))]);
-      expect([source.finished, source.returned]).toEqual([true, 0]);
-      await lab.rest();
-      expect([connection.stats().openStreams, lab.accepted[0]?.stats().openStreams]).toEqual([0, 0]);
-      expect(lab.warnings).toEqual([]);
-    });
+    const property = fc.asyncProperty(
+      fc.array(fc.integer({ min: 0, max: 200_000 }), { maxLength: 5 }),
+      async (lengths) => {
+        const lab = await StreamLab.open();
+        const connection = await lab.connect();
+        const chunks = lengths.map((length, at) => content(length, at));
+        const taken: unknown[] = [];
+        lab.receive = async (from, message, incoming) => {
+          taken.push(from, message, await printed(incoming));
+        };
+        const source = new Source(function* () {
+          yield* chunks;
+        });
+        await lab.settle(lab.streams.sendSnapshot(connection, messageFrom(1), source, never));
+        expect(taken).toEqual([1, messageFrom(1), print(Buffer.concat(chunks))]);
+        expect([source.finished, source.returned]).toEqual([true, 0]);
+        await lab.rest();
+        expect([connection.stats().openStreams, lab.accepted[0]?.stats().openStreams]).toEqual([
+          0, 0,
+        ]);
+        expect(lab.warnings).toEqual([]);
+      },
+    );
     await fc.assert(property, { numRuns: 20 });
   });
 
@@ -47,9 +59,11 @@ describe("a snapshot on a stream", () => {
       await safe.opened;
     };
     let isTaken = false;
-    const sent = lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(2, 1_000), never).then(() => {
-      isTaken = true;
-    });
+    const sent = lab.streams
+      .sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(2, 1_000), never)
+      .then(() => {
+        isTaken = true;
+      });
     await lab.rest();
     expect(isTaken).toBe(false);
     safe.open();
@@ -103,7 +117,9 @@ describe("a snapshot on a stream", () => {
     };
     await lab.settle(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never));
     expect(takenBytes).toBe(128 * 1024 * 1024);
-    expect(underWay).toBeLessThanOrEqual(windowBytes + sendBufferBytes + 2 * frameBytes + 256 * 1024);
+    expect(underWay).toBeLessThanOrEqual(
+      windowBytes + sendBufferBytes + 2 * frameBytes + 256 * 1024,
+    );
   });
 
   it("that is not needed any more is taken without its data", async () => {
@@ -128,8 +144,13 @@ describe("a snapshot that is refused", () => {
     };
     const source = chunksOf(1_000, 100_000);
     const connection = await lab.connect();
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)));
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REFUSED", message: "node-2 refused the snapshot: the disk is full" });
+    const error = await lab.settle(
+      errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)),
+    );
+    expect(error).toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_REFUSED",
+      message: "node-2 refused the snapshot: the disk is full",
+    });
     expect(source.returned).toBe(1);
     expect(source.pulledBytes).toBeLessThan(1_500_000);
     await lab.rest();
@@ -144,14 +165,17 @@ describe("a snapshot that is refused", () => {
       await new Promise(() => undefined);
       yield new Uint8Array(0);
     });
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never)));
+    const error = await lab.settle(
+      errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never)),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REFUSED" });
     expect(source.returned).toBe(1);
   });
 
   it("passes nothing of its reason on that could pose as another line of a log", async () => {
     const lab = await StreamLab.open();
-    lab.receive = () => Promise.reject(new Error(`x\r\n2030-01-01 info \u001b[2J\u2028${"y".repeat(100_000)}`));
+    lab.receive = () =>
+      Promise.reject(new Error(`x\r\n2030-01-01 info \u001b[2J\u2028${"y".repeat(100_000)}`));
     const error = (await lab.settle(
       errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(1, 1), never)),
     )) as Error;
@@ -175,43 +199,63 @@ describe("a snapshot that is refused", () => {
     const other = send(three, 3);
     await lab.rest();
     rest.open();
-    expect([await lab.settle(first), await lab.settle(other), await lab.settle(send(one, 1))]).toEqual([null, null, null]);
+    expect([
+      await lab.settle(first),
+      await lab.settle(other),
+      await lab.settle(send(one, 1)),
+    ]).toEqual([null, null, null]);
   });
 
   it("comes from somebody who is no member", async () => {
     const lab = await StreamLab.open();
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(await lab.connect(null), messageFrom(1), chunksOf(1, 1), never)));
-    expect(error).toMatchObject({ message: "node-2 refused the snapshot: only a member may send one." });
+    const error = await lab.settle(
+      errorOf(
+        lab.streams.sendSnapshot(await lab.connect(null), messageFrom(1), chunksOf(1, 1), never),
+      ),
+    );
+    expect(error).toMatchObject({
+      message: "node-2 refused the snapshot: only a member may send one.",
+    });
   });
 });
 
 describe("a snapshot that breaks off", () => {
-  it.each(["sender", "receiver"] as const)("with its connection, closed by the %s, ends on both sides", async (closer) => {
-    const lab = await StreamLab.open();
-    const connection = await lab.connect();
-    let received: unknown = null;
-    let takenBytes = 0;
-    lab.receive = async (_from, _message, incoming) => {
-      for await (const chunk of incoming) {
-        takenBytes += chunk.length;
-        if (takenBytes > 500_000) (closer === "sender" ? connection : lab.accepted[0])?.close(0, "bye");
-      }
-    };
-    const receive = lab.receive;
-    lab.receive = async (...snapshot) => {
-      received = await errorOf(receive(...snapshot));
-      throw received;
-    };
-    const source = chunksOf(1_000, 100_000);
-    expect(await lab.settle(errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)))).toMatchObject(interrupted);
-    await lab.rest();
-    expect(received).toMatchObject(interrupted);
-    expect(source.returned).toBe(1);
-    expect(takenBytes).toBeLessThan(2_000_000);
-    // The peer is free to try again.
-    lab.receive = async (_from, _message, incoming) => void (await printed(incoming));
-    await lab.settle(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(3, 100_000), never));
-  });
+  it.each(["sender", "receiver"] as const)(
+    "with its connection, closed by the %s, ends on both sides",
+    async (closer) => {
+      const lab = await StreamLab.open();
+      const connection = await lab.connect();
+      let received: unknown = null;
+      let takenBytes = 0;
+      lab.receive = async (_from, _message, incoming) => {
+        for await (const chunk of incoming) {
+          takenBytes += chunk.length;
+          if (takenBytes > 500_000)
+            (closer === "sender" ? connection : lab.accepted[0])?.close(0, "bye");
+        }
+      };
+      const receive = lab.receive;
+      lab.receive = async (...snapshot) => {
+        received = await errorOf(receive(...snapshot));
+        throw received;
+      };
+      const source = chunksOf(1_000, 100_000);
+      expect(
+        await lab.settle(
+          errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)),
+        ),
+      ).toMatchObject(interrupted);
+      await lab.rest();
+      expect(received).toMatchObject(interrupted);
+      expect(source.returned).toBe(1);
+      expect(takenBytes).toBeLessThan(2_000_000);
+      // The peer is free to try again.
+      lab.receive = async (_from, _message, incoming) => void (await printed(incoming));
+      await lab.settle(
+        lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), chunksOf(3, 100_000), never),
+      );
+    },
+  );
 
   it("at its source gives the sender the source's error, and the receiver no end", async () => {
     const lab = await StreamLab.open();
@@ -225,7 +269,9 @@ describe("a snapshot that breaks off", () => {
       throw new Error("the file is damaged");
     });
     const connection = await lab.connect();
-    const error = await lab.settle(errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)));
+    const error = await lab.settle(
+      errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)),
+    );
     expect(error).toMatchObject({ message: "the file is damaged" });
     await lab.rest();
     expect(received).toMatchObject(interrupted);
@@ -237,7 +283,9 @@ describe("a snapshot that breaks off", () => {
     const connection = await lab.connect();
     connection.close(0, "bye");
     const source = chunksOf(1, 1);
-    expect(await errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never))).toMatchObject({
+    expect(
+      await errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)),
+    ).toMatchObject({
       code: "OCTOPII_TESTING_CLOSED",
     });
     expect(source.pulledBytes).toBe(0);
@@ -246,7 +294,11 @@ describe("a snapshot that breaks off", () => {
 
 describe("a snapshot that is aborted", () => {
   const reason = new Error("stalled");
-  const slow = async (_from: unknown, _message: unknown, incoming: AsyncIterable<Uint8Array>): Promise<void> => {
+  const slow = async (
+    _from: unknown,
+    _message: unknown,
+    incoming: AsyncIterable<Uint8Array>,
+  ): Promise<void> => {
     for await (const _ of incoming) await new Promise(() => undefined);
   };
   const hanging = (): Source =>
@@ -254,11 +306,19 @@ describe("a snapshot that is aborted", () => {
       yield content(1_000);
       await new Promise(() => undefined);
     });
-  const hangingAtTheEnd = async (_from: unknown, _message: unknown, incoming: AsyncIterable<Uint8Array>): Promise<void> => {
+  const hangingAtTheEnd = async (
+    _from: unknown,
+    _message: unknown,
+    incoming: AsyncIterable<Uint8Array>,
+  ): Promise<void> => {
     await printed(incoming);
     await new Promise(() => undefined);
   };
-  const draining = async (_from: unknown, _message: unknown, incoming: AsyncIterable<Uint8Array>): Promise<void> => {
+  const draining = async (
+    _from: unknown,
+    _message: unknown,
+    incoming: AsyncIterable<Uint8Array>,
+  ): Promise<void> => {
     await printed(incoming);
   };
 
@@ -266,26 +326,38 @@ describe("a snapshot that is aborted", () => {
     ["waits for room", slow, () => chunksOf(1_000, 100_000), 1],
     ["waits for its source", draining, hanging, 1],
     ["waits for the answer", hangingAtTheEnd, () => chunksOf(2, 1_000), 0],
-  ] as const)("while it %s rejects with the reason, and the receiver gets to know", async (_what, receive, source, returned) => {
-    const lab = await StreamLab.open();
-    lab.receive = receive;
-    const connection = await lab.connect();
-    const aborting = new AbortController();
-    const chunks = source();
-    const sent = errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), chunks, aborting.signal));
-    await lab.rest();
-    aborting.abort(reason);
-    expect(await lab.settle(sent)).toBe(reason);
-    expect(chunks.returned).toBe(returned);
-    await lab.rest();
-    expect([connection.stats().openStreams, lab.accepted[0]?.stats().openStreams]).toEqual([0, 0]);
-  });
+  ] as const)(
+    "while it %s rejects with the reason, and the receiver gets to know",
+    async (_what, receive, source, returned) => {
+      const lab = await StreamLab.open();
+      lab.receive = receive;
+      const connection = await lab.connect();
+      const aborting = new AbortController();
+      const chunks = source();
+      const sent = errorOf(
+        lab.streams.sendSnapshot(connection, messageFrom(1), chunks, aborting.signal),
+      );
+      await lab.rest();
+      aborting.abort(reason);
+      expect(await lab.settle(sent)).toBe(reason);
+      expect(chunks.returned).toBe(returned);
+      await lab.rest();
+      expect([connection.stats().openStreams, lab.accepted[0]?.stats().openStreams]).toEqual([
+        0, 0,
+      ]);
+    },
+  );
 
   it("before it begins opens no stream", async () => {
     const lab = await StreamLab.open();
     const connection = await lab.connect();
     const source = chunksOf(1, 1);
-    const sent = lab.streams.sendSnapshot(connection, messageFrom(1), source, AbortSignal.abort(reason));
+    const sent = lab.streams.sendSnapshot(
+      connection,
+      messageFrom(1),
+      source,
+      AbortSignal.abort(reason),
+    );
     expect(await errorOf(sent)).toBe(reason);
     expect([connection.stats().openStreams, source.pulledBytes]).toEqual([0, 0]);
   });
@@ -298,7 +370,9 @@ describe("a snapshot that is aborted", () => {
       throw received;
     };
     const aborting = new AbortController();
-    const sent = errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), hanging(), aborting.signal));
+    const sent = errorOf(
+      lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), hanging(), aborting.signal),
+    );
     await lab.rest();
     expect(received).toBe(null);
     aborting.abort(reason);
@@ -320,10 +394,14 @@ describe("a snapshot that is aborted", () => {
       throw new Error("Nothing moved for 30000 ms.");
     };
     const source = hanging();
-    const sent = errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never));
+    const sent = errorOf(
+      lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never),
+    );
     await lab.rest();
     bored.open();
-    expect(await lab.settle(sent)).toMatchObject({ message: "node-2 refused the snapshot: Nothing moved for 30000 ms." });
+    expect(await lab.settle(sent)).toMatchObject({
+      message: "node-2 refused the snapshot: Nothing moved for 30000 ms.",
+    });
     expect(await lab.settle(pending)).toMatchObject(interrupted);
     expect(source.returned).toBe(1);
   });

@@ -1,5 +1,10 @@
 /** Calls and transfers on one connection, over real transports: what Octopii's mixed and chaos tests do, at their numbers or above. */
-import { createAuthority, type IssuedCertificate, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
+import {
+  createAuthority,
+  type IssuedCertificate,
+  identifyForCluster,
+  issueNodeCertificate,
+} from "@octopii/certificates";
 import type { Connection, Transport } from "@octopii/interfaces";
 import { createRpc, type Rpc } from "@octopii/rpc";
 import { createShippingLane, type ShippingLane } from "@octopii/shipping-lane";
@@ -52,7 +57,8 @@ async function pair(kind: Kind): Promise<Pair> {
   const onConnection = (connection: Connection): void => {
     accepted.push(connection);
     connection.onStream = (stream) => {
-      if (!server.lane.acceptStream(stream, connection)) server.rpc.acceptStream(stream, connection);
+      if (!server.lane.acceptStream(stream, connection))
+        server.rpc.acceptStream(stream, connection);
     };
   };
   const { address } = await server.transport.listen({ address: "127.0.0.1:0", onConnection });
@@ -63,10 +69,13 @@ async function pair(kind: Kind): Promise<Pair> {
   return { server, client, accepted, connect: () => client.transport.connect(address) };
 }
 
-const median = (values: readonly number[]): number => [...values].sort((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
+const median = (values: readonly number[]): number =>
+  [...values].sort((a, b) => a - b)[values.length >> 1] ?? Number.NaN;
 
 describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
-  it("calls are answered while 10 MiB travel on the same connection", { timeout: 60_000 }, async () => {
+  it("calls are answered while 10 MiB travel on the same connection", {
+    timeout: 60_000,
+  }, async () => {
     const { client, connect } = await pair(kind);
     const connection = await connect();
     const caller = client.rpc.client(connection);

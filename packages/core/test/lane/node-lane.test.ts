@@ -2,7 +2,13 @@ import { createShippingLane, type OfferHandler, type OnProgress } from "@octopii
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueClient, keyValueStore, type Node, type NodeParts } from "../../src/index.js";
+import {
+  createNode,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeParts,
+} from "../../src/index.js";
 import { bytes, identityOf, members, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -26,7 +32,10 @@ const intoInbox: OfferHandler = async (offer) => {
   await offer.saveTo(`/inbox/${offer.name}`);
 };
 
-async function start(seed: number, parts: Partial<NodeParts> = { onOffer: intoInbox }): Promise<Cluster> {
+async function start(
+  seed: number,
+  parts: Partial<NodeParts> = { onOffer: intoInbox },
+): Promise<Cluster> {
   const world = createSimulation({ seed });
   const processes = members.map(({ id }) => world.process(`n${id}`, identityOf(id)));
   const nodes = processes.map(({ clock, scheduler, random, fileSystem, transport }, i) =>
@@ -42,7 +51,8 @@ async function start(seed: number, parts: Partial<NodeParts> = { onOffer: intoIn
   return { world, processes, nodes, node: (id) => nodes[id - 1] as Node, wait };
 }
 
-const pattern = (length: number): Uint8Array => new Uint8Array(length).map((_, at) => (at * 31) >> 3);
+const pattern = (length: number): Uint8Array =>
+  new Uint8Array(length).map((_, at) => (at * 31) >> 3);
 
 describe("a node's shipping lane", () => {
   it("takes a file from any member to any other, beside Raft on the same connections", async () => {
@@ -52,8 +62,14 @@ describe("a node's shipping lane", () => {
     const file = await wait(first.fileSystem.open("/report", { mode: "create" }));
     await wait(file.write([content], 0));
     const kv = keyValueClient(node(2));
-    const [result] = await wait(Promise.all([node(1).shippingLane.sendFile(3, "/report"), kv.put("a", bytes("b"))]));
-    expect(result).toMatchObject({ name: "report", bytes: 300_000, peer: { name: "n3", nodeId: 3 } });
+    const [result] = await wait(
+      Promise.all([node(1).shippingLane.sendFile(3, "/report"), kv.put("a", bytes("b"))]),
+    );
+    expect(result).toMatchObject({
+      name: "report",
+      bytes: 300_000,
+      peer: { name: "n3", nodeId: 3 },
+    });
     expect(processes[2]?.disk.readDurable("/inbox/report")?.length).toBe(300_000);
     for (const [from, to] of [
       [2, 1],
@@ -62,7 +78,9 @@ describe("a node's shipping lane", () => {
       [3, 1],
       [1, 2],
     ] as const) {
-      const sent = await wait(node(from).shippingLane.sendBytes(to, content, { name: `${from}-${to}` }));
+      const sent = await wait(
+        node(from).shippingLane.sendBytes(to, content, { name: `${from}-${to}` }),
+      );
       expect(sent.peer.nodeId).toBe(to);
     }
     expect(text(await wait(kv.get("a")))).toBe("b");
@@ -101,7 +119,13 @@ describe("a node's shipping lane", () => {
     const onProgress: OnProgress = ({ transferredBytes }) => {
       taken = transferredBytes;
     };
-    const sending = errorOf(node(1).shippingLane.sendBytes(3, content, { name: "x", onProgress, noProgressTimeoutMs: 500 }));
+    const sending = errorOf(
+      node(1).shippingLane.sendBytes(3, content, {
+        name: "x",
+        onProgress,
+        noProgressTimeoutMs: 500,
+      }),
+    );
     await world.runUntil(() => taken > 0);
     const cut = world.network.partition(["n1"], ["n3"]);
     expect(await wait(sending)).toMatchObject({ name: "LaneError" });
@@ -109,7 +133,9 @@ describe("a node's shipping lane", () => {
     await world.runFor(2_000);
     const { resumedBytes } = await wait(node(1).shippingLane.sendBytes(3, content, { name: "x" }));
     expect(resumedBytes).toBeGreaterThanOrEqual(taken);
-    expect(Buffer.compare(processes[2]?.disk.readDurable("/inbox/x") ?? new Uint8Array(0), content)).toBe(0);
+    expect(
+      Buffer.compare(processes[2]?.disk.readDurable("/inbox/x") ?? new Uint8Array(0), content),
+    ).toBe(0);
   });
 
   it("hands a client's files to the application, which sees who it is; and refuses all without one", async () => {
@@ -125,7 +151,9 @@ describe("a node's shipping lane", () => {
     });
     const lane = createShippingLane({ clock, scheduler, random, fileSystem });
     const connection = await wait(transport.connect("n1:7000"));
-    expect(await wait(errorOf(lane.sendBytes(connection, pattern(9), { name: "x" })))).toMatchObject({
+    expect(
+      await wait(errorOf(lane.sendBytes(connection, pattern(9), { name: "x" }))),
+    ).toMatchObject({
       code: "OCTOPII_LANE_REFUSED",
       message: "n1 did not take the transfer: members only.",
     });
@@ -133,29 +161,51 @@ describe("a node's shipping lane", () => {
     expect(offers).toEqual(["x of visitor (null)", "y of n2 (2)"]);
 
     const silent = await start(4, {});
-    expect(await silent.wait(errorOf(silent.node(1).shippingLane.sendBytes(2, pattern(9), { name: "z" })))).toMatchObject({
+    expect(
+      await silent.wait(
+        errorOf(silent.node(1).shippingLane.sendBytes(2, pattern(9), { name: "z" })),
+      ),
+    ).toMatchObject({
       code: "OCTOPII_LANE_REFUSED",
     });
   });
 
   it("waits for a connection to a member that is on its way, and says when there is none", async () => {
     const { wait, node, processes, world } = await start(5);
-    const nobody = errorOf(node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", connectTimeoutMs: 300 }));
-    expect(await wait(nobody)).toMatchObject({ code: "OCTOPII_CORE_UNAVAILABLE", outcome: "failed" });
+    const nobody = errorOf(
+      node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", connectTimeoutMs: 300 }),
+    );
+    expect(await wait(nobody)).toMatchObject({
+      code: "OCTOPII_CORE_UNAVAILABLE",
+      outcome: "failed",
+    });
     processes[2]?.kill();
     await world.runFor(30_000);
-    const sending = node(1).shippingLane.sendBytes(3, pattern(9), { name: "late", connectTimeoutMs: 60_000 });
+    const sending = node(1).shippingLane.sendBytes(3, pattern(9), {
+      name: "late",
+      connectTimeoutMs: 60_000,
+    });
     await world.runFor(1_000);
     const back = processes[2]?.restart() as SimulatedProcess;
     const { clock, scheduler, random, fileSystem, transport } = back;
     const again = createNode(
       { id: 3, cluster: "test", directory: "/data", members, tickMs: 20 },
-      { stateMachine: keyValueStore(), clock, scheduler, random, fileSystem, transport, onOffer: intoInbox },
+      {
+        stateMachine: keyValueStore(),
+        clock,
+        scheduler,
+        random,
+        fileSystem,
+        transport,
+        onOffer: intoInbox,
+      },
     );
     await wait(again.start());
     expect(await wait(sending)).toMatchObject({ bytes: 9 });
     const controller = new AbortController();
-    const cancelled = errorOf(node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", signal: controller.signal }));
+    const cancelled = errorOf(
+      node(1).shippingLane.sendBytes(9, pattern(9), { name: "x", signal: controller.signal }),
+    );
     controller.abort("never mind");
     expect(await wait(cancelled)).toBe("never mind");
   });
@@ -166,11 +216,15 @@ describe("a node's shipping lane", () => {
     await world.runFor(20);
     expect(node(2).shippingLane.stats().receiving).toBe(1);
     await wait(node(2).close());
-    expect(await wait(sending)).toMatchObject({ code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|DISCONNECTED)/) });
-    expect(await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null))).toEqual([
-      expect.stringMatching(/^\.octopii-lane-/),
-    ]);
-    expect(await wait(errorOf(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" })))).toMatchObject({
+    expect(await wait(sending)).toMatchObject({
+      code: expect.stringMatching(/OCTOPII_LANE_(CLOSED|DISCONNECTED)/),
+    });
+    expect(
+      await wait(processes[1]?.fileSystem.readDirectory("/inbox") ?? Promise.resolve(null)),
+    ).toEqual([expect.stringMatching(/^\.octopii-lane-/)]);
+    expect(
+      await wait(errorOf(node(2).shippingLane.sendBytes(1, pattern(1), { name: "x" }))),
+    ).toMatchObject({
       code: "OCTOPII_CORE_NOT_RUNNING",
     });
     // A node that was never started closes as well.
@@ -184,7 +238,9 @@ describe("a node's shipping lane", () => {
       fileSystem,
       transport: world.process("n4").transport,
     });
-    expect(await wait(errorOf(idle.shippingLane.sendBytes(2, pattern(1), { name: "x" })))).toMatchObject({
+    expect(
+      await wait(errorOf(idle.shippingLane.sendBytes(2, pattern(1), { name: "x" }))),
+    ).toMatchObject({
       code: "OCTOPII_CORE_NOT_RUNNING",
     });
     await wait(idle.close());

@@ -31,7 +31,11 @@ function host(seed: number, options: RuntimeOptions = {}): Host {
   const process = world.process("n1", identityOf(1));
   const { clock, scheduler, random, fileSystem } = process;
   const events: RuntimeEvent[] = [];
-  const runtime = createRuntime(options, { clock, scheduler, onEvent: (event) => events.push(event) });
+  const runtime = createRuntime(options, {
+    clock,
+    scheduler,
+    onEvent: (event) => events.push(event),
+  });
   let port = 7000;
   const node = (name: string, parts: Partial<NodeParts> = {}): Node => {
     const members = [{ id: 1, address: `n1:${port++}` }];
@@ -85,19 +89,24 @@ describe("a node that is given a runtime", () => {
     expect(runtime.state).toBe("closed");
   });
 
-  it.each([false, true])("is closed in its own order by the close of the runtime (owned: %s)", async (ownsRuntime) => {
-    const { runtime, world, process, events, node, start } = host(4);
-    const one = node("one", { ownsRuntime });
-    await start(one);
-    await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
-    const pending = one.propose(bytes("late")).catch((error: unknown) => error);
-    expect(await world.runUntilSettled(runtime.close())).toEqual({ abandoned: [] });
-    expect(one.status().role).toBe("stopped");
-    expect(process.disk.openFiles).toBe(0);
-    expect(await world.runUntilSettled(pending)).toBeDefined();
-    expect(events.map(({ type }) => type)).toEqual(["closing", "closed"]);
-    await expect(one.propose(bytes("x"))).rejects.toMatchObject({ code: "OCTOPII_CORE_NOT_RUNNING" });
-  });
+  it.each([false, true])(
+    "is closed in its own order by the close of the runtime (owned: %s)",
+    async (ownsRuntime) => {
+      const { runtime, world, process, events, node, start } = host(4);
+      const one = node("one", { ownsRuntime });
+      await start(one);
+      await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
+      const pending = one.propose(bytes("late")).catch((error: unknown) => error);
+      expect(await world.runUntilSettled(runtime.close())).toEqual({ abandoned: [] });
+      expect(one.status().role).toBe("stopped");
+      expect(process.disk.openFiles).toBe(0);
+      expect(await world.runUntilSettled(pending)).toBeDefined();
+      expect(events.map(({ type }) => type)).toEqual(["closing", "closed"]);
+      await expect(one.propose(bytes("x"))).rejects.toMatchObject({
+        code: "OCTOPII_CORE_NOT_RUNNING",
+      });
+    },
+  );
 
   it("fails as a task when its disk does, by the runtime's policy", async () => {
     const { runtime, world, process, events, node, start } = host(5, { onError: "close-runtime" });
@@ -108,7 +117,12 @@ describe("a node that is given a runtime", () => {
     const failed = keyValueClient(one).put("k", bytes("v"), { timeoutMs: 500 });
     await world.runUntilSettled(failed.catch(() => undefined));
     await world.runUntilSettled(runtime.closed);
-    expect(events[0]).toMatchObject({ type: "taskFailed", task: "replica", group: "node 1", policy: "close-runtime" });
+    expect(events[0]).toMatchObject({
+      type: "taskFailed",
+      task: "replica",
+      group: "node 1",
+      policy: "close-runtime",
+    });
     expect([one.status().role, other.status().role]).toEqual(["stopped", "stopped"]);
   });
 
@@ -117,10 +131,13 @@ describe("a node that is given a runtime", () => {
     const one = node("one");
     await start(one);
     const kv = keyValueClient(one);
-    for (let i = 0; i < 5; i++) await world.runUntilSettled(kv.put(`k${i}`, bytes("v".repeat(1_000))));
+    for (let i = 0; i < 5; i++)
+      await world.runUntilSettled(kv.put(`k${i}`, bytes("v".repeat(1_000))));
     const taken = one.snapshot();
     await world.runUntil(() => runtime.tasks().some(({ name }) => name.startsWith("snapshot ")));
-    expect(runtime.tasks().map(({ name }) => name)).toContain(`snapshot ${one.status().appliedIndex}`);
+    expect(runtime.tasks().map(({ name }) => name)).toContain(
+      `snapshot ${one.status().appliedIndex}`,
+    );
     expect(await world.runUntilSettled(taken)).toBe(one.status().appliedIndex);
     await world.runUntil(() => runtime.tasks().length === 1);
     await world.runUntilSettled(one.close());
@@ -131,7 +148,9 @@ describe("a node that is given a runtime", () => {
     const one = node("one");
     await start(one);
     await world.runUntilSettled(keyValueClient(one).put("k", bytes("v")));
-    await expect(world.runUntilSettled(one.snapshot())).rejects.toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_FAILED" });
+    await expect(world.runUntilSettled(one.snapshot())).rejects.toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_FAILED",
+    });
     await world.runUntilSettled(one.close());
     expect(process.disk.openFiles).toBe(0);
   });

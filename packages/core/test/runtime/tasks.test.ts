@@ -12,7 +12,11 @@ interface Bench {
 function bench(options = {}): Bench {
   const { clock, scheduler, advance } = bound(createManualTime());
   const events: RuntimeEvent[] = [];
-  const runtime = createRuntime(options, { clock, scheduler, onEvent: (event) => events.push(event) });
+  const runtime = createRuntime(options, {
+    clock,
+    scheduler,
+    onEvent: (event) => events.push(event),
+  });
   const pass = async (milliseconds: number): Promise<void> => {
     for (let passed = 0; passed <= milliseconds; passed += 10) {
       advance(passed === 0 ? 0 : 10);
@@ -30,7 +34,8 @@ const bound = (time: ReturnType<typeof createManualTime>) => ({
 const never = (): Promise<never> => new Promise(() => undefined);
 const untilAborted = ({ signal }: { signal: AbortSignal }): Promise<never> =>
   new Promise((_, reject) => signal.addEventListener("abort", () => reject(signal.reason)));
-const caught = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
+const caught = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.catch((error: unknown) => error);
 
 describe("a task", () => {
   it("gives its value to whoever joins, however many", async () => {
@@ -81,10 +86,17 @@ describe("a task", () => {
     const aborting = new AbortController();
     const task = runtime.spawn(untilAborted, { signal: aborting.signal });
     aborting.abort("stop");
-    expect(await caught(task.join())).toMatchObject({ code: "OCTOPII_RUNTIME_TASK_CANCELLED", cause: "stop", outcome: "unknown" });
+    expect(await caught(task.join())).toMatchObject({
+      code: "OCTOPII_RUNTIME_TASK_CANCELLED",
+      cause: "stop",
+      outcome: "unknown",
+    });
     let begun = false;
     const late = runtime.spawn(() => (begun = true), { signal: aborting.signal });
-    expect(await caught(late.join())).toMatchObject({ code: "OCTOPII_RUNTIME_TASK_CANCELLED", outcome: "failed" });
+    expect(await caught(late.join())).toMatchObject({
+      code: "OCTOPII_RUNTIME_TASK_CANCELLED",
+      outcome: "failed",
+    });
     expect(begun).toBe(false);
   });
 
@@ -126,13 +138,23 @@ describe("a task's failure", () => {
     );
     expect(await caught(task.join())).toEqual(new TypeError("broken"));
     expect(task.status).toBe("failed");
-    expect(events).toEqual([{ type: "taskFailed", task: "fragile", group: "runtime", error: new TypeError("broken"), policy: "report" }]);
+    expect(events).toEqual([
+      {
+        type: "taskFailed",
+        task: "fragile",
+        group: "runtime",
+        error: new TypeError("broken"),
+        policy: "report",
+      },
+    ]);
     expect(other.status).toBe("running");
   });
 
   it("is nobody's but the joiner's with the policy ignore", async () => {
     const { runtime, events } = bench({ onError: "ignore" });
-    expect(await caught(runtime.spawn(() => Promise.reject(new Error("no"))).join())).toEqual(new Error("no"));
+    expect(await caught(runtime.spawn(() => Promise.reject(new Error("no"))).join())).toEqual(
+      new Error("no"),
+    );
     expect(events).toEqual([]);
   });
 
@@ -161,8 +183,12 @@ describe("the close of a runtime", () => {
     });
     const loop = runtime.spawn(untilAborted, { onClose: "cancel" });
     const closed = runtime.close({ deadlineMs: 1_000 });
-    expect(() => runtime.spawn(never)).toThrow(expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "failed" }));
-    expect(() => runtime.group("late")).toThrow(expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED" }));
+    expect(() => runtime.spawn(never)).toThrow(
+      expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "failed" }),
+    );
+    expect(() => runtime.group("late")).toThrow(
+      expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED" }),
+    );
     await pass(10);
     expect([work.status, loop.status]).toEqual(["running", "cancelled"]);
     await pass(400);
@@ -181,7 +207,10 @@ describe("the close of a runtime", () => {
     expect([obedient.status, deaf.status]).toEqual(["cancelled", "running"]);
     await pass(500);
     expect(await closed).toEqual({ abandoned: ["deaf"] });
-    expect(await caught(deaf.join())).toMatchObject({ code: "OCTOPII_RUNTIME_TASK_ABANDONED", outcome: "unknown" });
+    expect(await caught(deaf.join())).toMatchObject({
+      code: "OCTOPII_RUNTIME_TASK_ABANDONED",
+      outcome: "unknown",
+    });
     expect(deaf.status).toBe("abandoned");
     expect(events.map(({ type }) => type)).toEqual(["closing", "taskAbandoned", "closed"]);
     expect(runtime.stats()).toMatchObject({ tasks: 0, timers: 0 });
@@ -216,20 +245,23 @@ describe("the close of a runtime", () => {
   it.each([
     [0, ["node 1"]],
     [1_500, []],
-  ])("leaves an owner the timers that it needs to close, by a deadline of %i ms", async (deadlineMs, abandoned) => {
-    const { runtime, pass } = bench();
-    const fired: string[] = [];
-    const beforeClose = async (): Promise<void> => {
-      group.scheduler.setTimer(2_000, () => fired.push("too late"));
-      await new Promise<void>((resolve) => group.scheduler.setTimer(1_000, resolve));
-      fired.push("closed");
-    };
-    const group = runtime.group("node 1", { beforeClose });
-    const closed = runtime.close({ deadlineMs });
-    await pass(3_000);
-    expect(await closed).toEqual({ abandoned });
-    expect(fired).toEqual(["closed"]);
-  });
+  ])(
+    "leaves an owner the timers that it needs to close, by a deadline of %i ms",
+    async (deadlineMs, abandoned) => {
+      const { runtime, pass } = bench();
+      const fired: string[] = [];
+      const beforeClose = async (): Promise<void> => {
+        group.scheduler.setTimer(2_000, () => fired.push("too late"));
+        await new Promise<void>((resolve) => group.scheduler.setTimer(1_000, resolve));
+        fired.push("closed");
+      };
+      const group = runtime.group("node 1", { beforeClose });
+      const closed = runtime.close({ deadlineMs });
+      await pass(3_000);
+      expect(await closed).toEqual({ abandoned });
+      expect(fired).toEqual(["closed"]);
+    },
+  );
 });
 
 describe("a group", () => {
@@ -237,7 +269,8 @@ describe("a group", () => {
     const { runtime, pass } = bench();
     const [first, second] = [runtime.group("first"), runtime.group("second")];
     const fired: string[] = [];
-    for (const group of [first, second]) group.scheduler.setTimer(500, () => fired.push(group.name));
+    for (const group of [first, second])
+      group.scheduler.setTimer(500, () => fired.push(group.name));
     const tasks = [first, second].map((group) => group.spawn(untilAborted, { onClose: "cancel" }));
     expect(runtime.tasks()).toHaveLength(2);
     await first.close();
@@ -247,7 +280,9 @@ describe("a group", () => {
     first.scheduler.setTimer(1, () => fired.push("after the close"));
     await pass(100);
     expect(fired).toEqual(["second"]);
-    expect(() => first.spawn(never)).toThrow(expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED" }));
+    expect(() => first.spawn(never)).toThrow(
+      expect.objectContaining({ code: "OCTOPII_RUNTIME_CLOSED" }),
+    );
   });
 });
 
@@ -266,7 +301,9 @@ describe("the limits of a runtime", () => {
 
   it("names all that is wrong with its options at once", () => {
     const wrong = { workers: -1, maxTasks: 0, onError: "panic", threads: 4 } as never;
-    expect(() => createRuntime(wrong)).toThrow(/threads is not an option; workers must be .* not -1; maxTasks .*; onError must be one of/);
+    expect(() => createRuntime(wrong)).toThrow(
+      /threads is not an option; workers must be .* not -1; maxTasks .*; onError must be one of/,
+    );
     try {
       createRuntime(wrong);
     } catch (error) {
@@ -277,8 +314,12 @@ describe("the limits of a runtime", () => {
   it("takes only functions and known policies", () => {
     const { runtime } = bench();
     expect(() => runtime.spawn("work" as never)).toThrow(TypeError);
-    expect(() => runtime.spawn(never, { onError: "panic" as never })).toThrow(/onError must be one of report, ignore, close-runtime/);
-    expect(() => runtime.spawn(never, { onClose: "abandon" as never })).toThrow(/onClose must be join or cancel, not abandon/);
+    expect(() => runtime.spawn(never, { onError: "panic" as never })).toThrow(
+      /onError must be one of report, ignore, close-runtime/,
+    );
+    expect(() => runtime.spawn(never, { onClose: "abandon" as never })).toThrow(
+      /onClose must be join or cancel, not abandon/,
+    );
   });
 });
 

@@ -23,7 +23,10 @@ export const waitFor = (cells) => {
 /** What `transferred` makes, written out: this module does not import the package. */
 export const fill = (buffer) => {
   new Uint8Array(buffer).fill(7);
-  return { [Symbol.for("Piscina.transferable")]: [buffer], [Symbol.for("Piscina.valueOf")]: buffer };
+  return {
+    [Symbol.for("Piscina.transferable")]: [buffer],
+    [Symbol.for("Piscina.valueOf")]: buffer,
+  };
 };
 export const uncopyable = () => ({ method: () => 1 });
 export const raise = (value) => {
@@ -32,5 +35,9 @@ export const raise = (value) => {
 /** An error as libraries make them: with a name and fields of its own, one of which cannot be copied, and the system's as its cause. */
 export const load = (path) =>
   readFile(path).catch((cause) => {
-    throw Object.assign(new RangeError("not loaded", { cause }), { name: "LoadError", code: "NOT_LOADED", retry: () => load(path) });
+    throw Object.assign(new RangeError("not loaded", { cause }), {
+      name: "LoadError",
+      code: "NOT_LOADED",
+      retry: () => load(path),
+    });
   });

@@ -18,25 +18,31 @@ const whichThread = defineWorkerTask<(nothing: undefined) => number>(module, "wh
 const fail = defineWorkerTask<(message: string) => never>(module, "fail");
 const raise = defineWorkerTask<(value: unknown) => never>(module, "raise");
 const load = defineWorkerTask<(path: string) => never>(module, "load");
-const double = defineWorkerTask<(n: number) => number>(new URL("./workers.cjs", import.meta.url), "double");
+const double = defineWorkerTask<(n: number) => number>(
+  new URL("./workers.cjs", import.meta.url),
+  "double",
+);
 const exit = defineWorkerTask<(nothing: undefined) => never>(module, "exit");
 const spin = defineWorkerTask<(nothing: undefined) => never>(module, "spin");
 const waitFor = defineWorkerTask<(cells: Int32Array) => string>(module, "waitFor");
-const fill: WorkerTask<ArrayBuffer, ArrayBuffer> = defineWorkerTask<(buffer: ArrayBuffer) => ReturnType<typeof transferred<ArrayBuffer>>>(
-  module,
-  "fill",
-);
+const fill: WorkerTask<ArrayBuffer, ArrayBuffer> = defineWorkerTask<
+  (buffer: ArrayBuffer) => ReturnType<typeof transferred<ArrayBuffer>>
+>(module, "fill");
 
 const opened: Runtime[] = [];
 afterEach(async () => {
   for (const runtime of opened.splice(0)) await runtime.close({ deadlineMs: 0 });
 });
-function open(options: RuntimeOptions = {}, onEvent: (event: RuntimeEvent) => void = () => undefined): Runtime {
+function open(
+  options: RuntimeOptions = {},
+  onEvent: (event: RuntimeEvent) => void = () => undefined,
+): Runtime {
   const runtime = createRuntime({ workers: 2, ...options }, { onEvent });
   opened.push(runtime);
   return runtime;
 }
-const caught = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
+const caught = (promise: Promise<unknown>): Promise<unknown> =>
+  promise.catch((error: unknown) => error);
 /** Cells that threads share: the first releases them, the second counts how many have begun. */
 const sharedCells = (): Int32Array => new Int32Array(new SharedArrayBuffer(8));
 const release = (cells: Int32Array): void => {
@@ -51,7 +57,9 @@ describe("run", () => {
   it("calls a function on another thread and gives its result", async () => {
     const runtime = open();
     const bytes = new TextEncoder().encode("octopus");
-    expect(await runtime.run(hash, bytes)).toBe(createHash("sha256").update("octopus").digest("hex"));
+    expect(await runtime.run(hash, bytes)).toBe(
+      createHash("sha256").update("octopus").digest("hex"),
+    );
     expect(bytes.length).toBe(7);
     expect(await runtime.run(whichThread, undefined)).not.toBe(threadId);
     expect(await runtime.run(double, 21)).toBe(42);
@@ -79,13 +87,24 @@ describe("run", () => {
 
   it("passes on what the function throws, and goes on", async () => {
     const runtime = open();
-    expect(await caught(runtime.run(fail, "not like this"))).toMatchObject({ name: "TypeError", message: "not like this" });
+    expect(await caught(runtime.run(fail, "not like this"))).toMatchObject({
+      name: "TypeError",
+      message: "not like this",
+    });
     const error = await caught(runtime.run(load, "no such file"));
     expect(error).toBeInstanceOf(RangeError);
-    expect(error).toMatchObject({ name: "LoadError", message: "not loaded", code: "NOT_LOADED", cause: { code: "ENOENT" } });
+    expect(error).toMatchObject({
+      name: "LoadError",
+      message: "not loaded",
+      code: "NOT_LOADED",
+      cause: { code: "ENOENT" },
+    });
     expect((error as Error).stack).toContain("workers.mjs");
-    for (const value of [null, undefined, 0, { code: 7 }]) await expect(runtime.run(raise, value)).rejects.toEqual(value);
-    await expect(runtime.run({ ...raise, name: "absent" }, 0)).rejects.toThrow(/exports no function "absent"/);
+    for (const value of [null, undefined, 0, { code: 7 }])
+      await expect(runtime.run(raise, value)).rejects.toEqual(value);
+    await expect(runtime.run({ ...raise, name: "absent" }, 0)).rejects.toThrow(
+      /exports no function "absent"/,
+    );
     const uncopied = await caught(runtime.run({ ...raise, name: "uncopyable" }, 0));
     expect(String(uncopied)).toContain("could not be cloned");
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
@@ -93,7 +112,10 @@ describe("run", () => {
 
   it("tells that a thread ended before it answered, and replaces it", async () => {
     const runtime = open({ workers: 1 });
-    expect(await caught(runtime.run(exit, undefined))).toMatchObject({ code: "OCTOPII_RUNTIME_WORKER_LOST", outcome: "unknown" });
+    expect(await caught(runtime.run(exit, undefined))).toMatchObject({
+      code: "OCTOPII_RUNTIME_WORKER_LOST",
+      outcome: "unknown",
+    });
     expect(await runtime.run(whichThread, undefined)).toBeGreaterThan(0);
   });
 
@@ -119,14 +141,19 @@ describe("run", () => {
     release(cells);
     expect(await holding).toBe("waited");
     expect(Atomics.load(cells, 1)).toBe(1);
-    expect(await caught(runtime.run(hash, new Uint8Array(1), { signal: aborting.signal }))).toBe("changed my mind");
+    expect(await caught(runtime.run(hash, new Uint8Array(1), { signal: aborting.signal }))).toBe(
+      "changed my mind",
+    );
   });
 
   it("refuses calls over the bound on what waits, and takes them again when there is room", async () => {
     const runtime = open({ workers: 1, maxQueuedRuns: 2 });
     const cells = sharedCells();
     const calls = Array.from({ length: 3 }, () => runtime.run(waitFor, cells));
-    expect(await caught(runtime.run(waitFor, cells))).toMatchObject({ code: "OCTOPII_RUNTIME_QUEUE_FULL", outcome: "failed" });
+    expect(await caught(runtime.run(waitFor, cells))).toMatchObject({
+      code: "OCTOPII_RUNTIME_QUEUE_FULL",
+      outcome: "failed",
+    });
     expect(runtime.stats().runs).toBe(3);
     release(cells);
     expect(await Promise.all(calls)).toEqual(["waited", "waited", "waited"]);
@@ -147,7 +174,10 @@ describe("the close of a runtime with workers", () => {
     expect(await ending).toBe("waited");
     expect(await endless).toMatchObject({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "unknown" });
     expect(await closed).toEqual({ abandoned: [] });
-    expect(await caught(runtime.run(hash, new Uint8Array(1)))).toMatchObject({ code: "OCTOPII_RUNTIME_CLOSED", outcome: "failed" });
+    expect(await caught(runtime.run(hash, new Uint8Array(1)))).toMatchObject({
+      code: "OCTOPII_RUNTIME_CLOSED",
+      outcome: "failed",
+    });
     expect(runtime.stats()).toMatchObject({ runs: 0, tasks: 0 });
   });
 
@@ -171,13 +201,19 @@ describe("a runtime that never runs anything on a worker", () => {
     const runtime = createRuntime({ workers: 1 }, { createWorkerPool });
     expect(await runtime.spawn(() => 1).join()).toBe(1);
     expect(pools).toBe(0);
-    expect(await Promise.all([1, 2].map((n) => runtime.run(defineWorkerTask<(n: number) => number>(module), n)))).toEqual([1, 2]);
+    expect(
+      await Promise.all(
+        [1, 2].map((n) => runtime.run(defineWorkerTask<(n: number) => number>(module), n)),
+      ),
+    ).toEqual([1, 2]);
     expect(pools).toBe(1);
     await runtime.close();
   });
 
   it("says so where there are no workers, or nothing to make them of", async () => {
-    expect(await caught(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({ code: "OCTOPII_RUNTIME_WORKERS_MISSING" });
+    expect(await caught(open({ workers: 0 }).run(hash, new Uint8Array(1)))).toMatchObject({
+      code: "OCTOPII_RUNTIME_WORKERS_MISSING",
+    });
   });
 
   it("names a module by URL or absolute path", () => {

@@ -13,42 +13,50 @@ it.each([
   { what: "results", count: 2 * maxResults + 1, lost: 0, resultBytes: 1 },
   { what: "results", count: maxResults + 8, lost: 4, resultBytes: 1 },
   { what: "bytes", count: 5, lost: 2, resultBytes: maxResultBytes / 2 },
-])("A session with more on its way than the cluster keeps $what for has all of it done, with $lost lost at first", async (load) => {
-  const { count, lost, resultBytes } = load;
-  const table = new SessionTable();
-  let now = 0;
-  let sent = 0;
-  let applied = 0;
-  const apply = (bytes: Uint8Array): ApplyResult => {
-    const envelope = decodeEnvelope(bytes);
-    if (envelope.kind !== "command") return { result: new TextEncoder().encode("7") };
-    if (++sent <= lost) throw new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "unknown" });
-    const outcome = table.apply(envelope, () => ({ result: new Uint8Array(resultBytes).fill(++applied) }));
-    return typeof outcome === "string" ? { refused: outcome } : outcome;
-  };
-  // Time passes when somebody waits for it.
-  const scheduler: Pick<Scheduler, "setTimer"> = {
-    setTimer(delayMs, callback) {
-      const timer = setImmediate(() => {
-        now += delayMs / Math.min(count, maxResults);
-        callback();
-      });
-      return { cancel: () => clearImmediate(timer) };
-    },
-  };
-  table.open(7);
-  const session = await openSession(
-    {
-      clock: { now: () => now } as never,
-      pauses: new Pauses(scheduler as Scheduler),
-      requestTimeoutMs: 10_000,
-      refusalOf: () => null,
-      send: async (bytes) => resultOf(apply(bytes)),
-      query: async (request) => request,
-    },
-    {},
-  );
-  const outcomes = await Promise.allSettled(Array.from({ length: count }, () => session.propose(new Uint8Array(1))));
-  expect(outcomes.filter(({ status }) => status === "rejected")).toEqual([]);
-  expect(applied).toBe(count);
-});
+])(
+  "A session with more on its way than the cluster keeps $what for has all of it done, with $lost lost at first",
+  async (load) => {
+    const { count, lost, resultBytes } = load;
+    const table = new SessionTable();
+    let now = 0;
+    let sent = 0;
+    let applied = 0;
+    const apply = (bytes: Uint8Array): ApplyResult => {
+      const envelope = decodeEnvelope(bytes);
+      if (envelope.kind !== "command") return { result: new TextEncoder().encode("7") };
+      if (++sent <= lost)
+        throw new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "unknown" });
+      const outcome = table.apply(envelope, () => ({
+        result: new Uint8Array(resultBytes).fill(++applied),
+      }));
+      return typeof outcome === "string" ? { refused: outcome } : outcome;
+    };
+    // Time passes when somebody waits for it.
+    const scheduler: Pick<Scheduler, "setTimer"> = {
+      setTimer(delayMs, callback) {
+        const timer = setImmediate(() => {
+          now += delayMs / Math.min(count, maxResults);
+          callback();
+        });
+        return { cancel: () => clearImmediate(timer) };
+      },
+    };
+    table.open(7);
+    const session = await openSession(
+      {
+        clock: { now: () => now } as never,
+        pauses: new Pauses(scheduler as Scheduler),
+        requestTimeoutMs: 10_000,
+        refusalOf: () => null,
+        send: async (bytes) => resultOf(apply(bytes)),
+        query: async (request) => request,
+      },
+      {},
+    );
+    const outcomes = await Promise.allSettled(
+      Array.from({ length: count }, () => session.propose(new Uint8Array(1))),
+    );
+    expect(outcomes.filter(({ status }) => status === "rejected")).toEqual([]);
+    expect(applied).toBe(count);
+  },
+);

@@ -24,7 +24,10 @@ describe("a command in doubt, sent again as the same one,", () => {
     const cluster = await start(80, counter);
     const { world, leader } = cluster;
     const { transport, clock, scheduler, random } = world.process("client");
-    const client = createClient({ addresses: members.map(({ address }) => address) }, { transport, clock, scheduler, random });
+    const client = createClient(
+      { addresses: members.map(({ address }) => address) },
+      { transport, clock, scheduler, random },
+    );
     const session = counterClient(await world.runUntilSettled(client.openSession()));
     expect(await world.runUntilSettled(session.add(1))).toBe(1);
     if (sentForMs === 0) world.network.isolate("client");
@@ -53,7 +56,9 @@ async function sessionWith(table: SessionTable) {
     if (envelope.kind !== "command") return bytes("7");
     const lost = new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "unknown" });
     if (link.losesCommands) throw lost;
-    const outcome = table.apply(envelope, () => ({ result: new Uint8Array(link.resultBytes).fill(++link.applied) }));
+    const outcome = table.apply(envelope, () => ({
+      result: new Uint8Array(link.resultBytes).fill(++link.applied),
+    }));
     if (link.losesAnswers) throw lost;
     return resultOf(typeof outcome === "string" ? { refused: outcome } : outcome);
   };
@@ -64,8 +69,15 @@ async function sessionWith(table: SessionTable) {
     });
     return { cancel: () => clearImmediate(timer) };
   };
-  const ports = { clock: { now: () => now } as never, pauses: new Pauses({ setTimer } as never), requestTimeoutMs: 1_000 };
-  const session = await openSession({ ...ports, refusalOf: () => null, send, query: async (request) => request }, {});
+  const ports = {
+    clock: { now: () => now } as never,
+    pauses: new Pauses({ setTimer } as never),
+    requestTimeoutMs: 1_000,
+  };
+  const session = await openSession(
+    { ...ports, refusalOf: () => null, send, query: async (request) => request },
+    {},
+  );
   const lose = async (command: string, again?: unknown): Promise<unknown> => {
     link.losesAnswers = true;
     const error = await errorOf(session.propose(bytes(command), { again, timeoutMs: 0 }));
@@ -90,7 +102,9 @@ describe("a session's doubts", () => {
   it("outlast a repetition that is aborted", async () => {
     const { session, lose } = await sessionWith(new SessionTable());
     const again = await lose("a");
-    await expect(session.propose(bytes("a"), { again, signal: AbortSignal.abort() })).rejects.toThrow("aborted");
+    await expect(
+      session.propose(bytes("a"), { again, signal: AbortSignal.abort() }),
+    ).rejects.toThrow("aborted");
     expect(await session.propose(bytes("a"), { again })).toEqual(new Uint8Array([1]));
   });
 
@@ -101,18 +115,32 @@ describe("a session's doubts", () => {
     expect(second).toMatchObject({ outcome: "unknown", details: { session: 7, sequence: 1 } });
     expect(await session.propose(bytes("a"), { again: second })).toEqual(new Uint8Array([1]));
     expect(link.applied).toBe(1);
-    expect(await errorOf(session.propose(bytes("a"), { again: first }))).toMatchObject(notRepeatable);
+    expect(await errorOf(session.propose(bytes("a"), { again: first }))).toMatchObject(
+      notRepeatable,
+    );
   });
 
   it("are not taken for another command's, nor another session's", async () => {
     const one = await sessionWith(new SessionTable());
     const again = await one.lose("a");
     await expect(one.session.propose(bytes("b"), { again })).rejects.toThrow(TypeError);
-    expect(await errorOf(one.session.propose(bytes("a"), { again: new Error("other") }))).toMatchObject(notRepeatable);
-    const foreign = new CoreError("OCTOPII_CORE_TIMEOUT", "", { outcome: "unknown", details: { session: 8, sequence: 1 } });
-    expect(await errorOf(one.session.propose(bytes("a"), { again: foreign }))).toMatchObject(notRepeatable);
-    const both = await Promise.allSettled([1, 2].map(() => one.session.propose(bytes("a"), { again })));
-    expect(both).toMatchObject([{ status: "fulfilled" }, { status: "rejected", reason: notRepeatable }]);
+    expect(
+      await errorOf(one.session.propose(bytes("a"), { again: new Error("other") })),
+    ).toMatchObject(notRepeatable);
+    const foreign = new CoreError("OCTOPII_CORE_TIMEOUT", "", {
+      outcome: "unknown",
+      details: { session: 8, sequence: 1 },
+    });
+    expect(await errorOf(one.session.propose(bytes("a"), { again: foreign }))).toMatchObject(
+      notRepeatable,
+    );
+    const both = await Promise.allSettled(
+      [1, 2].map(() => one.session.propose(bytes("a"), { again })),
+    );
+    expect(both).toMatchObject([
+      { status: "fulfilled" },
+      { status: "rejected", reason: notRepeatable },
+    ]);
     expect(one.link.applied).toBe(1);
   });
 
@@ -135,7 +163,9 @@ describe("a session's doubts", () => {
     const oldest = await lose("a");
     const second = await lose("b");
     for (let i = 0; i < 127; i++) await session.propose(bytes("c"));
-    expect(await errorOf(session.propose(bytes("a"), { again: oldest }))).toMatchObject(notRepeatable);
+    expect(await errorOf(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
+      notRepeatable,
+    );
     expect(await session.propose(bytes("b"), { again: second })).toEqual(new Uint8Array([2]));
     await lose("d");
     for (let i = 0; i < 2 * maxResults; i++) await session.propose(bytes("e"));
@@ -149,7 +179,9 @@ describe("a session's doubts", () => {
     const second = await lose("b");
     link.resultBytes = 1;
     expect(await session.propose(bytes("c"))).toEqual(new Uint8Array([3]));
-    expect(await errorOf(session.propose(bytes("a"), { again: oldest }))).toMatchObject(notRepeatable);
+    expect(await errorOf(session.propose(bytes("a"), { again: oldest }))).toMatchObject(
+      notRepeatable,
+    );
     expect((await session.propose(bytes("b"), { again: second })).length).toBe(9 * 1024 * 1024);
   });
 });
@@ -157,15 +189,27 @@ describe("a session's doubts", () => {
 it("a large command is given time to arrive before it is sent again, and so is what waits behind others", async () => {
   const given: number[] = [];
   const waiting: (() => void)[] = [];
-  const send = async (data: Uint8Array, { timeoutMs = 0 }: { readonly timeoutMs?: number }): Promise<Uint8Array> => {
+  const send = async (
+    data: Uint8Array,
+    { timeoutMs = 0 }: { readonly timeoutMs?: number },
+  ): Promise<Uint8Array> => {
     if (decodeEnvelope(data).kind !== "command") return bytes("7");
     given.push(Math.round(timeoutMs / 1_000));
     await new Promise<void>((resolve) => waiting.push(resolve));
     return bytes("done");
   };
-  const ports = { clock: { now: () => 0 } as never, pauses: new Pauses({} as never), requestTimeoutMs: 60_000 };
-  const session = await openSession({ ...ports, refusalOf: () => null, send, query: async (request) => request }, {});
-  const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) => session.propose(new Uint8Array(length)));
+  const ports = {
+    clock: { now: () => 0 } as never,
+    pauses: new Pauses({} as never),
+    requestTimeoutMs: 60_000,
+  };
+  const session = await openSession(
+    { ...ports, refusalOf: () => null, send, query: async (request) => request },
+    {},
+  );
+  const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) =>
+    session.propose(new Uint8Array(length)),
+  );
   // One second for each, one for a million bytes under way, and never more than there is.
   expect(given).toEqual([1, 6, 11, 60]);
   for (const answer of waiting) answer();

@@ -1,6 +1,17 @@
 import { describe, expect, it } from "vitest";
-import { decodeEnvelope, encodeClose, encodeOpen, encodePlain, encodeSessionCommand } from "../../src/sessions/envelope.js";
-import { maxResultBytes, maxResults, maxSessions, SessionTable } from "../../src/sessions/session-table.js";
+import {
+  decodeEnvelope,
+  encodeClose,
+  encodeOpen,
+  encodePlain,
+  encodeSessionCommand,
+} from "../../src/sessions/envelope.js";
+import {
+  maxResultBytes,
+  maxResults,
+  maxSessions,
+  SessionTable,
+} from "../../src/sessions/session-table.js";
 import { ChunkReader } from "../../src/state-machine/chunk-reader.js";
 
 const command = (session: number, sequence: number, answered = 0) =>
@@ -48,15 +59,18 @@ describe("a session table", () => {
     expect(table.apply(command(7, 3), never)).toEqual(result(3));
   });
 
-  it.each([new Uint8Array([5]), Buffer.from([5])])("gives out results that a caller may change (%o)", (given) => {
-    const table = new SessionTable();
-    table.open(1);
-    const first = table.apply(command(1, 1), () => ({ result: given })) as { result: Uint8Array };
-    first.result[0] = 9;
-    const second = table.apply(command(1, 1), never) as { result: Uint8Array };
-    second.result[0] = 8;
-    expect(table.apply(command(1, 1), never)).toEqual(result(5));
-  });
+  it.each([new Uint8Array([5]), Buffer.from([5])])(
+    "gives out results that a caller may change (%o)",
+    (given) => {
+      const table = new SessionTable();
+      table.open(1);
+      const first = table.apply(command(1, 1), () => ({ result: given })) as { result: Uint8Array };
+      first.result[0] = 9;
+      const second = table.apply(command(1, 1), never) as { result: Uint8Array };
+      second.result[0] = 8;
+      expect(table.apply(command(1, 1), never)).toEqual(result(5));
+    },
+  );
 
   it("forgets the session used least recently when there are too many", () => {
     const table = new SessionTable();
@@ -73,7 +87,8 @@ describe("a session table", () => {
   it("bounds the results of a session, and the bytes of all", () => {
     const table = new SessionTable();
     table.open(1);
-    for (let i = 0; i < maxResults; i++) expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
+    for (let i = 0; i < maxResults; i++)
+      expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
     expect(table.apply(command(1, maxResults + 1), never)).toBe("crowded");
     expect(table.apply(command(1, maxResults + 1, 2), () => result(0))).toEqual(result(0));
     const half = maxResultBytes / 2;
@@ -83,7 +98,9 @@ describe("a session table", () => {
     }
     expect(table.apply(command(1, 1), never)).toBe("expired");
     expect(table.apply(command(2, 1), never)).toBe("expired");
-    expect(table.apply(command(4, 2), () => ({ result: new Uint8Array(half + 2_000) }))).toBeTypeOf("object");
+    expect(table.apply(command(4, 2), () => ({ result: new Uint8Array(half + 2_000) }))).toBeTypeOf(
+      "object",
+    );
     expect(table.apply(command(4, 3), never)).toBe("crowded");
     expect(table.size).toBe(1);
   });
@@ -102,7 +119,9 @@ describe("a session table", () => {
         })(),
       ),
     );
-    expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(maxResultBytes + 1);
+    expect((other.apply(command(1, 1), never) as typeof long).result.length).toBe(
+      maxResultBytes + 1,
+    );
     table.apply(command(1, 2, 2), () => ({ rejection: "\uFEFFno" }));
     expect((await copyOf(table)).apply(command(1, 2), never)).toEqual({ rejection: "\uFEFFno" });
   });
@@ -143,8 +162,14 @@ describe("an envelope", () => {
   });
 
   it("that is cut or of an unknown kind is malformed, and nothing throws", () => {
-    const whole = encodeSessionCommand({ session: 1, sequence: 1, answered: 0, command: new Uint8Array(0) });
-    for (let length = 4; length < whole.length; length++) expect(decodeEnvelope(whole.subarray(0, length)).kind).toBe("malformed");
+    const whole = encodeSessionCommand({
+      session: 1,
+      sequence: 1,
+      answered: 0,
+      command: new Uint8Array(0),
+    });
+    for (let length = 4; length < whole.length; length++)
+      expect(decodeEnvelope(whole.subarray(0, length)).kind).toBe("malformed");
     for (const [at, value] of [
       [4, 2],
       [5, 9],

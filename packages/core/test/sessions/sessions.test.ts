@@ -1,7 +1,13 @@
 import { createRpc } from "@octopii/rpc";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createClient, type Node, type NodeOptions, type Session, type StateMachine } from "../../src/index.js";
+import {
+  createClient,
+  type Node,
+  type NodeOptions,
+  type Session,
+  type StateMachine,
+} from "../../src/index.js";
 import { proposeMethod } from "../../src/service/methods.js";
 import { encodeOpen, encodeSessionCommand } from "../../src/sessions/envelope.js";
 import { bytes, members, nodeIn, type Started, start, text } from "../support/cluster.js";
@@ -37,7 +43,9 @@ function clientOf({ world }: Started) {
 
 /** What the cluster holds, by a linearizable read. */
 async function held({ world }: Started, node: Node): Promise<string[]> {
-  return (text(await world.runUntilSettled(node.query(new Uint8Array(0)))) ?? "").split(",").filter(Boolean);
+  return (text(await world.runUntilSettled(node.query(new Uint8Array(0)))) ?? "")
+    .split(",")
+    .filter(Boolean);
 }
 
 async function restart({ world }: Started, id: number): Promise<Node> {
@@ -57,12 +65,15 @@ describe("a session", () => {
     expect(text(await world.runUntilSettled(session.propose(bytes("once"))))).toBe("1");
     // The same bytes again, as somebody sends them who got no answer.
     const again = { session: session.id, sequence: 1, answered: 1, command: bytes("once") };
-    const repeat = (node: Node) => world.runUntilSettled(sendRaw(cluster, node, encodeSessionCommand(again)));
+    const repeat = (node: Node) =>
+      world.runUntilSettled(sendRaw(cluster, node, encodeSessionCommand(again)));
     expect(text(await repeat(leader()))).toBe("1");
     await world.runUntilSettled(leader().transferLeadership(follower().id));
     expect(text(await repeat(leader()))).toBe("1");
     for (let i = 0; i < 12; i++) await world.runUntilSettled(leader().propose(bytes(`plain-${i}`)));
-    await world.runUntil(() => cluster.nodes.every((node) => node.status().compactedIndex > session.id + 1));
+    await world.runUntil(() =>
+      cluster.nodes.every((node) => node.status().compactedIndex > session.id + 1),
+    );
     const nodes: Node[] = [];
     for (const { id } of members) cluster.world.process(`n${id}`).crash();
     for (const { id } of members) nodes.push(await restart(cluster, id));
@@ -100,7 +111,8 @@ describe("a session", () => {
         await world.runUntilSettled(Promise.all(calls));
       }
       await world.runUntil(() => nodes.some((node) => node.isLeader));
-      for (const node of nodes) expect((await held(cluster, node)).sort()).toEqual([...sent].sort());
+      for (const node of nodes)
+        expect((await held(cluster, node)).sort()).toEqual([...sent].sort());
       await world.runUntilSettled(client.close());
     },
   );
@@ -112,10 +124,19 @@ describe("a session", () => {
     await world.runUntilSettled(session.propose(bytes("before")));
     await world.runUntilSettled(session.close());
     await world.runUntilSettled(session.close());
-    const error = await world.runUntilSettled(session.propose(bytes("after")).catch((reason: unknown) => reason));
+    const error = await world.runUntilSettled(
+      session.propose(bytes("after")).catch((reason: unknown) => reason),
+    );
     expect(error).toMatchObject({ code: "OCTOPII_CORE_SESSION_EXPIRED", outcome: "failed" });
-    const unknown = encodeSessionCommand({ session: 999, sequence: 1, answered: 0, command: bytes("x") });
-    const told = await world.runUntilSettled(sendRaw(cluster, leader(), unknown).catch((reason: unknown) => reason));
+    const unknown = encodeSessionCommand({
+      session: 999,
+      sequence: 1,
+      answered: 0,
+      command: bytes("x"),
+    });
+    const told = await world.runUntilSettled(
+      sendRaw(cluster, leader(), unknown).catch((reason: unknown) => reason),
+    );
     expect(told).toMatchObject({ details: { code: "OCTOPII_CORE_SESSION_EXPIRED" } });
     expect(await held(cluster, leader())).toEqual(["before"]);
   });
@@ -124,18 +145,25 @@ describe("a session", () => {
     const cluster = await start(76, journal, tuning);
     const { world, leader } = cluster;
     const session: Session = await world.runUntilSettled(leader().openSession());
-    const results = await world.runUntilSettled(Promise.all(Array.from({ length: 50 }, (_, i) => session.propose(bytes(`${i}`)))));
+    const results = await world.runUntilSettled(
+      Promise.all(Array.from({ length: 50 }, (_, i) => session.propose(bytes(`${i}`)))),
+    );
     expect(new Set(results.map((one) => text(one))).size).toBe(50);
     const reason = new Error("enough");
-    await expect(session.propose(bytes("no"), { signal: AbortSignal.abort(reason) })).rejects.toBe(reason);
-    await expect(session.propose("text" as unknown as Uint8Array)).rejects.toBeInstanceOf(TypeError);
+    await expect(session.propose(bytes("no"), { signal: AbortSignal.abort(reason) })).rejects.toBe(
+      reason,
+    );
+    await expect(session.propose("text" as unknown as Uint8Array)).rejects.toBeInstanceOf(
+      TypeError,
+    );
     expect(await held(cluster, leader())).toHaveLength(50);
   });
 
   it("leaves an application's bytes alone that look like ours", async () => {
     const cluster = await start(77, journal, tuning);
     const { world, leader } = cluster;
-    for (const target of [leader(), clientOf(cluster)]) await world.runUntilSettled(target.propose(encodeOpen()));
+    for (const target of [leader(), clientOf(cluster)])
+      await world.runUntilSettled(target.propose(encodeOpen()));
     const lines = await held(cluster, leader());
     expect(lines).toEqual([0, 1].map(() => new TextDecoder().decode(encodeOpen())));
   });

@@ -55,11 +55,16 @@ describe("a state machine with a log of its own", () => {
     expect(store.entries()).toEqual([["colour", bytes("green")]]);
   });
 
-  it.each(["snapshot", "restore"])("refuses one without %s, which would have each command twice after a restart", async (method) => {
-    const world = createSimulation({ seed: 1 });
-    const made = wal(world).then((log) => walBacked({ ...counter(), [method]: undefined }, log));
-    await expect(world.runUntilSettled(made)).rejects.toMatchObject({ code: "OCTOPII_CORE_CONFIGURATION_INVALID" });
-  });
+  it.each(["snapshot", "restore"])(
+    "refuses one without %s, which would have each command twice after a restart",
+    async (method) => {
+      const world = createSimulation({ seed: 1 });
+      const made = wal(world).then((log) => walBacked({ ...counter(), [method]: undefined }, log));
+      await expect(world.runUntilSettled(made)).rejects.toMatchObject({
+        code: "OCTOPII_CORE_CONFIGURATION_INVALID",
+      });
+    },
+  );
 
   it("is shortened to a snapshot whose chunks are longer than a record of its log may be", async () => {
     const world = createSimulation({ seed: 2 });
@@ -73,14 +78,19 @@ describe("a state machine with a log of its own", () => {
       restore: async (chunks) => {
         let length = 0;
         for await (const chunk of chunks) {
-          if (Buffer.compare(chunk, state.subarray(length, length + chunk.length)) !== 0) throw new Error("another state");
+          if (Buffer.compare(chunk, state.subarray(length, length + chunk.length)) !== 0)
+            throw new Error("another state");
           length += chunk.length;
         }
         if (length !== state.length) throw new Error(`${length} bytes`);
       },
     });
     const run = async (): Promise<void> => {
-      const open = () => openWalrus({ directory: "/own", maxRecordBytes: 2 * 1024 * 1024 }, { fileSystem, scheduler });
+      const open = () =>
+        openWalrus(
+          { directory: "/own", maxRecordBytes: 2 * 1024 * 1024 },
+          { fileSystem, scheduler },
+        );
       const log = await open();
       const machine = await walBacked(large(), log);
       machine.apply(bytes("5"), at(1));
@@ -239,7 +249,10 @@ describe("a state machine with a log of its own", () => {
     const world = createSimulation({ seed: 5 });
     const { fileSystem, scheduler } = world.process("lab");
     const run = async (): Promise<void> => {
-      const log = await openWalrus({ directory: "/own", segmentBytes: 64 * 1024, maxDiskBytes: 256 * 1024 }, { fileSystem, scheduler });
+      const log = await openWalrus(
+        { directory: "/own", segmentBytes: 64 * 1024, maxDiskBytes: 256 * 1024 },
+        { fileSystem, scheduler },
+      );
       const machine = await walBacked(tally(), log);
       for (let i = 0; i < 4; i++) await log.append("other", new Uint8Array(60_000));
       await log.truncateFront("other", 3);
@@ -305,7 +318,10 @@ describe("a state machine with a log of its own", () => {
     const world = createSimulation({ seed: 5 });
     const told: number[] = [];
     const run = async (): Promise<void> => {
-      const machine = await walBacked({ ...counter(), compact: (index) => void told.push(index) }, await wal(world));
+      const machine = await walBacked(
+        { ...counter(), compact: (index) => void told.push(index) },
+        await wal(world),
+      );
       await Promise.all([machine.compact?.(3), machine.compact?.(5)]);
     };
     await world.runUntilSettled(run());
@@ -317,15 +333,21 @@ describe("a state machine with a log of its own", () => {
     const { fileSystem, scheduler, disk } = world.process("lab");
     const log = await world.runUntilSettled(openWalrus(shortQueue, { fileSystem, scheduler }));
     const machine = await world.runUntilSettled(walBacked(tally(), log));
-    const node = nodeIn(world.process("n1", identityOf(1)), 1, machine, [], { members: members.slice(0, 1) });
+    const node = nodeIn(world.process("n1", identityOf(1)), 1, machine, [], {
+      members: members.slice(0, 1),
+    });
     await world.runUntilSettled(node.start());
     await world.runUntil(() => node.isLeader);
     disk.stall(1_000);
-    const proposals = Promise.all(Array.from({ length: 40 }, () => node.propose(new Uint8Array(20_000))));
+    const proposals = Promise.all(
+      Array.from({ length: 40 }, () => node.propose(new Uint8Array(20_000))),
+    );
     await world.runFor(500);
     expect(node.status().commitIndex).toBeGreaterThan(40);
     expect(Number(value(machine))).toBeLessThan(20);
-    expect((await world.runUntilSettled(proposals)).map(text)).toEqual(Array.from({ length: 40 }, (_, i) => String(i + 1)));
+    expect((await world.runUntilSettled(proposals)).map(text)).toEqual(
+      Array.from({ length: 40 }, (_, i) => String(i + 1)),
+    );
     await world.runUntilSettled(machine.flush());
     expect([node.status().halted, log.count("state-machine")]).toEqual([null, 40]);
   });
@@ -334,12 +356,16 @@ describe("a state machine with a log of its own", () => {
     const tuning = { snapshotEntries: 10, tailEntries: 2 };
     const cluster = await start(80, counter, tuning);
     const { world } = cluster;
-    const machineOn = async (id: number): Promise<{ node: Node; machine: WalBacked; log: Walrus }> => {
+    const machineOn = async (
+      id: number,
+    ): Promise<{ node: Node; machine: WalBacked; log: Walrus }> => {
       const process = world.process(`n${id}`);
       process.kill();
       const own = process.restart();
       const { fileSystem, scheduler } = own;
-      const log = await world.runUntilSettled(openWalrus({ directory: "/own" }, { fileSystem, scheduler }));
+      const log = await world.runUntilSettled(
+        openWalrus({ directory: "/own" }, { fileSystem, scheduler }),
+      );
       const machine = await world.runUntilSettled(walBacked(counter(), log));
       return { node: nodeIn(own, id, machine, [], tuning), machine, log };
     };
@@ -350,7 +376,9 @@ describe("a state machine with a log of its own", () => {
     const [first, second] = all as [(typeof all)[0], (typeof all)[0]];
     const client = counterClient(second.node);
     for (let i = 0; i < 40; i++) await world.runUntilSettled(client.add(1));
-    await world.runUntil(() => value(first.machine) === "40" && first.node.status().compactedIndex > 20);
+    await world.runUntil(
+      () => value(first.machine) === "40" && first.node.status().compactedIndex > 20,
+    );
     await world.runFor(1_000);
     await world.runUntilSettled(first.machine.flush());
     expect(first.log.count("state-machine")).toBeLessThan(35);
@@ -376,7 +404,11 @@ describe("a counter", () => {
     }
     await world.runUntilSettled(client.add(Number.MAX_SAFE_INTEGER));
     await expect(world.runUntilSettled(client.add(3))).rejects.toThrow("cannot hold");
-    expect(await world.runUntilSettled(counterClient(leader()).value())).toBe(Number.MAX_SAFE_INTEGER - 2);
-    await world.runUntil(() => machines.every((machine) => machine.value === Number.MAX_SAFE_INTEGER - 2));
+    expect(await world.runUntilSettled(counterClient(leader()).value())).toBe(
+      Number.MAX_SAFE_INTEGER - 2,
+    );
+    await world.runUntil(() =>
+      machines.every((machine) => machine.value === Number.MAX_SAFE_INTEGER - 2),
+    );
   });
 });

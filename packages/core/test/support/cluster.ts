@@ -12,7 +12,8 @@ import {
 
 export const members = [1, 2, 3].map((id) => ({ id, address: `n${id}:7000` }));
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
-export const text = (value: Uint8Array | null): string | null => (value === null ? null : new TextDecoder().decode(value));
+export const text = (value: Uint8Array | null): string | null =>
+  value === null ? null : new TextDecoder().decode(value);
 
 /** A running cluster. */
 export interface Started {
@@ -45,7 +46,9 @@ export function nodeIn(
   });
 }
 
-export const identityOf = (id: number) => ({ identity: { name: `n${id}`, cluster: "test", nodeId: id } });
+export const identityOf = (id: number) => ({
+  identity: { name: `n${id}`, cluster: "test", nodeId: id },
+});
 
 /** A cluster of three in which a leader is known to all. */
 export async function start(
@@ -57,11 +60,20 @@ export async function start(
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   const events: NodeEvent[][] = [[], [], []];
   const nodes = members.map(({ id }, i) =>
-    nodeIn(world.process(`n${id}`, identityOf(id)), id, makeStateMachine(), events[i], tuning, partsOf(id)),
+    nodeIn(
+      world.process(`n${id}`, identityOf(id)),
+      id,
+      makeStateMachine(),
+      events[i],
+      tuning,
+      partsOf(id),
+    ),
   );
   await world.runUntilSettled(Promise.all(nodes.map((node) => node.start())));
   const leader = (): Node | undefined => nodes.find((node) => node.status().role === "leader");
-  await world.runUntil(() => leader() !== undefined && nodes.every((node) => node.status().leaderId !== 0));
+  await world.runUntil(
+    () => leader() !== undefined && nodes.every((node) => node.status().leaderId !== 0),
+  );
   const expectNode = (node: Node | undefined): Node => {
     if (node === undefined) throw new Error("no such node");
     return node;
@@ -76,10 +88,21 @@ export async function start(
 }
 
 /** A node of none of the founders, on a machine of its own; not started yet. */
-export function joining({ world }: Started, id: number, tuning: Partial<NodeOptions> = {}): { node: Node; store: KeyValueStore } {
+export function joining(
+  { world }: Started,
+  id: number,
+  tuning: Partial<NodeOptions> = {},
+): { node: Node; store: KeyValueStore } {
   const store = keyValueStore();
   const own = { id, address: `n${id}:7000` };
-  return { node: nodeIn(world.process(`n${id}`, identityOf(id)), id, store, [], { members: [own], join: true, ...tuning }), store };
+  return {
+    node: nodeIn(world.process(`n${id}`, identityOf(id)), id, store, [], {
+      members: [own],
+      join: true,
+      ...tuning,
+    }),
+    store,
+  };
 }
 
 /** A logger, and the warnings that it is given. */
@@ -87,5 +110,8 @@ export function listening() {
   const warnings: string[] = [];
   const nothing = (): void => undefined;
   const warn = (_: unknown, warning: string): void => void warnings.push(warning);
-  return { warnings, logger: { trace: nothing, debug: nothing, info: nothing, error: nothing, warn } };
+  return {
+    warnings,
+    logger: { trace: nothing, debug: nothing, info: nothing, error: nothing, warn },
+  };
 }

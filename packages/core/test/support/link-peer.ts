@@ -4,11 +4,18 @@ import { Acquaintances } from "../../src/peers/acquaintances.js";
 const kinds = ["hello", "accept", "yield", "lostDisk", "otherFounders"] as const;
 
 /** The bytes of a greeting, as `octopii/link/1` has them. */
-export function greeting(kind: (typeof kinds)[number], life: number, hellos: number, disk = 0, founders = 0): Uint8Array {
+export function greeting(
+  kind: (typeof kinds)[number],
+  life: number,
+  hellos: number,
+  disk = 0,
+  founders = 0,
+): Uint8Array {
   const bytes = new Uint8Array(18);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
-  for (const [at, word] of [life, hellos, disk, founders].entries()) view.setUint32(1 + 4 * at, word);
+  for (const [at, word] of [life, hellos, disk, founders].entries())
+    view.setUint32(1 + 4 * at, word);
   return bytes;
 }
 

@@ -1,4 +1,13 @@
-import type { Clock, Connection, ConnectionClose, Logger, NodeId, Random, Scheduler, Transport } from "@octopii/interfaces";
+import type {
+  Clock,
+  Connection,
+  ConnectionClose,
+  Logger,
+  NodeId,
+  Random,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
 import type { Message } from "@octopii/raft";
 import { createRpc } from "@octopii/rpc";
 import { TransportPeerNetwork } from "../../src/adapters/network/transport-peer-network.js";
@@ -7,7 +16,13 @@ import { Peers } from "../../src/peers/peers.js";
 import { noAcquaintances } from "./link-peer.js";
 
 const nothing = (): void => undefined;
-const silent: Logger = { trace: nothing, debug: nothing, info: nothing, warn: nothing, error: nothing };
+const silent: Logger = {
+  trace: nothing,
+  debug: nothing,
+  info: nothing,
+  warn: nothing,
+  error: nothing,
+};
 
 /** What a {@link Participant} stands on. */
 export interface ParticipantPorts {
@@ -51,12 +66,20 @@ export class Participant {
       },
     };
     const linkPorts = { ...ports, transport, logger: silent };
-    this.#peers = new Peers({ cluster: "test", id }, createRpc(linkPorts), linkPorts, { minMs: 20, maxMs: 500 });
+    this.#peers = new Peers({ cluster: "test", id }, createRpc(linkPorts), linkPorts, {
+      minMs: 20,
+      maxMs: 500,
+    });
     const limits = { maxFrameBytes: 1024 * 1024, maxQueuedBytes: 1024 * 1024 };
-    this.#network = new TransportPeerNetwork((peer) => this.#peers.connectionTo(peer), limits, silent);
+    this.#network = new TransportPeerNetwork(
+      (peer) => this.#peers.connectionTo(peer),
+      limits,
+      silent,
+    );
     this.#network.attach(0, {
       receive: (from, messages) => {
-        for (const message of messages) if (message.type === "ReadIndex") push(this.received, from, message.requestId);
+        for (const message of messages)
+          if (message.type === "ReadIndex") push(this.received, from, message.requestId);
       },
       receiveSnapshot: () => Promise.reject(new Error("none is sent")),
       unreachable: (peer) => this.unreachable.push(peer),
@@ -86,7 +109,15 @@ export class Participant {
     if (this.#peers.connectionTo(to) === null) return;
     this.#count += 1;
     push(this.sent, to, this.#count);
-    const message: Message = { type: "ReadIndex", group: 0, from: this.id, to, term: 1, requestId: this.#count, lease: false };
+    const message: Message = {
+      type: "ReadIndex",
+      group: 0,
+      from: this.id,
+      to,
+      term: 1,
+      requestId: this.#count,
+      lease: false,
+    };
     this.#network.send(to, [message]);
   }
 
@@ -122,15 +153,19 @@ export function unsettled(participants: readonly Participant[]): string[] {
       if (one === other) continue;
       const ends = [...one.live].filter(([, end]) => end.peer === other.id);
       const [end] = ends;
-      if (end === undefined || ends.length !== 1) problems.push(`${one.id} has ${ends.length} connections with ${other.id}`);
-      else if (one.connectionTo(other.id) !== end[0]) problems.push(`${one.id} does not use its connection with ${other.id}`);
+      if (end === undefined || ends.length !== 1)
+        problems.push(`${one.id} has ${ends.length} connections with ${other.id}`);
+      else if (one.connectionTo(other.id) !== end[0])
+        problems.push(`${one.id} does not use its connection with ${other.id}`);
       const dialers = [one, other].filter((side) =>
         [...side.live.values()].some(({ dialed, peer }) => dialed && isOneOf(peer, one, other)),
       );
-      if (dialers.length !== 1) problems.push(`${dialers.length} sides of ${one.id} and ${other.id} have dialed`);
+      if (dialers.length !== 1)
+        problems.push(`${dialers.length} sides of ${one.id} and ${other.id} have dialed`);
     }
   }
   return problems;
 }
 
-const isOneOf = (id: NodeId | null, ...participants: readonly Participant[]): boolean => participants.some((one) => one.id === id);
+const isOneOf = (id: NodeId | null, ...participants: readonly Participant[]): boolean =>
+  participants.some((one) => one.id === id);

@@ -1,5 +1,11 @@
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
-import { type KeyValueStore, keyValueClient, keyValueStore, type Node, type NodeOptions } from "../../src/index.js";
+import {
+  type KeyValueStore,
+  keyValueClient,
+  keyValueStore,
+  type Node,
+  type NodeOptions,
+} from "../../src/index.js";
 import { bytes, identityOf, nodeIn, text } from "./cluster.js";
 
 interface Member {
@@ -29,9 +35,21 @@ export class RestlessCluster {
   #diskErrorRate = 0;
   #isAttended = false;
 
-  private constructor(seed: number, size: number, tuning: Partial<NodeOptions>, { network = {}, transport }: Surroundings) {
-    this.world = createSimulation({ seed, network, transport: { idleTimeoutMs: 1_000, ...transport } });
-    const members = Array.from({ length: size }, (_, i) => ({ id: i + 1, address: `n${i + 1}:7000` }));
+  private constructor(
+    seed: number,
+    size: number,
+    tuning: Partial<NodeOptions>,
+    { network = {}, transport }: Surroundings,
+  ) {
+    this.world = createSimulation({
+      seed,
+      network,
+      transport: { idleTimeoutMs: 1_000, ...transport },
+    });
+    const members = Array.from({ length: size }, (_, i) => ({
+      id: i + 1,
+      address: `n${i + 1}:7000`,
+    }));
     this.#tuning = { members, ...tuning };
   }
 
@@ -76,25 +94,39 @@ export class RestlessCluster {
   /** Waits for one that leads a majority, and is followed by all who run. */
   async leader(): Promise<Node> {
     const leading = (): Node | undefined =>
-      this.nodes.find(({ id }) => this.nodes.every((node) => node.status().leaderId === id) && this.node(id).status().role === "leader");
+      this.nodes.find(
+        ({ id }) =>
+          this.nodes.every((node) => node.status().leaderId === id) &&
+          this.node(id).status().role === "leader",
+      );
     await this.world.runUntil(() => leading() !== undefined);
     return leading() as Node;
   }
 
   /** Writes so many new keys, one after the other through the members in turn, each until it is acknowledged. */
-  async write(count: number, value: (key: string) => string = (key) => `value of ${key}`): Promise<void> {
-    for (let i = 0; i < count; i++) await this.run(this.#put(`key ${this.acknowledged.size}`, value));
+  async write(
+    count: number,
+    value: (key: string) => string = (key) => `value of ${key}`,
+  ): Promise<void> {
+    for (let i = 0; i < count; i++)
+      await this.run(this.#put(`key ${this.acknowledged.size}`, value));
   }
 
   /** {@link write}, with all of them under way at once. */
-  async writeAtOnce(count: number, value: (key: string) => string = (key) => `value of ${key}`): Promise<void> {
+  async writeAtOnce(
+    count: number,
+    value: (key: string) => string = (key) => `value of ${key}`,
+  ): Promise<void> {
     const first = this.acknowledged.size;
-    await this.run(Promise.all(Array.from({ length: count }, (_, i) => this.#put(`key ${first + i}`, value))));
+    await this.run(
+      Promise.all(Array.from({ length: count }, (_, i) => this.#put(`key ${first + i}`, value))),
+    );
   }
 
   async #put(key: string, makeValue: (key: string) => string): Promise<void> {
     const value = makeValue(key);
-    for (let attempt = 0; !(await this.#attempt(key, value, attempt)); attempt++) await this.#pass(10);
+    for (let attempt = 0; !(await this.#attempt(key, value, attempt)); attempt++)
+      await this.#pass(10);
     this.acknowledged.set(key, value);
   }
 
@@ -132,13 +164,20 @@ export class RestlessCluster {
 
   /** Machines that were down start again, from their own disks. */
   async restart(...ids: readonly number[]): Promise<void> {
-    await this.run(Promise.all(ids.map((id) => this.#begin(id, this.#member(id).process.restart(), {}))));
+    await this.run(
+      Promise.all(ids.map((id) => this.#begin(id, this.#member(id).process.restart(), {}))),
+    );
   }
 
   /** A machine that is no member yet, with an empty disk and a running node. @returns its address. */
   async join(id: number): Promise<string> {
     const address = `n${id}:7000`;
-    await this.run(this.#begin(id, this.world.process(`n${id}`, identityOf(id)), { join: true, members: [{ id, address }] }));
+    await this.run(
+      this.#begin(id, this.world.process(`n${id}`, identityOf(id)), {
+        join: true,
+        members: [{ id, address }],
+      }),
+    );
     return address;
   }
 
@@ -156,7 +195,8 @@ export class RestlessCluster {
   #failDisk({ process }: Member): void {
     const rate = this.#diskErrorRate;
     const random = process.random.fork("disk errors");
-    process.disk.faults.hook = rate === 0 ? null : () => (random.chance(Math.round(rate * 1_000), 1_000) ? "EIO" : null);
+    process.disk.faults.hook =
+      rate === 0 ? null : () => (random.chance(Math.round(rate * 1_000), 1_000) ? "EIO" : null);
   }
 
   #attend(): void {
@@ -176,7 +216,9 @@ export class RestlessCluster {
   /** Waits until every member that runs has applied all that was acknowledged: a linearizable read on each does that. */
   async settle(): Promise<void> {
     await this.leader();
-    await this.run(Promise.all(this.nodes.map((node) => keyValueClient(node).get("any", { timeoutMs: 60_000 }))));
+    await this.run(
+      Promise.all(this.nodes.map((node) => keyValueClient(node).get("any", { timeoutMs: 60_000 }))),
+    );
   }
 
   async #begin(id: number, process: SimulatedProcess, own: Partial<NodeOptions>): Promise<void> {

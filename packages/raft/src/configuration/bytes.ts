@@ -86,13 +86,19 @@ export class ByteReader {
 }
 
 /** Refuses bytes that are no such record. */
-export function malformed(what: string, complaint: string): { readonly accepted: false; readonly refusal: MembershipRefusal } {
+export function malformed(
+  what: string,
+  complaint: string,
+): { readonly accepted: false; readonly refusal: MembershipRefusal } {
   const message = `these bytes are no ${what}: ${complaint}; restore them from a healthy member`;
   return { accepted: false, refusal: refuse("malformed", message) };
 }
 
 /** Refuses a record of another format version. */
-export function unknownVersion(what: string, version: number): { readonly accepted: false; readonly refusal: MembershipRefusal } {
+export function unknownVersion(
+  what: string,
+  version: number,
+): { readonly accepted: false; readonly refusal: MembershipRefusal } {
   const message = `the ${what} has format version ${version}, which this release does not know: upgrade @octopii/raft on this node`;
   return { accepted: false, refusal: refuse("unknownVersion", message) };
 }

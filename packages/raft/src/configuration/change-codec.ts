@@ -36,8 +36,21 @@ const what = "configuration change";
 
 const transitionCodes: Readonly<Record<Transition, number>> = { auto: 0, implicit: 1, explicit: 2 };
 const transitionOf: readonly (Transition | undefined)[] = ["auto", "implicit", "explicit"];
-const typeCodes: Readonly<Record<MemberChangeType, number>> = { addVoter: 1, addLearner: 2, removeNode: 3, updateNode: 4, addWitness: 5 };
-const typeOf: readonly (MemberChangeType | undefined)[] = [undefined, "addVoter", "addLearner", "removeNode", "updateNode", "addWitness"];
+const typeCodes: Readonly<Record<MemberChangeType, number>> = {
+  addVoter: 1,
+  addLearner: 2,
+  removeNode: 3,
+  updateNode: 4,
+  addWitness: 5,
+};
+const typeOf: readonly (MemberChangeType | undefined)[] = [
+  undefined,
+  "addVoter",
+  "addLearner",
+  "removeNode",
+  "updateNode",
+  "addWitness",
+];
 
 const versionOf = (changes: readonly MemberChange[]): number =>
   changes.some(({ type }) => type === "addWitness") ? witnessVersion : version;
@@ -71,19 +84,23 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
   if (reader.remaining < 1) return malformed(what, "they are empty");
   const found = reader.u8();
   if (found !== version && found !== witnessVersion) return unknownVersion(what, found);
-  if (bytes.length < headerBytes) return malformed(what, `${bytes.length} bytes are less than a header`);
+  if (bytes.length < headerBytes)
+    return malformed(what, `${bytes.length} bytes are less than a header`);
   const transitionCode = reader.u8();
   const transition = transitionOf[transitionCode];
-  if (transition === undefined) return malformed(what, `the transition ${transitionCode} is not defined`);
+  if (transition === undefined)
+    return malformed(what, `the transition ${transitionCode} is not defined`);
   const count = reader.u16();
-  if (count > maxConfigurationChanges) return malformed(what, `${count} steps are more than ${maxConfigurationChanges}`);
+  if (count > maxConfigurationChanges)
+    return malformed(what, `${count} steps are more than ${maxConfigurationChanges}`);
   const changes: MemberChange[] = [];
   for (let read = 0; read < count; read++) {
     const step = readStep(reader);
     if (typeof step === "string") return malformed(what, `step ${read + 1} of ${count} ${step}`);
     changes.push(step);
   }
-  if (found !== versionOf(changes)) return malformed(what, `their steps are not those of format ${found}`);
+  if (found !== versionOf(changes))
+    return malformed(what, `their steps are not those of format ${found}`);
   return reader.remaining === 0
     ? { accepted: true, value: { transition, changes } }
     : malformed(what, `${reader.remaining} bytes follow the last step`);
@@ -100,7 +117,8 @@ function readStep(reader: ByteReader): MemberChange | string {
   const hasContext = reader.u8();
   const length = reader.u16();
   if (hasContext > 1 || (hasContext === 0 && length > 0)) return "is unclear about its context";
-  if (length > maxChangeContextBytes) return `has a context of ${length} bytes, more than ${maxChangeContextBytes}`;
+  if (length > maxChangeContextBytes)
+    return `has a context of ${length} bytes, more than ${maxChangeContextBytes}`;
   if (length > reader.remaining) return "has a context that is cut off";
   return hasContext === 0 ? { type, nodeId } : { type, nodeId, context: reader.raw(length) };
 }

@@ -7,7 +7,12 @@ import { isNodeId } from "./validate.js";
  * whichever it was; `updateNode` changes no membership and only carries its context to whoever applies it. `addWitness` adds a
  * learner that is a witness, and stays one when `addVoter` promotes it.
  */
-export type MemberChangeType = "addVoter" | "addLearner" | "removeNode" | "updateNode" | "addWitness";
+export type MemberChangeType =
+  | "addVoter"
+  | "addLearner"
+  | "removeNode"
+  | "updateNode"
+  | "addWitness";
 
 /** One step of a {@link ConfigurationChange}. */
 export interface MemberChange {
@@ -49,13 +54,20 @@ export type ChangeRoute =
 
 /** Which way a change takes; see {@link Transition}. */
 export function routeOf(change: ConfigurationChange): ChangeRoute {
-  if (change.transition !== "auto") return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
+  if (change.transition !== "auto")
+    return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
   if (change.changes.length === 0) return { kind: "leaveJoint" };
   return change.changes.length === 1 ? { kind: "simple" } : { kind: "enterJoint", autoLeave: true };
 }
 
 const transitions: readonly string[] = ["auto", "implicit", "explicit"] satisfies Transition[];
-const changeTypes: readonly string[] = ["addVoter", "addLearner", "removeNode", "updateNode", "addWitness"] satisfies MemberChangeType[];
+const changeTypes: readonly string[] = [
+  "addVoter",
+  "addLearner",
+  "removeNode",
+  "updateNode",
+  "addWitness",
+] satisfies MemberChangeType[];
 
 /**
  * Checks a change on its own, before it is proposed: types, ids and limits. Whether the membership admits it, the changer says.
@@ -63,7 +75,10 @@ const changeTypes: readonly string[] = ["addVoter", "addLearner", "removeNode", 
  */
 export function validateConfigurationChange(change: ConfigurationChange): MembershipRefusal | null {
   if (!transitions.includes(change.transition))
-    return refuse("unknownChange", `${change.transition} is no transition: use auto, implicit or explicit`);
+    return refuse(
+      "unknownChange",
+      `${change.transition} is no transition: use auto, implicit or explicit`,
+    );
   if (change.changes.length > maxConfigurationChanges) {
     return refuse(
       "tooManyChanges",
@@ -79,11 +94,21 @@ export function validateConfigurationChange(change: ConfigurationChange): Member
 
 function validateStep({ type, nodeId, context }: MemberChange): MembershipRefusal | null {
   if (!changeTypes.includes(type))
-    return refuse("unknownChange", `${type} is no change: use addVoter, addLearner, addWitness, removeNode or updateNode`);
-  if (nodeId !== 0 && !isNodeId(nodeId)) return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [nodeId]);
+    return refuse(
+      "unknownChange",
+      `${type} is no change: use addVoter, addLearner, addWitness, removeNode or updateNode`,
+    );
+  if (nodeId !== 0 && !isNodeId(nodeId))
+    return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [
+      nodeId,
+    ]);
   if (context !== undefined && context.length > maxChangeContextBytes) {
     const limit = `at most ${maxChangeContextBytes} are allowed`;
-    return refuse("contextTooLong", `the context of node ${nodeId} has ${context.length} bytes: shorten it, ${limit}`, [nodeId]);
+    return refuse(
+      "contextTooLong",
+      `the context of node ${nodeId} has ${context.length} bytes: shorten it, ${limit}`,
+      [nodeId],
+    );
   }
   return null;
 }

@@ -28,7 +28,12 @@ const what = "membership configuration";
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const problem = validateConfiguration(configuration);
   if (problem !== null) throw new RangeError(problem.message);
-  const lists = [configuration.voters, configuration.votersOutgoing, configuration.learners, configuration.learnersNext];
+  const lists = [
+    configuration.voters,
+    configuration.votersOutgoing,
+    configuration.learners,
+    configuration.learnersNext,
+  ];
   const { witnesses = [] } = configuration;
   if (witnesses.length > 0) lists.push(witnesses);
   const ids = lists.flat();
@@ -47,14 +52,24 @@ export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configurat
   const found = reader.u8();
   const hasWitnesses = found === witnessVersion;
   if (found !== version && !hasWitnesses) return unknownVersion(what, found);
-  if (bytes.length < headerBytesOf(hasWitnesses ? 5 : 4)) return malformed(what, `${bytes.length} bytes are less than a header`);
+  if (bytes.length < headerBytesOf(hasWitnesses ? 5 : 4))
+    return malformed(what, `${bytes.length} bytes are less than a header`);
   const flags = reader.u8();
   if ((flags & ~autoLeaveFlag) !== 0) return malformed(what, `the flags ${flags} are not defined`);
-  const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16(), hasWitnesses ? reader.u16() : 0] as const;
-  if (hasWitnesses && counts[4] === 0) return malformed(what, "they are of the format for witnesses, and have none");
+  const counts = [
+    reader.u16(),
+    reader.u16(),
+    reader.u16(),
+    reader.u16(),
+    hasWitnesses ? reader.u16() : 0,
+  ] as const;
+  if (hasWitnesses && counts[4] === 0)
+    return malformed(what, "they are of the format for witnesses, and have none");
   const total = counts[0] + counts[1] + counts[2] + counts[3] + counts[4];
-  if (Math.max(...counts) > maxConfigurationMembers) return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
-  if (reader.remaining !== 8 * total) return malformed(what, `${total} ids take ${8 * total} bytes, not ${reader.remaining}`);
+  if (Math.max(...counts) > maxConfigurationMembers)
+    return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
+  if (reader.remaining !== 8 * total)
+    return malformed(what, `${total} ids take ${8 * total} bytes, not ${reader.remaining}`);
   const configuration: Configuration = {
     voters: readIds(reader, counts[0]),
     votersOutgoing: readIds(reader, counts[1]),
@@ -64,7 +79,9 @@ export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configurat
     ...(hasWitnesses && { witnesses: readIds(reader, counts[4]) }),
   };
   const problem = validateConfiguration(configuration);
-  return problem === null ? { accepted: true, value: configuration } : { accepted: false, refusal: problem };
+  return problem === null
+    ? { accepted: true, value: configuration }
+    : { accepted: false, refusal: problem };
 }
 
 function readIds(reader: ByteReader, count: number): NodeId[] {

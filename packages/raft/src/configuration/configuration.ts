@@ -60,8 +60,15 @@ export function ascending(a: NodeId, b: NodeId): number {
 }
 
 /** A configuration in a few words, for people. */
-export function describeConfiguration({ voters, votersOutgoing, learners, learnersNext, witnesses = [] }: Configuration): string {
-  const part = (name: string, ids: readonly NodeId[]): string[] => (ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`]);
+export function describeConfiguration({
+  voters,
+  votersOutgoing,
+  learners,
+  learnersNext,
+  witnesses = [],
+}: Configuration): string {
+  const part = (name: string, ids: readonly NodeId[]): string[] =>
+    ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`];
   const parts = [
     ...part("voters", voters),
     ...part("outgoing voters", votersOutgoing),

@@ -12,7 +12,14 @@ export {
   validateConfigurationChange,
 } from "./change.js";
 export { decodeConfigurationChange, encodeConfigurationChange } from "./change-codec.js";
-export { applyConfigurationChange, emptyMembership, enterJoint, leaveJoint, restoreMembership, simpleChange } from "./changer.js";
+export {
+  applyConfigurationChange,
+  emptyMembership,
+  enterJoint,
+  leaveJoint,
+  restoreMembership,
+  simpleChange,
+} from "./changer.js";
 export {
   type Configuration,
   describeConfiguration,

@@ -42,6 +42,10 @@ export interface MembershipRefusal {
 }
 
 /** Makes a refusal. */
-export function refuse(code: MembershipRefusalCode, message: string, nodes: readonly NodeId[] = []): MembershipRefusal {
+export function refuse(
+  code: MembershipRefusalCode,
+  message: string,
+  nodes: readonly NodeId[] = [],
+): MembershipRefusal {
   return { code, message, nodes };
 }

@@ -22,7 +22,13 @@ export class Roster {
   constructor({ configuration, progress }: Membership) {
     this.#autoLeave = configuration.autoLeave;
     for (const record of progress) {
-      this.#members.set(record.id, { votes: false, votesOutgoing: false, learns: "no", isWitness: false, known: record });
+      this.#members.set(record.id, {
+        votes: false,
+        votesOutgoing: false,
+        learns: "no",
+        isWitness: false,
+        known: record,
+      });
     }
     for (const id of configuration.voters) this.#member(id).votes = true;
     for (const id of configuration.votersOutgoing) this.#member(id).votesOutgoing = true;
@@ -64,7 +70,8 @@ export class Roster {
 
   toMembership(lastIndex: Index): Membership {
     const ids = [...this.#members.keys()].sort(ascending);
-    const pick = (has: (member: Member) => boolean): NodeId[] => ids.filter((id) => has(this.#member(id)));
+    const pick = (has: (member: Member) => boolean): NodeId[] =>
+      ids.filter((id) => has(this.#member(id)));
     const witnesses = pick((member) => member.isWitness);
     const configuration: Configuration = {
       voters: pick((member) => member.votes),

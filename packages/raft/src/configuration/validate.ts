@@ -1,9 +1,20 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, isJoint, maxConfigurationMembers, membersOf } from "./configuration.js";
+import {
+  type Configuration,
+  isJoint,
+  maxConfigurationMembers,
+  membersOf,
+} from "./configuration.js";
 import { type MembershipRefusal, refuse } from "./refusal.js";
 
 type List = "voters" | "votersOutgoing" | "learners" | "learnersNext" | "witnesses";
-const lists: readonly List[] = ["voters", "votersOutgoing", "learners", "learnersNext", "witnesses"];
+const lists: readonly List[] = [
+  "voters",
+  "votersOutgoing",
+  "learners",
+  "learnersNext",
+  "witnesses",
+];
 
 /** Whether `id` can be a node's: a safe integer above 0. */
 export function isNodeId(id: number): boolean {
@@ -19,7 +30,12 @@ export function validateConfiguration(configuration: Configuration): MembershipR
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;
   }
-  return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration) ?? checkWitnesses(configuration);
+  return (
+    checkSize(configuration) ??
+    checkDisjoint(configuration) ??
+    checkPhase(configuration) ??
+    checkWitnesses(configuration)
+  );
 }
 
 /** Refuses a configuration with more than {@link maxConfigurationMembers} members. */
@@ -50,7 +66,10 @@ export function checkWitnesses(configuration: Configuration): MembershipRefusal 
 }
 
 function tooManyMembers(members: number): MembershipRefusal {
-  return refuse("tooManyMembers", `${members} members are too many: remove some, at most ${maxConfigurationMembers} are allowed`);
+  return refuse(
+    "tooManyMembers",
+    `${members} members are too many: remove some, at most ${maxConfigurationMembers} are allowed`,
+  );
 }
 
 function checkList(configuration: Configuration, name: List): MembershipRefusal | null {
@@ -58,8 +77,18 @@ function checkList(configuration: Configuration, name: List): MembershipRefusal 
   if (ids.length > maxConfigurationMembers) return tooManyMembers(ids.length);
   let previous = 0;
   for (const id of ids) {
-    if (!isNodeId(id)) return refuse("invalidNodeId", `${id} in ${name} is no node id: ids are safe integers above 0`, [id]);
-    if (id <= previous) return refuse("inconsistent", `${name} must be ascending with each id once, but ${id} follows ${previous}`, [id]);
+    if (!isNodeId(id))
+      return refuse(
+        "invalidNodeId",
+        `${id} in ${name} is no node id: ids are safe integers above 0`,
+        [id],
+      );
+    if (id <= previous)
+      return refuse(
+        "inconsistent",
+        `${name} must be ascending with each id once, but ${id} follows ${previous}`,
+        [id],
+      );
     previous = id;
   }
   return null;
@@ -69,8 +98,14 @@ function checkDisjoint(configuration: Configuration): MembershipRefusal | null {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return (
     refuseAny(common(learners, voters), "are both voters and learners") ??
-    refuseAny(common(learners, votersOutgoing), "are learners though they still vote in the outgoing half") ??
-    refuseAny(common(learnersNext, voters), "are to become learners though they are incoming voters") ??
+    refuseAny(
+      common(learners, votersOutgoing),
+      "are learners though they still vote in the outgoing half",
+    ) ??
+    refuseAny(
+      common(learnersNext, voters),
+      "are to become learners though they are incoming voters",
+    ) ??
     refuseAny(
       learnersNext.filter((id) => !votersOutgoing.includes(id)),
       "are to become learners later though they are not outgoing voters",
@@ -83,7 +118,8 @@ function checkPhase(configuration: Configuration): MembershipRefusal | null {
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
     return refuse("inconsistent", "a configuration with members must have a voter among them");
   }
-  if (autoLeave && !isJoint(configuration)) return refuse("inconsistent", "only a joint configuration can be left automatically");
+  if (autoLeave && !isJoint(configuration))
+    return refuse("inconsistent", "only a joint configuration can be left automatically");
   return null;
 }
 
@@ -94,5 +130,9 @@ function common(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
 function refuseAny(nodes: readonly NodeId[], complaint: string): MembershipRefusal | null {
   return nodes.length === 0
     ? null
-    : refuse("inconsistent", `the configuration contradicts itself: ${nodes.join(", ")} ${complaint}`, nodes);
+    : refuse(
+        "inconsistent",
+        `the configuration contradicts itself: ${nodes.join(", ")} ${complaint}`,
+        nodes,
+      );
 }

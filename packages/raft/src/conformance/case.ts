@@ -15,7 +15,11 @@ export interface Disposable {
 }
 
 /** The cases of all `tables`, each with a lab of its own. */
-export function casesOf<Lab extends Disposable>(name: string, tables: readonly CaseTable<Lab>[], makeLab: () => Lab): ConformanceCase[] {
+export function casesOf<Lab extends Disposable>(
+  name: string,
+  tables: readonly CaseTable<Lab>[],
+  makeLab: () => Lab,
+): ConformanceCase[] {
   return tables.flatMap((table) =>
     Object.entries(table).map(([title, body]) => ({
       name: `${name}: ${title}`,

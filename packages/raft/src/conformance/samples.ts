@@ -5,7 +5,9 @@ const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "foundi
 
 /** Bytes that differ from place to place, and from those of another seed. */
 export function sampleBytes(length: number, seed: number): Uint8Array {
-  return inLargerBuffer(Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff));
+  return inLargerBuffer(
+    Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff),
+  );
 }
 
 /** A copy as a follower gets it: amid other bytes, those of its frame, at an offset that is no multiple of anything. */
@@ -33,14 +35,30 @@ export function entriesOf(bytes: number, from: number, to: number, term = 1): En
   });
 }
 
-export const hardStateOf = (currentTerm: number, votedFor: number, commitIndex: number): HardState => ({
+export const hardStateOf = (
+  currentTerm: number,
+  votedFor: number,
+  commitIndex: number,
+): HardState => ({
   currentTerm,
   votedFor,
   commitIndex,
 });
 
-const joint: Configuration = { voters: [1, 2, 4], votersOutgoing: [1, 2, 3], learners: [7], learnersNext: [3], autoLeave: true };
-const settled: Configuration = { voters: [1, 2, 3], votersOutgoing: [], learners: [9], learnersNext: [], autoLeave: false };
+const joint: Configuration = {
+  voters: [1, 2, 4],
+  votersOutgoing: [1, 2, 3],
+  learners: [7],
+  learnersNext: [3],
+  autoLeave: true,
+};
+const settled: Configuration = {
+  voters: [1, 2, 3],
+  votersOutgoing: [],
+  learners: [9],
+  learnersNext: [],
+  autoLeave: false,
+};
 
 /** Every other one in the midst of a change of the membership. */
 export function sampleSnapshot(index: number, term: number): SnapshotMetadata {

@@ -13,8 +13,10 @@ export function checkPlacement(raft: Replica): void {
 
 function degradationOf(raft: Replica): Degradation | null {
   const { zones, fullVoters } = raft;
-  const works = (id: NodeId): boolean => id === raft.id || raft.progressOf(id)?.worksLately === true;
-  if (zones !== null && twoZonesIndex(fullVoters, zones, (id) => Number(works(id))) === 0) return "oneZone";
+  const works = (id: NodeId): boolean =>
+    id === raft.id || raft.progressOf(id)?.worksLately === true;
+  if (zones !== null && twoZonesIndex(fullVoters, zones, (id) => Number(works(id))) === 0)
+    return "oneZone";
   if (!raft.progress.some(({ isWitness, isLearner }) => isWitness && !isLearner)) return null;
   const holds = (id: NodeId): boolean => fullVoters.includes(id) && isAbreast(raft, id);
   // Where half of the voters are witnesses every quorum has one, though it stands in for nobody.

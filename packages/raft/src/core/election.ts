@@ -25,7 +25,8 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   const obstacle = obstacleTo(raft, kind);
   // Whatever else keeps it from campaigning, be it that it has no vote yet: the change may be what ends that.
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
-  if (obstacle !== null) return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
+  if (obstacle !== null)
+    return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
   raft.isCampaignOrdered = isOrdered;
   const asksFirst = raft.config.preVote || (raft.vainCampaigns >= maxFailedElections && !isOrdered);
   const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
@@ -46,7 +47,8 @@ export function orderCampaign(raft: Replica): void {
 
 /** More is applied: a change in the log may have been all that kept this node from what its leader told it to do. */
 export function campaignIfTold(raft: Replica): void {
-  if (raft.isToldToCampaign && !hasUnappliedChange(raft, raft.log.lastIndex)) campaign(raft, "transfer", true);
+  if (raft.isToldToCampaign && !hasUnappliedChange(raft, raft.log.lastIndex))
+    campaign(raft, "transfer", true);
 }
 
 /** What keeps this node from campaigning; null for nothing. */
@@ -61,35 +63,61 @@ function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null 
   // Its leader's word may overtake the news of what is committed. Learned later, from the voters, that would end the campaign in its middle;
   // so the word stands until it is applied.
   const { committedIndex, lastIndex } = raft.log;
-  return hasUnappliedChange(raft, kind === "transfer" ? lastIndex : committedIndex) ? "unappliedChange" : null;
+  return hasUnappliedChange(raft, kind === "transfer" ? lastIndex : committedIndex)
+    ? "unappliedChange"
+    : null;
 }
 
 /** Whether the election timer drives this node at all. */
 export function mayCampaign(raft: Replica): boolean {
-  return (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && mayLead(raft) && raft.log.restoringIndex === 0;
+  return (
+    (raft.isElectionEnabled || isUnderOrders(raft)) &&
+    raft.isVoter &&
+    mayLead(raft) &&
+    raft.log.restoringIndex === 0
+  );
 }
 
-const mayLead = ({ id, isWitness, fullVoters }: Replica): boolean => !isWitness && fullVoters.includes(id);
+const mayLead = ({ id, isWitness, fullVoters }: Replica): boolean =>
+  !isWitness && fullVoters.includes(id);
 
 /** Whether it campaigns because somebody said so. It goes on with that, however often it must ask: whoever shields a leader does not answer. */
 const isUnderOrders = (raft: Replica): boolean => raft.isCampaignOrdered && isCampaigning(raft);
 
-const isCampaigning = ({ role }: Replica): boolean => role === "preCandidate" || role === "candidate";
+const isCampaigning = ({ role }: Replica): boolean =>
+  role === "preCandidate" || role === "candidate";
 
 /** Switches the election timer's campaigns on or off. One that it has begun ends with it; one that was ordered goes on. */
 export function enableElection(raft: Replica, isEnabled: boolean): void {
   raft.isElectionEnabled = isEnabled;
-  if (!isEnabled && isCampaigning(raft) && !raft.isCampaignOrdered) raft.becomeFollower(raft.currentTerm, 0);
+  if (!isEnabled && isCampaigning(raft) && !raft.isCampaignOrdered)
+    raft.becomeFollower(raft.currentTerm, 0);
 }
 
 function askForPreVotes(raft: Replica): void {
   raft.becomePreCandidate();
   const term = raft.currentTerm + 1;
-  raft.promise({ type: "PreVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });
+  raft.promise({
+    type: "PreVoteResponse",
+    group: raft.group,
+    from: raft.id,
+    to: raft.id,
+    term,
+    granted: true,
+  });
   forEachOtherVoter(raft, (to) => {
     raft.trace({ type: "voteRequested", ballot: "preVote", term: raft.currentTerm, voter: to });
     const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = raft.log;
-    raft.send({ type: "PreVote", group: raft.group, from: raft.id, to, term, lastLogIndex, lastLogTerm, ...knownCommit(raft) });
+    raft.send({
+      type: "PreVote",
+      group: raft.group,
+      from: raft.id,
+      to,
+      term,
+      lastLogIndex,
+      lastLogTerm,
+      ...knownCommit(raft),
+    });
   });
 }
 
@@ -98,20 +126,40 @@ function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
   const term = raft.currentTerm;
   // Both our vote and our request are promises. The request says how far our log reaches and that this term is ours; a crash that took
   // either back could have us elected on the strength of what we no longer hold.
-  raft.promise({ type: "RequestVoteResponse", group: raft.group, from: raft.id, to: raft.id, term, granted: true });
+  raft.promise({
+    type: "RequestVoteResponse",
+    group: raft.group,
+    from: raft.id,
+    to: raft.id,
+    term,
+    granted: true,
+  });
   forEachOtherVoter(raft, (to) => {
     raft.trace({ type: "voteRequested", ballot: "vote", term, voter: to });
     const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = raft.log;
     const { group, id: from } = raft;
     const commit = knownCommit(raft);
-    raft.promise({ type: "RequestVote", group, from, to, term, lastLogIndex, lastLogTerm, leadershipTransfer, ...commit });
+    raft.promise({
+      type: "RequestVote",
+      group,
+      from,
+      to,
+      term,
+      lastLogIndex,
+      lastLogTerm,
+      leadershipTransfer,
+      ...commit,
+    });
   });
 }
 
 /** Visits the voters of both halves, ascending. */
 function forEachOtherVoter(raft: Replica, visit: (id: NodeId) => void): void {
   const { voters, votersOutgoing } = raft.configuration;
-  const all = votersOutgoing.length === 0 ? voters : [...new Set([...voters, ...votersOutgoing])].sort((a, b) => a - b);
+  const all =
+    votersOutgoing.length === 0
+      ? voters
+      : [...new Set([...voters, ...votersOutgoing])].sort((a, b) => a - b);
   for (const id of all) if (id !== raft.id) visit(id);
 }
 
@@ -130,7 +178,10 @@ function isShielding(raft: Replica): boolean {
 
 /** For how many ticks more this node shields a leader; not above 0 if it does not. */
 export function shieldTicks(raft: Replica): number {
-  const shielded = raft.config.checkQuorum && raft.leaderId !== 0 ? raft.config.electionTicks - raft.electionElapsedTicks : 0;
+  const shielded =
+    raft.config.checkQuorum && raft.leaderId !== 0
+      ? raft.config.electionTicks - raft.electionElapsedTicks
+      : 0;
   return Math.max(raft.olderShieldTicks, shielded);
 }
 
@@ -147,15 +198,27 @@ function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term }
 /** Someone else's ballot tells what is committed, and the logs match there: so it is here. A change among it ends our campaign. */
 export function learnCommit(
   raft: Replica,
-  { commitIndex = 0, commitTerm = 0 }: RequestVote | PreVote | RequestVoteResponse | PreVoteResponse,
+  {
+    commitIndex = 0,
+    commitTerm = 0,
+  }: RequestVote | PreVote | RequestVoteResponse | PreVoteResponse,
 ): void {
-  if (raft.leaderId !== 0 || commitIndex <= raft.log.committedIndex || !raft.log.matches(commitIndex, commitTerm)) return;
+  if (
+    raft.leaderId !== 0 ||
+    commitIndex <= raft.log.committedIndex ||
+    !raft.log.matches(commitIndex, commitTerm)
+  )
+    return;
   raft.commitTo(commitIndex);
-  if (raft.role !== "follower" && hasUnappliedChange(raft)) raft.becomeFollower(raft.currentTerm, 0);
+  if (raft.role !== "follower" && hasUnappliedChange(raft))
+    raft.becomeFollower(raft.currentTerm, 0);
 }
 
 /** Whether a candidate, or who would be one, holds all that this node knows to be committed, or may have helped to commit. */
-function holdsEnough(raft: Replica, { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote): boolean {
+function holdsEnough(
+  raft: Replica,
+  { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote,
+): boolean {
   return !mustAbstain(raft, commitIndex) && raft.log.isUpToDate(lastLogIndex, lastLogTerm);
 }
 
@@ -174,12 +237,23 @@ export function handleRequestVote(raft: Replica, message: RequestVote): void {
 export function answerVote(raft: Replica, message: RequestVote, granted: boolean): void {
   traceVote(raft, "vote", message, granted);
   const { group, id: from, currentTerm: term } = raft;
-  raft.promise({ type: "RequestVoteResponse", group, from, to: message.from, term, granted, ...knownCommit(raft) });
+  raft.promise({
+    type: "RequestVoteResponse",
+    group,
+    from,
+    to: message.from,
+    term,
+    granted,
+    ...knownCommit(raft),
+  });
 }
 
 export function handlePreVote(raft: Replica, message: PreVote): void {
   learnCommit(raft, message);
-  const free = message.term > raft.currentTerm || raft.votedFor === message.from || (raft.votedFor === 0 && raft.leaderId === 0);
+  const free =
+    message.term > raft.currentTerm ||
+    raft.votedFor === message.from ||
+    (raft.votedFor === 0 && raft.leaderId === 0);
   const granted = free && raft.olderShieldTicks === 0 && holdsEnough(raft, message);
   answerPreVote(raft, message, granted);
 }
@@ -189,20 +263,54 @@ export function answerPreVote(raft: Replica, message: PreVote, granted: boolean)
   traceVote(raft, "preVote", message, granted);
   const term: Term = granted ? message.term : raft.currentTerm;
   const { group, id: from } = raft;
-  raft.promise({ type: "PreVoteResponse", group, from, to: message.from, term, granted, ...knownCommit(raft) });
+  raft.promise({
+    type: "PreVoteResponse",
+    group,
+    from,
+    to: message.from,
+    term,
+    granted,
+    ...knownCommit(raft),
+  });
 }
 
-function traceVote(raft: Replica, ballot: Ballot, message: RequestVote | PreVote, granted: boolean): void {
+function traceVote(
+  raft: Replica,
+  ballot: Ballot,
+  message: RequestVote | PreVote,
+  granted: boolean,
+): void {
   const { from: candidate, lastLogIndex, lastLogTerm, term } = message;
-  raft.trace({ type: "vote", ballot, granted, term, candidate, lastLogIndex, lastLogTerm, votedFor: raft.votedFor });
+  raft.trace({
+    type: "vote",
+    ballot,
+    granted,
+    term,
+    candidate,
+    lastLogIndex,
+    lastLogTerm,
+    votedFor: raft.votedFor,
+  });
 }
 
-export function handleVoteResponse(raft: Replica, message: RequestVoteResponse | PreVoteResponse): void {
+export function handleVoteResponse(
+  raft: Replica,
+  message: RequestVoteResponse | PreVoteResponse,
+): void {
   learnCommit(raft, message);
-  const expected = raft.role === "preCandidate" ? "PreVoteResponse" : raft.role === "candidate" ? "RequestVoteResponse" : null;
+  const expected =
+    raft.role === "preCandidate"
+      ? "PreVoteResponse"
+      : raft.role === "candidate"
+        ? "RequestVoteResponse"
+        : null;
   if (message.type !== expected) return raft.drop(message, "unexpected");
   // A grant echoes the term that was asked about. One for an earlier question says nothing of this one: nobody else may have been asked yet.
-  if (message.type === "PreVoteResponse" && message.granted && message.term !== raft.currentTerm + 1)
+  if (
+    message.type === "PreVoteResponse" &&
+    message.granted &&
+    message.term !== raft.currentTerm + 1
+  )
     return raft.drop(message, "staleTerm");
   // The first answer of a voter stands; repetitions change nothing.
   if (!raft.votes.has(message.from)) raft.votes.set(message.from, message.granted);

@@ -1,5 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import { decodeConfiguration, decodeConfigurationChange, restoreMembership } from "../configuration/index.js";
+import {
+  decodeConfiguration,
+  decodeConfigurationChange,
+  restoreMembership,
+} from "../configuration/index.js";
 import type { AppendEntries, Heartbeat, InstallSnapshot } from "../messages.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
 import { hasUnappliedChange, switchTo } from "./membership.js";
@@ -9,10 +13,12 @@ import type { Replica } from "./replica.js";
 /** A follower takes entries, or says where the logs may match. Source: Raft §5.3. */
 export function handleAppendEntries(raft: Replica, message: AppendEntries): void {
   const { log } = raft;
-  if ((message.forWitness === true) !== raft.isWitness) return raft.drop(message, "witnessMismatch");
+  if ((message.forWitness === true) !== raft.isWitness)
+    return raft.drop(message, "witnessMismatch");
   heedCommit(raft, message.leaderCommit);
   // The sender is behind on what we have committed: tell it, so that it goes on from there.
-  if (message.prevLogIndex < log.committedIndex) return acknowledge(raft, message.from, log.committedIndex);
+  if (message.prevLogIndex < log.committedIndex)
+    return acknowledge(raft, message.from, log.committedIndex);
   if (!log.matches(message.prevLogIndex, message.prevLogTerm)) return reject(raft, message);
   const fresh = firstNewEntry(raft, message.entries);
   const conflict = message.entries[fresh];
@@ -47,7 +53,14 @@ function firstNewEntry(raft: Replica, entries: readonly Entry[]): number {
 /** Removes our entries from that of `conflict` on. */
 function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
   const { durableIndex, lastIndex } = raft.log;
-  raft.trace({ type: "truncate", index, existingTerm: raft.log.termAt(index), newTerm, durableIndex, lastIndex });
+  raft.trace({
+    type: "truncate",
+    index,
+    existingTerm: raft.log.termAt(index),
+    newTerm,
+    durableIndex,
+    lastIndex,
+  });
   raft.log.truncate(index);
   raft.writes.voidFrom(index);
   raft.changesAhead = raft.changesAhead.filter((ahead) => ahead < index);
@@ -56,13 +69,29 @@ function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
 /** The response waits for this step's write, so it never acknowledges an entry that a crash could take back. */
 export function acknowledge(raft: Replica, to: NodeId, index: Index): void {
   const { group, id: from, currentTerm: term } = raft;
-  raft.promise({ type: "AppendEntriesResponse", group, from, to, term, rejected: false, index, hintIndex: 0, hintTerm: 0 });
+  raft.promise({
+    type: "AppendEntriesResponse",
+    group,
+    from,
+    to,
+    term,
+    rejected: false,
+    index,
+    hintIndex: 0,
+    hintTerm: 0,
+  });
 }
 
 function reject(raft: Replica, message: AppendEntries): void {
   const { group, id: from, currentTerm: term, log } = raft;
   const { from: leader, prevLogIndex, prevLogTerm } = message;
-  raft.trace({ type: "appendRefused", leader, prevLogIndex, prevLogTerm, ownTerm: log.termAt(prevLogIndex) });
+  raft.trace({
+    type: "appendRefused",
+    leader,
+    prevLogIndex,
+    prevLogTerm,
+    ownTerm: log.termAt(prevLogIndex),
+  });
   const hintIndex = log.findConflict(prevLogIndex, prevLogTerm);
   const hintTerm = log.termAt(hintIndex);
   raft.promise({
@@ -87,16 +116,38 @@ export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
   raft.isToldToCampaign = false;
   raft.commitTo(message.commitIndex);
   const { group, id: from, currentTerm: term } = raft;
-  const answer = { type: "HeartbeatResponse", group, from, to: message.from, term, readRound: message.readRound } as const;
+  const answer = {
+    type: "HeartbeatResponse",
+    group,
+    from,
+    to: message.from,
+    term,
+    readRound: message.readRound,
+  } as const;
   // Whoever replays the log may pass through configurations in which its id had a vote.
   const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
-  raft.send(mayBeLearner ? Object.assign(answer, { work: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports } }) : answer);
+  raft.send(
+    mayBeLearner
+      ? Object.assign(answer, {
+          work: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports },
+        })
+      : answer,
+  );
 }
 
-function tellOfLoss(raft: Replica, { from: leader, term, commitIndex: acknowledgedIndex }: Heartbeat): void {
+function tellOfLoss(
+  raft: Replica,
+  { from: leader, term, commitIndex: acknowledgedIndex }: Heartbeat,
+): void {
   if (raft.lossToldInTerm === term) return;
   raft.lossToldInTerm = term;
-  raft.trace({ type: "entriesLost", leader, term, acknowledgedIndex, lastIndex: raft.log.lastIndex });
+  raft.trace({
+    type: "entriesLost",
+    leader,
+    term,
+    acknowledgedIndex,
+    lastIndex: raft.log.lastIndex,
+  });
 }
 
 /** A follower takes a snapshot in the place of its log, or says how far it is without. Source: Raft §7. */

@@ -1,5 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Configuration, ConfigurationChange, MembershipRefusalCode } from "../configuration/index.js";
+import type {
+  Configuration,
+  ConfigurationChange,
+  MembershipRefusalCode,
+} from "../configuration/index.js";
 import type { Message, StateMachineWork } from "../messages.js";
 import type { Zones } from "../quorum/index.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
@@ -130,7 +134,12 @@ export interface LogWrite {
 }
 
 /** Why a proposal was not taken. `removed`: this leader is no member any more. */
-export type ProposalRefusal = "notLeader" | "removed" | "transferring" | "tooManyUncommittedBytes" | "entryTooLarge";
+export type ProposalRefusal =
+  | "notLeader"
+  | "removed"
+  | "transferring"
+  | "tooManyUncommittedBytes"
+  | "entryTooLarge";
 
 /** What became of the input's proposals: the first `count` are at `[firstIndex, firstIndex + count)`, the rest were refused. */
 export interface ProposalResult {

@@ -33,17 +33,35 @@ export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committ
 }
 
 /** What is to stand in the log for a request. Who votes is known only now: when it was made, a promotion may still have been under way. */
-export function changeFor({ configuration }: Replica, { change, mustKeepVotes = false }: ChangeRequest): ConfigurationChange {
+export function changeFor(
+  { configuration }: Replica,
+  { change, mustKeepVotes = false }: ChangeRequest,
+): ConfigurationChange {
   if (!mustKeepVotes) return change;
-  const wouldDemote = ({ type, nodeId }: MemberChange): boolean => type === "addLearner" && configuration.voters.includes(nodeId);
-  return { ...change, changes: change.changes.map((step) => (wouldDemote(step) ? { ...step, type: "updateNode" } : step)) };
+  const wouldDemote = ({ type, nodeId }: MemberChange): boolean =>
+    type === "addLearner" && configuration.voters.includes(nodeId);
+  return {
+    ...change,
+    changes: change.changes.map((step) =>
+      wouldDemote(step) ? { ...step, type: "updateNode" } : step,
+    ),
+  };
 }
 
 /** Why a change cannot be carried out, or should not be; null for nothing. Changes nothing. */
-export function judgeChange(raft: Replica, request: ChangeRequest): { refusal: ChangeRefusal; reason: string } | null {
-  const stranger = request.mustBeMembers === true ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId)) : undefined;
-  if (stranger !== undefined) return { refusal: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
-  const voter = request.change.changes.find(({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId));
+export function judgeChange(
+  raft: Replica,
+  request: ChangeRequest,
+): { refusal: ChangeRefusal; reason: string } | null {
+  const stranger =
+    request.mustBeMembers === true
+      ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId))
+      : undefined;
+  if (stranger !== undefined)
+    return { refusal: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
+  const voter = request.change.changes.find(
+    ({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId),
+  );
   if (request.mustGainVotes === true && voter !== undefined)
     return { refusal: "votesAlready", reason: `node ${voter.nodeId} has got a vote meanwhile` };
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
@@ -51,10 +69,19 @@ export function judgeChange(raft: Replica, request: ChangeRequest): { refusal: C
   );
   if (!outcome.accepted) return { refusal: outcome.refusal.code, reason: outcome.refusal.message };
   const { voters } = outcome.membership.configuration;
-  const isEnough = (works: (id: NodeId) => boolean): boolean => canCommit(raft, outcome.membership.configuration, works);
-  if (!request.mustKeepQuorum || isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)) return null;
+  const isEnough = (works: (id: NodeId) => boolean): boolean =>
+    canCommit(raft, outcome.membership.configuration, works);
+  if (
+    !request.mustKeepQuorum ||
+    isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)
+  )
+    return null;
   if (isEnough((id) => isWorking(raft, id) || raft.progressOf(id)?.isUntried === true))
-    return { refusal: "waking", reason: "not enough voters have answered since the election, or since the group was quiescent" };
+    return {
+      refusal: "waking",
+      reason:
+        "not enough voters have answered since the election, or since the group was quiescent",
+    };
   const silent = voters.filter((id) => !isWorking(raft, id));
   if (majorityVoteResult(voters, (id) => isWorking(raft, id)) === "won") {
     const remedy = canCommit(raft, raft.configuration, (id) => isWorking(raft, id))
@@ -68,18 +95,34 @@ export function judgeChange(raft: Replica, request: ChangeRequest): { refusal: C
 }
 
 /** Whether those of the incoming voters that work are enough. */
-function canCommit({ zones }: Replica, configuration: Configuration, works: (id: NodeId) => boolean): boolean {
+function canCommit(
+  { zones }: Replica,
+  configuration: Configuration,
+  works: (id: NodeId) => boolean,
+): boolean {
   if (majorityVoteResult(configuration.voters, works) !== "won") return false;
-  return zones === null || twoZonesIndex(fullVotersOf({ ...configuration, votersOutgoing: [] }), zones, (id) => Number(works(id))) > 0;
+  return (
+    zones === null ||
+    twoZonesIndex(fullVotersOf({ ...configuration, votersOutgoing: [] }), zones, (id) =>
+      Number(works(id)),
+    ) > 0
+  );
 }
 
 function isWorking(raft: Replica, id: NodeId): boolean {
   return id === raft.id || (raft.progressOf(id)?.worksLately ?? false);
 }
 
-type Operation = (membership: Parameters<typeof applyConfigurationChange>[0], lastIndex: Index) => MembershipOutcome;
+type Operation = (
+  membership: Parameters<typeof applyConfigurationChange>[0],
+  lastIndex: Index,
+) => MembershipOutcome;
 
-function outcomeOf(raft: Replica, configuration: Configuration, operation: Operation): MembershipOutcome {
+function outcomeOf(
+  raft: Replica,
+  configuration: Configuration,
+  operation: Operation,
+): MembershipOutcome {
   const { lastIndex } = raft.log;
   const restored = restoreMembership(configuration, lastIndex);
   return restored.accepted ? operation(restored.membership, lastIndex) : restored;
@@ -96,12 +139,14 @@ export function applyConfigurations(raft: Replica, entries: readonly Entry[]): v
 /** Entries up to here are applied: changes among them are not ahead any more. */
 export function forgetAppliedChanges(raft: Replica): void {
   const { appliedIndex } = raft.log;
-  if (raft.changesAhead.length > 0) raft.changesAhead = raft.changesAhead.filter((index) => index > appliedIndex);
+  if (raft.changesAhead.length > 0)
+    raft.changesAhead = raft.changesAhead.filter((index) => index > appliedIndex);
 }
 
 function found(raft: Replica, { index, data }: Entry): void {
   const decoded = decodeConfiguration(data);
-  if (!decoded.accepted) return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
+  if (!decoded.accepted)
+    return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
   const outcome = restoreMembership(decoded.value, raft.log.lastIndex);
   // The founders know of each other already: what the leader has learned of them stands.
   const added = outcome.accepted ? outcome.added.filter((id) => !raft.isMember(id)) : [];
@@ -110,7 +155,8 @@ function found(raft: Replica, { index, data }: Entry): void {
 
 function change(raft: Replica, { index, data }: Entry): void {
   const decoded = decodeConfigurationChange(data);
-  if (!decoded.accepted) return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
+  if (!decoded.accepted)
+    return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, decoded.value),
   );
@@ -119,12 +165,18 @@ function change(raft: Replica, { index, data }: Entry): void {
 
 /** All replicas judge a committed change alike, so one that cannot be carried out has no effect on any. */
 function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): void {
-  if (!outcome.accepted) return raft.trace({ type: "changeVoid", index, reason: outcome.refusal.message });
+  if (!outcome.accepted)
+    return raft.trace({ type: "changeVoid", index, reason: outcome.refusal.message });
   switchTo(raft, outcome.membership.configuration, index, outcome.added);
 }
 
 /** Source of what a leader does with a new configuration: etcd's practice, thesis §4.2.2 for stepping down. */
-export function switchTo(raft: Replica, configuration: Configuration, index: Index, added: readonly NodeId[]): void {
+export function switchTo(
+  raft: Replica,
+  configuration: Configuration,
+  index: Index,
+  added: readonly NodeId[],
+): void {
   raft.configure(configuration, index, added);
   if (raft.role !== "leader") return;
   const own = raft.progressOf(raft.id);
@@ -137,14 +189,17 @@ export function switchTo(raft: Replica, configuration: Configuration, index: Ind
   else broadcastEntries(raft);
   // So may its reads: whoever it still needed an answer from may be gone.
   confirmReads(raft);
-  const isTargetVoter = configuration.voters.includes(raft.transferTarget) || configuration.votersOutgoing.includes(raft.transferTarget);
+  const isTargetVoter =
+    configuration.voters.includes(raft.transferTarget) ||
+    configuration.votersOutgoing.includes(raft.transferTarget);
   if (!isTargetVoter) abortTransfer(raft);
 }
 
 /** Leaves a joint configuration that wants to be left, as soon as it is applied. Tried again with every applied batch. */
 export function leaveJointIfDue(raft: Replica): void {
   const { configuration, role, pendingChangeIndex, log } = raft;
-  if (!configuration.autoLeave || role !== "leader" || log.appliedIndex < pendingChangeIndex) return;
+  if (!configuration.autoLeave || role !== "leader" || log.appliedIndex < pendingChangeIndex)
+    return;
   // The new leader will do it.
   if (raft.transferTarget !== 0 || raft.progressOf(raft.id) === undefined) return;
   appendOwn(raft, "configuration", [encodeConfigurationChange(leaveJointChange)]);

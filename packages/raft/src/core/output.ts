@@ -1,5 +1,11 @@
 import type { HardState, Index } from "../types.js";
-import type { ApplyRange, ChangeResult, LogWrite, ProposalResult, RaftOutput } from "./input-output.js";
+import type {
+  ApplyRange,
+  ChangeResult,
+  LogWrite,
+  ProposalResult,
+  RaftOutput,
+} from "./input-output.js";
 import type { Replica } from "./replica.js";
 
 const nothing: readonly never[] = [];
@@ -12,7 +18,12 @@ const nothing: readonly never[] = [];
 const maxApplyEntries = 1_024;
 
 /** Gathers what a step wants done. @param last - the hard state of the newest write so far. */
-export function takeOutput(raft: Replica, last: HardState, proposed: ProposalResult | null, changed: ChangeResult | null): RaftOutput {
+export function takeOutput(
+  raft: Replica,
+  last: HardState,
+  proposed: ProposalResult | null,
+  changed: ChangeResult | null,
+): RaftOutput {
   const { messages, fetches, readyReads } = raft;
   // Most steps have little to say, and there are many: what is empty stays for the next.
   if (messages.length > 0) raft.messages = [];
@@ -32,10 +43,15 @@ export function takeOutput(raft: Replica, last: HardState, proposed: ProposalRes
 
 function takeWrite(raft: Replica, last: HardState): LogWrite | null {
   const { currentTerm, votedFor, votelessUntil, promises, unwrittenSnapshot: snapshot } = raft;
-  const promised = currentTerm !== last.currentTerm || votedFor !== last.votedFor || votelessUntil !== (last.votelessUntil ?? 0);
-  const hardState = promised || raft.log.committedIndex !== last.commitIndex ? hardStateOf(raft) : null;
+  const promised =
+    currentTerm !== last.currentTerm ||
+    votedFor !== last.votedFor ||
+    votelessUntil !== (last.votelessUntil ?? 0);
+  const hardState =
+    promised || raft.log.committedIndex !== last.commitIndex ? hardStateOf(raft) : null;
   const entries = raft.log.takeUnwritten();
-  if (hardState === null && snapshot === null && entries.length === 0 && promises.length === 0) return null;
+  if (hardState === null && snapshot === null && entries.length === 0 && promises.length === 0)
+    return null;
   const releases = promises.length > 0 ? promises : nothing;
   if (promises.length > 0) raft.promises = [];
   const lazy = entries.length === 0 && snapshot === null && !promised;
@@ -50,23 +66,40 @@ function goesOnByOwnDisk(raft: Replica): boolean {
   return raft.isOnlyVoter || (raft.role === "leader" && raft.configuration.witnesses !== undefined);
 }
 
-function hardStateOf({ currentTerm, votedFor, votelessUntil, isWitness, log: { committedIndex: commitIndex } }: Replica): HardState {
-  const state = votelessUntil === 0 ? { currentTerm, votedFor, commitIndex } : { currentTerm, votedFor, commitIndex, votelessUntil };
+function hardStateOf({
+  currentTerm,
+  votedFor,
+  votelessUntil,
+  isWitness,
+  log: { committedIndex: commitIndex },
+}: Replica): HardState {
+  const state =
+    votelessUntil === 0
+      ? { currentTerm, votedFor, commitIndex }
+      : { currentTerm, votedFor, commitIndex, votelessUntil };
   return isWitness ? { ...state, isWitness } : state;
 }
 
 /** How far the state machine may go. A change of the membership never goes ahead of the disk: a restart must find it. */
 function applicableIndexOf({ log, config, changesAhead }: Replica): Index {
   const { committedIndex, durableIndex } = log;
-  if (config.maxApplyAheadBytes === 0 || committedIndex <= durableIndex || changesAhead.length > 0) return log.applicableIndex;
-  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.maxApplyAheadBytes ? committedIndex : durableIndex;
+  if (config.maxApplyAheadBytes === 0 || committedIndex <= durableIndex || changesAhead.length > 0)
+    return log.applicableIndex;
+  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.maxApplyAheadBytes
+    ? committedIndex
+    : durableIndex;
 }
 
 function takeApplicable(raft: Replica): ApplyRange | null {
   const { log, config } = raft;
   const applicableIndex = applicableIndexOf(raft);
   // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes before everything that follows it.
-  if (log.restoringIndex !== 0 || log.applyingIndex !== log.appliedIndex || log.applyingIndex >= applicableIndex) return null;
+  if (
+    log.restoringIndex !== 0 ||
+    log.applyingIndex !== log.appliedIndex ||
+    log.applyingIndex >= applicableIndex
+  )
+    return null;
   const from = log.applyingIndex + 1;
   const last = Math.min(applicableIndex, from + maxApplyEntries - 1);
   if (!log.isCached(from)) {

@@ -71,7 +71,11 @@ export class PendingReads {
   /** Removes and gives the reads whose round a quorum has confirmed. */
   takeConfirmed(round: number): PendingRead[] {
     let count = 0;
-    while (count < this.#confirming.length && (this.#confirming[count] as PendingRead).round <= round) count++;
+    while (
+      count < this.#confirming.length &&
+      (this.#confirming[count] as PendingRead).round <= round
+    )
+      count++;
     return count === 0 ? [] : this.#confirming.splice(0, count);
   }
 
@@ -87,6 +91,7 @@ export class PendingReads {
   }
 
   #refuse(reads: readonly { from: NodeId; id: number }[], ready: ReadReady[]): void {
-    for (const read of reads) if (read.from === 0) ready.push({ id: read.id, index: null, refusal: "noLeader" });
+    for (const read of reads)
+      if (read.from === 0) ready.push({ id: read.id, index: null, refusal: "noLeader" });
   }
 }

@@ -50,8 +50,13 @@ export class PendingWrites {
    * Everything up to `sequence` is durable. @returns the index up to which the log is, the promises set free, in order, and whether there was
    * anything to flush.
    */
-  complete(sequence: number): { lastIndex: Index; promises: readonly Message[]; isFlushed: boolean } {
-    if (sequence > this.#lastSequence) broken(`storage reported write ${sequence}, the last one was ${this.#lastSequence}`);
+  complete(sequence: number): {
+    lastIndex: Index;
+    promises: readonly Message[];
+    isFlushed: boolean;
+  } {
+    if (sequence > this.#lastSequence)
+      broken(`storage reported write ${sequence}, the last one was ${this.#lastSequence}`);
     let lastIndex = 0;
     let count = 0;
     let isFlushed = false;
@@ -62,7 +67,12 @@ export class PendingWrites {
       count++;
     }
     // Most often there is one write, and its list will do. After a disk has hung there may be thousands.
-    if (count === 1) return { lastIndex, promises: (this.#writes.shift() as PendingWrite).promises, isFlushed };
-    return { lastIndex, promises: this.#writes.splice(0, count).flatMap(({ promises }) => promises), isFlushed };
+    if (count === 1)
+      return { lastIndex, promises: (this.#writes.shift() as PendingWrite).promises, isFlushed };
+    return {
+      lastIndex,
+      promises: this.#writes.splice(0, count).flatMap(({ promises }) => promises),
+      isFlushed,
+    };
   }
 }

@@ -66,7 +66,14 @@ export class Progress {
   confirmedReadRound = 0;
   due: SendDue = "nothing";
 
-  constructor(id: NodeId, isLearner: boolean, matchIndex: Index, nextIndex: Index, maxInflightMessages: number, maxInflightBytes: number) {
+  constructor(
+    id: NodeId,
+    isLearner: boolean,
+    matchIndex: Index,
+    nextIndex: Index,
+    maxInflightMessages: number,
+    maxInflightBytes: number,
+  ) {
     this.id = id;
     this.isLearner = isLearner;
     this.matchIndex = matchIndex;
@@ -135,7 +142,10 @@ export class Progress {
 
   becomeProbe(): void {
     // After a snapshot, what it holds is known only if the snapshot arrived.
-    const nextIndex = this.state === "snapshot" ? Math.max(this.matchIndex, this.pendingSnapshot) + 1 : this.matchIndex + 1;
+    const nextIndex =
+      this.state === "snapshot"
+        ? Math.max(this.matchIndex, this.pendingSnapshot) + 1
+        : this.matchIndex + 1;
     this.#enter("probe", nextIndex);
     this.sentCommit = Math.min(this.sentCommit, this.nextIndex - 1);
   }
@@ -211,7 +221,17 @@ export class Progress {
 
   /** Its state as plain data, for status and trace. */
   view(): PeerProgress {
-    const { id, isLearner, matchIndex, nextIndex, state, recentlyActive, paused, pendingSnapshot, inflights } = this;
+    const {
+      id,
+      isLearner,
+      matchIndex,
+      nextIndex,
+      state,
+      recentlyActive,
+      paused,
+      pendingSnapshot,
+      inflights,
+    } = this;
     return {
       id,
       isLearner,

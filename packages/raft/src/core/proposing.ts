@@ -1,6 +1,12 @@
 import { describeConfiguration, encodeConfigurationChange } from "../configuration/index.js";
 import { entryMemoryBytes } from "../types.js";
-import type { ChangeRefusal, ChangeRequest, ChangeResult, ProposalRefusal, ProposalResult } from "./input-output.js";
+import type {
+  ChangeRefusal,
+  ChangeRequest,
+  ChangeResult,
+  ProposalRefusal,
+  ProposalResult,
+} from "./input-output.js";
 import { changeFor, judgeChange } from "./membership.js";
 import type { Replica } from "./replica.js";
 import { appendOwn } from "./replication.js";
@@ -24,7 +30,13 @@ export function propose(raft: Replica, commands: readonly Uint8Array[]): Proposa
     appendOwn(raft, "command", count === commands.length ? commands : commands.slice(0, count));
     broadcastEntries(raft);
   }
-  if (refusal !== null) raft.trace({ type: "proposalsDropped", refusal, count: commands.length - count, term: raft.currentTerm });
+  if (refusal !== null)
+    raft.trace({
+      type: "proposalsDropped",
+      refusal,
+      count: commands.length - count,
+      term: raft.currentTerm,
+    });
   return { count, firstIndex, term: raft.currentTerm, refusal };
 }
 
@@ -41,7 +53,9 @@ function refusalOfSize(raft: Replica, bytes: number, bytesBefore: number): Propo
   if (bytes > raft.config.maxEntryBytes) return "entryTooLarge";
   const unapplied = raft.unappliedBytes + bytesBefore;
   // One entry is always taken, or a limit below its size would block for ever.
-  return unapplied > 0 && unapplied + bytes + entryMemoryBytes > raft.config.maxUncommittedBytes ? "tooManyUncommittedBytes" : null;
+  return unapplied > 0 && unapplied + bytes + entryMemoryBytes > raft.config.maxUncommittedBytes
+    ? "tooManyUncommittedBytes"
+    : null;
 }
 
 /** Appends a change of the membership, if there is none under way and this one can be carried out. Source: Raft §6, thesis §4. */
@@ -53,7 +67,9 @@ export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResul
   }
   const change = changeFor(raft, wanted);
   const request = { ...wanted, change };
-  const refused = raft.config.validateChanges ? (pendingChange(raft) ?? judgeChange(raft, request)) : null;
+  const refused = raft.config.validateChanges
+    ? (pendingChange(raft) ?? judgeChange(raft, request))
+    : null;
   if (refused !== null) {
     raft.trace({ type: "changeRefused", change, ...refused });
     return { accepted: false, ...refused };
@@ -79,5 +95,8 @@ function pendingChange(raft: Replica): { refusal: ChangeRefusal; reason: string 
   const { pendingChangeIndex, log, configuration } = raft;
   if (pendingChangeIndex <= log.appliedIndex && !configuration.autoLeave) return null;
   const where = `possible unapplied change at index ${pendingChangeIndex}, applied to ${log.appliedIndex}`;
-  return { refusal: "changePending", reason: `${where}, in ${describeConfiguration(configuration)}` };
+  return {
+    refusal: "changePending",
+    reason: `${where}, in ${describeConfiguration(configuration)}`,
+  };
 }

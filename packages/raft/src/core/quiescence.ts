@@ -16,7 +16,8 @@ export function quiesceIfIdle(raft: Replica): boolean {
   if (raft.idleTicks < raft.config.quiesceTicks) return false;
   const { group, id: from, currentTerm: term, log } = raft;
   for (const { id: to } of raft.progress)
-    if (to !== from) raft.send({ type: "Quiesce", group, from, to, term, commitIndex: log.committedIndex });
+    if (to !== from)
+      raft.send({ type: "Quiesce", group, from, to, term, commitIndex: log.committedIndex });
   setQuiescent(raft, true);
   return true;
 }
@@ -24,12 +25,15 @@ export function quiesceIfIdle(raft: Replica): boolean {
 /** Every member is there and holds everything: one that is away could not be told, and might never ask. */
 function isIdle({ id, log, reads, transferTarget, progress }: Replica): boolean {
   if (log.appliedIndex < log.lastIndex || reads.size > 0 || transferTarget !== 0) return false;
-  return progress.every((one) => one.matchIndex === log.lastIndex && (one.id === id || one.worksLately));
+  return progress.every(
+    (one) => one.matchIndex === log.lastIndex && (one.id === id || one.worksLately),
+  );
 }
 
 export function handleQuiesce(raft: Replica, message: Quiesce): void {
   // Entries may have overtaken it.
-  if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex) return raft.drop(message, "unexpected");
+  if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex)
+    return raft.drop(message, "unexpected");
   raft.commitTo(message.commitIndex);
   setQuiescent(raft, true);
 }
@@ -42,13 +46,26 @@ export function wakeForInput(raft: Replica, input: RaftInput): void {
 }
 
 function isDemanding(raft: Replica, input: RaftInput): boolean {
-  if (input.wake === true || input.campaign === true || input.orderCampaign === true || input.forgetLeader === true) return true;
-  if (input.transferTo !== undefined || input.change !== undefined || isFilled(input.proposals) || isFilled(input.reads)) return true;
+  if (
+    input.wake === true ||
+    input.campaign === true ||
+    input.orderCampaign === true ||
+    input.forgetLeader === true
+  )
+    return true;
+  if (
+    input.transferTo !== undefined ||
+    input.change !== undefined ||
+    isFilled(input.proposals) ||
+    isFilled(input.reads)
+  )
+    return true;
   // A network that groups share tells each of them of everybody.
   return input.unreachable?.some((id) => raft.isMember(id)) ?? false;
 }
 
-const isFilled = (list: readonly unknown[] | undefined): boolean => list !== undefined && list.length > 0;
+const isFilled = (list: readonly unknown[] | undefined): boolean =>
+  list !== undefined && list.length > 0;
 
 export function handleWake(raft: Replica, message: Wake): void {
   if (raft.config.quiesceTicks === 0) raft.drop(message, "unexpected");
@@ -58,16 +75,23 @@ export function handleWake(raft: Replica, message: Wake): void {
 
 /** Every other message wakes too, but for the answers to the last heartbeats. */
 export function wakeForMessage(raft: Replica, message: Message): void {
-  if (raft.config.quiesceTicks === 0 || (isResponse(message) && message.term <= raft.currentTerm)) return;
+  if (raft.config.quiesceTicks === 0 || (isResponse(message) && message.term <= raft.currentTerm))
+    return;
   // Whoever has missed its removal asks for ever.
-  if (message.type === "PreVote" && !raft.isMember(message.from) && !raft.log.isUpToDate(message.lastLogIndex, message.lastLogTerm)) return;
+  if (
+    message.type === "PreVote" &&
+    !raft.isMember(message.from) &&
+    !raft.log.isUpToDate(message.lastLogIndex, message.lastLogTerm)
+  )
+    return;
   wake(raft);
 }
 
 /** With each tick of a follower that knows no leader: in the first after its start, and once per election timeout. The leader may be asleep. */
 export function callForLeader(raft: Replica): void {
   const { quiesceTicks, electionTicks } = raft.config;
-  if (quiesceTicks > 0 && raft.tickCount % electionTicks === 1 && raft.isMember(raft.id)) wakeVoters(raft);
+  if (quiesceTicks > 0 && raft.tickCount % electionTicks === 1 && raft.isMember(raft.id))
+    wakeVoters(raft);
 }
 
 function wakeVoters(raft: Replica): void {

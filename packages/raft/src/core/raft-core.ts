@@ -24,16 +24,51 @@ import {
   orderCampaign,
   shieldTicks,
 } from "./election.js";
-import { acknowledge, handleAppendEntries, handleHeartbeat, handleInstallSnapshot } from "./following.js";
+import {
+  acknowledge,
+  handleAppendEntries,
+  handleHeartbeat,
+  handleInstallSnapshot,
+} from "./following.js";
 import type { Applied, RaftInput, RaftOutput, RaftStatus } from "./input-output.js";
-import { applyConfigurations, forgetAppliedChanges, hasUnappliedChange, leaveJointIfDue } from "./membership.js";
+import {
+  applyConfigurations,
+  forgetAppliedChanges,
+  hasUnappliedChange,
+  leaveJointIfDue,
+} from "./membership.js";
 import { takeOutput } from "./output.js";
 import { propose, proposeChange } from "./proposing.js";
-import { callForLeader, handleQuiesce, handleWake, quiesceIfIdle, wakeForInput, wakeForMessage } from "./quiescence.js";
-import { beat, confirmReadsOfStep, handleReadIndex, handleReadIndexResponse, requestRead } from "./read-index.js";
+import {
+  callForLeader,
+  handleQuiesce,
+  handleWake,
+  quiesceIfIdle,
+  wakeForInput,
+  wakeForMessage,
+} from "./quiescence.js";
+import {
+  beat,
+  confirmReadsOfStep,
+  handleReadIndex,
+  handleReadIndexResponse,
+  requestRead,
+} from "./read-index.js";
 import { Replica } from "./replica.js";
-import { handleAppendEntriesResponse, handleFetched, handleHeartbeatResponse, handleOwnDurability, setZones } from "./replication.js";
-import { endLingering, handleSnapshotReport, handleUnreachable, sendAllDue, sendDue } from "./sending.js";
+import {
+  handleAppendEntriesResponse,
+  handleFetched,
+  handleHeartbeatResponse,
+  handleOwnDurability,
+  setZones,
+} from "./replication.js";
+import {
+  endLingering,
+  handleSnapshotReport,
+  handleUnreachable,
+  sendAllDue,
+  sendDue,
+} from "./sending.js";
 import { beginSettling, endSettling } from "./settling.js";
 import { countStall, stalledPart } from "./stall.js";
 import { abortTransfer, continueTransfer, transferLeadership } from "./transfer.js";
@@ -75,12 +110,22 @@ export class RaftCore {
   #membersTerm: Term;
 
   /** @throws RangeError that lists what is wrong with the options, or names what is wrong with the configuration. */
-  constructor(start: RaftCoreStart, options: RaftCoreOptions, random: Random, trace: TraceSink | null = null) {
+  constructor(
+    start: RaftCoreStart,
+    options: RaftCoreOptions,
+    random: Random,
+    trace: TraceSink | null = null,
+  ) {
     const config = resolveRaftCoreOptions(options);
     const problem = validateConfiguration(start.configuration);
     if (problem !== null) throw new RangeError(`Raft configuration: ${problem.message}.`);
     const log = new RaftLog(start.log, config.maxCacheBytes);
-    this.#raft = new Replica({ ...start, snapshot: start.snapshot ?? null, log }, config, random, trace);
+    this.#raft = new Replica(
+      { ...start, snapshot: start.snapshot ?? null, log },
+      config,
+      random,
+      trace,
+    );
     this.#lastHardState = start.hardState;
     this.#membersTerm = start.hardState.currentTerm;
     const { hardState, configuration } = start;
@@ -98,20 +143,28 @@ export class RaftCore {
     if (input.messages !== undefined) for (const message of input.messages) this.#receive(message);
     for (let tick = 0; tick < (input.ticks ?? 0); tick++) this.#tick();
     wakeForInput(raft, input);
-    if (input.unreachable !== undefined) for (const id of input.unreachable) handleUnreachable(raft, id);
+    if (input.unreachable !== undefined)
+      for (const id of input.unreachable) handleUnreachable(raft, id);
     if (input.snapshotReports !== undefined)
-      for (const { peer, delivered } of input.snapshotReports) handleSnapshotReport(raft, peer, delivered);
+      for (const { peer, delivered } of input.snapshotReports)
+        handleSnapshotReport(raft, peer, delivered);
     this.#takeOrders(input);
     const proposed = input.proposals === undefined ? null : propose(raft, input.proposals);
     const changed = input.change === undefined ? null : proposeChange(raft, input.change);
-    if (input.abandonedReads !== undefined) for (const id of input.abandonedReads) raft.reads.takeForwarded(id);
+    if (input.abandonedReads !== undefined)
+      for (const id of input.abandonedReads) raft.reads.takeForwarded(id);
     if (input.reads !== undefined) for (const read of input.reads) requestRead(raft, read);
     endSettling(raft);
     sendDue(raft);
     confirmReadsOfStep(raft);
     const output = takeOutput(raft, this.#lastHardState, proposed, changed);
     if (output.write?.hardState != null) this.#lastHardState = output.write.hardState;
-    if (raft.config.traceSteps) raft.trace({ type: "stepped", sequence: output.write?.sequence ?? 0, isApplying: output.apply !== null });
+    if (raft.config.traceSteps)
+      raft.trace({
+        type: "stepped",
+        sequence: output.write?.sequence ?? 0,
+        isApplying: output.apply !== null,
+      });
     return output;
   }
 
@@ -123,7 +176,8 @@ export class RaftCore {
   stored(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
     const { committedIndex, durableIndex, restoringIndex } = raft.log;
-    if (raft.role !== "follower" || committedIndex > durableIndex || restoringIndex !== 0) return null;
+    if (raft.role !== "follower" || committedIndex > durableIndex || restoringIndex !== 0)
+      return null;
     this.#onDurable(sequence);
     const { messages } = raft;
     raft.messages = [];
@@ -167,7 +221,9 @@ export class RaftCore {
   describeSnapshot(): SnapshotMetadata | null {
     const { log, configuration } = this.#raft;
     const index = log.appliedIndex;
-    return index === 0 || log.restoringIndex !== 0 ? null : { index, term: log.termAt(index), configuration };
+    return index === 0 || log.restoringIndex !== 0
+      ? null
+      : { index, term: log.termAt(index), configuration };
   }
 
   status(): RaftStatus {
@@ -210,7 +266,8 @@ export class RaftCore {
     // What a follower is slow to apply, it can read from its disk; a leader counts it, and refuses what would be too much.
     if (raft.role !== "leader") raft.log.shrinkCache(raft.log.durableIndex);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
-    if (input.fetched !== undefined) for (const fetched of input.fetched) handleFetched(raft, fetched);
+    if (input.fetched !== undefined)
+      for (const fetched of input.fetched) handleFetched(raft, fetched);
   }
 
   /** What whoever runs this node has told it to do. */
@@ -249,7 +306,8 @@ export class RaftCore {
       beginSettling(raft, former);
       sendDue(raft);
     }
-    if (raft.role === "leader") raft.unappliedBytes -= raft.log.memoryBytes(raft.log.appliedIndex + 1, index);
+    if (raft.role === "leader")
+      raft.unappliedBytes -= raft.log.memoryBytes(raft.log.appliedIndex + 1, index);
     raft.log.markApplied(index);
     raft.unappliedTicks = 0;
     forgetAppliedChanges(raft);
@@ -268,19 +326,24 @@ export class RaftCore {
     const raft = this.#raft;
     // Between the wish and this step a snapshot may have come that goes further.
     if (index <= raft.log.compactedIndex) return;
-    if (index > (raft.snapshot?.index ?? 0)) broken(`compaction to ${index} goes beyond the newest snapshot`);
+    if (index > (raft.snapshot?.index ?? 0))
+      broken(`compaction to ${index} goes beyond the newest snapshot`);
     raft.log.compact(index);
     raft.trace({ type: "compact", index });
   }
 
   #receive(message: Message): void {
     const raft = this.#raft;
-    if (message.group !== raft.group || message.to !== raft.id) return raft.drop(message, "notForUs");
-    if (!isWellFormed(message) || !this.#isPlausible(message)) return raft.drop(message, "malformed");
+    if (message.group !== raft.group || message.to !== raft.id)
+      return raft.drop(message, "notForUs");
+    if (!isWellFormed(message) || !this.#isPlausible(message))
+      return raft.drop(message, "malformed");
     // Whoever is no member may ask, for we may not know of it yet; but we asked nothing of it.
-    if (isResponse(message) && message.from !== raft.id && !this.knows(message.from)) return raft.drop(message, "unknownSender");
+    if (isResponse(message) && message.from !== raft.id && !this.knows(message.from))
+      return raft.drop(message, "unknownSender");
     // These a stranger never sends, and by its term alone it would depose a leader.
-    if (message.term > raft.currentTerm && isAmongMembers(message) && !this.knows(message.from)) return raft.drop(message, "unknownSender");
+    if (message.term > raft.currentTerm && isAmongMembers(message) && !this.knows(message.from))
+      return raft.drop(message, "unknownSender");
     raft.traceMessage("received", message);
     if (message.type === "Wake") return handleWake(raft, message);
     wakeForMessage(raft, message);
@@ -304,19 +367,25 @@ export class RaftCore {
 
   /** Whether a node is one that this one hears: of the group, as far as it knows, or as leader one that it replicates to. */
   knows(id: NodeId): boolean {
-    return this.#raft.role === "leader" ? this.#raft.progressOf(id) !== undefined : this.#raft.isMember(id);
+    return this.#raft.role === "leader"
+      ? this.#raft.progressOf(id) !== undefined
+      : this.#raft.isMember(id);
   }
 
   /** @returns false if the message is to be ignored. */
   #acceptHigherTerm(message: Message): boolean {
     const raft = this.#raft;
-    if ((message.type === "RequestVote" || message.type === "PreVote") && isShieldingLeader(raft, message)) {
+    if (
+      (message.type === "RequestVote" || message.type === "PreVote") &&
+      isShieldingLeader(raft, message)
+    ) {
       raft.trace({ type: "shielded", message, remainingTicks: shieldTicks(raft) });
       raft.drop(message, "leaderIsAlive");
       return false;
     }
     // A pre-vote asks about a term that nobody is in yet, and its grant echoes it.
-    if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted)) return true;
+    if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted))
+      return true;
     raft.trace({ type: "laterTerm", message, ownTerm: raft.currentTerm });
     // By a RequestVote that comes through, the leader itself gave it up.
     if (message.type !== "RequestVote") keepShield(raft);
@@ -324,7 +393,8 @@ export class RaftCore {
     raft.becomeFollower(message.term, isFromLeader(message) ? message.from : 0);
     // The election timer runs on unless the vote is granted: whoever asks in vain, again and again, must not keep those from standing who could
     // win. Source: Raft figure 2, "followers".
-    if (message.type === "RequestVote" && role !== "leader") raft.electionElapsedTicks = electionElapsedTicks;
+    if (message.type === "RequestVote" && role !== "leader")
+      raft.electionElapsedTicks = electionElapsedTicks;
     return true;
   }
 
@@ -338,7 +408,8 @@ export class RaftCore {
     if (message.type === "PreVote") return answerPreVote(raft, message, false);
     if (message.type === "RequestVote") return answerVote(raft, message, false);
     // What is committed is so in every term. A voter that was taken out never campaigns, and no pre-vote raises its term: this is all that it says.
-    if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse") learnCommit(raft, message);
+    if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse")
+      learnCommit(raft, message);
     raft.drop(message, "staleTerm");
   }
 
@@ -361,9 +432,13 @@ export class RaftCore {
       case "Quiesce":
         return this.#followSender(message) ? handleQuiesce(raft, message) : undefined;
       case "AppendEntriesResponse":
-        return raft.role === "leader" ? handleAppendEntriesResponse(raft, message) : raft.drop(message, "unexpected");
+        return raft.role === "leader"
+          ? handleAppendEntriesResponse(raft, message)
+          : raft.drop(message, "unexpected");
       case "HeartbeatResponse":
-        return raft.role === "leader" ? handleHeartbeatResponse(raft, message) : raft.drop(message, "unexpected");
+        return raft.role === "leader"
+          ? handleHeartbeatResponse(raft, message)
+          : raft.drop(message, "unexpected");
       case "ReadIndex":
         return handleReadIndex(raft, message);
       case "ReadIndexResponse":
@@ -417,7 +492,8 @@ export class RaftCore {
   #tickLeader(): void {
     const raft = this.#raft;
     raft.heartbeatElapsedTicks++;
-    if (stalledPart(raft) !== null && !raft.isOnlyVoter) return raft.becomeFollower(raft.currentTerm, 0);
+    if (stalledPart(raft) !== null && !raft.isOnlyVoter)
+      return raft.becomeFollower(raft.currentTerm, 0);
     if (raft.electionElapsedTicks >= raft.config.electionTicks) {
       raft.electionElapsedTicks = 0;
       // Counted in any case: whether a change would leave a quorum rests on who was heard of lately.
@@ -442,7 +518,8 @@ export class RaftCore {
   #hasActiveQuorum(): boolean {
     const raft = this.#raft;
     const result = raft.quorumVote((id) => raft.progressOf(id)?.recentlyActive ?? false);
-    for (const progress of raft.progress) progress.beginActivityPeriod(progress.id === raft.id, raft.log.lastIndex);
+    for (const progress of raft.progress)
+      progress.beginActivityPeriod(progress.id === raft.id, raft.log.lastIndex);
     return result === "won";
   }
 }
@@ -453,5 +530,10 @@ function isFromLeader({ type }: Message): boolean {
 
 /** What a member says to those that it knows to be members, and that know it: whoever is new has been sent entries before. */
 function isAmongMembers({ type }: Message): boolean {
-  return type === "TimeoutNow" || type === "Quiesce" || type === "ReadIndex" || type === "ReadIndexResponse";
+  return (
+    type === "TimeoutNow" ||
+    type === "Quiesce" ||
+    type === "ReadIndex" ||
+    type === "ReadIndexResponse"
+  );
 }

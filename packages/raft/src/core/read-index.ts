@@ -28,13 +28,19 @@ function readOnLeader(raft: Replica, from: NodeId, id: number, lease: boolean): 
   const { log } = raft;
   // Until an entry of our own term is committed we may not know all that earlier leaders have committed. Source: thesis §6.4.
   if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);
-  else if (raft.isOnlyVoter || (lease && holdsLease(raft))) answer(raft, from, id, log.committedIndex);
+  else if (raft.isOnlyVoter || (lease && holdsLease(raft)))
+    answer(raft, from, id, log.committedIndex);
   else raft.reads.addConfirming(from, id, log.committedIndex);
 }
 
 /** Once somebody was told to campaign at once, voters may elect them in spite of us, now or later in this term. */
 function holdsLease(raft: Replica): boolean {
-  return raft.config.leaseReads && !raft.shieldGivenUp && raft.now !== null && raft.reads.lease.isValid(raft.now);
+  return (
+    raft.config.leaseReads &&
+    !raft.shieldGivenUp &&
+    raft.now !== null &&
+    raft.reads.lease.isValid(raft.now)
+  );
 }
 
 /** Our term's first commit arrived: reads that waited for it begin. */
@@ -85,7 +91,13 @@ function answer(raft: Replica, from: NodeId, id: number, index: Index): void {
   else respond(raft, from, id, index, null);
 }
 
-function respond(raft: Replica, to: NodeId, requestId: number, index: Index, refusal: ReadRefusal | null): void {
+function respond(
+  raft: Replica,
+  to: NodeId,
+  requestId: number,
+  index: Index,
+  refusal: ReadRefusal | null,
+): void {
   const { group, id: from, currentTerm: term } = raft;
   raft.send({ type: "ReadIndexResponse", group, from, to, term, requestId, index, refusal });
 }

@@ -4,7 +4,13 @@ import { type Configuration, membersOf } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
 import type { Message } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
-import { jointCommittedIndex, jointVoteResult, twoZonesIndex, type VoteResult, type Zones } from "../quorum/index.js";
+import {
+  jointCommittedIndex,
+  jointVoteResult,
+  twoZonesIndex,
+  type VoteResult,
+  type Zones,
+} from "../quorum/index.js";
 import { withItem } from "../short-list.js";
 import type { Degradation, DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import type { Entry, GroupId, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
@@ -143,9 +149,15 @@ export class Replica {
   unwrittenSnapshot: SnapshotMetadata | null = null;
 
   readonly #matchIndexOf = (id: NodeId): Index => this.#progressById.get(id)?.matchIndex ?? 0;
-  readonly #readRoundOf = (id: NodeId): number => this.#progressById.get(id)?.confirmedReadRound ?? 0;
+  readonly #readRoundOf = (id: NodeId): number =>
+    this.#progressById.get(id)?.confirmedReadRound ?? 0;
 
-  constructor(start: ReplicaStart, config: RaftCoreConfig, random: Random, trace: TraceSink | null) {
+  constructor(
+    start: ReplicaStart,
+    config: RaftCoreConfig,
+    random: Random,
+    trace: TraceSink | null,
+  ) {
     this.id = start.id;
     this.group = start.group;
     this.isWitness = start.hardState.isWitness === true;
@@ -159,7 +171,10 @@ export class Replica {
     this.currentTerm = start.hardState.currentTerm;
     this.votedFor = start.hardState.votedFor;
     this.votelessUntil = start.hardState.votelessUntil ?? 0;
-    this.reads = new PendingReads(config.maxPendingReads, new Lease(config.electionTicks, config.maxClockDrift));
+    this.reads = new PendingReads(
+      config.maxPendingReads,
+      new Lease(config.electionTicks, config.maxClockDrift),
+    );
     this.unseenUpTo = start.log.lastIndex;
     // In term 0 as well: the answer to a heartbeat does not wait until the term is on disk.
     this.olderShieldTicks = config.leaseReads ? config.electionTicks : 0;
@@ -171,7 +186,10 @@ export class Replica {
   /** Whether it has a vote, and may stand for election. */
   get isVoter(): boolean {
     if (this.log.committedIndex < this.votelessUntil) return false;
-    return this.configuration.voters.includes(this.id) || this.configuration.votersOutgoing.includes(this.id);
+    return (
+      this.configuration.voters.includes(this.id) ||
+      this.configuration.votersOutgoing.includes(this.id)
+    );
   }
 
   /** Whether this leader votes no more, and stays only until the others can do without it. */
@@ -196,7 +214,11 @@ export class Replica {
 
   /** The highest index that a quorum, or both quorums of a joint configuration, holds. */
   quorumMatchIndex(): Index {
-    return jointCommittedIndex(this.configuration.voters, this.configuration.votersOutgoing, this.#matchIndexOf);
+    return jointCommittedIndex(
+      this.configuration.voters,
+      this.configuration.votersOutgoing,
+      this.#matchIndexOf,
+    );
   }
 
   /** What a quorum holds, and where there are zones, two of them. */
@@ -206,12 +228,18 @@ export class Replica {
 
   /** `index`, or less if two zones do not hold so much. */
   withinZones(index: Index): Index {
-    return this.zones === null ? index : Math.min(index, twoZonesIndex(this.fullVoters, this.zones, this.#matchIndexOf));
+    return this.zones === null
+      ? index
+      : Math.min(index, twoZonesIndex(this.fullVoters, this.zones, this.#matchIndexOf));
   }
 
   /** The latest read round that a quorum has confirmed. */
   quorumReadRound(): number {
-    return jointCommittedIndex(this.configuration.voters, this.configuration.votersOutgoing, this.#readRoundOf);
+    return jointCommittedIndex(
+      this.configuration.voters,
+      this.configuration.votersOutgoing,
+      this.#readRoundOf,
+    );
   }
 
   quorumVote(of: (id: NodeId) => boolean | undefined): VoteResult {
@@ -231,8 +259,16 @@ export class Replica {
   get electionTimeoutTicks(): number {
     const { electionTicks, electionDelayTicks } = this.config;
     // The shortest write may see a tick pass.
-    const writeTicks = this.leaderId === 0 ? Math.max(0, this.unstoredTicks - 1, Math.min(...this.#writeTicks) - 1) : 0;
-    return electionTicks + 2 * writeTicks + (this.#chance % Math.max(electionTicks, 4 * writeTicks)) + electionDelayTicks;
+    const writeTicks =
+      this.leaderId === 0
+        ? Math.max(0, this.unstoredTicks - 1, Math.min(...this.#writeTicks) - 1)
+        : 0;
+    return (
+      electionTicks +
+      2 * writeTicks +
+      (this.#chance % Math.max(electionTicks, 4 * writeTicks)) +
+      electionDelayTicks
+    );
   }
 
   /** Storage has reported a write. @param isFlushed - it was one that had to reach the disk. */
@@ -283,7 +319,8 @@ export class Replica {
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);
     this.#traceRole();
     const { learners } = this.configuration;
-    for (const id of membersOf(this.configuration)) this.#addProgress(id, learners.includes(id), this.log.lastIndex + 1);
+    for (const id of membersOf(this.configuration))
+      this.#addProgress(id, learners.includes(id), this.log.lastIndex + 1);
     for (const id of electors) this.progressOf(id)?.heardOf();
     for (const progress of this.progress) progress.isUntried = progress.id !== this.silentLeader;
     this.silentLeader = 0;
@@ -324,7 +361,8 @@ export class Replica {
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.log.append(entries);
-    for (const { kind, index } of entries) if (kind === "configuration" || kind === "founding") this.changesAhead.push(index);
+    for (const { kind, index } of entries)
+      if (kind === "configuration" || kind === "founding") this.changesAhead.push(index);
     if (this.#trace !== null) this.#trace({ type: "append", entries });
   }
 
@@ -402,7 +440,14 @@ export class Replica {
 
   #addProgress(id: NodeId, isLearner: boolean, nextIndex: Index): Progress {
     const { maxInflightMessages, maxInflightBytes } = this.config;
-    const progress = new Progress(id, isLearner, 0, nextIndex, maxInflightMessages, maxInflightBytes);
+    const progress = new Progress(
+      id,
+      isLearner,
+      0,
+      nextIndex,
+      maxInflightMessages,
+      maxInflightBytes,
+    );
     progress.isWitness = this.configuration.witnesses?.includes(id) ?? false;
     this.progress.push(progress);
     this.#progressById.set(id, progress);

@@ -2,7 +2,13 @@ import { encodeConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, HeartbeatResponse } from "../messages.js";
 import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
-import { type Entry, type EntryKind, entryMemoryBytes, entryWireBytes, type Index } from "../types.js";
+import {
+  type Entry,
+  type EntryKind,
+  entryMemoryBytes,
+  entryWireBytes,
+  type Index,
+} from "../types.js";
 import type { FetchedEntries } from "./input-output.js";
 import { handleOwnFetched } from "./outlook.js";
 import type { Progress } from "./progress.js";
@@ -18,7 +24,8 @@ const nothing = new Uint8Array(0);
  * configuration instead. Source: Raft §5.4.2, §8.
  */
 export function announceLeadership(raft: Replica): void {
-  if (raft.log.lastIndex === 0) appendOwn(raft, "founding", [encodeConfiguration(raft.configuration)]);
+  if (raft.log.lastIndex === 0)
+    appendOwn(raft, "founding", [encodeConfiguration(raft.configuration)]);
   else appendOwn(raft, "noop", [nothing]);
   broadcastAppend(raft);
 }
@@ -41,7 +48,8 @@ export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
   if (progress === undefined || progress.awaitingReadFrom !== fetched.from) return;
   progress.endRead();
   raft.wantSend(progress, "entries");
-  if (fetched.entries.length === 0 || progress.nextIndex !== fetched.from || progress.paused) return;
+  if (fetched.entries.length === 0 || progress.nextIndex !== fetched.from || progress.paused)
+    return;
   // Compacted since, and with it the entry that these follow.
   if (fetched.from <= raft.log.compactedIndex) return;
   // The read may be older than our log: it can outlive a leadership in which these very indexes were rewritten.
@@ -110,7 +118,10 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
 function askWhereItStands(raft: Replica, progress: Progress): void {
   // What it is probed with may still be on its way, and copies of that, one a tick, could fill a slow link. If it was lost, the answer to an empty
   // message has it sent again.
-  const isProbed = progress.state === "probe" && progress.flowPaused && progress.nextIndex > raft.log.compactedIndex;
+  const isProbed =
+    progress.state === "probe" &&
+    progress.flowPaused &&
+    progress.nextIndex > raft.log.compactedIndex;
   if (isProbed) return emitAppend(raft, progress, [], 0);
   progress.flowPaused = false;
   raft.wantSend(progress, "always");
@@ -120,7 +131,8 @@ function askWhereItStands(raft: Replica, progress: Progress): void {
 export function handleOwnDurability(raft: Replica): void {
   const own = raft.progressOf(raft.id);
   const { durableIndex } = raft.log;
-  if (own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex)) broadcastCommit(raft);
+  if (own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex))
+    broadcastCommit(raft);
 }
 
 /** What has waited for a zone that counts no more is committed at once. */

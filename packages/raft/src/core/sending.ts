@@ -9,17 +9,20 @@ const nothing: readonly Entry[] = [];
 
 /** Every other member gets a message when the step ends: entries if it lacks some, otherwise the commit index. */
 export function broadcastAppend(raft: Replica): void {
-  for (const progress of raft.progress) if (progress.id !== raft.id) raft.wantSend(progress, "always");
+  for (const progress of raft.progress)
+    if (progress.id !== raft.id) raft.wantSend(progress, "always");
 }
 
 /** There is a new commit index. Every other member gets to know when the step ends, or the next one. */
 export function broadcastCommit(raft: Replica): void {
-  for (const progress of raft.progress) if (progress.id !== raft.id) raft.wantSend(progress, "commit");
+  for (const progress of raft.progress)
+    if (progress.id !== raft.id) raft.wantSend(progress, "commit");
 }
 
 /** New entries are there. Every other member gets them when the step ends, unless they are to wait for more. */
 export function broadcastEntries(raft: Replica): void {
-  for (const progress of raft.progress) if (progress.id !== raft.id) raft.wantSend(progress, "entries");
+  for (const progress of raft.progress)
+    if (progress.id !== raft.id) raft.wantSend(progress, "entries");
 }
 
 /** At the end of a step: one message, or as many as the window takes, to each follower that something is due to. */
@@ -66,7 +69,12 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
   }
   if (!log.isCached(from)) {
     progress.beginRead(from, raft.tickCount, config.electionTicks);
-    raft.fetches.push({ peer: progress.id, from, to: Math.min(to, log.durableIndex), maxBytes: config.maxAppendBytes });
+    raft.fetches.push({
+      peer: progress.id,
+      from,
+      to: Math.min(to, log.durableIndex),
+      maxBytes: config.maxAppendBytes,
+    });
     return false;
   }
   const entries = log.cached(from, to, config.maxAppendBytes);
@@ -75,14 +83,24 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
 }
 
 /** With several messages in flight the next waits until it is full. */
-function isTimeForEntries({ log, config }: Replica, { nextIndex, state, inflights }: Progress): boolean {
+function isTimeForEntries(
+  { log, config }: Replica,
+  { nextIndex, state, inflights }: Progress,
+): boolean {
   if (state !== "replicate") return true;
   if (inflights.isFull) return false;
-  return inflights.count < config.maxEagerAppends || log.wireBytesReach(nextIndex, config.maxAppendBytes);
+  return (
+    inflights.count < config.maxEagerAppends || log.wireBytesReach(nextIndex, config.maxAppendBytes)
+  );
 }
 
 /** Sends `entries`, which begin at the follower's next index. @param bytes - what they come to on the wire. */
-export function emitAppend(raft: Replica, progress: Progress, entries: readonly Entry[], bytes: number): void {
+export function emitAppend(
+  raft: Replica,
+  progress: Progress,
+  entries: readonly Entry[],
+  bytes: number,
+): void {
   const prevLogIndex = progress.nextIndex - 1;
   const { group, id: from, currentTerm: term, log } = raft;
   const leaderCommit = log.committedIndex;
@@ -110,7 +128,15 @@ function sendSnapshot(raft: Replica, progress: Progress): false {
   raft.traceProgress("snapshotSent", progress);
   progress.becomeSnapshot(snapshot.index);
   raft.traceProgress("snapshotPaused", progress);
-  raft.send({ type: "InstallSnapshot", group, from, to: progress.id, term, snapshot, ...(progress.isWitness && { forWitness: true }) });
+  raft.send({
+    type: "InstallSnapshot",
+    group,
+    from,
+    to: progress.id,
+    term,
+    snapshot,
+    ...(progress.isWitness && { forWitness: true }),
+  });
   return false;
 }
 
@@ -134,7 +160,15 @@ function sendHeartbeat(raft: Replica, progress: Progress): void {
   // Never beyond what the follower is known to hold: it commits what it has, and its tail may still be another leader's.
   const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
-  raft.send({ type: "Heartbeat", group, from, to: progress.id, term, commitIndex, readRound: raft.reads.round });
+  raft.send({
+    type: "Heartbeat",
+    group,
+    from,
+    to: progress.id,
+    term,
+    commitIndex,
+    readRound: raft.reads.round,
+  });
   // It may be less than an append has told, which may be lost: the next acknowledgement has us tell it again. Once per tick is enough: reads
   // bring heartbeats by the thousand, and each acknowledgement among them would cost a message more.
   if (progress.commitDoubtedInTick === raft.tickCount) return;

@@ -40,7 +40,8 @@ export function endSettling(raft: Replica): void {
 /** Nothing follows the last entry, since a leader that leaves takes no proposals. So whoever holds that one can be elected at once. */
 function handOver(raft: Replica): void {
   const { log, currentTerm, configuration, transferTarget } = raft;
-  const isReady = (id: NodeId): boolean => raft.fullVoters.includes(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
+  const isReady = (id: NodeId): boolean =>
+    raft.fullVoters.includes(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
   // Two that campaign at once would share the votes.
   const successor = isReady(transferTarget) ? transferTarget : configuration.voters.find(isReady);
   if (successor !== undefined) sendTimeoutNow(raft, successor);
@@ -51,4 +52,5 @@ function haveSameVoters(a: Configuration, b: Configuration): boolean {
   return isSame(a.voters, b.voters) && isSame(a.votersOutgoing, b.votersOutgoing);
 }
 
-const isSame = (a: readonly NodeId[], b: readonly NodeId[]): boolean => a.length === b.length && a.every((id, at) => id === b[at]);
+const isSame = (a: readonly NodeId[], b: readonly NodeId[]): boolean =>
+  a.length === b.length && a.every((id, at) => id === b[at]);

@@ -7,7 +7,8 @@ export function countStall(raft: Replica): void {
   const wasStalled = stalledPart(raft) !== null;
   raft.unstoredTicks = writes.size > 0 ? raft.unstoredTicks + 1 : 0;
   raft.unappliedTicks =
-    log.applyingIndex > log.appliedIndex || (log.restoringIndex !== 0 && log.durableIndex >= log.restoringIndex)
+    log.applyingIndex > log.appliedIndex ||
+    (log.restoringIndex !== 0 && log.durableIndex >= log.restoringIndex)
       ? raft.unappliedTicks + 1
       : 0;
   const part = stalledPart(raft);
@@ -18,7 +19,11 @@ export function countStall(raft: Replica): void {
  * What of this node hangs; null if nothing does. Its heartbeats alone would keep it in office, and the group without a write: whoever can do no
  * work may neither lead nor stand for election.
  */
-export function stalledPart({ config, unstoredTicks, unappliedTicks }: Replica): StallingPart | null {
+export function stalledPart({
+  config,
+  unstoredTicks,
+  unappliedTicks,
+}: Replica): StallingPart | null {
   const maxTicks = config.stallTimeouts * config.electionTicks;
   if (unstoredTicks >= maxTicks) return "storage";
   return unappliedTicks >= maxTicks ? "stateMachine" : null;

@@ -11,8 +11,10 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   if (target === raft.id || progress === undefined || !isVoter) {
     return raft.trace({ type: "transfer", phase: "refused", term, target });
   }
-  if (raft.transferTarget === target) return raft.trace({ type: "transfer", phase: "repeated", term, target });
-  if (raft.transferTarget !== 0) raft.trace({ type: "transfer", phase: "replaced", term, target: raft.transferTarget });
+  if (raft.transferTarget === target)
+    return raft.trace({ type: "transfer", phase: "repeated", term, target });
+  if (raft.transferTarget !== 0)
+    raft.trace({ type: "transfer", phase: "replaced", term, target: raft.transferTarget });
   raft.trace({ type: "transfer", phase: "started", term, target });
   // It has an election timeout from now.
   raft.transferElapsedTicks = 0;
@@ -24,13 +26,19 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
 /** A transfer that took an election timeout, or whose target lost its vote, has failed; proposals flow again. */
 export function abortTransfer(raft: Replica): void {
   if (raft.transferTarget === 0) return;
-  raft.trace({ type: "transfer", phase: "aborted", term: raft.currentTerm, target: raft.transferTarget });
+  raft.trace({
+    type: "transfer",
+    phase: "aborted",
+    term: raft.currentTerm,
+    target: raft.transferTarget,
+  });
   raft.transferTarget = 0;
 }
 
 /** The target may have caught up with what was appended before the transfer began. */
 export function continueTransfer(raft: Replica, target: NodeId): void {
-  if (raft.transferTarget === target && raft.progressOf(target)?.matchIndex === raft.log.lastIndex) sendTimeoutNow(raft, target);
+  if (raft.transferTarget === target && raft.progressOf(target)?.matchIndex === raft.log.lastIndex)
+    sendTimeoutNow(raft, target);
 }
 
 /** Tells a caught-up follower to campaign at once. It may come to that at any time from now, so nothing shields us any more. */

@@ -17,14 +17,16 @@ const nodeLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as co
 
 const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
 /** A term or an index. */
-const isPosition = (value: number): boolean => Number.isSafeInteger(value) && value >= 0 && value <= highest;
+const isPosition = (value: number): boolean =>
+  Number.isSafeInteger(value) && value >= 0 && value <= highest;
 
 /**
  * Whether a message could come from an honest peer at all: nobody leads term 0, for one. What fails here is dropped before it can touch any
  * state. Types are not taken for granted: whoever brings a network of their own may hand over anything.
  */
 export function isWellFormed(message: Message): boolean {
-  if (!isPosition(message.term) || !Number.isSafeInteger(message.from) || message.from < 1) return false;
+  if (!isPosition(message.term) || !Number.isSafeInteger(message.from) || message.from < 1)
+    return false;
   switch (message.type) {
     case "AppendEntries":
       return (
@@ -106,27 +108,55 @@ export function isResponse({ type }: Message): boolean {
 
 function isBallot(message: RequestVote | PreVote): boolean {
   const { lastLogIndex, lastLogTerm, term } = message;
-  return isPosition(lastLogIndex) && isPosition(lastLogTerm) && lastLogTerm <= term && isKnownCommit(message);
+  return (
+    isPosition(lastLogIndex) &&
+    isPosition(lastLogTerm) &&
+    lastLogTerm <= term &&
+    isKnownCommit(message)
+  );
 }
 
-function isKnownCommit({ commitIndex = 0, commitTerm = 0 }: { readonly commitIndex?: Index; readonly commitTerm?: Term }): boolean {
+function isKnownCommit({
+  commitIndex = 0,
+  commitTerm = 0,
+}: {
+  readonly commitIndex?: Index;
+  readonly commitTerm?: Term;
+}): boolean {
   return isPosition(commitIndex) && isPosition(commitTerm);
 }
 
 function isSnapshot(snapshot: SnapshotMetadata): boolean {
   if (!isObject(snapshot) || !isObject(snapshot.configuration)) return false;
   const { index, term, configuration } = snapshot;
-  if (!nodeLists.every((name) => isNodeList(configuration[name])) || typeof configuration.autoLeave !== "boolean") return false;
+  if (
+    !nodeLists.every((name) => isNodeList(configuration[name])) ||
+    typeof configuration.autoLeave !== "boolean"
+  )
+    return false;
   if (configuration.witnesses !== undefined && !isNodeList(configuration.witnesses)) return false;
-  return isPosition(index) && index >= 1 && isPosition(term) && term >= 1 && validateConfiguration(configuration) === null;
+  return (
+    isPosition(index) &&
+    index >= 1 &&
+    isPosition(term) &&
+    term >= 1 &&
+    validateConfiguration(configuration) === null
+  );
 }
 
 function isPrefix(prefix: SnapshotPrefix): boolean {
-  return isObject(prefix) && isCount(prefix.bytes) && prefix.sha256 instanceof Uint8Array && prefix.sha256.length === 32;
+  return (
+    isObject(prefix) &&
+    isCount(prefix.bytes) &&
+    prefix.sha256 instanceof Uint8Array &&
+    prefix.sha256.length === 32
+  );
 }
 
 function isWork(work: StateMachineWork | undefined): boolean {
-  return work === undefined || (isObject(work) && isPosition(work.appliedIndex) && isCount(work.steps));
+  return (
+    work === undefined || (isObject(work) && isPosition(work.appliedIndex) && isCount(work.steps))
+  );
 }
 
 function areCommands(commands: readonly Uint8Array[]): boolean {

@@ -7,7 +7,8 @@ const nothing = new Uint8Array(0);
 
 /** The same append as a witness gets it. */
 export function withoutCommands(message: AppendEntries): AppendEntries {
-  const blank = (entry: Entry): Entry => (entry.kind === "command" ? { ...entry, kind: "noop", data: nothing } : entry);
+  const blank = (entry: Entry): Entry =>
+    entry.kind === "command" ? { ...entry, kind: "noop", data: nothing } : entry;
   return { ...message, entries: message.entries.map(blank), forWitness: true };
 }
 
@@ -29,7 +30,10 @@ export function witnessedIndex(raft: Replica): Index {
 function electableIndex(raft: Replica): Index {
   const coming = comingConfiguration(raft);
   if (coming === null) return 0;
-  if (coming.voters.includes(raft.id) || coming.votersOutgoing.includes(raft.id)) return raft.log.lastIndex;
-  const heirs = raft.progress.filter(({ id, isWitness }) => !isWitness && coming.voters.includes(id));
+  if (coming.voters.includes(raft.id) || coming.votersOutgoing.includes(raft.id))
+    return raft.log.lastIndex;
+  const heirs = raft.progress.filter(
+    ({ id, isWitness }) => !isWitness && coming.voters.includes(id),
+  );
   return Math.max(0, ...heirs.map(({ matchIndex }) => matchIndex));
 }

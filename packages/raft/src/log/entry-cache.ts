@@ -59,7 +59,11 @@ export class EntryCache {
 
   #mergeSmall(): void {
     const merged: Entry[] = [];
-    for (let at = Math.max(this.#head, this.#batches.length - smallBatch); at < this.#batches.length; at++) {
+    for (
+      let at = Math.max(this.#head, this.#batches.length - smallBatch);
+      at < this.#batches.length;
+      at++
+    ) {
       for (const entry of (this.#batches[at] as Batch).entries) merged.push(entry);
     }
     this.#popFrom((merged[0] as Entry).index);
@@ -68,7 +72,12 @@ export class EntryCache {
 
   #add(entries: readonly Entry[]): void {
     const dataBytes = dataBytesOf(entries, entries.length);
-    const batch: Batch = { firstIndex: this.#nextIndex, entries, dataBytes, dataBytesBefore: this.#dataBytes };
+    const batch: Batch = {
+      firstIndex: this.#nextIndex,
+      entries,
+      dataBytes,
+      dataBytesBefore: this.#dataBytes,
+    };
     this.#batches.push(batch);
     this.#bytes += memoryOf(batch);
     this.#dataBytes += dataBytes;
@@ -184,11 +193,13 @@ export class EntryCache {
   }
 }
 
-const memoryOf = ({ entries, dataBytes }: Batch): number => dataBytes + entries.length * entryMemoryBytes;
+const memoryOf = ({ entries, dataBytes }: Batch): number =>
+  dataBytes + entries.length * entryMemoryBytes;
 
 /** Of the first `count` entries. */
 function dataBytesOf(entries: readonly Entry[], count: number): number {
   let bytes = 0;
-  for (let position = 0; position < count; position++) bytes += (entries[position] as Entry).data.length;
+  for (let position = 0; position < count; position++)
+    bytes += (entries[position] as Entry).data.length;
   return bytes;
 }

@@ -1,5 +1,13 @@
 import { broken } from "../assert.js";
-import { type Entry, entryMemoryBytes, entryWireBytes, type Index, type SnapshotMetadata, type Term, type TermRun } from "../types.js";
+import {
+  type Entry,
+  entryMemoryBytes,
+  entryWireBytes,
+  type Index,
+  type SnapshotMetadata,
+  type Term,
+  type TermRun,
+} from "../types.js";
 import { EntryCache } from "./entry-cache.js";
 import { TermRuns } from "./term-runs.js";
 
@@ -46,8 +54,10 @@ export class RaftLog {
   restoringIndex: Index = 0;
 
   constructor(start: LogStart, maxCacheBytes: number) {
-    if (start.appliedIndex > start.commitIndex) broken(`applied ${start.appliedIndex} is beyond committed ${start.commitIndex}`);
-    if (start.commitIndex > start.lastIndex) broken(`committed ${start.commitIndex} is beyond the last entry ${start.lastIndex}`);
+    if (start.appliedIndex > start.commitIndex)
+      broken(`applied ${start.appliedIndex} is beyond committed ${start.commitIndex}`);
+    if (start.commitIndex > start.lastIndex)
+      broken(`committed ${start.commitIndex} is beyond the last entry ${start.lastIndex}`);
     this.#terms = new TermRuns(start.terms);
     this.#cache = new EntryCache(start.lastIndex + 1);
     this.#maxCacheBytes = maxCacheBytes;
@@ -88,8 +98,10 @@ export class RaftLog {
   append(entries: readonly Entry[]): void {
     const first = entries[0] as Entry;
     const last = entries[entries.length - 1] as Entry;
-    if (first.index !== this.lastIndex + 1) broken(`entry ${first.index} appended after ${this.lastIndex}`);
-    if (last.index !== this.lastIndex + entries.length) broken(`entries ${first.index} to ${last.index} have gaps`);
+    if (first.index !== this.lastIndex + 1)
+      broken(`entry ${first.index} appended after ${this.lastIndex}`);
+    if (last.index !== this.lastIndex + entries.length)
+      broken(`entries ${first.index} to ${last.index} have gaps`);
     // Terms never fall, so between two equal ones there is no other.
     if (first.term === last.term) this.#terms.extend(first.index, first.term);
     else for (const { index, term } of entries) this.#terms.extend(index, term);
@@ -99,7 +111,8 @@ export class RaftLog {
 
   /** Removes `index` and everything after it, in memory; storage follows with the next write that begins there. */
   truncate(index: Index): void {
-    if (index <= this.committedIndex) broken(`entry ${index} removed though ${this.committedIndex} is committed`);
+    if (index <= this.committedIndex)
+      broken(`entry ${index} removed though ${this.committedIndex} is committed`);
     this.#terms.truncate(index);
     this.#cache.truncate(index);
     this.lastIndex = index - 1;
@@ -110,7 +123,8 @@ export class RaftLog {
   /** Moves the commit index forward; never back. */
   commitTo(index: Index): boolean {
     if (index <= this.committedIndex) return false;
-    if (index > this.lastIndex) broken(`commit of ${index} beyond the last entry ${this.lastIndex}`);
+    if (index > this.lastIndex)
+      broken(`commit of ${index} beyond the last entry ${this.lastIndex}`);
     this.committedIndex = index;
     return true;
   }
@@ -118,7 +132,11 @@ export class RaftLog {
   /** Takes the entries that no write has carried yet. */
   takeUnwritten(): readonly Entry[] {
     if (this.handedOverIndex === this.lastIndex) return nothing;
-    const entries = this.#cache.slice(this.handedOverIndex + 1, this.lastIndex, Number.POSITIVE_INFINITY);
+    const entries = this.#cache.slice(
+      this.handedOverIndex + 1,
+      this.lastIndex,
+      Number.POSITIVE_INFINITY,
+    );
     this.handedOverIndex = this.lastIndex;
     return entries;
   }
@@ -129,7 +147,8 @@ export class RaftLog {
 
   /** Forgets all entries up to `index`, which keeps its term. */
   compact(index: Index): void {
-    if (index > Math.min(this.appliedIndex, this.durableIndex)) broken(`entry ${index} compacted before it was applied and durable`);
+    if (index > Math.min(this.appliedIndex, this.durableIndex))
+      broken(`entry ${index} compacted before it was applied and durable`);
     if (index <= this.compactedIndex) return;
     this.#terms.compact(index);
     this.#cache.dropThrough(index);
@@ -138,7 +157,8 @@ export class RaftLog {
 
   /** The snapshot takes the place of everything: the log is empty after it. */
   restore({ index, term }: SnapshotMetadata): void {
-    if (index <= this.committedIndex) broken(`snapshot ${index} is not beyond the commit index ${this.committedIndex}`);
+    if (index <= this.committedIndex)
+      broken(`snapshot ${index} is not beyond the commit index ${this.committedIndex}`);
     this.#terms = new TermRuns([{ firstIndex: index, term }]);
     this.#cache.reset(index + 1);
     this.durableIndex = Math.min(this.durableIndex, this.committedIndex);
@@ -166,7 +186,8 @@ export class RaftLog {
   markApplied(index: Index): void {
     // What was applied before a snapshot replaced it does not count any more.
     if (this.restoringIndex !== 0) return;
-    if (index > this.applyingIndex) broken(`applied ${index} before it was given out (${this.applyingIndex})`);
+    if (index > this.applyingIndex)
+      broken(`applied ${index} before it was given out (${this.applyingIndex})`);
     if (index < this.appliedIndex) broken(`applied ${index} after ${this.appliedIndex}`);
     this.appliedIndex = index;
     this.shrinkCache(Math.min(this.appliedIndex, this.durableIndex));

@@ -25,7 +25,8 @@ export class TermRuns {
     if (last >= 0) {
       const lastTerm = this.#terms[last] as Term;
       if (term === lastTerm) return;
-      if (term <= lastTerm) broken(`entry ${index} has term ${term} after an entry of term ${lastTerm}`);
+      if (term <= lastTerm)
+        broken(`entry ${index} has term ${term} after an entry of term ${lastTerm}`);
     }
     this.#firsts.push(index);
     this.#terms.push(term);

@@ -105,7 +105,8 @@ export class Applier<Result> {
     this.#run(async () => {
       this.#superseded = false;
       if (this.#stopped) return;
-      if (this.#stateMachine.restore === undefined) throw new Error("The leader sent a snapshot, but this state machine has no restore.");
+      if (this.#stateMachine.restore === undefined)
+        throw new Error("The leader sent a snapshot, but this state machine has no restore.");
       await this.#stateMachine.restore(this.#reported(chunks));
       this.#appliedIndex = snapshot.index;
       if (!this.#stopped) this.#events.restored(snapshot);
@@ -143,7 +144,8 @@ export class Applier<Result> {
     while (from <= range.to) {
       const entries = await this.#storage.read(this.#group, from, range.to, this.#maxBatchBytes);
       if (this.#stopped || this.#superseded) return false;
-      if (entries[0]?.index !== from) throw new Error(`Storage gave no entry ${from}, though the log reaches ${range.to}.`);
+      if (entries[0]?.index !== from)
+        throw new Error(`Storage gave no entry ${from}, though the log reaches ${range.to}.`);
       await this.#apply(entries, configurations);
       from += entries.length;
       this.#events.progressed();
@@ -169,7 +171,11 @@ export class Applier<Result> {
     return pending.then((results) => this.#applied(entries, commands, results));
   }
 
-  #applied(entries: readonly Entry[], commands: readonly Entry[], results: readonly Result[]): void {
+  #applied(
+    entries: readonly Entry[],
+    commands: readonly Entry[],
+    results: readonly Result[],
+  ): void {
     if (results?.length !== commands.length) {
       const given = Array.isArray(results) ? `${results.length} results` : String(results);
       throw new Error(
@@ -183,7 +189,8 @@ export class Applier<Result> {
   }
 }
 
-const changesMembership = ({ kind }: Entry): boolean => kind === "configuration" || kind === "founding";
+const changesMembership = ({ kind }: Entry): boolean =>
+  kind === "configuration" || kind === "founding";
 const isCommand = (entry: Entry): boolean => entry.kind === "command";
 
 function isPromise<T>(value: T | Promise<T>): value is Promise<T> {

@@ -13,7 +13,11 @@ import { Waiter, type WaitOptions } from "./calls/waiter.js";
 import { Driver, type DriverHost } from "./driver.js";
 import { Inbox } from "./inbox.js";
 import { createEventLog } from "./log-event.js";
-import { type RaftNodeConfig, type RaftNodeOptions, resolveRaftNodeOptions } from "./node-options.js";
+import {
+  type RaftNodeConfig,
+  type RaftNodeOptions,
+  resolveRaftNodeOptions,
+} from "./node-options.js";
 import type { CompletePorts, RaftNodeEvent } from "./node-ports.js";
 import type { NodeStart } from "./open.js";
 import { misuseOf, stoppedError } from "./refusals.js";
@@ -57,13 +61,23 @@ export class Assembly<Result> {
     this.config = resolveRaftNodeOptions(options);
     this.coreConfig = resolveRaftCoreOptions(options);
     const { group } = start;
-    this.#metrics = ports.metrics === undefined ? null : createRaftMetrics(ports.metrics, { node: `${id}`, group: `${group}` });
+    this.#metrics =
+      ports.metrics === undefined
+        ? null
+        : createRaftMetrics(ports.metrics, { node: `${id}`, group: `${group}` });
     this.inbox = new Inbox(this.config.maxInboxMessages);
     this.callers = this.#createCallers(group, membersOf(start.configuration));
-    this.core = new RaftCore({ id, ...start }, options, ports.random.fork(`raft ${group} ${id}`), (event) => this.#traced(event));
+    this.core = new RaftCore(
+      { id, ...start },
+      options,
+      ports.random.fork(`raft ${group} ${id}`),
+      (event) => this.#traced(event),
+    );
     this.callers.restored(start.log.appliedIndex);
     this.#snapshots = this.#createSnapshots(group, start.snapshot?.index ?? 0);
-    this.snapshotCalls = new SnapshotCalls(this.#snapshots, ports.logger, (error) => this.#tell({ type: "snapshotFailed", error }));
+    this.snapshotCalls = new SnapshotCalls(this.#snapshots, ports.logger, (error) =>
+      this.#tell({ type: "snapshotFailed", error }),
+    );
     this.#applier = this.#createApplier(group);
     this.driver = this.#createDriver(group);
     this.#detach = this.#attach(group);
@@ -83,20 +97,27 @@ export class Assembly<Result> {
     const wasRunning = !this.#stopped;
     this.#stop(null);
     // Now or never: whoever stops waiting may open the node again, and a later write would take its next vote back.
-    const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch((error: unknown) => {
-      // It would have spared the next start some waiting, no more.
-      this.ports.logger?.warn({ error }, "The commit index could not be stored.");
-    });
+    const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch(
+      (error: unknown) => {
+        // It would have spared the next start some waiting, no more.
+        this.ports.logger?.warn({ error }, "The commit index could not be stored.");
+      },
+    );
     await this.#applier.stop();
     await this.#snapshots?.stop();
     await stored;
   }
 
   /** Null if the call was rejected already. */
-  waiter<Value>(options: WaitOptions, resolve: (value: Value) => void, reject: (error: unknown) => void): Waiter<Value> | null {
+  waiter<Value>(
+    options: WaitOptions,
+    resolve: (value: Value) => void,
+    reject: (error: unknown) => void,
+  ): Waiter<Value> | null {
     if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
     else if (options.signal?.aborted === true) reject(options.signal.reason);
-    else if (options.timeoutMs !== undefined && misuseOf(options) !== null) reject(misuseOf(options));
+    else if (options.timeoutMs !== undefined && misuseOf(options) !== null)
+      reject(misuseOf(options));
     else return new Waiter<Value>(this.#deadlineOf(options), options.signal, resolve, reject);
     return null;
   }
@@ -149,7 +170,8 @@ export class Assembly<Result> {
       turned: () => {
         if (this.core.isQuiescent) this.#defaultDeadline = null;
         if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
-        if (callers.catchUp.count > 0) callers.catchUp.check(this.core.status(), this.ports.clock.now());
+        if (callers.catchUp.count > 0)
+          callers.catchUp.check(this.core.status(), this.ports.clock.now());
         // One with each turn.
         if (callers.changes.hasNext) this.driver.wake();
       },
@@ -199,30 +221,42 @@ export class Assembly<Result> {
   #createSnapshots(group: GroupId, lastIndex: Index): Snapshots | null {
     const { snapshots: storage, stateMachine, network, clock, scheduler, logger } = this.ports;
     if (storage === undefined && stateMachine.snapshot !== undefined)
-      logger?.warn({}, "The state machine can take snapshots, but there is no port `snapshots` to keep them: the log is never compacted.");
+      logger?.warn(
+        {},
+        "The state machine can take snapshots, but there is no port `snapshots` to keep them: the log is never compacted.",
+      );
     if (storage === undefined) return null;
-    return new Snapshots({ group, storage, stateMachine, network, clock, scheduler, logger }, this.config, lastIndex, {
-      taken: (snapshot, compactTo) => {
-        this.inbox.snapshot = snapshot;
-        // Older snapshots can go, even where no entries can.
-        this.inbox.compactTo = compactTo;
-        this.driver.wake();
+    return new Snapshots(
+      { group, storage, stateMachine, network, clock, scheduler, logger },
+      this.config,
+      lastIndex,
+      {
+        taken: (snapshot, compactTo) => {
+          this.inbox.snapshot = snapshot;
+          // Older snapshots can go, even where no entries can.
+          this.inbox.compactTo = compactTo;
+          this.driver.wake();
+        },
+        reported: (report) => {
+          this.inbox.snapshotReports.push(report);
+          // It may have been kept for this follower alone.
+          if (report.delivered) this.inbox.compactTo ??= 0;
+          this.driver.wake();
+        },
+        logStored: (index) =>
+          this.#stopped || this.core.status().durableIndex >= index
+            ? undefined
+            : this.driver.flush(),
+        advanced: (peer) => this.callers.catchUp.advanced(peer),
+        setBack: (peer) => this.callers.catchUp.setBack(peer),
+        wanted: () => {
+          this.snapshotCalls.due();
+          this.driver.wake();
+        },
+        matchIndexOf: (peer) =>
+          this.core.status().progress.find(({ id }) => id === peer)?.matchIndex ?? 0,
       },
-      reported: (report) => {
-        this.inbox.snapshotReports.push(report);
-        // It may have been kept for this follower alone.
-        if (report.delivered) this.inbox.compactTo ??= 0;
-        this.driver.wake();
-      },
-      logStored: (index) => (this.#stopped || this.core.status().durableIndex >= index ? undefined : this.driver.flush()),
-      advanced: (peer) => this.callers.catchUp.advanced(peer),
-      setBack: (peer) => this.callers.catchUp.setBack(peer),
-      wanted: () => {
-        this.snapshotCalls.due();
-        this.driver.wake();
-      },
-      matchIndexOf: (peer) => this.core.status().progress.find(({ id }) => id === peer)?.matchIndex ?? 0,
-    });
+    );
   }
 
   #attach(group: GroupId): () => void {
@@ -233,7 +267,8 @@ export class Assembly<Result> {
           else this.#traced({ type: "drop", message, reason });
         });
       },
-      receiveSnapshot: (from, message, chunks) => this.driver.receiveSnapshot(from, message, chunks),
+      receiveSnapshot: (from, message, chunks) =>
+        this.driver.receiveSnapshot(from, message, chunks),
       unreachable: (peer) => {
         this.inbox.unreachable.push(peer);
         this.callers.forwarding.unreachable(peer);
@@ -250,7 +285,13 @@ export class Assembly<Result> {
       this.#metrics?.sample(this.status());
       this.#tickTimer = null;
       // The next turn, whatever brings it, sets the timer again.
-      if (this.core.isQuiescent && this.#applier.isIdle && this.callers.isIdle && this.snapshotCalls.count === 0) return;
+      if (
+        this.core.isQuiescent &&
+        this.#applier.isIdle &&
+        this.callers.isIdle &&
+        this.snapshotCalls.count === 0
+      )
+        return;
       this.inbox.ticks++;
       this.#scheduleTick();
       this.driver.wake();
@@ -276,7 +317,10 @@ export class Assembly<Result> {
 
   fail(error: unknown): void {
     if (this.#stopped) return;
-    this.ports.logger?.error({ error }, "The node stops: what it holds can no longer be trusted to grow.");
+    this.ports.logger?.error(
+      { error },
+      "The node stops: what it holds can no longer be trusted to grow.",
+    );
     this.#stop(error);
     this.#tell({ type: "stopped", error });
   }

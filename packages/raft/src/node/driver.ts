@@ -1,8 +1,21 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { ChangeResult, FetchRequest, LogWrite, ProposalResult, RaftInput, ReadReady } from "../core/input-output.js";
+import type {
+  ChangeResult,
+  FetchRequest,
+  LogWrite,
+  ProposalResult,
+  RaftInput,
+  ReadReady,
+} from "../core/input-output.js";
 import type { RaftCore } from "../core/raft-core.js";
 import { isWellFormed } from "../core/well-formed.js";
-import type { ForwardProposals, ForwardProposalsResponse, Heartbeat, InstallSnapshot, Message } from "../messages.js";
+import type {
+  ForwardProposals,
+  ForwardProposalsResponse,
+  Heartbeat,
+  InstallSnapshot,
+  Message,
+} from "../messages.js";
 import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
@@ -113,7 +126,11 @@ export class Driver<Result> {
   }
 
   /** Takes messages that came in. @param dropped - told of those that have no effect here, and of what is no message at all. */
-  receive(from: NodeId, messages: readonly Message[], dropped: (message: Message | null, reason: DropReason) => void): void {
+  receive(
+    from: NodeId,
+    messages: readonly Message[],
+    dropped: (message: Message | null, reason: DropReason) => void,
+  ): void {
     for (const message of messages) {
       if (typeof message !== "object" || message === null) dropped(null, "malformed");
       else if (message.from !== from) dropped(message, "unknownSender");
@@ -136,7 +153,8 @@ export class Driver<Result> {
         return misfit;
       }
       case "SnapshotKept": {
-        const misfit = this.#misfitOf(message) ?? (this.#core.knows(message.from) ? null : "unknownSender");
+        const misfit =
+          this.#misfitOf(message) ?? (this.#core.knows(message.from) ? null : "unknownSender");
         if (misfit === null) this.#snapshots?.kept(message);
         return misfit;
       }
@@ -160,10 +178,18 @@ export class Driver<Result> {
   }
 
   /** A snapshot comes in: its data is stored first, and then the core gets to know. */
-  async receiveSnapshot(from: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async receiveSnapshot(
+    from: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
     const { currentTerm, commitIndex, isWitness } = this.#core.status();
-    const isOurs = message.type === "InstallSnapshot" && message.from === from && this.#misfitOf(message) === null;
-    if (!isOurs || message.term < currentTerm || this.#stopped) throw new Error("The snapshot is not for this node, or out of date.");
+    const isOurs =
+      message.type === "InstallSnapshot" &&
+      message.from === from &&
+      this.#misfitOf(message) === null;
+    if (!isOurs || message.term < currentTerm || this.#stopped)
+      throw new Error("The snapshot is not for this node, or out of date.");
     if ((message.forWitness === true) !== isWitness)
       throw new Error(
         `This node is ${isWitness ? "a" : "no"} witness, whatever the leader takes it for: remove it, and add it as what it is.`,
@@ -172,11 +198,14 @@ export class Driver<Result> {
     if (message.snapshot.index > commitIndex) {
       // Noticed later, it would have replaced a log that is sound.
       if (this.#snapshots === null || this.#ports.stateMachine.restore === undefined) {
-        throw new Error("This node has nowhere to keep snapshots, or a state machine that cannot restore one.");
+        throw new Error(
+          "This node has nowhere to keep snapshots, or a state machine that cannot restore one.",
+        );
       }
       await this.#snapshots.receptions.receive(message, chunks);
     }
-    if (this.#stopped || !this.#inbox.add(message)) throw new Error("The node cannot take the snapshot now.");
+    if (this.#stopped || !this.#inbox.add(message))
+      throw new Error("The node cannot take the snapshot now.");
     this.wake();
   }
 
@@ -283,7 +312,10 @@ export class Driver<Result> {
   #restore(snapshot: SnapshotMetadata): void {
     if (this.#snapshots === null || this.#ports.snapshots === undefined) return;
     this.#snapshots.installed(snapshot.index);
-    this.#applier.restore(snapshot, takingTurns(this.#ports.snapshots.read(this.#group, snapshot.index), this.#ports));
+    this.#applier.restore(
+      snapshot,
+      takingTurns(this.#ports.snapshots.read(this.#group, snapshot.index), this.#ports),
+    );
   }
 
   #compact(index: Index): void {

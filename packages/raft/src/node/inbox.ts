@@ -1,5 +1,12 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Applied, ChangeRequest, FetchedEntries, RaftInput, ReadRequest, SnapshotReport } from "../core/input-output.js";
+import type {
+  Applied,
+  ChangeRequest,
+  FetchedEntries,
+  RaftInput,
+  ReadRequest,
+  SnapshotReport,
+} from "../core/input-output.js";
 import type { Message } from "../messages.js";
 import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
@@ -42,7 +49,10 @@ export class Inbox {
   /** The state machine has applied all entries up to `index`. */
   applied(index: Index, configurations: readonly Entry[]): void {
     const before = this.#applied?.configurations ?? [];
-    this.#applied = { index, configurations: before.length === 0 ? configurations : [...before, ...configurations] };
+    this.#applied = {
+      index,
+      configurations: before.length === 0 ? configurations : [...before, ...configurations],
+    };
   }
 
   /** Takes it all. @param now - the clock, in ticks; undefined within a turn. */

@@ -3,7 +3,8 @@ import { describeConfiguration } from "../configuration/index.js";
 import type { Degradation, TraceEvent, TraceSink } from "../trace.js";
 
 const degradations: Readonly<Record<Degradation, string>> = {
-  oneZone: "The voters that work are not in two zones, so nothing is committed. Bring another zone back, or go on without it by setZones.",
+  oneZone:
+    "The voters that work are not in two zones, so nothing is committed. Bring another zone back, or go on without it by setZones.",
   witnessStandsIn:
     "A witness stands in for a replica, so fewer disks than a quorum hold new commands. Bring the replica back, or replace it.",
 };
@@ -13,7 +14,10 @@ export function createEventLog(logger: Logger): TraceSink {
   let misfitTerm = 0;
   return (event) => {
     // A leader sends again with each heartbeat what this node can never take.
-    if (event.type === "drop" && (event.reason === "witnessMismatch" || event.reason === "unknownFormat")) {
+    if (
+      event.type === "drop" &&
+      (event.reason === "witnessMismatch" || event.reason === "unknownFormat")
+    ) {
       if (misfitTerm === event.message.term) return;
       misfitTerm = event.message.term;
     }
@@ -24,14 +28,20 @@ export function createEventLog(logger: Logger): TraceSink {
 function logEvent(logger: Logger, event: TraceEvent): void {
   switch (event.type) {
     case "role":
-      return logger.info({ role: event.role, term: event.term, leaderId: event.leaderId }, "The role changed.");
+      return logger.info(
+        { role: event.role, term: event.term, leaderId: event.leaderId },
+        "The role changed.",
+      );
     case "leader":
       return logger.info(
         { term: event.term, leaderId: event.leaderId },
         event.leaderId === 0 ? "The leader was forgotten." : "A leader was heard of.",
       );
     case "quorumLost":
-      return logger.warn({ term: event.term }, "The leader has not heard from a quorum for an election timeout, and steps down.");
+      return logger.warn(
+        { term: event.term },
+        "The leader has not heard from a quorum for an election timeout, and steps down.",
+      );
     case "stalled":
       return logger.error(
         { term: event.term, part: event.part },
@@ -44,18 +54,34 @@ function logEvent(logger: Logger, event: TraceEvent): void {
         ? logger.info({}, "Enough replicas work again.")
         : logger.warn({ cause: event.cause }, degradations[event.cause]);
     case "transfer":
-      return logger.info({ phase: event.phase, target: event.target, term: event.term }, "Leadership is being handed over.");
+      return logger.info(
+        { phase: event.phase, target: event.target, term: event.term },
+        "Leadership is being handed over.",
+      );
     case "configuration":
-      return logger.info({ index: event.index }, `The membership is now: ${describeConfiguration(event.configuration)}.`);
+      return logger.info(
+        { index: event.index },
+        `The membership is now: ${describeConfiguration(event.configuration)}.`,
+      );
     case "changeVoid":
-      return logger.warn({ index: event.index, reason: event.reason }, "A committed change of the membership has no effect.");
+      return logger.warn(
+        { index: event.index, reason: event.reason },
+        "A committed change of the membership has no effect.",
+      );
     case "entriesLost":
       return logger.error(
-        { leaderId: event.leader, acknowledgedIndex: event.acknowledgedIndex, lastIndex: event.lastIndex },
+        {
+          leaderId: event.leader,
+          acknowledgedIndex: event.acknowledgedIndex,
+          lastIndex: event.lastIndex,
+        },
         "Entries that this node has acknowledged are not on its disk any more. It cannot come back under its id: replace it by a new member.",
       );
     case "snapshot":
-      return logger.info({ phase: event.phase, index: event.snapshot.index, term: event.snapshot.term }, "A snapshot.");
+      return logger.info(
+        { phase: event.phase, index: event.snapshot.index, term: event.snapshot.term },
+        "A snapshot.",
+      );
     case "compact":
       return logger.info({ index: event.index }, "The log was compacted.");
     case "drop":
@@ -69,7 +95,10 @@ function logEvent(logger: Logger, event: TraceEvent): void {
           { from: event.message.from },
           "The leader sent a change of the membership in a newer format: update this node.",
         );
-      return logger.debug({ message: event.message.type, from: event.message.from, reason: event.reason }, "A message was dropped.");
+      return logger.debug(
+        { message: event.message.type, from: event.message.from, reason: event.reason },
+        "A message was dropped.",
+      );
     default:
       return;
   }

@@ -44,7 +44,8 @@ export class MergedAppends {
   /** As {@link LogStorage.append}. */
   append(hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
     if (this.failed !== null) return this.failed;
-    if (this.#waiting === null && this.#inFlight < maxInFlight) return this.#store(hardState, entries);
+    if (this.#waiting === null && this.#inFlight < maxInFlight)
+      return this.#store(hardState, entries);
     this.#waiting ??= new Merged();
     const merged = this.#waiting;
     merged.add(hardState, entries);

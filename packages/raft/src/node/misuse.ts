@@ -13,21 +13,35 @@ const methods = {
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 
 /** For those whom no type checker helps. @throws TypeError, RangeError for what no node can be opened with, with the remedy. */
-export function refuseMisuse<Result>(identity: RaftNodeIdentity, ports: RaftNodePorts<Result>, isWitness: boolean): void {
+export function refuseMisuse<Result>(
+  identity: RaftNodeIdentity,
+  ports: RaftNodePorts<Result>,
+  isWitness: boolean,
+): void {
   const { id, group = 0, configuration } = identity;
   if (!isNodeId(id)) throw notANodeId(id);
-  if (!Number.isSafeInteger(group) || group < 0) throw new RangeError(`${String(group)} is no group id: ids are safe integers from 0 on.`);
-  const isWhole = lists.every((name) => Array.isArray(configuration?.[name])) && typeof configuration.autoLeave === "boolean";
+  if (!Number.isSafeInteger(group) || group < 0)
+    throw new RangeError(`${String(group)} is no group id: ids are safe integers from 0 on.`);
+  const isWhole =
+    lists.every((name) => Array.isArray(configuration?.[name])) &&
+    typeof configuration.autoLeave === "boolean";
   if (!isWhole) {
     const remedy =
       "Give { ...emptyConfiguration, voters: [1, 2, 3] } with the founders' ids, or emptyConfiguration to a node that joins later.";
     throw new TypeError(`The node's configuration is missing, or not whole. ${remedy}`);
   }
-  if (membersOf(configuration).includes(id) && (configuration.witnesses?.includes(id) ?? false) !== isWitness) {
-    const remedy = "Open those that it lists as witnesses by openRaftWitness, and the others by openRaftNode.";
-    throw new RangeError(`By its configuration node ${id} is ${isWitness ? "no" : "a"} witness. ${remedy}`);
+  if (
+    membersOf(configuration).includes(id) &&
+    (configuration.witnesses?.includes(id) ?? false) !== isWitness
+  ) {
+    const remedy =
+      "Open those that it lists as witnesses by openRaftWitness, and the others by openRaftNode.";
+    throw new RangeError(
+      `By its configuration node ${id} is ${isWitness ? "no" : "a"} witness. ${remedy}`,
+    );
   }
-  for (const [name, needed] of Object.entries(methods)) refusePort(name, ports?.[name as keyof typeof methods], needed);
+  for (const [name, needed] of Object.entries(methods))
+    refusePort(name, ports?.[name as keyof typeof methods], needed);
   if (isWitness && ports.snapshots === undefined)
     throw new TypeError("A witness needs the port snapshots, to follow a log that is compacted.");
   const { snapshot, restore } = ports.stateMachine;
@@ -40,7 +54,10 @@ export function refuseMisuse<Result>(identity: RaftNodeIdentity, ports: RaftNode
 
 function refusePort(name: string, port: object | undefined, needed: readonly string[]): void {
   if (port === undefined && name === "snapshots") return;
-  const missing = needed.filter((method) => typeof (port as Record<string, unknown> | null | undefined)?.[method] !== "function");
+  const missing = needed.filter(
+    (method) =>
+      typeof (port as Record<string, unknown> | null | undefined)?.[method] !== "function",
+  );
   if (missing.length === 0) return;
   const what = port == null ? "is missing" : `has no ${missing.join(", ")}`;
   throw new TypeError(

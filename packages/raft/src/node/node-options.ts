@@ -86,7 +86,13 @@ export const raftNodeDefaults: RaftNodeConfig = {
 };
 
 /** Durations may be fractions; what is counted may not. */
-const durations: readonly string[] = ["tickMs", "requestTimeoutMs", "snapshotStallMs", "snapshotFlushMs", "snapshotResumeMs"];
+const durations: readonly string[] = [
+  "tickMs",
+  "requestTimeoutMs",
+  "snapshotStallMs",
+  "snapshotFlushMs",
+  "snapshotResumeMs",
+];
 /** Beyond it a timer fires at once: Node.js counts milliseconds in 32 bits. */
 export const maxDuration: number = 2 ** 31 - 1;
 const mayBeZero: readonly string[] = [
@@ -100,19 +106,31 @@ const mayBeZero: readonly string[] = [
 
 /** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
-  const isOurs = ([name, value]: [string, unknown]): boolean => name in raftNodeDefaults && value !== undefined;
-  const config: RaftNodeConfig = { ...raftNodeDefaults, ...Object.fromEntries(Object.entries(options).filter(isOurs)) };
+  const isOurs = ([name, value]: [string, unknown]): boolean =>
+    name in raftNodeDefaults && value !== undefined;
+  const config: RaftNodeConfig = {
+    ...raftNodeDefaults,
+    ...Object.fromEntries(Object.entries(options).filter(isOurs)),
+  };
   const problems = Object.entries(config).flatMap(([name, value]) => problemOf(name, value));
   if (problems.length > 0) throw new RangeError(`Raft node options: ${problems.join("; ")}.`);
   return config;
 }
 
 function problemOf(name: string, value: unknown): string[] {
-  if (name === "forwardProposals") return typeof value === "boolean" ? [] : [`${name} must be true or false`];
+  if (name === "forwardProposals")
+    return typeof value === "boolean" ? [] : [`${name} must be true or false`];
   const zero = mayBeZero.includes(name);
-  if (durations.includes(name) && (value as number) > maxDuration) return [`${name} must be at most ${maxDuration}, not ${String(value)}`];
+  if (durations.includes(name) && (value as number) > maxDuration)
+    return [`${name} must be at most ${maxDuration}, not ${String(value)}`];
   const isWhole = durations.includes(name) || Number.isSafeInteger(value);
-  if (typeof value === "number" && Number.isFinite(value) && isWhole && (value > 0 || (zero && value === 0))) return [];
+  if (
+    typeof value === "number" &&
+    Number.isFinite(value) &&
+    isWhole &&
+    (value > 0 || (zero && value === 0))
+  )
+    return [];
   const kind = durations.includes(name) ? "" : "a whole number, ";
   return [`${name} must be ${kind}${zero ? "0 or more" : "above 0"}, not ${String(value)}`];
 }

@@ -24,7 +24,8 @@ export interface RaftNodePorts<Result> {
 }
 
 /** {@link RaftNodePorts} with the system's in place of what was left out. */
-export type CompletePorts<Result> = RaftNodePorts<Result> & Required<Pick<RaftNodePorts<Result>, "clock" | "scheduler" | "random">>;
+export type CompletePorts<Result> = RaftNodePorts<Result> &
+  Required<Pick<RaftNodePorts<Result>, "clock" | "scheduler" | "random">>;
 
 export function completePorts<Result>(ports: RaftNodePorts<Result>): CompletePorts<Result> {
   const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = ports;

@@ -1,6 +1,11 @@
 import { Assembly } from "./assembly.js";
 import type { RaftNodeOptions } from "./node-options.js";
-import { completePorts, type RaftNodeEvent, type RaftNodeIdentity, type RaftNodePorts } from "./node-ports.js";
+import {
+  completePorts,
+  type RaftNodeEvent,
+  type RaftNodeIdentity,
+  type RaftNodePorts,
+} from "./node-ports.js";
 import { readStart } from "./open.js";
 import { RaftNode } from "./raft-node.js";
 

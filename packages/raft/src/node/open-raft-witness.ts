@@ -1,15 +1,27 @@
 import type { SnapshotStorage, StateMachine } from "../ports.js";
 import { Assembly } from "./assembly.js";
 import type { RaftNodeOptions } from "./node-options.js";
-import { completePorts, type RaftNodeEvent, type RaftNodeIdentity, type RaftNodePorts } from "./node-ports.js";
+import {
+  completePorts,
+  type RaftNodeEvent,
+  type RaftNodeIdentity,
+  type RaftNodePorts,
+} from "./node-ports.js";
 import { readStart } from "./open.js";
 import { RaftNode } from "./raft-node.js";
 import { noChunks } from "./snapshots/no-chunks.js";
 
 /** A member that votes and acknowledges, and has no state: nothing can be proposed or read on it. */
-export type RaftWitness = Pick<RaftNode<never>, "leaderId" | "stoppedBy" | "status" | "waitForLeader" | "close">;
+export type RaftWitness = Pick<
+  RaftNode<never>,
+  "leaderId" | "stoppedBy" | "status" | "waitForLeader" | "close"
+>;
 
-const stateless: StateMachine<null> = { apply: (commands) => commands.map(() => null), snapshot: noChunks, restore: async () => undefined };
+const stateless: StateMachine<null> = {
+  apply: (commands) => commands.map(() => null),
+  snapshot: noChunks,
+  restore: async () => undefined,
+};
 
 /**
  * Starts a witness: a small machine that breaks the tie between two that hold the data. It stores the terms of the log and the membership, is sent

@@ -32,13 +32,23 @@ export async function readStart<Result>(
   refuseMisuse(identity, ports, isWitness);
   const { group = 0 } = identity;
   const stored = await orAborted(ports.storage.load(group), signal);
-  const snapshots = ports.snapshots === undefined ? [] : await orAborted(ports.snapshots.list(group), signal);
+  const snapshots =
+    ports.snapshots === undefined ? [] : await orAborted(ports.snapshots.list(group), signal);
   const snapshot = newestOf(snapshots, stored);
   const isNewcomer = identity.configuration.voters.length === 0;
-  const hardState = stored.hardState ?? { ...nothingYet, ...(isNewcomer && { votelessUntil: untold }), ...(isWitness && { isWitness }) };
+  const hardState = stored.hardState ?? {
+    ...nothingYet,
+    ...(isNewcomer && { votelessUntil: untold }),
+    ...(isWitness && { isWitness }),
+  };
   if ((hardState.isWitness === true) !== isWitness) {
-    const [whose, opener] = isWitness ? ["a replica with a state", "openRaftNode"] : ["a witness", "openRaftWitness"];
-    throw inconsistent(`This is the storage of ${whose}: open it by ${opener}, or add a new member with empty storage.`, {});
+    const [whose, opener] = isWitness
+      ? ["a replica with a state", "openRaftNode"]
+      : ["a witness", "openRaftWitness"];
+    throw inconsistent(
+      `This is the storage of ${whose}: open it by ${opener}, or add a new member with empty storage.`,
+      {},
+    );
   }
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
@@ -56,8 +66,12 @@ export async function readStart<Result>(
   }
   if (snapshot !== null && ports.snapshots !== undefined) {
     if (ports.stateMachine.restore === undefined)
-      throw inconsistent("There is a snapshot, but this state machine has no restore.", { index: snapshot.index });
-    await ports.stateMachine.restore(untilAborted(ports.snapshots.read(group, snapshot.index), signal));
+      throw inconsistent("There is a snapshot, but this state machine has no restore.", {
+        index: snapshot.index,
+      });
+    await ports.stateMachine.restore(
+      untilAborted(ports.snapshots.read(group, snapshot.index), signal),
+    );
     signal.throwIfAborted();
   }
   // Before anything else is stored, an empty snapshot above all.
@@ -65,16 +79,31 @@ export async function readStart<Result>(
   const appliedIndex = snapshot?.index ?? 0;
   const commitIndex = Math.max(hardState.commitIndex, appliedIndex);
   const configuration = snapshot?.configuration ?? identity.configuration;
-  return { group, hardState, snapshot, configuration, log: { compactedIndex, lastIndex, terms, commitIndex, appliedIndex } };
+  return {
+    group,
+    hardState,
+    snapshot,
+    configuration,
+    log: { compactedIndex, lastIndex, terms, commitIndex, appliedIndex },
+  };
 }
 
 /**
  * The newest snapshot that is part of this log. One beyond it came from a leader, and a crash kept it from being installed; one whose term
  * the log contradicts cannot be of this group.
  */
-export function newestOf(snapshots: readonly SnapshotMetadata[], { compactedIndex, lastIndex, terms }: StoredLog): SnapshotMetadata | null {
-  const usable = snapshots.filter(({ index, term }) => index >= compactedIndex && index <= lastIndex && termAt(terms, index) === term);
-  return usable.reduce<SnapshotMetadata | null>((newest, one) => (newest === null || one.index > newest.index ? one : newest), null);
+export function newestOf(
+  snapshots: readonly SnapshotMetadata[],
+  { compactedIndex, lastIndex, terms }: StoredLog,
+): SnapshotMetadata | null {
+  const usable = snapshots.filter(
+    ({ index, term }) =>
+      index >= compactedIndex && index <= lastIndex && termAt(terms, index) === term,
+  );
+  return usable.reduce<SnapshotMetadata | null>(
+    (newest, one) => (newest === null || one.index > newest.index ? one : newest),
+    null,
+  );
 }
 
 function termAt(terms: readonly TermRun[], index: number): number {
@@ -84,6 +113,14 @@ function termAt(terms: readonly TermRun[], index: number): number {
 }
 
 /** The refusal of a disk. */
-export function inconsistent(message: string, details: Readonly<Record<string, unknown>>, cause?: unknown): RaftError {
-  return new RaftError("OCTOPII_RAFT_STORAGE_INCONSISTENT", message, { outcome: "failed", details, cause });
+export function inconsistent(
+  message: string,
+  details: Readonly<Record<string, unknown>>,
+  cause?: unknown,
+): RaftError {
+  return new RaftError("OCTOPII_RAFT_STORAGE_INCONSISTENT", message, {
+    outcome: "failed",
+    details,
+    cause,
+  });
 }

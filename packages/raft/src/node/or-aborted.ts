@@ -10,7 +10,10 @@ export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Pro
 }
 
 /** The chunks of `source`. Ends with the signal's reason when that is aborted, even in the midst of a wait. */
-export async function* untilAborted(source: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void, void> {
+export async function* untilAborted(
+  source: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): AsyncGenerator<Uint8Array, void, void> {
   const iterator = source[Symbol.asyncIterator]();
   let isDone = false;
   try {

@@ -8,9 +8,25 @@ import type { Zones } from "../quorum/index.js";
 import type { Index, SnapshotMetadata } from "../types.js";
 import type { Assembly } from "./assembly.js";
 import { changeOf } from "./calls/changes.js";
-import { type ChangeOptions, type LearnerOptions, type ReadOptions, timeLeft, type Waiter, type WaitOptions } from "./calls/waiter.js";
+import {
+  type ChangeOptions,
+  type LearnerOptions,
+  type ReadOptions,
+  timeLeft,
+  type Waiter,
+  type WaitOptions,
+} from "./calls/waiter.js";
 import { maxDuration } from "./node-options.js";
-import { busy, entryTooLarge, isChange, misuseOf, notAChange, notANodeId, notBytes, notLeader } from "./refusals.js";
+import {
+  busy,
+  entryTooLarge,
+  isChange,
+  misuseOf,
+  notAChange,
+  notANodeId,
+  notBytes,
+  notLeader,
+} from "./refusals.js";
 import { within } from "./within.js";
 
 /**
@@ -39,8 +55,14 @@ export class RaftNode<Result> {
       const { callers, config, coreConfig } = this.#parts;
       const { maxEntryBytes } = coreConfig;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
-      if (command.length > maxEntryBytes) return callers.refuse(waiter, "entryTooLarge", entryTooLarge(command.length, maxEntryBytes));
-      if (callers.proposalCount >= config.maxQueuedProposals) return callers.refuse(waiter, "busy", busy("proposals"));
+      if (command.length > maxEntryBytes)
+        return callers.refuse(
+          waiter,
+          "entryTooLarge",
+          entryTooLarge(command.length, maxEntryBytes),
+        );
+      if (callers.proposalCount >= config.maxQueuedProposals)
+        return callers.refuse(waiter, "busy", busy("proposals"));
       callers.proposals.enqueue(command, waiter);
       this.#parts.driver.wake();
     });
@@ -55,8 +77,13 @@ export class RaftNode<Result> {
    */
   readIndex(options: ReadOptions = {}): Promise<Index> {
     return this.#wait<Index>(options, (waiter) => {
-      if (this.#parts.callers.reads.count >= this.#parts.config.maxQueuedProposals) return waiter.reject(busy("reads"));
-      this.#parts.callers.reads.enqueue(waiter, this.#parts.ports.clock.now(), options.lease ?? false);
+      if (this.#parts.callers.reads.count >= this.#parts.config.maxQueuedProposals)
+        return waiter.reject(busy("reads"));
+      this.#parts.callers.reads.enqueue(
+        waiter,
+        this.#parts.ports.clock.now(),
+        options.lease ?? false,
+      );
     });
   }
 
@@ -66,7 +93,10 @@ export class RaftNode<Result> {
    * Only the leader takes changes, one after the other. Source: RULE 6 of the design.
    * @throws {RaftError} `CHANGE_REFUSED`, and as {@link propose}.
    */
-  changeMembership(change: ConfigurationChange, options: ChangeOptions = {}): Promise<Configuration> {
+  changeMembership(
+    change: ConfigurationChange,
+    options: ChangeOptions = {},
+  ): Promise<Configuration> {
     return this.#change(change, options, {});
   }
 
@@ -78,13 +108,18 @@ export class RaftNode<Result> {
     return this.#wait<Configuration>(options, (waiter) => {
       if (!isChange(change)) return waiter.reject(notAChange());
       const { force = false, membersOnly: mustBeMembers = false } = options;
-      this.#parts.callers.changes.enqueue({ change, mustKeepQuorum: !force, mustBeMembers, ...demands }, waiter);
+      this.#parts.callers.changes.enqueue(
+        { change, mustKeepQuorum: !force, mustBeMembers, ...demands },
+        waiter,
+      );
     });
   }
 
   /** Adds a member without a vote, or takes a voter's vote away, unless you have it `keepVote`. */
   async addLearner(id: NodeId, options: LearnerOptions = {}): Promise<Configuration> {
-    return this.#change(changeOf("addLearner", id, options.context), options, { mustKeepVotes: options.keepVote === true });
+    return this.#change(changeOf("addLearner", id, options.context), options, {
+      mustKeepVotes: options.keepVote === true,
+    });
   }
 
   /**
@@ -92,19 +127,30 @@ export class RaftNode<Result> {
    * as long as it must, a large snapshot included: the call ends when the member has stood still for `requestTimeoutMs`.
    * @throws {RaftError} `CATCH_UP_FAILED`, and as {@link changeMembership}. It stays a learner then.
    */
-  async addVoter(id: NodeId, options: ChangeOptions & { readonly context?: Uint8Array } = {}): Promise<Configuration> {
+  async addVoter(
+    id: NodeId,
+    options: ChangeOptions & { readonly context?: Uint8Array } = {},
+  ): Promise<Configuration> {
     const left = timeLeft(options, this.#parts.ports.clock);
     // One that votes already is proposed all the same: its context may be news, and our own view may be of yesterday.
-    const isTold = !this.#parts.core.status().configuration.voters.includes(id) && (await this.#addCaughtUp(id, left));
+    const isTold =
+      !this.#parts.core.status().configuration.voters.includes(id) &&
+      (await this.#addCaughtUp(id, left));
     // Whoever was removed meanwhile may be switched off, and gets no vote.
-    return this.changeMembership(changeOf("addVoter", id, isTold ? undefined : options.context), { ...left(), membersOnly: true });
+    return this.changeMembership(changeOf("addVoter", id, isTold ? undefined : options.context), {
+      ...left(),
+      membersOnly: true,
+    });
   }
 
   /**
    * Adds a node that was opened by `openRaftWitness`, and gives it a vote as {@link addVoter} does.
    * @throws {RaftError} `CHANGE_REFUSED` for a member that holds the data, or if witnesses would be a majority; and as {@link addVoter}.
    */
-  async addWitness(id: NodeId, options: ChangeOptions & { readonly context?: Uint8Array } = {}): Promise<Configuration> {
+  async addWitness(
+    id: NodeId,
+    options: ChangeOptions & { readonly context?: Uint8Array } = {},
+  ): Promise<Configuration> {
     const left = timeLeft(options, this.#parts.ports.clock);
     await this.changeMembership(changeOf("addWitness", id, options.context), left());
     await this.#caughtUp(id, left());
@@ -127,21 +173,37 @@ export class RaftNode<Result> {
     newId: NodeId,
     options: ChangeOptions & { readonly context?: Uint8Array } = {},
   ): Promise<Configuration> {
-    if (oldId === newId) throw new RangeError(`Node ${oldId} cannot take its own place; give the newcomer another id.`);
+    if (oldId === newId)
+      throw new RangeError(
+        `Node ${oldId} cannot take its own place; give the newcomer another id.`,
+      );
     const left = timeLeft(options, this.#parts.ports.clock);
     const { voters, witnesses = [] } = this.#parts.core.status().configuration;
-    if (this.#parts.core.leaderId === this.#parts.id && (!voters.includes(oldId) || voters.includes(newId))) {
-      const fact = voters.includes(newId) ? `node ${newId} votes already` : `node ${oldId} does not vote`;
+    if (
+      this.#parts.core.leaderId === this.#parts.id &&
+      (!voters.includes(oldId) || voters.includes(newId))
+    ) {
+      const fact = voters.includes(newId)
+        ? `node ${newId} votes already`
+        : `node ${oldId} does not vote`;
       const isMade = voters.includes(newId) && !voters.includes(oldId);
-      const remedy = isMade ? `If that was interrupted, removeMember(${oldId}) completes it.` : "Add or remove members one by one instead.";
+      const remedy = isMade
+        ? `If that was interrupted, removeMember(${oldId}) completes it.`
+        : "Add or remove members one by one instead.";
       const message = `Node ${newId} cannot take the place of node ${oldId}: ${fact}. ${remedy}`;
       throw new RaftError("OCTOPII_RAFT_CHANGE_REFUSED", message, {
         outcome: "failed",
         details: { refusal: voters.includes(newId) ? "votesAlready" : "notVoter" },
       });
     }
-    const context = (await this.#addCaughtUp(newId, left, witnesses.includes(oldId))) ? undefined : options.context;
-    const newcomer = { type: "addVoter", nodeId: newId, ...(context !== undefined && { context }) } as const;
+    const context = (await this.#addCaughtUp(newId, left, witnesses.includes(oldId)))
+      ? undefined
+      : options.context;
+    const newcomer = {
+      type: "addVoter",
+      nodeId: newId,
+      ...(context !== undefined && { context }),
+    } as const;
     return this.#change(
       { transition: "auto", changes: [newcomer, { type: "removeNode", nodeId: oldId }] },
       { ...left(), membersOnly: true },
@@ -157,9 +219,11 @@ export class RaftNode<Result> {
   transferLeadership(target: NodeId, options: WaitOptions = {}): Promise<void> {
     return this.#wait<void>(options, (waiter) => {
       if (!isNodeId(target)) return waiter.reject(notANodeId(target));
-      if (this.#parts.core.leaderId !== this.#parts.id) return waiter.reject(notLeader(this.#parts.core.leaderId));
+      if (this.#parts.core.leaderId !== this.#parts.id)
+        return waiter.reject(notLeader(this.#parts.core.leaderId));
       const { transferTo } = this.#parts.inbox;
-      if (transferTo !== undefined && transferTo !== target) this.#parts.callers.transfers.replaced(transferTo);
+      if (transferTo !== undefined && transferTo !== target)
+        this.#parts.callers.transfers.replaced(transferTo);
       this.#parts.callers.transfers.add(target, waiter);
       this.#parts.inbox.transferTo = target;
     });
@@ -244,22 +308,43 @@ export class RaftNode<Result> {
    * not hand over: call {@link transferLeadership} before, or the others are without one for an election timeout or two. Repeatable; rejects with
    * the reason of `signal`, or with a `RangeError` for a deadline that is none, and then the node is closed all the same.
    */
-  async close({ signal, timeoutMs = this.#parts.config.requestTimeoutMs }: WaitOptions = {}): Promise<void> {
+  async close({
+    signal,
+    timeoutMs = this.#parts.config.requestTimeoutMs,
+  }: WaitOptions = {}): Promise<void> {
     this.#closing ??= this.#parts.close();
     const misuse = misuseOf({ timeoutMs });
     if (misuse !== null) throw misuse;
     const { logger, scheduler } = this.#parts.ports;
-    const late = (): void => logger?.warn({ id: this.#parts.id }, "Closed, though its storage or state machine still works.");
-    await within(this.#closing, { timeoutMs: Math.min(timeoutMs, maxDuration), signal }, scheduler, late);
+    const late = (): void =>
+      logger?.warn(
+        { id: this.#parts.id },
+        "Closed, though its storage or state machine still works.",
+      );
+    await within(
+      this.#closing,
+      { timeoutMs: Math.min(timeoutMs, maxDuration), signal },
+      scheduler,
+      late,
+    );
   }
 
   /**
    * Waits until a learner is close behind. @param left - the options, with what is left of the call's time.
    * @returns whether it was added here, with its context: until it gets its vote, which may take long, there may be news of that.
    */
-  async #addCaughtUp(id: NodeId, left: () => ChangeOptions & { readonly context?: Uint8Array }, asWitness = false): Promise<boolean> {
+  async #addCaughtUp(
+    id: NodeId,
+    left: () => ChangeOptions & { readonly context?: Uint8Array },
+    asWitness = false,
+  ): Promise<boolean> {
     const isNew = !membersOf(this.#parts.core.status().configuration).includes(id);
-    if (isNew) await this.#change(changeOf(asWitness ? "addWitness" : "addLearner", id, left().context), left(), { mustKeepVotes: true });
+    if (isNew)
+      await this.#change(
+        changeOf(asWitness ? "addWitness" : "addLearner", id, left().context),
+        left(),
+        { mustKeepVotes: true },
+      );
     await this.#caughtUp(id, left());
     return isNew;
   }
@@ -269,7 +354,13 @@ export class RaftNode<Result> {
     return this.#wait<void>(limits, (waiter) => {
       const { leaderId } = this.#parts.core;
       if (leaderId !== this.#parts.id) return waiter.reject(notLeader(leaderId));
-      this.#parts.callers.catchUp.add(id, waiter, this.#parts.core.status().lastIndex, this.#parts.ports.clock.now(), patienceMs);
+      this.#parts.callers.catchUp.add(
+        id,
+        waiter,
+        this.#parts.core.status().lastIndex,
+        this.#parts.ports.clock.now(),
+        patienceMs,
+      );
     });
   }
 
@@ -277,7 +368,10 @@ export class RaftNode<Result> {
     return new Promise<Value>((resolve, reject) => {
       const waiter = this.#parts.waiter(options, resolve, reject);
       if (waiter === null) return;
-      if (this.#parts.callers.controlCount + this.#parts.snapshotCalls.count >= this.#parts.config.maxQueuedProposals)
+      if (
+        this.#parts.callers.controlCount + this.#parts.snapshotCalls.count >=
+        this.#parts.config.maxQueuedProposals
+      )
         return waiter.reject(busy("calls"));
       begin(waiter);
       this.#parts.driver.wake();

@@ -28,30 +28,46 @@ export interface SurvivingGroup {
  * Looks at what {@link recoverGroup} would go on with, and changes nothing. Reads the log, and the snapshot that would be needed, in full.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if that is nothing, or a snapshot cannot be read. Or what storage throws.
  */
-export async function surveyGroup({ storage, snapshots }: GroupStorage, group: GroupId = 0): Promise<SurvivingGroup> {
+export async function surveyGroup(
+  { storage, snapshots }: GroupStorage,
+  group: GroupId = 0,
+): Promise<SurvivingGroup> {
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   if (hardState?.isWitness === true)
-    throw inconsistent("This is the storage of a witness, which holds no commands: take another survivor.", {});
+    throw inconsistent(
+      "This is the storage of a witness, which holds no commands: take another survivor.",
+      {},
+    );
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
   const own = newestOf(all, stored);
   const hasBeginning = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
   const log = hasBeginning ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
   // As voters judge each other's logs. What a snapshot holds was committed, so a log that has less, or other entries there, gives way.
-  const isAhead = (a: Position, b: Position): boolean => a.term > b.term || (a.term === b.term && a.index > b.index);
-  const ahead = all.reduce<SnapshotMetadata | null>((best, one) => (isAhead(one, best ?? log) ? one : best), null);
+  const isAhead = (a: Position, b: Position): boolean =>
+    a.term > b.term || (a.term === b.term && a.index > b.index);
+  const ahead = all.reduce<SnapshotMetadata | null>(
+    (best, one) => (isAhead(one, best ?? log) ? one : best),
+    null,
+  );
   const last = ahead ?? log;
   if (last.index === 0) {
     if (!hasBeginning && snapshots === undefined)
-      throw inconsistent("The log was compacted: give the port snapshots as well.", { compactedIndex });
+      throw inconsistent("The log was compacted: give the port snapshots as well.", {
+        compactedIndex,
+      });
     const problem = hasBeginning
       ? "There is nothing in this log"
       : `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: there is nothing`;
-    throw inconsistent(`${problem} that a group could go on with; take another survivor, or found a new group.`, { compactedIndex });
+    throw inconsistent(
+      `${problem} that a group could go on with; take another survivor, or found a new group.`,
+      { compactedIndex },
+    );
   }
   const needed = ahead ?? own;
-  if (needed !== null && snapshots !== undefined) await readable(copy(snapshots, group, needed.index));
+  if (needed !== null && snapshots !== undefined)
+    await readable(copy(snapshots, group, needed.index));
   return {
     group,
     lastIndex: last.index,
@@ -74,14 +90,24 @@ export async function surveyGroup({ storage, snapshots }: GroupStorage, group: G
  * @returns the index of that entry.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` is not what is there now. Or what storage throws.
  */
-export async function recoverGroup({ storage, snapshots }: GroupStorage, survivor: NodeId, found: SurvivingGroup): Promise<Index> {
+export async function recoverGroup(
+  { storage, snapshots }: GroupStorage,
+  survivor: NodeId,
+  found: SurvivingGroup,
+): Promise<Index> {
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
   // This may be the last copy, and by another's survey it would be cut short.
   const now = await surveyGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
   const places = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
-  if (places.some((place) => now[place] !== found[place]) || now.snapshot?.index !== snapshot?.index) {
-    throw inconsistent("The survey is of other storage, or this has changed since. Nothing was done: survey it again.", { found, now });
+  if (
+    places.some((place) => now[place] !== found[place]) ||
+    now.snapshot?.index !== snapshot?.index
+  ) {
+    throw inconsistent(
+      "The survey is of other storage, or this has changed since. Nothing was done: survey it again.",
+      { found, now },
+    );
   }
   // Above that of every snapshot, too: none of them can ever pass for one of the new log's.
   const term = found.currentTerm + 1;
@@ -92,14 +118,21 @@ export async function recoverGroup({ storage, snapshots }: GroupStorage, survivo
     await storage.install(group, null, base);
   }
   const index = resumesAfter + 1;
-  await storage.append(group, { currentTerm: term, votedFor: 0, commitIndex: index }, [{ index, term, kind: "founding", data }]);
+  await storage.append(group, { currentTerm: term, votedFor: 0, commitIndex: index }, [
+    { index, term, kind: "founding", data },
+  ]);
   return index;
 }
 
 type Position = Pick<SnapshotMetadata, "index" | "term">;
 
 /** Reads a snapshot to its end, and stores it as another one if there is a `target`. */
-async function copy(snapshots: SnapshotStorage, group: GroupId, index: Index, target?: SnapshotMetadata): Promise<void> {
+async function copy(
+  snapshots: SnapshotStorage,
+  group: GroupId,
+  index: Index,
+  target?: SnapshotMetadata,
+): Promise<void> {
   const writer = target === undefined ? null : await snapshots.create(group, target);
   try {
     for await (const chunk of snapshots.read(group, index)) await writer?.write(chunk);
@@ -115,7 +148,8 @@ async function readable<Value>(reading: Promise<Value>): Promise<Value> {
     return await reading;
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
-    const remedy = "Where no other survivor is left, take that snapshot away, and look at what there is without it.";
+    const remedy =
+      "Where no other survivor is left, take that snapshot away, and look at what there is without it.";
     throw inconsistent(`${why} ${remedy}`, {}, error);
   }
 }

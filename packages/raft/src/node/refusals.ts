@@ -5,7 +5,9 @@ import { RaftError } from "../errors.js";
 /** The errors with which a node refuses calls. */
 
 export function busy(what: string): RaftError {
-  return new RaftError("OCTOPII_RAFT_BUSY", `Too many ${what} are waiting; try again later.`, { outcome: "failed" });
+  return new RaftError("OCTOPII_RAFT_BUSY", `Too many ${what} are waiting; try again later.`, {
+    outcome: "failed",
+  });
 }
 
 export function entryTooLarge(bytes: number, limit: number): RaftError {
@@ -15,15 +17,23 @@ export function entryTooLarge(bytes: number, limit: number): RaftError {
 
 /** For those whom no type checker helps. */
 export function notBytes(command: unknown): TypeError {
-  return new TypeError(`A command is a Uint8Array, not ${Array.isArray(command) ? "an array" : typeof command}; encode it first.`);
+  return new TypeError(
+    `A command is a Uint8Array, not ${Array.isArray(command) ? "an array" : typeof command}; encode it first.`,
+  );
 }
 
 /** Whether a change of the membership has the parts that one has; what they say is the core's to judge. */
 export function isChange(change: ConfigurationChange): boolean {
   const isStep = ({ type, nodeId, context }: MemberChange): boolean =>
-    typeof type === "string" && typeof nodeId === "number" && (context === undefined || context instanceof Uint8Array);
+    typeof type === "string" &&
+    typeof nodeId === "number" &&
+    (context === undefined || context instanceof Uint8Array);
   const { transition, changes } = change ?? {};
-  return typeof transition === "string" && Array.isArray(changes) && changes.every((step) => step != null && isStep(step));
+  return (
+    typeof transition === "string" &&
+    Array.isArray(changes) &&
+    changes.every((step) => step != null && isStep(step))
+  );
 }
 
 export function notAChange(): TypeError {
@@ -39,54 +49,88 @@ export function notANodeId(id: unknown): RangeError {
 /** What is wrong with a deadline; null if nothing is. One that never comes would have a call wait for ever. */
 export function misuseOf({ timeoutMs = 0 }: { readonly timeoutMs?: number }): RangeError | null {
   if (typeof timeoutMs === "number" && Number.isFinite(timeoutMs) && timeoutMs >= 0) return null;
-  return new RangeError(`timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(timeoutMs)}.`);
+  return new RangeError(
+    `timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(timeoutMs)}.`,
+  );
 }
 
 export function notLeader(leaderId: NodeId): RaftError {
   const who = leaderId === 0 ? "nobody leads now" : `node ${leaderId} leads`;
   const message = `This node is not the leader: ${who}; ask the leader.`;
-  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, { outcome: "failed", details: { leaderId } });
+  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
+    outcome: "failed",
+    details: { leaderId },
+  });
 }
 
 export const removed = "This node was removed from the group; ask a member, or add it again.";
 
 export function notMember(): RaftError {
-  return new RaftError("OCTOPII_RAFT_NOT_MEMBER", removed, { outcome: "failed", details: { leaderId: 0 } });
+  return new RaftError("OCTOPII_RAFT_NOT_MEMBER", removed, {
+    outcome: "failed",
+    details: { leaderId: 0 },
+  });
 }
 
 export function unconfirmedRead(leaderId: NodeId): RaftError {
   const message = "No leader could confirm the read; try again when there is one.";
-  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, { outcome: "failed", details: { leaderId } });
+  return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
+    outcome: "failed",
+    details: { leaderId },
+  });
 }
 
 /** @param why - a clause without a full stop. */
 export function snapshotFailed(why: string, cause?: unknown): RaftError {
-  return new RaftError("OCTOPII_RAFT_SNAPSHOT_FAILED", `The snapshot failed: ${why}.`, { outcome: "failed", cause });
+  return new RaftError("OCTOPII_RAFT_SNAPSHOT_FAILED", `The snapshot failed: ${why}.`, {
+    outcome: "failed",
+    cause,
+  });
 }
 
 export function stoppedError(cause: unknown, outcome: "failed" | "unknown"): RaftError {
-  const why = cause === null ? "The node was closed." : "The node has stopped because of an error; see the cause.";
+  const why =
+    cause === null
+      ? "The node was closed."
+      : "The node has stopped because of an error; see the cause.";
   return new RaftError("OCTOPII_RAFT_STOPPED", why, { outcome, cause: cause ?? undefined });
 }
 
 /** What had not happened when a call's time was up, and what may become of it. */
 const timeouts = {
-  turn: { outcome: "failed", message: "The deadline passed before the node had looked at the call." },
+  turn: {
+    outcome: "failed",
+    message: "The deadline passed before the node had looked at the call.",
+  },
   changeTurn: {
     outcome: "failed",
-    message: "The deadline passed while an earlier change of the membership was not applied yet; nothing was changed. Try again.",
+    message:
+      "The deadline passed while an earlier change of the membership was not applied yet; nothing was changed. Try again.",
   },
-  commit: { outcome: "unknown", message: "It was not committed, or not yet applied here, by the deadline. It may still be." },
+  commit: {
+    outcome: "unknown",
+    message: "It was not committed, or not yet applied here, by the deadline. It may still be.",
+  },
   confirmation: { outcome: "failed", message: "No quorum confirmed the read before the deadline." },
-  apply: { outcome: "failed", message: "The state machine did not reach the read's index before the deadline." },
+  apply: {
+    outcome: "failed",
+    message: "The state machine did not reach the read's index before the deadline.",
+  },
   leader: { outcome: "failed", message: "Nobody was heard to lead before the deadline." },
   catchUp: {
     outcome: "failed",
-    message: "The learner had not caught up by the deadline, or stood still for too long; it stays a learner, and goes on. Call again.",
+    message:
+      "The learner had not caught up by the deadline, or stood still for too long; it stays a learner, and goes on. Call again.",
   },
-  transfer: { outcome: "unknown", message: "Leadership had not changed hands by the deadline. It may still." },
+  transfer: {
+    outcome: "unknown",
+    message: "Leadership had not changed hands by the deadline. It may still.",
+  },
   snapshotBegin: { outcome: "failed", message: "No snapshot could be begun before the deadline." },
-  snapshot: { outcome: "unknown", message: "The snapshot was not finished by the deadline; the node goes on with it." },
+  snapshot: {
+    outcome: "unknown",
+    message: "The snapshot was not finished by the deadline; the node goes on with it.",
+  },
 } as const;
 
 /** @param missed - what the caller waited for in vain. */
@@ -96,12 +140,14 @@ export function timeoutError(missed: keyof typeof timeouts): RaftError {
 }
 
 export function resultMissed(): RaftError {
-  const message = "The proposal may have been committed, but its result went by before this node could tell it apart.";
+  const message =
+    "The proposal may have been committed, but its result went by before this node could tell it apart.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
 }
 
 export function leadershipLost(outcome: "failed" | "unknown"): RaftError {
-  const message = "Leadership was lost before the proposal was committed, and another leader's entry took its place.";
+  const message =
+    "Leadership was lost before the proposal was committed, and another leader's entry took its place.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome });
 }
 

@@ -91,14 +91,23 @@ export class WriteQueue {
     if (this.#appends.failed !== null) return this.#appends.failed;
     if (entries.length === 0) return this.#storage.install(this.#group, hardState, snapshot);
     // A crash may come between the two: until the entries are there, nothing is committed beyond the snapshot.
-    const ofSnapshot = hardState === null ? null : { ...hardState, commitIndex: Math.min(hardState.commitIndex, snapshot.index) };
+    const ofSnapshot =
+      hardState === null
+        ? null
+        : { ...hardState, commitIndex: Math.min(hardState.commitIndex, snapshot.index) };
     const installed = this.#storage.install(this.#group, ofSnapshot, snapshot);
     const appended = this.#appends.append(hardState, entries);
-    return appended === undefined ? installed : Promise.all([installed, appended]).then(() => undefined);
+    return appended === undefined
+      ? installed
+      : Promise.all([installed, appended]).then(() => undefined);
   }
 
   /** What was done at once, or out of turn, still comes after what is on its way. */
-  #await(before: number, snapshot: SnapshotMetadata | null, stored: Promise<void> | undefined): void {
+  #await(
+    before: number,
+    snapshot: SnapshotMetadata | null,
+    stored: Promise<void> | undefined,
+  ): void {
     const pending: PendingWrite = { before, snapshot, stored, isDone: stored === undefined };
     this.#inFlight.push(pending);
     if (stored === undefined) return this.#report();

@@ -2,7 +2,13 @@ import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/
 import type { ChangeRefusal } from "../core/input-output.js";
 import type { ReplicationState } from "../core/progress.js";
 import type { ForwardRefusal, MessageType } from "../messages.js";
-import type { Ballot, CampaignObstacle, DropReason, ProgressCause, StallingPart } from "../trace.js";
+import type {
+  Ballot,
+  CampaignObstacle,
+  DropReason,
+  ProgressCause,
+  StallingPart,
+} from "../trace.js";
 import type { EntryKind, Role } from "../types.js";
 import * as values from "./label-values.js";
 
@@ -65,15 +71,26 @@ export class Instruments {
     const full = (name: string): string => `octopii_raft_${name}`;
     const gauge = (name: string): Gauge => metrics.gauge(full(name), labels);
     const counter = (name: string): Counter => metrics.counter(full(name), labels);
-    const gauges = <Value extends string>(name: string, label: string, all: values.Values<Value>): Gauges<Value> =>
+    const gauges = <Value extends string>(
+      name: string,
+      label: string,
+      all: values.Values<Value>,
+    ): Gauges<Value> =>
       mapValues(all, (value) => metrics.gauge(full(name), { ...labels, [label]: value }));
     const counters = <Value extends string>(
       name: string,
       label: string,
       all: values.Values<Value>,
       more: MetricLabels = {},
-    ): Counters<Value> => mapValues(all, (value) => metrics.counter(full(name), { ...labels, ...more, [label]: value }));
-    const byBallot = <Value extends string>(name: string, label: string, all: values.Values<Value>): ByBallot<Value> =>
+    ): Counters<Value> =>
+      mapValues(all, (value) =>
+        metrics.counter(full(name), { ...labels, ...more, [label]: value }),
+      );
+    const byBallot = <Value extends string>(
+      name: string,
+      label: string,
+      all: values.Values<Value>,
+    ): ByBallot<Value> =>
       mapValues(values.ballots, (ballot) => counters(name, label, all, { ballot }));
 
     this.role = gauges("role", "role", values.roles);

@@ -1,7 +1,14 @@
 import type { ChangeRefusal, ProposalRefusal } from "../core/input-output.js";
 import type { ReplicationState } from "../core/progress.js";
 import type { ForwardRefusal, MessageType } from "../messages.js";
-import type { Ballot, CampaignObstacle, DropReason, ProgressCause, StallingPart, TraceEvent } from "../trace.js";
+import type {
+  Ballot,
+  CampaignObstacle,
+  DropReason,
+  ProgressCause,
+  StallingPart,
+  TraceEvent,
+} from "../trace.js";
 import type { EntryKind, Role } from "../types.js";
 
 /** Every value that a label can have. The compiler refuses a list that lacks one, so no label grows without bound, and none is forgotten. */
@@ -15,14 +22,40 @@ export type ChangeStep = "proposed" | "refused" | "void" | "applied" | "leftJoin
 /** The parts of a configuration. */
 export type MemberPart = "voter" | "outgoingVoter" | "learner" | "nextLearner";
 
-export const roles: Values<Role> = { follower: true, preCandidate: true, candidate: true, leader: true };
+export const roles: Values<Role> = {
+  follower: true,
+  preCandidate: true,
+  candidate: true,
+  leader: true,
+};
 export const ballots: Values<Ballot> = { preVote: true, vote: true };
 export const campaignKinds: Values<"timeout" | "transfer"> = { timeout: true, transfer: true };
 export const verdicts: Values<"granted" | "refused"> = { granted: true, refused: true };
-export const entryKinds: Values<EntryKind> = { command: true, noop: true, configuration: true, founding: true };
-export const memberParts: Values<MemberPart> = { voter: true, outgoingVoter: true, learner: true, nextLearner: true };
-export const replicationStates: Values<ReplicationState> = { probe: true, replicate: true, snapshot: true };
-export const changeSteps: Values<ChangeStep> = { proposed: true, refused: true, void: true, applied: true, leftJoint: true, settled: true };
+export const entryKinds: Values<EntryKind> = {
+  command: true,
+  noop: true,
+  configuration: true,
+  founding: true,
+};
+export const memberParts: Values<MemberPart> = {
+  voter: true,
+  outgoingVoter: true,
+  learner: true,
+  nextLearner: true,
+};
+export const replicationStates: Values<ReplicationState> = {
+  probe: true,
+  replicate: true,
+  snapshot: true,
+};
+export const changeSteps: Values<ChangeStep> = {
+  proposed: true,
+  refused: true,
+  void: true,
+  applied: true,
+  leftJoint: true,
+  settled: true,
+};
 
 export const obstacles: Values<CampaignObstacle> = {
   leader: true,
@@ -72,7 +105,11 @@ const coreRefusals: Values<ProposalRefusal> = {
   entryTooLarge: true,
 };
 
-export const proposalRefusals: Values<ForwardRefusal> = { ...coreRefusals, busy: true, notMember: true };
+export const proposalRefusals: Values<ForwardRefusal> = {
+  ...coreRefusals,
+  busy: true,
+  notMember: true,
+};
 
 export const changeRefusals: Values<ChangeRefusal> = {
   ...coreRefusals,

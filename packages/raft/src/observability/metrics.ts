@@ -25,7 +25,10 @@ export interface RaftMetrics {
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
   const recorder = new Recorder(new Instruments(metrics, labels));
-  return { observe: (event) => recorder.observe(event), sample: (status) => recorder.sample(status) };
+  return {
+    observe: (event) => recorder.observe(event),
+    sample: (status) => recorder.sample(status),
+  };
 }
 
 class Recorder {
@@ -240,7 +243,10 @@ class Recorder {
     this.#commitIndex = index;
   }
 
-  #setConfiguration({ voters, votersOutgoing, learners, learnersNext }: Configuration, index: Index): void {
+  #setConfiguration(
+    { voters, votersOutgoing, learners, learnersNext }: Configuration,
+    index: Index,
+  ): void {
     const { members, configurationIndex } = this.#to;
     configurationIndex.set(index);
     members.voter.set(voters.length);

@@ -25,7 +25,14 @@ export type StateTraceEventName =
 
 /** A message as the trace tells it; ids are decimal strings. */
 export interface TracedMessage {
-  readonly type: "MsgApp" | "MsgAppResp" | "MsgHeartbeat" | "MsgHeartbeatResp" | "MsgSnap" | "MsgVote" | "MsgVoteResp";
+  readonly type:
+    | "MsgApp"
+    | "MsgAppResp"
+    | "MsgHeartbeat"
+    | "MsgHeartbeatResp"
+    | "MsgSnap"
+    | "MsgVote"
+    | "MsgVoteResp";
   readonly term: number;
   readonly from: string;
   readonly to: string;
@@ -41,7 +48,10 @@ export interface TracedMessage {
 
 /** A change that is proposed, or the voters that have taken effect. */
 export interface TracedChange {
-  readonly changes?: readonly { readonly nid: string; readonly action: "AddNewServer" | "AddLearner" | "RemoveServer" }[];
+  readonly changes?: readonly {
+    readonly nid: string;
+    readonly action: "AddNewServer" | "AddLearner" | "RemoveServer";
+  }[];
   readonly newconf?: readonly string[];
 }
 
@@ -67,7 +77,10 @@ export const roleNames: Readonly<Record<Role, string>> = {
 };
 
 /** Which line tells of a message on its way; null for those that the specification does not know. */
-export function messageEventName(way: "Send" | "Receive", { type }: Message): StateTraceEventName | null {
+export function messageEventName(
+  way: "Send" | "Receive",
+  { type }: Message,
+): StateTraceEventName | null {
   switch (type) {
     case "AppendEntries":
     case "Heartbeat":
@@ -88,7 +101,15 @@ export function messageEventName(way: "Send" | "Receive", { type }: Message): St
 /** Null for messages that the specification does not know. */
 export function tracedMessage(message: Message): TracedMessage | null {
   const { from, to, term } = message;
-  const blank = { entries: 0, logTerm: 0, index: 0, commit: 0, vote: "0", reject: false, rejectHint: 0 };
+  const blank = {
+    entries: 0,
+    logTerm: 0,
+    index: 0,
+    commit: 0,
+    vote: "0",
+    reject: false,
+    rejectHint: 0,
+  };
   const of = (type: TracedMessage["type"], fields: Partial<TracedMessage>): TracedMessage => {
     return { type, term, from: String(from), to: String(to), ...blank, ...fields };
   };
@@ -118,7 +139,9 @@ export function tracedMessage(message: Message): TracedMessage | null {
 
 export const idsOf = (ids: readonly NodeId[]): string[] => ids.map(String);
 
-const actions: Readonly<Record<MemberChange["type"], "AddNewServer" | "AddLearner" | "RemoveServer" | null>> = {
+const actions: Readonly<
+  Record<MemberChange["type"], "AddNewServer" | "AddLearner" | "RemoveServer" | null>
+> = {
   addVoter: "AddNewServer",
   addLearner: "AddLearner",
   addWitness: "AddLearner",
@@ -127,7 +150,9 @@ const actions: Readonly<Record<MemberChange["type"], "AddNewServer" | "AddLearne
 };
 
 /** The steps that change who belongs to the group; a change that has none, such as one that leaves a joint configuration, gets no line. */
-export function tracedChanges({ changes }: ConfigurationChange): NonNullable<TracedChange["changes"]> {
+export function tracedChanges({
+  changes,
+}: ConfigurationChange): NonNullable<TracedChange["changes"]> {
   return changes.flatMap(({ type, nodeId }) => {
     const action = actions[type];
     return action === null || nodeId === 0 ? [] : [{ nid: String(nodeId), action }];

@@ -29,7 +29,10 @@ import {
  * @param write - takes each line, without a line break.
  * @returns what is to be given every event from the first: a node's `onEvent`, or a core's trace sink.
  */
-export function createStateTrace(id: NodeId, write: (line: string) => void): (event: RaftNodeEvent) => void {
+export function createStateTrace(
+  id: NodeId,
+  write: (line: string) => void,
+): (event: RaftNodeEvent) => void {
   const tracer = new StateTracer(id, write);
   return (event) => tracer.take(event);
 }
@@ -71,7 +74,12 @@ class StateTracer {
     }
   }
 
-  #begin({ hardState, commitIndex, lastIndex, configuration }: RaftNodeEvent & { readonly type: "restore" }): void {
+  #begin({
+    hardState,
+    commitIndex,
+    lastIndex,
+    configuration,
+  }: RaftNodeEvent & { readonly type: "restore" }): void {
     this.#term = hardState.currentTerm;
     this.#votedFor = hardState.votedFor;
     this.#commitIndex = commitIndex;
@@ -82,7 +90,8 @@ class StateTracer {
   }
 
   #stepped(sequence: number, isApplying: boolean): void {
-    for (const own of this.#toSelf) if (own.sequence === Number.POSITIVE_INFINITY) own.sequence = sequence;
+    for (const own of this.#toSelf)
+      if (own.sequence === Number.POSITIVE_INFINITY) own.sequence = sequence;
     if (sequence !== 0 || isApplying || this.#hasSent) this.#line("Ready");
     this.#hasSent = false;
   }
@@ -173,8 +182,10 @@ class StateTracer {
 
   #configured(index: number, configuration: Configuration): void {
     // The founders knew it from the start.
-    const isKnown = index === 1 && configuration.voters.join() === this.#configuration.voters.join();
-    if (!isKnown) this.#line("ApplyConfChange", { prop: { cc: { newconf: idsOf(configuration.voters) } } });
+    const isKnown =
+      index === 1 && configuration.voters.join() === this.#configuration.voters.join();
+    if (!isKnown)
+      this.#line("ApplyConfChange", { prop: { cc: { newconf: idsOf(configuration.voters) } } });
     this.#configuration = configuration;
   }
 
@@ -188,7 +199,10 @@ class StateTracer {
     const msg = tracedMessage(message);
     if (name === null || msg === null) return;
     const isAppend = way === "Send" && message.type === "AppendEntries";
-    this.#line(name, isAppend ? { msg, prop: { match: this.#ownMatch, next: this.#ownMatch + 1 } } : { msg });
+    this.#line(
+      name,
+      isAppend ? { msg, prop: { match: this.#ownMatch, next: this.#ownMatch + 1 } } : { msg },
+    );
   }
 
   #line(name: StateTraceEventName, more: Pick<StateTraceEvent, "msg" | "prop"> = {}): void {

@@ -30,13 +30,17 @@ function majorityOf(count: number): number {
  * Called for each acknowledgement: allocates nothing, and sorts by insertion because voters are few.
  * @param voters - each id once, in any order.
  */
-export function majorityCommittedIndex(voters: readonly NodeId[], matchIndexOf: MatchIndexOf): Index {
+export function majorityCommittedIndex(
+  voters: readonly NodeId[],
+  matchIndexOf: MatchIndexOf,
+): Index {
   const count = voters.length;
   if (count === 0) return unboundedIndex;
   for (let held = 0; held < count; held++) {
     const index = matchIndexOf(voters[held] as NodeId);
     let at = held;
-    for (; at > 0 && (ascending[at - 1] as Index) > index; at--) ascending[at] = ascending[at - 1] as Index;
+    for (; at > 0 && (ascending[at - 1] as Index) > index; at--)
+      ascending[at] = ascending[at - 1] as Index;
     ascending[at] = index;
   }
   // Whoever stands at or above this place is a majority.

@@ -9,14 +9,20 @@ export type Zones = Readonly<Record<NodeId, string>>;
 export function areZones(value: unknown): value is Zones {
   if (typeof value !== "object" || value === null || Symbol.iterator in value) return false;
   if (new Set(Object.values(value)).size < 2) return false;
-  return Object.entries(value).every(([id, zone]) => /^[1-9]\d*$/.test(id) && typeof zone === "string");
+  return Object.entries(value).every(
+    ([id, zone]) => /^[1-9]\d*$/.test(id) && typeof zone === "string",
+  );
 }
 
 /**
  * The highest index that is held in two zones; 0 where `holders` stand in fewer than two. One whose zone is not known counts
  * for none. Allocates nothing. Source: the commit groups of raft-rs.
  */
-export function twoZonesIndex(holders: readonly NodeId[], zones: Zones, matchIndexOf: MatchIndexOf): Index {
+export function twoZonesIndex(
+  holders: readonly NodeId[],
+  zones: Zones,
+  matchIndexOf: MatchIndexOf,
+): Index {
   let leadingZone: string | undefined;
   let leadingIndex = -1;
   let otherIndex = 0;

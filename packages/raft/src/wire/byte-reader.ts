@@ -43,13 +43,17 @@ export class ByteReader {
   #u32At(at: number): number {
     const bytes = this.#bytes;
     return (
-      ((bytes[at] as number) | ((bytes[at + 1] as number) << 8) | ((bytes[at + 2] as number) << 16) | ((bytes[at + 3] as number) << 24)) >>>
+      ((bytes[at] as number) |
+        ((bytes[at + 1] as number) << 8) |
+        ((bytes[at + 2] as number) << 16) |
+        ((bytes[at + 3] as number) << 24)) >>>
       0
     );
   }
 
   #take(length: number): number {
-    if (length > this.remaining) throw new MalformedBytes(`${length} bytes are announced, ${this.remaining} are left`);
+    if (length > this.remaining)
+      throw new MalformedBytes(`${length} bytes are announced, ${this.remaining} are left`);
     const at = this.#position;
     this.#position += length;
     return at;

@@ -61,7 +61,11 @@ export class ByteWriter {
 
   #flush(): void {
     if (this.#position === 0) return;
-    this.#chunks.push(this.#buffer === scratch ? scratch.slice(0, this.#position) : this.#buffer.subarray(0, this.#position));
+    this.#chunks.push(
+      this.#buffer === scratch
+        ? scratch.slice(0, this.#position)
+        : this.#buffer.subarray(0, this.#position),
+    );
     this.#flushedBytes += this.#position;
     this.#buffer = scratch;
     this.#view = scratchView;

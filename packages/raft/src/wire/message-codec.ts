@@ -71,17 +71,21 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     if (version !== messageFormatVersion)
       return `Raft messages of format ${version} are unknown; this node speaks format ${messageFormatVersion}.`;
     const count = reader.u32();
-    if (count * minMessageBytes > reader.remaining) return `${count} messages cannot fit in ${reader.remaining} bytes.`;
+    if (count * minMessageBytes > reader.remaining)
+      return `${count} messages cannot fit in ${reader.remaining} bytes.`;
     const messages: Message[] = [];
     let commands = 0;
     for (let i = 0; i < count; i++) {
       const message = readMessage(reader);
       if (!isWellFormed(message)) return `A ${message.type} holds impossible values.`;
       if (message.type === "ForwardProposals") commands += message.commands.length;
-      if (commands > maxForwardedCommands) return `The frame holds more than ${maxForwardedCommands} commands.`;
+      if (commands > maxForwardedCommands)
+        return `The frame holds more than ${maxForwardedCommands} commands.`;
       messages.push(message);
     }
-    return reader.remaining === 0 ? messages : `${reader.remaining} bytes are left over after ${count} messages.`;
+    return reader.remaining === 0
+      ? messages
+      : `${reader.remaining} bytes are left over after ${count} messages.`;
   } catch (error) {
     if (error instanceof MalformedBytes) return `The frame is malformed: ${error.message}.`;
     throw error;
@@ -162,7 +166,10 @@ function flagsOf(message: Message): number {
   return message.type === "InstallSnapshot" && message.omitted !== undefined ? sequelFlag : 0;
 }
 
-type Ballot = Extract<Message, { readonly type: "RequestVote" | "PreVote" | "RequestVoteResponse" | "PreVoteResponse" }>;
+type Ballot = Extract<
+  Message,
+  { readonly type: "RequestVote" | "PreVote" | "RequestVoteResponse" | "PreVoteResponse" }
+>;
 
 function writeKnownCommit(writer: ByteWriter, { commitIndex = 0, commitTerm = 0 }: Ballot): void {
   writer.u64(commitIndex);
@@ -188,13 +195,19 @@ function readMessage(reader: ByteReader): Message {
   if (flags === witnessFlag && isReplicating(message)) return { ...message, forWitness: true };
   if (flags === sequelFlag && message.type === "HeartbeatResponse")
     return Object.assign(message, { work: { appliedIndex: reader.u64(), steps: reader.u64() } });
-  if (flags === sequelFlag && message.type === "InstallSnapshot") return { ...message, omitted: readPrefix(reader) };
+  if (flags === sequelFlag && message.type === "InstallSnapshot")
+    return { ...message, omitted: readPrefix(reader) };
   throw new MalformedBytes("a message is of an unknown type");
 }
 
 function readOfType(reader: ByteReader, type: MessageType | undefined): Message {
   if (type === undefined) throw new MalformedBytes("a message is of an unknown type");
-  const envelope = { group: reader.u64(), from: reader.u64(), to: reader.u64(), term: reader.u64() };
+  const envelope = {
+    group: reader.u64(),
+    from: reader.u64(),
+    to: reader.u64(),
+    term: reader.u64(),
+  };
   // The messages of writes and reads name these one by one: V8 adds each field behind a spread by a call into its runtime.
   const { group, from, to, term } = envelope;
   switch (type) {
@@ -202,10 +215,30 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
       const prevLogIndex = reader.u64();
       const prevLogTerm = reader.u64();
       const leaderCommit = reader.u64();
-      return { type, group, from, to, term, prevLogIndex, prevLogTerm, entries: readEntries(reader, prevLogIndex), leaderCommit };
+      return {
+        type,
+        group,
+        from,
+        to,
+        term,
+        prevLogIndex,
+        prevLogTerm,
+        entries: readEntries(reader, prevLogIndex),
+        leaderCommit,
+      };
     }
     case "AppendEntriesResponse":
-      return { type, group, from, to, term, rejected: flag(reader), index: reader.u64(), hintIndex: reader.u64(), hintTerm: reader.u64() };
+      return {
+        type,
+        group,
+        from,
+        to,
+        term,
+        rejected: flag(reader),
+        index: reader.u64(),
+        hintIndex: reader.u64(),
+        hintTerm: reader.u64(),
+      };
     case "RequestVote":
       return {
         type,
@@ -227,7 +260,13 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
       };
     case "RequestVoteResponse":
     case "PreVoteResponse":
-      return { type, ...envelope, granted: flag(reader), commitIndex: reader.u64(), commitTerm: reader.u64() };
+      return {
+        type,
+        ...envelope,
+        granted: flag(reader),
+        commitIndex: reader.u64(),
+        commitTerm: reader.u64(),
+      };
     case "Heartbeat":
       return { type, group, from, to, term, commitIndex: reader.u64(), readRound: reader.u64() };
     case "HeartbeatResponse":
@@ -239,27 +278,56 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
     case "ReadIndex":
       return { type, group, from, to, term, requestId: reader.u64(), lease: flag(reader) };
     case "ReadIndexResponse":
-      return { type, group, from, to, term, requestId: reader.u64(), index: reader.u64(), refusal: readRefusal(reader, readRefusals) };
+      return {
+        type,
+        group,
+        from,
+        to,
+        term,
+        requestId: reader.u64(),
+        index: reader.u64(),
+        refusal: readRefusal(reader, readRefusals),
+      };
     case "Quiesce":
       return { type, ...envelope, commitIndex: reader.u64() };
     case "Wake":
     case "TimeoutNow":
       return { type, ...envelope };
     case "ForwardProposals":
-      return { type, group, from, to, term, requestId: reader.u64(), commands: readCommands(reader) };
+      return {
+        type,
+        group,
+        from,
+        to,
+        term,
+        requestId: reader.u64(),
+        commands: readCommands(reader),
+      };
     case "ForwardProposalsResponse": {
       const requestId = reader.u64();
       const count = reader.u32();
       const firstIndex = reader.u64();
       const entryTerm = reader.u64();
-      return { type, group, from, to, term, requestId, count, firstIndex, entryTerm, refusal: readRefusal(reader, forwardRefusals) };
+      return {
+        type,
+        group,
+        from,
+        to,
+        term,
+        requestId,
+        count,
+        firstIndex,
+        entryTerm,
+        refusal: readRefusal(reader, forwardRefusals),
+      };
     }
   }
 }
 
 function readEntries(reader: ByteReader, prevLogIndex: number): Entry[] {
   const count = reader.u32();
-  if (count * minEntryBytes > reader.remaining) throw new MalformedBytes(`${count} entries cannot fit in ${reader.remaining} bytes`);
+  if (count * minEntryBytes > reader.remaining)
+    throw new MalformedBytes(`${count} entries cannot fit in ${reader.remaining} bytes`);
   const entries: Entry[] = [];
   for (let i = 1; i <= count; i++) {
     const term = reader.u64();
@@ -280,15 +348,21 @@ function writeCommands(writer: ByteWriter, commands: readonly Uint8Array[]): voi
 
 function readCommands(reader: ByteReader): Uint8Array[] {
   const count = reader.u32();
-  if (count * minCommandBytes > reader.remaining) throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
-  if (count > maxForwardedCommands) throw new MalformedBytes(`it holds more than ${maxForwardedCommands} commands`);
+  if (count * minCommandBytes > reader.remaining)
+    throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
+  if (count > maxForwardedCommands)
+    throw new MalformedBytes(`it holds more than ${maxForwardedCommands} commands`);
   const commands: Uint8Array[] = [];
   for (let i = 0; i < count; i++) commands.push(reader.bytes(reader.u32()));
   return commands;
 }
 
 /** None is 0. */
-function writeRefusal<Refusal>(writer: ByteWriter, refusal: Refusal | null, known: readonly Refusal[]): void {
+function writeRefusal<Refusal>(
+  writer: ByteWriter,
+  refusal: Refusal | null,
+  known: readonly Refusal[],
+): void {
   writer.u8(refusal === null ? 0 : known.indexOf(refusal) + 1);
 }
 
@@ -312,7 +386,10 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
   const index = reader.u64();
   const term = reader.u64();
   const decoded = decodeConfiguration(reader.bytes(reader.u32()));
-  if (!decoded.accepted) throw new MalformedBytes(`a snapshot's configuration cannot be read: ${decoded.refusal.message}`);
+  if (!decoded.accepted)
+    throw new MalformedBytes(
+      `a snapshot's configuration cannot be read: ${decoded.refusal.message}`,
+    );
   return { index, term, configuration: decoded.value };
 }
 

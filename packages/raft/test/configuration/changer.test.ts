@@ -15,7 +15,9 @@ import { accepted, configurationOf, expectRefusal, grow, steps } from "./generat
 
 describe("simple changes", () => {
   it("add, promote, demote and remove one at a time", () => {
-    expect(grow("v1 v2 l3").configuration).toEqual(configurationOf({ voters: [1, 2], learners: [3] }));
+    expect(grow("v1 v2 l3").configuration).toEqual(
+      configurationOf({ voters: [1, 2], learners: [3] }),
+    );
     expect(grow("v1 v2 l3 v3").configuration).toEqual(configurationOf({ voters: [1, 2, 3] }));
     expect(grow("v1 v2 l2").configuration).toEqual(configurationOf({ voters: [1], learners: [2] }));
     expect(grow("v1 v2 r2").configuration).toEqual(configurationOf({ voters: [1] }));
@@ -44,7 +46,12 @@ describe("simple changes", () => {
   it("keep progress through demotion and promotion", () => {
     const outcome = simpleChange(grow("v1 v2", 4), 9, steps("l2"));
     expect(outcome).toMatchObject({ added: [], removed: [] });
-    expect(accepted(outcome).progress[1]).toEqual({ id: 2, matchIndex: 0, nextIndex: 4, isLearner: true });
+    expect(accepted(outcome).progress[1]).toEqual({
+      id: 2,
+      matchIndex: 0,
+      nextIndex: 4,
+      isLearner: true,
+    });
   });
 
   it("refuse more than one voter, whichever way they go", () => {
@@ -55,21 +62,30 @@ describe("simple changes", () => {
   });
 
   it("refuse to remove all voters", () => {
-    for (const change of ["r1", "l1"]) expectRefusal(simpleChange(grow("v1 l2"), 1, steps(change)), "noVotersLeft");
+    for (const change of ["r1", "l1"])
+      expectRefusal(simpleChange(grow("v1 l2"), 1, steps(change)), "noVotersLeft");
     expectRefusal(simpleChange(emptyMembership, 1, steps("l1")), "noVotersLeft");
   });
 
   it("skip steps about nobody", () => {
-    expect(accepted(simpleChange(grow("v1"), 1, steps("r0 v0 l0"))).configuration).toEqual(configurationOf({ voters: [1] }));
+    expect(accepted(simpleChange(grow("v1"), 1, steps("r0 v0 l0"))).configuration).toEqual(
+      configurationOf({ voters: [1] }),
+    );
   });
 });
 
 describe("joint changes", () => {
-  const joint = (): Membership => accepted(enterJoint(grow("v1 v2 v3"), 5, steps("v4 l2 r3"), true));
+  const joint = (): Membership =>
+    accepted(enterJoint(grow("v1 v2 v3"), 5, steps("v4 l2 r3"), true));
 
   it("keep the old voters as the outgoing half", () => {
     expect(joint().configuration).toEqual(
-      configurationOf({ voters: [1, 4], votersOutgoing: [1, 2, 3], learnersNext: [2], autoLeave: true }),
+      configurationOf({
+        voters: [1, 4],
+        votersOutgoing: [1, 2, 3],
+        learnersNext: [2],
+        autoLeave: true,
+      }),
     );
   });
 
@@ -85,7 +101,9 @@ describe("joint changes", () => {
   it("settle when left", () => {
     const outcome = leaveJoint(joint(), 7);
     expect(outcome).toMatchObject({ added: [], removed: [3] });
-    expect(accepted(outcome).configuration).toEqual(configurationOf({ voters: [1, 4], learners: [2] }));
+    expect(accepted(outcome).configuration).toEqual(
+      configurationOf({ voters: [1, 4], learners: [2] }),
+    );
     expect(accepted(outcome).progress.map(({ id, isLearner }) => [id, isLearner])).toEqual([
       [1, false],
       [2, true],
@@ -95,7 +113,9 @@ describe("joint changes", () => {
 
   it("make a returning voter of one that was removed or demoted in the same change", () => {
     const back = accepted(enterJoint(grow("v1 v2 v3"), 5, steps("r2 v2 l3 v3"), false));
-    expect(back.configuration).toEqual(configurationOf({ voters: [1, 2, 3], votersOutgoing: [1, 2, 3] }));
+    expect(back.configuration).toEqual(
+      configurationOf({ voters: [1, 2, 3], votersOutgoing: [1, 2, 3] }),
+    );
   });
 
   it("are refused in the wrong phase", () => {
@@ -112,16 +132,24 @@ describe("the way a change takes", () => {
   const start = (): Membership => grow("v1 v2 v3");
 
   it("is one step for a single automatic change, and joint with leaving by itself for more", () => {
-    const single = accepted(applyConfigurationChange(start(), 5, { transition: "auto", changes: steps("v4") }));
+    const single = accepted(
+      applyConfigurationChange(start(), 5, { transition: "auto", changes: steps("v4") }),
+    );
     expect(single.configuration).toEqual(configurationOf({ voters: [1, 2, 3, 4] }));
-    const double = accepted(applyConfigurationChange(start(), 5, { transition: "auto", changes: steps("v4 v5") }));
+    const double = accepted(
+      applyConfigurationChange(start(), 5, { transition: "auto", changes: steps("v4 v5") }),
+    );
     expect(double.configuration).toMatchObject({ votersOutgoing: [1, 2, 3], autoLeave: true });
   });
 
   it("is joint on demand, left by itself only if implicit", () => {
-    const implicit = accepted(applyConfigurationChange(start(), 5, { transition: "implicit", changes: steps("v4") }));
+    const implicit = accepted(
+      applyConfigurationChange(start(), 5, { transition: "implicit", changes: steps("v4") }),
+    );
     expect(implicit.configuration).toMatchObject({ votersOutgoing: [1, 2, 3], autoLeave: true });
-    const explicit = accepted(applyConfigurationChange(start(), 5, { transition: "explicit", changes: steps("v4") }));
+    const explicit = accepted(
+      applyConfigurationChange(start(), 5, { transition: "explicit", changes: steps("v4") }),
+    );
     expect(explicit.configuration).toMatchObject({ votersOutgoing: [1, 2, 3], autoLeave: false });
     expect(accepted(applyConfigurationChange(explicit, 6, leaveJointChange)).configuration).toEqual(
       configurationOf({ voters: [1, 2, 3, 4] }),
@@ -132,7 +160,10 @@ describe("the way a change takes", () => {
 
 describe("limits and unsound input", () => {
   const learners = (count: number): MemberChange[] =>
-    Array.from({ length: count }, (_, at): MemberChange => ({ type: "addLearner", nodeId: 100 + at }));
+    Array.from(
+      { length: count },
+      (_, at): MemberChange => ({ type: "addLearner", nodeId: 100 + at }),
+    );
 
   it("refuses more members than allowed, and takes as many as allowed", () => {
     const full = accepted(simpleChange(grow("v1"), 1, learners(maxConfigurationMembers - 1)));
@@ -149,11 +180,25 @@ describe("limits and unsound input", () => {
 
   it("refuses a membership whose records are not its configuration's", () => {
     const { configuration, progress } = grow("v1 v2 l3");
-    for (const records of [progress.slice(1), progress.map((record) => ({ ...record, isLearner: false })), [...progress].reverse()]) {
-      expectRefusal(simpleChange({ configuration, progress: records }, 1, steps("v4")), "inconsistent");
+    for (const records of [
+      progress.slice(1),
+      progress.map((record) => ({ ...record, isLearner: false })),
+      [...progress].reverse(),
+    ]) {
+      expectRefusal(
+        simpleChange({ configuration, progress: records }, 1, steps("v4")),
+        "inconsistent",
+      );
     }
-    const unsound = { configuration: configurationOf({ voters: [1], learners: [1] }), progress: [] };
-    for (const outcome of [simpleChange(unsound, 1, []), enterJoint(unsound, 1, [], true), leaveJoint(unsound, 1)]) {
+    const unsound = {
+      configuration: configurationOf({ voters: [1], learners: [1] }),
+      progress: [],
+    };
+    for (const outcome of [
+      simpleChange(unsound, 1, []),
+      enterJoint(unsound, 1, [], true),
+      leaveJoint(unsound, 1),
+    ]) {
       expectRefusal(outcome, "inconsistent");
     }
   });
@@ -163,10 +208,24 @@ describe("limits and unsound input", () => {
   });
 
   it("restores a sound configuration and refuses others", () => {
-    const configuration = configurationOf({ voters: [1, 4], votersOutgoing: [1, 2, 3], learnersNext: [2], learners: [9] });
+    const configuration = configurationOf({
+      voters: [1, 4],
+      votersOutgoing: [1, 2, 3],
+      learnersNext: [2],
+      learners: [9],
+    });
     const outcome = restoreMembership(configuration, 12);
-    expect(outcome).toMatchObject({ added: [1, 2, 3, 4, 9], removed: [], membership: { configuration } });
-    expect(accepted(outcome).progress[4]).toEqual({ id: 9, matchIndex: 0, nextIndex: 12, isLearner: true });
+    expect(outcome).toMatchObject({
+      added: [1, 2, 3, 4, 9],
+      removed: [],
+      membership: { configuration },
+    });
+    expect(accepted(outcome).progress[4]).toEqual({
+      id: 9,
+      matchIndex: 0,
+      nextIndex: 12,
+      isLearner: true,
+    });
     expectRefusal(restoreMembership(configurationOf({ learners: [1] }), 12), "inconsistent");
   });
 });

@@ -25,7 +25,14 @@ export function steps(notation: string): MemberChange[] {
 
 /** A configuration from its parts. */
 export function configurationOf(parts: Partial<Configuration>): Configuration {
-  return { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false, ...parts };
+  return {
+    voters: [],
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+    ...parts,
+  };
 }
 
 export function accepted(outcome: MembershipOutcome): Membership {
@@ -34,21 +41,34 @@ export function accepted(outcome: MembershipOutcome): Membership {
 }
 
 export function expectRefusal(outcome: MembershipOutcome, code: MembershipRefusalCode): void {
-  expect(outcome).toMatchObject({ accepted: false, refusal: { code, message: expect.stringMatching(/\w/) } });
+  expect(outcome).toMatchObject({
+    accepted: false,
+    refusal: { code, message: expect.stringMatching(/\w/) },
+  });
 }
 
 /** Starts from nobody and adds one by one. */
 export function grow(notation: string, lastIndex = 0): Membership {
-  return steps(notation).reduce((membership, step) => accepted(simpleChange(membership, lastIndex, [step])), emptyMembership);
+  return steps(notation).reduce(
+    (membership, step) => accepted(simpleChange(membership, lastIndex, [step])),
+    emptyMembership,
+  );
 }
 
 const stepOn = (lowestId: number): fc.Arbitrary<MemberChange> =>
   fc.record({
-    type: fc.constantFrom<MemberChange["type"]>("addVoter", "addLearner", "removeNode", "updateNode"),
+    type: fc.constantFrom<MemberChange["type"]>(
+      "addVoter",
+      "addLearner",
+      "removeNode",
+      "updateNode",
+    ),
     nodeId: fc.integer({ min: lowestId, max: 6 }),
   });
 
 /** Steps that leave node 1 alone: while it votes, no step can leave the group without voters. */
-export const stepsBesidesNode1: fc.Arbitrary<MemberChange[]> = fc.array(stepOn(2), { maxLength: 8 });
+export const stepsBesidesNode1: fc.Arbitrary<MemberChange[]> = fc.array(stepOn(2), {
+  maxLength: 8,
+});
 
 export const anySteps: fc.Arbitrary<MemberChange[]> = fc.array(stepOn(1), { maxLength: 8 });

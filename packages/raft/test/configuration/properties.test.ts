@@ -28,12 +28,20 @@ function expectEqual(actual: unknown, expected: unknown): void {
   if (!isDeepStrictEqual(actual, expected)) expect(actual).toStrictEqual(expected);
 }
 
-function oneByOne(membership: Membership, lastIndex: number, changes: readonly MemberChange[]): Membership {
-  return changes.reduce((before, step) => accepted(simpleChange(before, lastIndex, [step])), membership);
+function oneByOne(
+  membership: Membership,
+  lastIndex: number,
+  changes: readonly MemberChange[],
+): Membership {
+  return changes.reduce(
+    (before, step) => accepted(simpleChange(before, lastIndex, [step])),
+    membership,
+  );
 }
 
 type IsIn = (id: NodeId) => boolean;
-const decides = ({ voters, votersOutgoing }: Configuration, isIn: IsIn): boolean => jointVoteResult(voters, votersOutgoing, isIn) === "won";
+const decides = ({ voters, votersOutgoing }: Configuration, isIn: IsIn): boolean =>
+  jointVoteResult(voters, votersOutgoing, isIn) === "won";
 
 /** A group that could decide by the old rules while all others decide by the new. */
 function splitBrain(before: Configuration, after: Configuration): NodeId[] | undefined {
@@ -48,29 +56,48 @@ function splitBrain(before: Configuration, after: Configuration): NodeId[] | und
 describe("joint consensus", () => {
   it("comes to the same as the steps one by one, in 1,000 cases", () => {
     fc.assert(
-      fc.property(stepsBesidesNode1, stepsBesidesNode1, fc.nat(50), fc.boolean(), (setup, changes, lastIndex, autoLeave) => {
-        const start = oneByOne(grow("v1", lastIndex), lastIndex, setup);
-        const joint = accepted(enterJoint(start, lastIndex, changes, autoLeave));
-        const { votersOutgoing } = joint.configuration;
-        expectEqual([votersOutgoing, joint.configuration.autoLeave], [start.configuration.voters, autoLeave]);
-        expectEqual(accepted(leaveJoint(joint, lastIndex)), oneByOne(start, lastIndex, changes));
-      }),
+      fc.property(
+        stepsBesidesNode1,
+        stepsBesidesNode1,
+        fc.nat(50),
+        fc.boolean(),
+        (setup, changes, lastIndex, autoLeave) => {
+          const start = oneByOne(grow("v1", lastIndex), lastIndex, setup);
+          const joint = accepted(enterJoint(start, lastIndex, changes, autoLeave));
+          const { votersOutgoing } = joint.configuration;
+          expectEqual(
+            [votersOutgoing, joint.configuration.autoLeave],
+            [start.configuration.voters, autoLeave],
+          );
+          expectEqual(accepted(leaveJoint(joint, lastIndex)), oneByOne(start, lastIndex, changes));
+        },
+      ),
       { numRuns: 1_000 },
     );
   });
 });
 
 describe("any history of changes", () => {
-  const change = fc.record({ transition: fc.constantFrom<Transition>("auto", "implicit", "explicit"), changes: anySteps });
+  const change = fc.record({
+    transition: fc.constantFrom<Transition>("auto", "implicit", "explicit"),
+    changes: anySteps,
+  });
   const histories = fc.array(change, { minLength: 1, maxLength: 12 });
 
   /** Plays a history, leaving joint configurations when a change is refused because of one; hands each transition over. */
-  function play(history: readonly ConfigurationChange[], visit: (before: Membership, after: Membership) => void): void {
+  function play(
+    history: readonly ConfigurationChange[],
+    visit: (before: Membership, after: Membership) => void,
+  ): void {
     let membership = grow("v1 v2 v3");
     let lastIndex = 1;
     for (const step of history) {
       const outcome = applyConfigurationChange(membership, lastIndex++, step);
-      const next = outcome.accepted ? outcome : isJoint(membership.configuration) ? leaveJoint(membership, lastIndex) : null;
+      const next = outcome.accepted
+        ? outcome
+        : isJoint(membership.configuration)
+          ? leaveJoint(membership, lastIndex)
+          : null;
       if (next === null) continue;
       const after = accepted(next);
       visit(membership, after);
@@ -96,7 +123,9 @@ describe("any history of changes", () => {
     const before = grow("v1 v2").configuration;
     expect(splitBrain(before, { ...before, voters: [2, 3] })).toBeUndefined();
     expect(splitBrain(before, { ...before, voters: [3, 4] })).toBeDefined();
-    expect(splitBrain(grow("v1 v2 v3").configuration, { ...before, voters: [3, 4, 5] })).toBeDefined();
+    expect(
+      splitBrain(grow("v1 v2 v3").configuration, { ...before, voters: [3, 4, 5] }),
+    ).toBeDefined();
   });
 
   it("keeps the configuration sound, accounts for every record, and survives being stored, in 1,000 cases", () => {
@@ -130,7 +159,10 @@ describe("any history of changes", () => {
           expectEqual(membership, copy);
           if (!outcome.accepted) continue;
           const old = membership.progress.map(({ id }) => id);
-          const replayed = new Set([...old.filter((id) => !outcome.removed.includes(id)), ...outcome.added]);
+          const replayed = new Set([
+            ...old.filter((id) => !outcome.removed.includes(id)),
+            ...outcome.added,
+          ]);
           expectEqual(
             [...replayed].sort((a, b) => a - b),
             outcome.membership.progress.map(({ id }) => id),

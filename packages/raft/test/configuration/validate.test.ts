@@ -26,7 +26,12 @@ describe("a sound configuration", () => {
   });
 
   it("lists its members once each, in order", () => {
-    const configuration = configurationOf({ voters: [3, 10], votersOutgoing: [2, 3], learnersNext: [2], learners: [1] });
+    const configuration = configurationOf({
+      voters: [3, 10],
+      votersOutgoing: [2, 3],
+      learnersNext: [2],
+      learners: [1],
+    });
     expect(membersOf(configuration)).toEqual([1, 2, 3, 10]);
     expect(isJoint(configuration)).toBe(true);
     expect(isJoint(emptyConfiguration)).toBe(false);
@@ -42,25 +47,41 @@ describe("an unsound configuration", () => {
     [{ voters: [1], learners: [1] }, "inconsistent", /both voters and learners/],
     [{ voters: [1], votersOutgoing: [2], learners: [2] }, "inconsistent", /outgoing half/],
     [{ voters: [1], votersOutgoing: [1], learnersNext: [1] }, "inconsistent", /incoming voters/],
-    [{ voters: [1], votersOutgoing: [1], learnersNext: [2] }, "inconsistent", /not outgoing voters/],
+    [
+      { voters: [1], votersOutgoing: [1], learnersNext: [2] },
+      "inconsistent",
+      /not outgoing voters/,
+    ],
     [{ voters: [1], learnersNext: [2] }, "inconsistent", /not outgoing voters/],
     [{ votersOutgoing: [1] }, "inconsistent", /must have a voter/],
     [{ learners: [1] }, "inconsistent", /must have a voter/],
     [{ voters: [1], autoLeave: true }, "inconsistent", /only a joint/],
   ])("%j is %s", (parts, code, message) => {
-    expect(validateConfiguration(configurationOf(parts))).toMatchObject({ code, message: expect.stringMatching(message) });
+    expect(validateConfiguration(configurationOf(parts))).toMatchObject({
+      code,
+      message: expect.stringMatching(message),
+    });
   });
 
   it("has too many members, in one list or over all", () => {
-    const range = (from: number, count: number): number[] => Array.from({ length: count }, (_, at) => from + at);
+    const range = (from: number, count: number): number[] =>
+      Array.from({ length: count }, (_, at) => from + at);
     const half = maxConfigurationMembers / 2;
-    expect(validateConfiguration(configurationOf({ voters: range(1, maxConfigurationMembers) }))).toBeNull();
-    expect(validateConfiguration(configurationOf({ voters: range(1, half), learners: range(half + 1, half) }))).toBeNull();
+    expect(
+      validateConfiguration(configurationOf({ voters: range(1, maxConfigurationMembers) })),
+    ).toBeNull();
+    expect(
+      validateConfiguration(
+        configurationOf({ voters: range(1, half), learners: range(half + 1, half) }),
+      ),
+    ).toBeNull();
     for (const parts of [
       { voters: range(1, maxConfigurationMembers + 1) },
       { voters: range(1, half), learners: range(half + 1, half + 1) },
     ]) {
-      expect(validateConfiguration(configurationOf(parts))).toMatchObject({ code: "tooManyMembers" });
+      expect(validateConfiguration(configurationOf(parts))).toMatchObject({
+        code: "tooManyMembers",
+      });
     }
   });
 });
@@ -68,22 +89,43 @@ describe("an unsound configuration", () => {
 describe("a change on its own", () => {
   it("is accepted up to its limits", () => {
     const context = new Uint8Array(maxChangeContextBytes);
-    expect(validateConfigurationChange({ transition: "auto", changes: [{ type: "addVoter", nodeId: 1, context }] })).toBeNull();
+    expect(
+      validateConfigurationChange({
+        transition: "auto",
+        changes: [{ type: "addVoter", nodeId: 1, context }],
+      }),
+    ).toBeNull();
     const changes = Array.from({ length: maxConfigurationChanges }, () => steps("v1")).flat();
     expect(validateConfigurationChange({ transition: "explicit", changes })).toBeNull();
-    expect(validateConfigurationChange({ transition: "explicit", changes: [...changes, ...changes] })).toMatchObject({
+    expect(
+      validateConfigurationChange({ transition: "explicit", changes: [...changes, ...changes] }),
+    ).toMatchObject({
       code: "tooManyChanges",
     });
   });
 
   it("is refused when malformed", () => {
     const context = new Uint8Array(maxChangeContextBytes + 1);
-    const check = (type: string, nodeId: number, transition = "auto", bytes?: Uint8Array): unknown =>
+    const check = (
+      type: string,
+      nodeId: number,
+      transition = "auto",
+      bytes?: Uint8Array,
+    ): unknown =>
       validateConfigurationChange({
         transition: transition as Transition,
-        changes: [{ type: type as MemberChangeType, nodeId, ...(bytes === undefined ? {} : { context: bytes }) }],
+        changes: [
+          {
+            type: type as MemberChangeType,
+            nodeId,
+            ...(bytes === undefined ? {} : { context: bytes }),
+          },
+        ],
       });
-    expect(check("addVoter", 1, "auto", context)).toMatchObject({ code: "contextTooLong", nodes: [1] });
+    expect(check("addVoter", 1, "auto", context)).toMatchObject({
+      code: "contextTooLong",
+      nodes: [1],
+    });
     expect(check("addVoter", -1)).toMatchObject({ code: "invalidNodeId" });
     expect(check("addJudge", 1)).toMatchObject({ code: "unknownChange" });
     expect(check("addVoter", 1, "sometimes")).toMatchObject({ code: "unknownChange" });

@@ -35,7 +35,10 @@ export async function jobs(count: number): Promise<void> {
 export type Spoil<Port> = (port: Port) => Port;
 
 /** A log in memory; `spoil` is done to what is opened, also after a crash. */
-export function logFixture(scheduler: Scheduler | null, spoil: Spoil<LogStorage> = (storage) => storage): LogStorageFixture {
+export function logFixture(
+  scheduler: Scheduler | null,
+  spoil: Spoil<LogStorage> = (storage) => storage,
+): LogStorageFixture {
   let storage = createMemoryLogStorage(scheduler === null ? {} : { scheduler });
   return {
     storage: spoil(storage),
@@ -68,7 +71,9 @@ export function loadedFirst(storage: LogStorage): LogStorage {
   };
 }
 
-export function snapshotFixture(spoil: Spoil<SnapshotStorage> = (storage) => storage): SnapshotStorageFixture {
+export function snapshotFixture(
+  spoil: Spoil<SnapshotStorage> = (storage) => storage,
+): SnapshotStorageFixture {
   let storage = createMemorySnapshotStorage();
   return {
     storage: spoil(storage),
@@ -102,7 +107,10 @@ export async function failuresOf(cases: readonly ConformanceCase[]): Promise<str
 }
 
 /** Runs the one case. @returns what it says of the implementation, or null if it found nothing. */
-export async function verdictOf(cases: readonly ConformanceCase[], title: string): Promise<Error | null> {
+export async function verdictOf(
+  cases: readonly ConformanceCase[],
+  title: string,
+): Promise<Error | null> {
   const [found] = cases.filter((one) => titleOf(one) === title);
   if (found === undefined) throw new RangeError(`there is no case "${title}"`);
   return found.run().then(

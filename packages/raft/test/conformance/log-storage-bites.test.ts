@@ -16,20 +16,30 @@ function spoiled(storage: LogStorage, changed: Partial<LogStorage>): LogStorage 
 }
 
 const casesOf = (spoil: Spoil<LogStorage>): readonly ConformanceCase[] =>
-  testLogStorage("bug", () => logFixture(promiseScheduler, spoil), { faults: ["failWrites", "damage"], crashPoints: 40 });
+  testLogStorage("bug", () => logFixture(promiseScheduler, spoil), {
+    faults: ["failWrites", "damage"],
+    crashPoints: 40,
+  });
 
 type Changes = (storage: LogStorage) => Partial<LogStorage>;
-const whole = (storage: LogStorage, group: number, { compactedIndex, lastIndex }: StoredLog): Promise<readonly Entry[]> =>
+const whole = (
+  storage: LogStorage,
+  group: number,
+  { compactedIndex, lastIndex }: StoredLog,
+): Promise<readonly Entry[]> =>
   storage.read(group, compactedIndex + 1, lastIndex, Number.POSITIVE_INFINITY);
 
 const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy: string }>> = {
   "an acknowledgement comes before the write": {
-    changes: (storage) => ({ append: (...args) => void storage.append(...args)?.catch(() => undefined) }),
+    changes: (storage) => ({
+      append: (...args) => void storage.append(...args)?.catch(() => undefined),
+    }),
     seenBy: "every single acknowledgement holds through a crash",
   },
   "the hard state is stored only with entries": {
     changes: (storage) => ({
-      append: (group, hardState, entries) => storage.append(group, entries.length === 0 ? null : hardState, entries),
+      append: (group, hardState, entries) =>
+        storage.append(group, entries.length === 0 ? null : hardState, entries),
     }),
     seenBy: "a hard state alone is stored, and entries alone leave it as it is",
   },
@@ -39,7 +49,10 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         storage.append(
           group,
           hardState,
-          entries.map((entry) => ({ ...entry, data: new Uint8Array(entry.data.buffer, 0, entry.data.length) })),
+          entries.map((entry) => ({
+            ...entry,
+            data: new Uint8Array(entry.data.buffer, 0, entry.data.length),
+          })),
         ),
     }),
     seenBy: "what was acknowledged is there after a crash",
@@ -56,7 +69,10 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
   "the hard state is written before the entries": {
     changes: (storage) => ({
       append: async (group, hardState, entries) => {
-        await Promise.all([storage.append(group, hardState, []), storage.append(group, null, entries)]);
+        await Promise.all([
+          storage.append(group, hardState, []),
+          storage.append(group, null, entries),
+        ]);
       },
     }),
     seenBy: "a crash leaves the entries and hard state of a replacing append together, or neither",
@@ -66,8 +82,14 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
       append: async (group, hardState, entries) => {
         const log = await storage.load(group);
         const [first, last] = [entries[0], entries[entries.length - 1]];
-        const tail = first === undefined || last === undefined ? [] : await storage.read(group, last.index + 1, log.lastIndex, 1e9);
-        const kept = tail.map((entry) => ({ ...entry, term: Math.max(entry.term, last?.term ?? 0) }));
+        const tail =
+          first === undefined || last === undefined
+            ? []
+            : await storage.read(group, last.index + 1, log.lastIndex, 1e9);
+        const kept = tail.map((entry) => ({
+          ...entry,
+          term: Math.max(entry.term, last?.term ?? 0),
+        }));
         await storage.append(group, hardState, [...entries, ...kept]);
       },
     }),
@@ -95,7 +117,13 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     changes: (storage) => ({
       load: async (group) => {
         const log = await storage.load(group);
-        return { ...log, hardState: log.hardState && { ...log.hardState, currentTerm: log.hardState.currentTerm >>> 0 } };
+        return {
+          ...log,
+          hardState: log.hardState && {
+            ...log.hardState,
+            currentTerm: log.hardState.currentTerm >>> 0,
+          },
+        };
       },
     }),
     seenBy: "terms and indexes may be large",
@@ -127,7 +155,13 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
         const log = await storage.load(group);
         const entries = await whole(storage, group, log);
         const term = entries[index - log.compactedIndex - 1]?.term ?? 0;
-        const configuration = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+        const configuration = {
+          voters: [],
+          votersOutgoing: [],
+          learners: [],
+          learnersNext: [],
+          autoLeave: false,
+        };
         await storage.install(group, null, { index, term, configuration });
         await storage.append(group, null, entries.slice(index - log.compactedIndex));
       },
@@ -146,7 +180,9 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     seenBy: "compact may be called while appends are on their way",
   },
   "read knows no limit": {
-    changes: (storage) => ({ read: (group, from, to) => storage.read(group, from, to, Number.POSITIVE_INFINITY) }),
+    changes: (storage) => ({
+      read: (group, from, to) => storage.read(group, from, to, Number.POSITIVE_INFINITY),
+    }),
     seenBy: "read gives at least one entry, and no more than about maxBytes, nor beyond `to`",
   },
   "read gives nothing where the first entry is beyond the limit": {
@@ -160,7 +196,8 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
   },
   "read goes beyond its end": {
     changes: (storage) => ({
-      read: async (group, from, _to, maxBytes) => storage.read(group, from, (await storage.load(group)).lastIndex, maxBytes),
+      read: async (group, from, _to, maxBytes) =>
+        storage.read(group, from, (await storage.load(group)).lastIndex, maxBytes),
     }),
     seenBy: "read gives at least one entry, and no more than about maxBytes, nor beyond `to`",
   },
@@ -168,7 +205,12 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     changes: (storage) => ({
       read: async (group, from, to, maxBytes) => {
         const { compactedIndex, lastIndex } = await storage.load(group);
-        return storage.read(group, Math.max(from, Math.min(compactedIndex + 1, lastIndex)), to, maxBytes);
+        return storage.read(
+          group,
+          Math.max(from, Math.min(compactedIndex + 1, lastIndex)),
+          to,
+          maxBytes,
+        );
       },
     }),
     seenBy: "compact forgets the entries up to an index, but not the term of that one",
@@ -177,7 +219,10 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
     changes: (storage) => ({
       install: async (group, hardState, snapshot) => {
         const log = await storage.load(group);
-        const beyond = log.lastIndex > snapshot.index ? await storage.read(group, snapshot.index + 1, log.lastIndex, 1e9) : [];
+        const beyond =
+          log.lastIndex > snapshot.index
+            ? await storage.read(group, snapshot.index + 1, log.lastIndex, 1e9)
+            : [];
         const installed = storage.install(group, hardState, snapshot);
         if (beyond.length > 0) void storage.append(group, null, beyond);
         await installed;
@@ -215,7 +260,14 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
   "damage is taken for the end of the log": {
     changes: (storage) => ({
       load: (group) =>
-        storage.load(group).catch(() => ({ hardState: null, compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }] })),
+        storage
+          .load(group)
+          .catch(() => ({
+            hardState: null,
+            compactedIndex: 0,
+            lastIndex: 0,
+            terms: [{ firstIndex: 0, term: 0 }],
+          })),
     }),
     seenBy: "load rejects rather than leave out what was acknowledged",
   },

@@ -15,19 +15,33 @@ function spoiled(storage: SnapshotStorage, changed: Partial<SnapshotStorage>): S
 }
 
 /** A bug of the writer. */
-const writing = (change: (writer: SnapshotWriter) => Partial<SnapshotWriter>) => (storage: SnapshotStorage) => ({
-  create: async (...args: Parameters<SnapshotStorage["create"]>): Promise<SnapshotWriter> => {
-    const writer = await storage.create(...args);
-    const sound = { write: (chunk: Uint8Array) => writer.write(chunk), commit: () => writer.commit(), abort: () => writer.abort() };
-    return { ...sound, ...change(writer) };
-  },
-});
+const writing =
+  (change: (writer: SnapshotWriter) => Partial<SnapshotWriter>) => (storage: SnapshotStorage) => ({
+    create: async (...args: Parameters<SnapshotStorage["create"]>): Promise<SnapshotWriter> => {
+      const writer = await storage.create(...args);
+      const sound = {
+        write: (chunk: Uint8Array) => writer.write(chunk),
+        commit: () => writer.commit(),
+        abort: () => writer.abort(),
+      };
+      return { ...sound, ...change(writer) };
+    },
+  });
 
 const casesOf = (spoil: Spoil<SnapshotStorage>): readonly ConformanceCase[] =>
-  testSnapshotStorage("bug", () => snapshotFixture(spoil), { faults: ["damage"], largeBytes: 100_000 });
+  testSnapshotStorage("bug", () => snapshotFixture(spoil), {
+    faults: ["damage"],
+    largeBytes: 100_000,
+  });
 
 const bugs: Readonly<
-  Record<string, { readonly changes: (storage: SnapshotStorage) => Partial<SnapshotStorage>; readonly seenBy: string }>
+  Record<
+    string,
+    {
+      readonly changes: (storage: SnapshotStorage) => Partial<SnapshotStorage>;
+      readonly seenBy: string;
+    }
+  >
 > = {
   "chunks are kept, not copied": {
     changes: writing((writer) => {
@@ -113,7 +127,10 @@ const bugs: Readonly<
           order.push(metadata.index);
           return storage.create(group, metadata);
         },
-        list: async (group) => [...(await storage.list(group))].sort((a, b) => order.indexOf(a.index) - order.indexOf(b.index)),
+        list: async (group) =>
+          [...(await storage.list(group))].sort(
+            (a, b) => order.indexOf(a.index) - order.indexOf(b.index),
+          ),
       };
     },
     seenBy: "the list is ascending, whatever the order of writing",
@@ -121,7 +138,10 @@ const bugs: Readonly<
   "a joint configuration is forgotten": {
     changes: (storage) => ({
       create: (group, metadata) =>
-        storage.create(group, { ...metadata, configuration: { ...metadata.configuration, votersOutgoing: [], autoLeave: false } }),
+        storage.create(group, {
+          ...metadata,
+          configuration: { ...metadata.configuration, votersOutgoing: [], autoLeave: false },
+        }),
     }),
     seenBy: "the metadata comes back as it was, oldest first",
   },
@@ -144,14 +164,17 @@ const bugs: Readonly<
     seenBy: "one of the same index replaces the earlier one when it is committed, not before",
   },
   "removeBelow takes the snapshot of the index too": {
-    changes: (storage) => ({ removeBelow: (group, index) => storage.removeBelow(group, index + 1) }),
+    changes: (storage) => ({
+      removeBelow: (group, index) => storage.removeBelow(group, index + 1),
+    }),
     seenBy: "removeBelow removes what is below",
   },
   "a removal breaks who reads": {
     changes: (storage) => ({
       read: async function* (group, index) {
         for await (const chunk of storage.read(group, index)) {
-          if (!(await storage.list(group)).some((snapshot) => snapshot.index === index)) throw new Error("gone");
+          if (!(await storage.list(group)).some((snapshot) => snapshot.index === index))
+            throw new Error("gone");
           yield chunk;
         }
       },

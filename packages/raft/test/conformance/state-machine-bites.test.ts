@@ -1,5 +1,10 @@
 import { describe, expect, test } from "vitest";
-import { type ConformanceCase, createMemoryKeyValue, type MemoryKeyValue, testStateMachine } from "../../src/conformance/index.js";
+import {
+  type ConformanceCase,
+  createMemoryKeyValue,
+  type MemoryKeyValue,
+  testStateMachine,
+} from "../../src/conformance/index.js";
 import type { StateMachine } from "../../src/index.js";
 import { failuresOf, historyOfKeys, verdictOf } from "./fixtures.js";
 
@@ -15,7 +20,9 @@ function spoiled(sound: MemoryKeyValue, changed: Partial<Machine>): Machine {
   };
 }
 
-const casesOf = (changes: (sound: MemoryKeyValue) => Partial<Machine>): readonly ConformanceCase[] => {
+const casesOf = (
+  changes: (sound: MemoryKeyValue) => Partial<Machine>,
+): readonly ConformanceCase[] => {
   const create = (): { stateMachine: Machine } => {
     const sound = createMemoryKeyValue();
     return { stateMachine: spoiled(sound, changes(sound)) };
@@ -31,21 +38,35 @@ async function* cutLate(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8
   }
 }
 
-async function* fromTheirBuffers(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+async function* fromTheirBuffers(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, void> {
   for await (const chunk of chunks) yield new Uint8Array(chunk.buffer, 0, chunk.length);
 }
 
 let applied = 0;
 
-const bugs: Readonly<Record<string, { readonly changes: (sound: MemoryKeyValue) => Partial<Machine>; readonly seenBy: string }>> = {
+const bugs: Readonly<
+  Record<
+    string,
+    { readonly changes: (sound: MemoryKeyValue) => Partial<Machine>; readonly seenBy: string }
+  >
+> = {
   "results depend on something outside": {
-    changes: (sound) => ({ apply: (commands) => sound.apply(commands).map((result) => `${result} ${applied++}`) }),
+    changes: (sound) => ({
+      apply: (commands) => sound.apply(commands).map((result) => `${result} ${applied++}`),
+    }),
     seenBy: "the same commands give the same results",
   },
   "a command is read from the beginning of its buffer": {
     changes: (sound) => ({
       apply: (commands) =>
-        sound.apply(commands.map((entry) => ({ ...entry, data: new Uint8Array(entry.data.buffer, 0, entry.data.length) }))),
+        sound.apply(
+          commands.map((entry) => ({
+            ...entry,
+            data: new Uint8Array(entry.data.buffer, 0, entry.data.length),
+          })),
+        ),
     }),
     seenBy: "a command may be a part of a larger buffer",
   },
@@ -54,11 +75,15 @@ const bugs: Readonly<Record<string, { readonly changes: (sound: MemoryKeyValue) 
     seenBy: "a snapshot is restored from chunks of any size",
   },
   "results depend on the batch": {
-    changes: (sound) => ({ apply: (commands) => sound.apply(commands).map((result, at) => `${result} ${at}`) }),
+    changes: (sound) => ({
+      apply: (commands) => sound.apply(commands).map((result, at) => `${result} ${at}`),
+    }),
     seenBy: "it does not matter how commands are batched",
   },
   "a command without effect has no result": {
-    changes: (sound) => ({ apply: (commands) => sound.apply(commands).filter((result) => result !== null) }),
+    changes: (sound) => ({
+      apply: (commands) => sound.apply(commands).filter((result) => result !== null),
+    }),
     seenBy: "the same commands give the same results",
   },
   "a command's buffer is used again": {
@@ -222,7 +247,12 @@ describe("the suite finds the bugs of a StateMachine", () => {
   }
 
   test("and refuses to judge by too few commands", () => {
-    expect(() => testStateMachine("few", { create: () => ({ stateMachine: createMemoryKeyValue() }), commands: [] })).toThrow(RangeError);
+    expect(() =>
+      testStateMachine("few", {
+        create: () => ({ stateMachine: createMemoryKeyValue() }),
+        commands: [],
+      }),
+    ).toThrow(RangeError);
   });
 
   test("and asks no snapshots of a state machine that has none", async () => {
@@ -230,7 +260,13 @@ describe("the suite finds the bugs of a StateMachine", () => {
       const sound = createMemoryKeyValue();
       return { stateMachine: { apply: (commands) => sound.apply(commands) } };
     };
-    expect(await failuresOf(testStateMachine("plain", { create, commands: historyOfKeys, snapshots: false }))).toEqual([]);
-    expect(await failuresOf(testStateMachine("plain", { create, commands: historyOfKeys }))).toHaveLength(9);
+    expect(
+      await failuresOf(
+        testStateMachine("plain", { create, commands: historyOfKeys, snapshots: false }),
+      ),
+    ).toEqual([]);
+    expect(
+      await failuresOf(testStateMachine("plain", { create, commands: historyOfKeys })),
+    ).toHaveLength(9);
   });
 });

@@ -4,7 +4,11 @@ import { accepted } from "./messages.js";
 import { TestReplica } from "./replica.js";
 
 const kibibyte = 1024;
-const options = { maxUncommittedBytes: 64 * kibibyte, maxEntryBytes: 16 * kibibyte, maxCacheBytes: 64 * kibibyte };
+const options = {
+  maxUncommittedBytes: 64 * kibibyte,
+  maxEntryBytes: 16 * kibibyte,
+  maxCacheBytes: 64 * kibibyte,
+};
 
 /** Proposes until something is refused. @returns how many bytes were taken. */
 function flood(replica: TestReplica, whenProposed: () => void): number {
@@ -46,9 +50,26 @@ describe("a follower whose state machine hangs", () => {
     replica.holdApply = true;
     const entries = 200;
     for (let index = 1; index <= entries; index++) {
-      const entry = { index, term: 1, kind: "command", data: new Uint8Array(kibibyte).fill(65) } as const;
-      const at = { type: "AppendEntries", group: 0, from: 2, to: 1, term: 1, leaderCommit: index } as const;
-      replica.answer({ ...at, prevLogIndex: index - 1, prevLogTerm: index === 1 ? 0 : 1, entries: [entry] });
+      const entry = {
+        index,
+        term: 1,
+        kind: "command",
+        data: new Uint8Array(kibibyte).fill(65),
+      } as const;
+      const at = {
+        type: "AppendEntries",
+        group: 0,
+        from: 2,
+        to: 1,
+        term: 1,
+        leaderCommit: index,
+      } as const;
+      replica.answer({
+        ...at,
+        prevLogIndex: index - 1,
+        prevLogTerm: index === 1 ? 0 : 1,
+        entries: [entry],
+      });
     }
     replica.finishApply();
     // The next range is long gone from memory.
@@ -56,6 +77,8 @@ describe("a follower whose state machine hangs", () => {
     replica.holdApply = false;
     replica.finishApply();
     expect(replica.status.appliedIndex).toBe(entries);
-    expect(replica.applied.map(({ index }) => index)).toEqual(Array.from({ length: entries }, (_, at) => at + 1));
+    expect(replica.applied.map(({ index }) => index)).toEqual(
+      Array.from({ length: entries }, (_, at) => at + 1),
+    );
   });
 });

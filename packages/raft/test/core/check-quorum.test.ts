@@ -61,7 +61,8 @@ describe("thesis §6.2, check-quorum", () => {
     expect([3, 4, 5]).toContain(cluster.leader.id);
     cluster.heal();
     cluster.tick(20);
-    for (const id of [1, 2, 3, 4, 5]) expect(cluster.at(id).status.leaderId).toBe(cluster.leader.id);
+    for (const id of [1, 2, 3, 4, 5])
+      expect(cluster.at(id).status.leaderId).toBe(cluster.leader.id);
   });
 
   it("a leader shields itself: a rival's request does not depose it while it has its quorum", () => {
@@ -72,7 +73,11 @@ describe("thesis §6.2, check-quorum", () => {
 
   it("a node that waits to apply a change, and so may not campaign, does not shield a dead leader for that", () => {
     // Its timeout is the shortest there is: if waiting began anew, it would shield for ever.
-    const random = { uint32: () => 0, bytes: (length: number) => new Uint8Array(length), fork: () => random };
+    const random = {
+      uint32: () => 0,
+      bytes: (length: number) => new Uint8Array(length),
+      fork: () => random,
+    };
     const replica = new TestReplica(1, { random });
     replica.holdApply = true;
     replica.answer(append({ ...at }, [0, 0], [1]));
@@ -80,7 +85,9 @@ describe("thesis §6.2, check-quorum", () => {
     replica.answer({ ...append(at, [1, 1], [1], 2), entries: [change] });
     replica.step({ ticks: 15 });
     expect(replica.traced("campaignRefused").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 2, 1))).toMatchObject([{ granted: true }]);
+    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 2, 1))).toMatchObject([
+      { granted: true },
+    ]);
   });
 });
 
@@ -96,16 +103,24 @@ describe("forget-leader", () => {
     replica.step({ forgetLeader: true });
     expect(replica.status).toMatchObject({ role: "follower", leaderId: 0, currentTerm: 1 });
     expect(replica.traced("leader").at(-1)).toEqual({ type: "leader", term: 1, leaderId: 0 });
-    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([{ granted: true }]);
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([{ granted: true }]);
+    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
+      { granted: true },
+    ]);
+    expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 0, 0))).toMatchObject([
+      { granted: true },
+    ]);
   });
 
   it("it does not vote for somebody whose log is behind for that, nor a second time", () => {
     const replica = new TestReplica(1, { log: [1, 1], hardState: { votedFor: 2 } });
     replica.answer(heartbeat(at));
     replica.step({ forgetLeader: true });
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 1 }, 9, 1))).toMatchObject([{ granted: false }]);
-    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 1, 1))).toMatchObject([{ granted: false }]);
+    expect(replica.answer(requestVote({ from: 3, to: 1, term: 1 }, 9, 1))).toMatchObject([
+      { granted: false },
+    ]);
+    expect(replica.answer(preVote({ from: 3, to: 1, term: 2 }, 1, 1))).toMatchObject([
+      { granted: false },
+    ]);
   });
 
   it("its own election comes no sooner, and it follows the leader again when that speaks", () => {
@@ -125,7 +140,8 @@ describe("forget-leader", () => {
     const ticksToCampaign = (forgetAt: number): number => {
       const replica = follower();
       let ticks = 0;
-      for (; replica.status.role === "follower"; ticks++) replica.step({ ticks: 1, forgetLeader: ticks === forgetAt });
+      for (; replica.status.role === "follower"; ticks++)
+        replica.step({ ticks: 1, forgetLeader: ticks === forgetAt });
       return ticks;
     };
     const usual = ticksToCampaign(-1);

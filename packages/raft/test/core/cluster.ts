@@ -24,8 +24,15 @@ export class TestCluster {
   /** @param members - how many founders, all of them voters, or who they are. */
   constructor(members: number | Configuration, options: RaftCoreOptions = {}) {
     this.#options = options;
-    const configuration = typeof members === "number" ? group(Array.from({ length: members }, (_, i) => i + 1)) : members;
-    for (const id of new Set([...configuration.voters, ...configuration.votersOutgoing, ...configuration.learners]))
+    const configuration =
+      typeof members === "number"
+        ? group(Array.from({ length: members }, (_, i) => i + 1))
+        : members;
+    for (const id of new Set([
+      ...configuration.voters,
+      ...configuration.votersOutgoing,
+      ...configuration.learners,
+    ]))
       this.replicas.set(id, new TestReplica(id, { configuration, options }));
   }
 
@@ -37,14 +44,20 @@ export class TestCluster {
 
   /** Starts a node that knows of no group yet. @param hardState - what it was given to begin with. */
   join(id: number, hardState: Partial<HardState> = {}): TestReplica {
-    const replica = new TestReplica(id, { configuration: group([]), options: this.#options, hardState });
+    const replica = new TestReplica(id, {
+      configuration: group([]),
+      options: this.#options,
+      hardState,
+    });
     this.replicas.set(id, replica);
     return replica;
   }
 
   /** The leader of the latest term. */
   get leader(): TestReplica {
-    const leaders = [...this.replicas.values()].filter(({ id, status }) => status.role === "leader" && !this.down.has(id));
+    const leaders = [...this.replicas.values()].filter(
+      ({ id, status }) => status.role === "leader" && !this.down.has(id),
+    );
     const [leader] = leaders.sort((a, b) => b.status.currentTerm - a.status.currentTerm);
     if (leader === undefined) throw new Error("nobody leads");
     return leader;
@@ -108,7 +121,8 @@ export class TestCluster {
     if (!arrives) return report;
     const to = this.at(message.to);
     const stored = from.disk.snapshotAt(message.snapshot.index);
-    if (stored === undefined) throw new Error(`replica ${message.from} sent a snapshot that it does not have`);
+    if (stored === undefined)
+      throw new Error(`replica ${message.from} sent a snapshot that it does not have`);
     if (to.disk.snapshotAt(message.snapshot.index) === undefined) to.disk.snapshots.push(stored);
     return [...report, ...to.receive(message)];
   }
@@ -128,12 +142,20 @@ export class TestCluster {
 }
 
 /** A change in one step, or, by `implicit` and `explicit`, through a joint configuration. */
-export const change = (steps: string, transition: ConfigurationChange["transition"] = "auto"): ConfigurationChange => ({
+export const change = (
+  steps: string,
+  transition: ConfigurationChange["transition"] = "auto",
+): ConfigurationChange => ({
   transition,
   changes: steps.split(" ").map(memberChange),
 });
 
-const types: Readonly<Record<string, MemberChange["type"]>> = { v: "addVoter", l: "addLearner", r: "removeNode", u: "updateNode" };
+const types: Readonly<Record<string, MemberChange["type"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "removeNode",
+  u: "updateNode",
+};
 
 /** `v4` adds voter 4, `l4` a learner; `r4` removes it, `u4` updates it. */
 function memberChange(step: string): MemberChange {

@@ -8,7 +8,10 @@ import { bytes, group, type TestReplica } from "./replica.js";
 const at = { from: 2, to: 1, term: 1 };
 
 /** A leader of three, follower 2 up to date, that has just committed a command by 2's word. @returns what it sent at that. */
-function committing(options: Parameters<typeof replicating>[0] = {}): { replica: TestReplica; sent: Message[] } {
+function committing(options: Parameters<typeof replicating>[0] = {}): {
+  replica: TestReplica;
+  sent: Message[];
+} {
   const replica = replicating(options);
   replica.step({});
   propose(replica, "a");
@@ -22,7 +25,9 @@ function committing(options: Parameters<typeof replicating>[0] = {}): { replica:
 
 /** What follower 2 is told of: how many entries, and which commit index. */
 const told = (messages: readonly Message[]): number[][] =>
-  only("AppendEntries", messages).flatMap(({ to, entries, leaderCommit }) => (to === 2 ? [[entries.length, leaderCommit]] : []));
+  only("AppendEntries", messages).flatMap(({ to, entries, leaderCommit }) =>
+    to === 2 ? [[entries.length, leaderCommit]] : [],
+  );
 
 describe("a new commit index", () => {
   it("waits for the next step, and goes with its entries", () => {
@@ -82,7 +87,15 @@ describe("a new commit index", () => {
 
   it("is forgotten by a leader that is none any more", () => {
     const { replica } = committing();
-    const sent = replica.receive({ type: "Heartbeat", group: 0, from: 3, to: 1, term: 2, commitIndex: 0, readRound: 0 });
+    const sent = replica.receive({
+      type: "Heartbeat",
+      group: 0,
+      from: 3,
+      to: 1,
+      term: 2,
+      commitIndex: 0,
+      readRound: 0,
+    });
     expect(told(sent)).toEqual([]);
     expect(replica.core.step({}).commitLingers).toBe(false);
   });

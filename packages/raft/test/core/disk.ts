@@ -1,4 +1,12 @@
-import type { Configuration, Entry, HardState, LogWrite, RaftCoreStart, SnapshotMetadata, TermRun } from "../../src/index.js";
+import type {
+  Configuration,
+  Entry,
+  HardState,
+  LogWrite,
+  RaftCoreStart,
+  SnapshotMetadata,
+  TermRun,
+} from "../../src/index.js";
 
 /** A snapshot as a disk keeps it: what it stands for, and the commands that the state machine had seen. */
 export interface StoredSnapshot {
@@ -28,7 +36,8 @@ export class TestDisk {
     const first = entries[0];
     if (first !== undefined) {
       const keep = first.index - this.compactedIndex - 1;
-      if (keep < 0 || keep > this.entries.length) throw new Error(`entry ${first.index} written after ${this.lastIndex}`);
+      if (keep < 0 || keep > this.entries.length)
+        throw new Error(`entry ${first.index} written after ${this.lastIndex}`);
       this.entries.splice(keep, Number.POSITIVE_INFINITY, ...entries);
     }
     if (hardState !== null) this.hardState = hardState;
@@ -45,10 +54,12 @@ export class TestDisk {
   read(from: number, to: number, maxBytes: number): Entry[] {
     if (from <= this.compactedIndex) return [];
     let bytes = 0;
-    return this.entries.slice(from - this.compactedIndex - 1, to - this.compactedIndex).filter(({ data, index }) => {
-      bytes += data.length;
-      return bytes <= maxBytes || index === from;
-    });
+    return this.entries
+      .slice(from - this.compactedIndex - 1, to - this.compactedIndex)
+      .filter(({ data, index }) => {
+        bytes += data.length;
+        return bytes <= maxBytes || index === from;
+      });
   }
 
   snapshotAt(index: number): StoredSnapshot | undefined {
@@ -57,14 +68,17 @@ export class TestDisk {
 
   get #terms(): TermRun[] {
     const terms = [{ firstIndex: this.compactedIndex, term: this.compactedTerm }];
-    for (const { index, term } of this.entries) if (term !== terms[terms.length - 1]?.term) terms.push({ firstIndex: index, term });
+    for (const { index, term } of this.entries)
+      if (term !== terms[terms.length - 1]?.term) terms.push({ firstIndex: index, term });
     return terms;
   }
 
   /** What a restart begins with, and the state that the state machine had at the newest snapshot. */
   start(id: number, founders: Configuration): { start: RaftCoreStart; state: readonly string[] } {
     const { compactedIndex, lastIndex, hardState } = this;
-    const usable = this.snapshots.filter(({ metadata: { index } }) => index >= compactedIndex && index <= lastIndex);
+    const usable = this.snapshots.filter(
+      ({ metadata: { index } }) => index >= compactedIndex && index <= lastIndex,
+    );
     const newest = usable.reduce<StoredSnapshot | null>(
       (best, one) => (one.metadata.index > (best?.metadata.index ?? 0) ? one : best),
       null,

@@ -5,9 +5,21 @@ describe("election", () => {
   it("makes the first whose timeout passes the leader of a new term (Raft §5.2)", () => {
     const cluster = new TestCluster(3);
     cluster.tick(11);
-    expect(cluster.at(1).core.status()).toMatchObject({ role: "leader", currentTerm: 1, leaderId: 1 });
-    expect(cluster.at(2).core.status()).toMatchObject({ role: "follower", currentTerm: 1, leaderId: 1 });
-    expect(cluster.at(3).core.status()).toMatchObject({ role: "follower", currentTerm: 1, leaderId: 1 });
+    expect(cluster.at(1).core.status()).toMatchObject({
+      role: "leader",
+      currentTerm: 1,
+      leaderId: 1,
+    });
+    expect(cluster.at(2).core.status()).toMatchObject({
+      role: "follower",
+      currentTerm: 1,
+      leaderId: 1,
+    });
+    expect(cluster.at(3).core.status()).toMatchObject({
+      role: "follower",
+      currentTerm: 1,
+      leaderId: 1,
+    });
   });
 
   it("lets a lone voter lead, but only after its own vote is durable", () => {
@@ -39,21 +51,46 @@ describe("election", () => {
     const candidate = cluster.at(1);
     // An entry on its way to the disk counts in the request's lastLogIndex: were it lost in a crash, a late vote for it would elect a
     // leader without it. And were the vote lost, the same term could be campaigned in twice.
-    const append = { type: "AppendEntries", group: 0, from: 2, to: 1, term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 0 } as const;
-    candidate.step({ messages: [{ ...append, entries: [{ index: 1, term: 1, kind: "command", data: bytes("a") }] }] });
+    const append = {
+      type: "AppendEntries",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 1,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      leaderCommit: 0,
+    } as const;
+    candidate.step({
+      messages: [
+        { ...append, entries: [{ index: 1, term: 1, kind: "command", data: bytes("a") }] },
+      ],
+    });
     expect(candidate.step({ campaign: true })).toEqual([]);
     expect(candidate.flush(1).filter(({ type }) => type === "RequestVote")).toEqual([]);
     expect(candidate.flush(1)).toMatchObject([
       { type: "RequestVote", term: 2, lastLogIndex: 1 },
       { type: "RequestVote", term: 2, lastLogIndex: 1 },
     ]);
-    expect(candidate.disk).toMatchObject({ entries: [{ index: 1 }], hardState: { currentTerm: 2, votedFor: 1 } });
+    expect(candidate.disk).toMatchObject({
+      entries: [{ index: 1 }],
+      hardState: { currentTerm: 2, votedFor: 1 },
+    });
   });
 
   it("gives one vote per term, also across a restart (Raft §5.2)", () => {
     const cluster = new TestCluster(3, { preVote: false });
     const ask = (from: number) =>
-      ({ type: "RequestVote", group: 0, from, to: 3, term: 1, lastLogIndex: 0, lastLogTerm: 0, leadershipTransfer: false }) as const;
+      ({
+        type: "RequestVote",
+        group: 0,
+        from,
+        to: 3,
+        term: 1,
+        lastLogIndex: 0,
+        lastLogTerm: 0,
+        leadershipTransfer: false,
+      }) as const;
     const voter = cluster.at(3);
     voter.step({ messages: [ask(1)] });
     expect(voter.flush()).toMatchObject([{ granted: true }]);
@@ -116,7 +153,11 @@ describe("election", () => {
     } as const;
     cluster.settle(cluster.at(2).step({ messages: [rival] }));
     expect(cluster.at(2).core.status()).toMatchObject({ currentTerm: 1, leaderId: 1 });
-    expect(cluster.at(2).traced("drop")).toContainEqual({ type: "drop", message: rival, reason: "leaderIsAlive" });
+    expect(cluster.at(2).traced("drop")).toContainEqual({
+      type: "drop",
+      message: rival,
+      reason: "leaderIsAlive",
+    });
   });
 
   it("hands leadership over on request (thesis §3.10), and gives up when the target stays silent", () => {
@@ -127,8 +168,14 @@ describe("election", () => {
     cluster.cut(2);
     cluster.run(3, { transferTo: 2 });
     cluster.run(3, { proposals: [bytes("no")] });
-    expect(cluster.at(3).core.step({ proposals: [bytes("no")] }).proposed).toMatchObject({ count: 0, refusal: "transferring" });
+    expect(cluster.at(3).core.step({ proposals: [bytes("no")] }).proposed).toMatchObject({
+      count: 0,
+      refusal: "transferring",
+    });
     cluster.tick(11);
-    expect(cluster.at(3).core.step({ proposals: [bytes("yes")] }).proposed).toMatchObject({ count: 1, refusal: null });
+    expect(cluster.at(3).core.step({ proposals: [bytes("yes")] }).proposed).toMatchObject({
+      count: 1,
+      refusal: null,
+    });
   });
 });

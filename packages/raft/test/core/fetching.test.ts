@@ -30,7 +30,10 @@ describe("entries that only the disk has", () => {
     for (let tick = 1; tick <= 100; tick++) {
       const before = replica.fetches.length;
       replica.step({ ticks: 1 });
-      replica.receive(heartbeatAnswer({ ...at, term: 2 }), heartbeatAnswer({ ...at, from: 3, term: 2 }));
+      replica.receive(
+        heartbeatAnswer({ ...at, term: 2 }),
+        heartbeatAnswer({ ...at, from: 3, term: 2 }),
+      );
       if (replica.fetches.length > before) askedAt.push(tick);
     }
     expect(askedAt).toEqual([10, 30, 70]);
@@ -47,7 +50,9 @@ describe("entries that only the disk has", () => {
   it("are not sent if the follower stands elsewhere by now, or the read belongs to no question", () => {
     const replica = restarted();
     const entries = replica.disk.read(2, 5, 1_000);
-    expect(said(replica.step({ fetched: [{ peer: 2, from: 3, entries: entries.slice(1) }] }))).toEqual([]);
+    expect(
+      said(replica.step({ fetched: [{ peer: 2, from: 3, entries: entries.slice(1) }] })),
+    ).toEqual([]);
     replica.receive(accepted({ ...at, term: 2 }, 3));
     expect(said(replica.step({ fetched: [{ peer: 2, from: 2, entries }] }))).toEqual([]);
   });
@@ -67,7 +72,11 @@ describe("entries that only the disk has", () => {
   });
 
   it("follow those from memory without a gap", () => {
-    const cluster = new TestCluster(3, { ...options, maxEntryBytes: 60, maxUncommittedBytes: 10_000 });
+    const cluster = new TestCluster(3, {
+      ...options,
+      maxEntryBytes: 60,
+      maxUncommittedBytes: 10_000,
+    });
     cluster.elect(1);
     cluster.cut(3);
     for (let i = 0; i < 30; i++) cluster.run(1, { proposals: [bytes(`${i}`)] });

@@ -78,7 +78,8 @@ describe("read rounds, of which many fit into a tick", () => {
     const beats = only("Heartbeat", replica.step({ reads: [{ id, lease: false }] }));
     return said(replica.receive(heartbeatAnswer(at, beats[0]?.readRound)));
   };
-  const readRounds = (replica: TestReplica): number[][] => Array.from({ length: 20 }, (_, id) => readRound(replica, id)).flat();
+  const readRounds = (replica: TestReplica): number[][] =>
+    Array.from({ length: 20 }, (_, id) => readRound(replica, id)).flat();
 
   it("have a follower that is probed sent its entries once, and asked once per tick where it stands", () => {
     const replica = replicating();

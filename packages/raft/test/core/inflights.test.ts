@@ -36,25 +36,34 @@ describe("Inflights", () => {
   });
 
   it("agrees with a plain list, through growth and wrapping around", () => {
-    const operation = fc.oneof(fc.record({ add: fc.integer({ min: 0, max: 50 }) }), fc.record({ free: fc.nat(8) }));
+    const operation = fc.oneof(
+      fc.record({ add: fc.integer({ min: 0, max: 50 }) }),
+      fc.record({ free: fc.nat(8) }),
+    );
     fc.assert(
-      fc.property(fc.array(operation, { maxLength: 200 }), fc.integer({ min: 1, max: 70 }), (operations, maxCount) => {
-        const inflights = new Inflights(maxCount, 400);
-        let list: { index: number; size: number }[] = [];
-        let next = 1;
-        for (const step of operations) {
-          if ("free" in step) {
-            const through = (list[0]?.index ?? next) + step.free - 1;
-            inflights.freeThrough(through);
-            list = list.filter(({ index }) => index > through);
-          } else if (!inflights.isFull) {
-            inflights.add(next, step.add);
-            list.push({ index: next++, size: step.add });
+      fc.property(
+        fc.array(operation, { maxLength: 200 }),
+        fc.integer({ min: 1, max: 70 }),
+        (operations, maxCount) => {
+          const inflights = new Inflights(maxCount, 400);
+          let list: { index: number; size: number }[] = [];
+          let next = 1;
+          for (const step of operations) {
+            if ("free" in step) {
+              const through = (list[0]?.index ?? next) + step.free - 1;
+              inflights.freeThrough(through);
+              list = list.filter(({ index }) => index > through);
+            } else if (!inflights.isFull) {
+              inflights.add(next, step.add);
+              list.push({ index: next++, size: step.add });
+            }
+            expect(inflights.count).toBe(list.length);
+            expect(inflights.isFull).toBe(
+              list.length >= maxCount || list.reduce((sum, { size }) => sum + size, 0) >= 400,
+            );
           }
-          expect(inflights.count).toBe(list.length);
-          expect(inflights.isFull).toBe(list.length >= maxCount || list.reduce((sum, { size }) => sum + size, 0) >= 400);
-        }
-      }),
+        },
+      ),
       { seed: 2, numRuns: 300 },
     );
   });

@@ -23,8 +23,14 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     const replica = new TestReplica(1, { log: [1, 1, 2], hardState: { commitIndex: 2 } });
     expect(only("PreVote", replica.step({ campaign: true }))[0]).toMatchObject(told);
     expect(only("PreVoteResponse", replica.answer(preVote(ask, 9, 2)))).toMatchObject([told]);
-    expect(only("RequestVoteResponse", replica.answer(requestVote({ ...ask, term: 3 }, 9, 2)))).toMatchObject([told]);
-    const candidate = new TestReplica(1, { log: [1, 1, 2], hardState: { commitIndex: 2 }, options: { preVote: false } });
+    expect(
+      only("RequestVoteResponse", replica.answer(requestVote({ ...ask, term: 3 }, 9, 2))),
+    ).toMatchObject([told]);
+    const candidate = new TestReplica(1, {
+      log: [1, 1, 2],
+      hardState: { commitIndex: 2 },
+      options: { preVote: false },
+    });
     candidate.step({ campaign: true });
     expect(only("RequestVote", candidate.flush())[0]).toMatchObject(told);
   });
@@ -34,11 +40,14 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     ["RequestVote", { ...requestVote(ask, 1, 1), ...told }],
     ["PreVoteResponse", { ...preVoteAnswer({ ...ask, term: 1 }, false), ...told }],
     ["RequestVoteResponse", { ...vote({ ...ask, term: 1 }, false), ...told }],
-  ])("%s: whoever holds that very entry, and has no leader to hear it from, commits as far", (_, message) => {
-    const replica = withChange();
-    replica.answer(message);
-    expect(replica.status).toMatchObject({ commitIndex: 2, configuration: group([1, 2, 3, 4]) });
-  });
+  ])(
+    "%s: whoever holds that very entry, and has no leader to hear it from, commits as far",
+    (_, message) => {
+      const replica = withChange();
+      replica.answer(message);
+      expect(replica.status).toMatchObject({ commitIndex: 2, configuration: group([1, 2, 3, 4]) });
+    },
+  );
 
   it("another entry at that index, or none, tells nothing; nor do ballots while a leader is known", () => {
     const replica = withChange();
@@ -64,7 +73,9 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     replica.answer({ ...preVoteAnswer({ ...ask, from: 2 }, true), ...told });
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 1 });
     replica.finishApply();
-    expect(only("PreVote", replica.step({ campaign: true })).map(({ to }) => to)).toEqual([2, 3, 4]);
+    expect(only("PreVote", replica.step({ campaign: true })).map(({ to }) => to)).toEqual([
+      2, 3, 4,
+    ]);
   });
 
   it("so does a refusal from an earlier term, which pre-votes never raise (strangers, seed 232253)", () => {
@@ -73,7 +84,11 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     replica.step({ campaign: true });
     replica.flush();
     replica.answer({ ...preVoteAnswer({ ...ask, term: 4 }, false), ...told });
-    expect(replica.status).toMatchObject({ currentTerm: 7, commitIndex: 2, configuration: group([1, 2, 3, 4]) });
+    expect(replica.status).toMatchObject({
+      currentTerm: 7,
+      commitIndex: 2,
+      configuration: group([1, 2, 3, 4]),
+    });
   });
 
   it("a claim that is no index is malformed", () => {
@@ -94,12 +109,20 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     leader.flush();
     // All hold the change, 4 holds more than that; that the change is committed only 3 is told, and then 1 and 2 are gone.
     cluster.at(4).answer(...[...removal, ...further].filter(({ to }) => to === 4));
-    const acknowledged = [2, 3].flatMap((id) => cluster.at(id).answer(...removal.filter(({ to }) => to === id)));
+    const acknowledged = [2, 3].flatMap((id) =>
+      cluster.at(id).answer(...removal.filter(({ to }) => to === id)),
+    );
     leader.receive(...acknowledged);
-    cluster.at(3).answer(...only("Heartbeat", leader.step({ ticks: 1 })).filter(({ to }) => to === 3));
+    cluster
+      .at(3)
+      .answer(...only("Heartbeat", leader.step({ ticks: 1 })).filter(({ to }) => to === 3));
     for (const id of [1, 2]) cluster.stop(id);
     expect(cluster.at(3).status).toMatchObject({ commitIndex: 2, configuration: group([2, 3, 4]) });
-    expect(cluster.at(4).status).toMatchObject({ commitIndex: 1, lastIndex: 3, configuration: group([1, 2, 3, 4]) });
+    expect(cluster.at(4).status).toMatchObject({
+      commitIndex: 1,
+      lastIndex: 3,
+      configuration: group([1, 2, 3, 4]),
+    });
     // 3 needs the vote of 4, whose log is longer; 4 believes that it needs three votes of four.
     cluster.tick(60);
     expect(cluster.leader).toMatchObject({ id: 4 });

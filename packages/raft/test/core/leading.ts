@@ -12,7 +12,8 @@ export const asInPaper = { preVote: false, checkQuorum: false, stallTimeouts: 1_
 export function leading(setup: Setup = {}, id = 1): TestReplica {
   const replica = new TestReplica(id, { ...setup, options: { preVote: false, ...setup.options } });
   // Where leases are in use, nobody campaigns within an election timeout from its start.
-  if (setup.options?.leaseReads === true) replica.step({ ticks: setup.options.electionTicks ?? 10 });
+  if (setup.options?.leaseReads === true)
+    replica.step({ ticks: setup.options.electionTicks ?? 10 });
   replica.step({ campaign: true });
   const requests = only("RequestVote", replica.flush());
   replica.answer(...requests.map(({ to, term }) => vote({ from: to, to: id, term })));
@@ -27,7 +28,8 @@ export function replicating(options: Setup["options"] = {}): TestReplica {
   return replica;
 }
 
-const appendsTo2 = (messages: readonly Message[]): AppendEntries[] => only("AppendEntries", messages).filter(({ to }) => to === 2);
+const appendsTo2 = (messages: readonly Message[]): AppendEntries[] =>
+  only("AppendEntries", messages).filter(({ to }) => to === 2);
 
 /** The appends to follower 2: after which index, and how many entries. */
 export const said = (messages: readonly Message[]): number[][] =>

@@ -45,9 +45,12 @@ describe("thesis §6.4.1, lease reads", () => {
     [100 + leaseTicks - 0.01, 1],
     [100 + leaseTicks, undefined],
     [2_000, undefined],
-  ])("§6.4.1: of a round sent at 100, with timeout 10 and drift 0.1, a read at %d is answered with %s", (now, index) => {
-    expect(readsAt(leader(), now)).toBe(index);
-  });
+  ])(
+    "§6.4.1: of a round sent at 100, with timeout 10 and drift 0.1, a read at %d is answered with %s",
+    (now, index) => {
+      expect(readsAt(leader(), now)).toBe(index);
+    },
+  );
 
   it("§6.4.1: a leader that was paused has no lease when its clock jumps, and asks a quorum", () => {
     const replica = leader();
@@ -168,7 +171,9 @@ describe("what a lease rests on: the voters' shield", () => {
 
   it("so does one whose disk knows of no term: the answer to a heartbeat does not wait for the disk", () => {
     const replica = new TestReplica(1, voter);
-    expect(replica.receive(heartbeat(at, 0, 4))).toEqual([heartbeatAnswer({ from: 1, to: 2, term: 1 }, 4)]);
+    expect(replica.receive(heartbeat(at, 0, 4))).toEqual([
+      heartbeatAnswer({ from: 1, to: 2, term: 1 }, 4),
+    ]);
     replica.restart();
     expect(replica.status.currentTerm).toBe(0);
     expect(replica.answer(rival)).toEqual([]);
@@ -222,7 +227,9 @@ describe("what a lease rests on: the voters' shield", () => {
   });
 
   it("leases need check-quorum, or nobody would shield", () => {
-    expect(() => new TestReplica(1, { options: { leaseReads: true, checkQuorum: false } })).toThrow(/leaseReads needs checkQuorum/);
+    expect(() => new TestReplica(1, { options: { leaseReads: true, checkQuorum: false } })).toThrow(
+      /leaseReads needs checkQuorum/,
+    );
   });
 
   it("no read by lease misses a write, though the leader is cut off and another is elected as soon as that is possible", () => {
@@ -234,7 +241,9 @@ describe("what a lease rests on: the voters' shield", () => {
       cluster.cut(old.id);
       for (let tick = 0; tick < 40; tick++) {
         cluster.tick(1);
-        const rivals = [...cluster.replicas.values()].filter(({ id, status }) => id !== old.id && status.role === "leader");
+        const rivals = [...cluster.replicas.values()].filter(
+          ({ id, status }) => id !== old.id && status.role === "leader",
+        );
         for (const { id } of rivals) cluster.run(id, { proposals: [bytes("newer")] });
         old.reads.length = 0;
         cluster.run(old.id, { reads: [read(1_000 + tick)] });

@@ -33,7 +33,9 @@ describe("transitions", () => {
     made.change(1, change("v4 r3"));
     const joint = group([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true });
     for (const id of [1, 2]) expect(history(made, id)).toEqual([joint, group([1, 2, 4])]);
-    expect(made.at(1).traced("autoLeave")).toEqual([{ type: "autoLeave", index: 3, configuration: joint }]);
+    expect(made.at(1).traced("autoLeave")).toEqual([
+      { type: "autoLeave", index: 3, configuration: joint },
+    ]);
     // The third settles it.
     expect(made.at(1).status.lastIndex).toBe(4);
   });
@@ -41,7 +43,10 @@ describe("transitions", () => {
   it("implicit goes through a joint configuration even for one, and leaves it by itself", () => {
     const made = cluster();
     made.change(1, change("v4", "implicit"));
-    expect(history(made)).toEqual([group([1, 2, 3, 4], { votersOutgoing: [1, 2, 3], autoLeave: true }), group([1, 2, 3, 4])]);
+    expect(history(made)).toEqual([
+      group([1, 2, 3, 4], { votersOutgoing: [1, 2, 3], autoLeave: true }),
+      group([1, 2, 3, 4]),
+    ]);
   });
 
   it("explicit stays joint until it is left by a change of its own", () => {
@@ -56,7 +61,9 @@ describe("transitions", () => {
   it("a voter that becomes a learner in a joint configuration votes until that is left", () => {
     const made = cluster();
     made.change(1, change("l3 v4", "explicit"));
-    expect(history(made)).toEqual([group([1, 2, 4], { votersOutgoing: [1, 2, 3], learnersNext: [3] })]);
+    expect(history(made)).toEqual([
+      group([1, 2, 4], { votersOutgoing: [1, 2, 3], learnersNext: [3] }),
+    ]);
     expect(made.at(1).progress(3).isLearner).toBe(false);
     made.change(1, leaveJointChange);
     expect(history(made).at(-1)).toEqual(group([1, 2, 4], { learners: [3] }));
@@ -68,13 +75,18 @@ describe("transitions", () => {
     made.change(1, change("l1 v4", "explicit"));
     expect(made.at(1).status.role).toBe("leader");
     made.change(1, leaveJointChange);
-    expect(made.at(1).status).toMatchObject({ role: "follower", configuration: group([2, 3, 4], { learners: [1] }) });
+    expect(made.at(1).status).toMatchObject({
+      role: "follower",
+      configuration: group([2, 3, 4], { learners: [1] }),
+    });
   });
 
   it("an update changes nobody's part; it is in the log with its context, for whoever applies it", () => {
     const made = cluster();
     const context = bytes("10.0.0.3:4000");
-    expect(made.change(1, { transition: "auto", changes: [{ type: "updateNode", nodeId: 3, context }] })).toMatchObject({ accepted: true });
+    expect(
+      made.change(1, { transition: "auto", changes: [{ type: "updateNode", nodeId: 3, context }] }),
+    ).toMatchObject({ accepted: true });
     expect(made.at(2).status.configuration).toEqual(group([1, 2, 3]));
     expect(made.at(2).applied.at(-1)).toMatchObject({ kind: "configuration" });
   });
@@ -138,7 +150,10 @@ describe("newcomers", () => {
     made.change(1, change("l4"));
     made.tick(3);
     expect(made.at(4).state).toEqual(["a", "b"]);
-    expect(made.at(4).status).toMatchObject({ compactedIndex: 3, configuration: group([1, 2, 3], { learners: [4] }) });
+    expect(made.at(4).status).toMatchObject({
+      compactedIndex: 3,
+      configuration: group([1, 2, 3], { learners: [4] }),
+    });
   });
 
   it("a node that was removed and comes back begins anew: what it once acknowledged counts for nothing", () => {
@@ -165,9 +180,15 @@ describe("newcomers", () => {
     made.change(1, change("l4"));
     made.change(1, change("r4"));
     expect(only("Heartbeat", made.at(1).step({ ticks: 1 })).map(({ to }) => to)).toEqual([2, 3]);
-    for (const late of [accepted({ from: 4, to: 1, term: 1 }, 2), heartbeatAnswer({ from: 4, to: 1, term: 7 })]) {
+    for (const late of [
+      accepted({ from: 4, to: 1, term: 1 }, 2),
+      heartbeatAnswer({ from: 4, to: 1, term: 7 }),
+    ]) {
       made.at(1).receive(late);
-      expect(made.at(1).traced("drop").at(-1)).toMatchObject({ reason: "unknownSender", message: late });
+      expect(made.at(1).traced("drop").at(-1)).toMatchObject({
+        reason: "unknownSender",
+        message: late,
+      });
     }
     expect(made.at(1).status.currentTerm).toBe(1);
   });
@@ -216,7 +237,12 @@ describe("quorums that change", () => {
 
   it("bytes that are no change, or no configuration, are void, and bring nobody down", () => {
     const follower = new TestCluster(3).at(2);
-    const entry = (index: number, kind: "founding" | "configuration", data: Uint8Array) => ({ index, term: 1, kind, data });
+    const entry = (index: number, kind: "founding" | "configuration", data: Uint8Array) => ({
+      index,
+      term: 1,
+      kind,
+      data,
+    });
     const entries = [
       entry(1, "founding", new Uint8Array([1, 9])),
       entry(2, "configuration", new Uint8Array()),
@@ -239,13 +265,28 @@ describe("quorums that change", () => {
 });
 
 describe("a change in the format of a later version", () => {
-  it.each(["founding", "configuration"] as const)("is not taken, or this node would judge quorums by another membership: %s", (kind) => {
-    const follower = new TestCluster(3).at(2);
-    const append = { type: "AppendEntries", group: 0, from: 1, to: 2, term: 1, prevLogIndex: 0, prevLogTerm: 0, leaderCommit: 1 } as const;
-    follower.answer({ ...append, entries: [{ index: 1, term: 1, kind, data: new Uint8Array([3, 0, 0]) }] });
-    expect(follower.traced("drop")).toMatchObject([{ reason: "unknownFormat" }]);
-    expect(follower.status).toMatchObject({ lastIndex: 0, leaderId: 1 });
-  });
+  it.each(["founding", "configuration"] as const)(
+    "is not taken, or this node would judge quorums by another membership: %s",
+    (kind) => {
+      const follower = new TestCluster(3).at(2);
+      const append = {
+        type: "AppendEntries",
+        group: 0,
+        from: 1,
+        to: 2,
+        term: 1,
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        leaderCommit: 1,
+      } as const;
+      follower.answer({
+        ...append,
+        entries: [{ index: 1, term: 1, kind, data: new Uint8Array([3, 0, 0]) }],
+      });
+      expect(follower.traced("drop")).toMatchObject([{ reason: "unknownFormat" }]);
+      expect(follower.status).toMatchObject({ lastIndex: 0, leaderId: 1 });
+    },
+  );
 });
 
 describe("a change that would leave no quorum that is heard of", () => {
@@ -255,7 +296,10 @@ describe("a change that would leave no quorum that is heard of", () => {
     made.tick(5);
     made.stop(3);
     made.tick(500);
-    expect(made.change(1, change("r2"), true)).toMatchObject({ accepted: false, refusal: "wouldLoseQuorum" });
+    expect(made.change(1, change("r2"), true)).toMatchObject({
+      accepted: false,
+      refusal: "wouldLoseQuorum",
+    });
     expect(made.at(1).status.role).toBe("leader");
   });
 });

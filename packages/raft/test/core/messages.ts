@@ -25,10 +25,20 @@ interface Route {
 
 /** Commands of `terms`, one after the other from `first` on; each one's text is `term.index`. */
 export const entriesOf = (first: number, ...terms: number[]): Entry[] =>
-  terms.map((term, at) => ({ index: first + at, term, kind: "command", data: bytes(`${term}.${first + at}`) }));
+  terms.map((term, at) => ({
+    index: first + at,
+    term,
+    kind: "command",
+    data: bytes(`${term}.${first + at}`),
+  }));
 
 /** @param after - the index and term that the entries follow. @param terms - those of the entries. */
-export const append = (route: Route, after: readonly [number, number], terms: readonly number[], leaderCommit = 0): AppendEntries => ({
+export const append = (
+  route: Route,
+  after: readonly [number, number],
+  terms: readonly number[],
+  leaderCommit = 0,
+): AppendEntries => ({
   type: "AppendEntries",
   group: 0,
   ...route,
@@ -48,14 +58,24 @@ export const accepted = (route: Route, index: number): AppendEntriesResponse => 
   hintTerm: 0,
 });
 
-export const rejected = (route: Route, index: number, hintIndex: number, hintTerm: number): AppendEntriesResponse => ({
+export const rejected = (
+  route: Route,
+  index: number,
+  hintIndex: number,
+  hintTerm: number,
+): AppendEntriesResponse => ({
   ...accepted(route, index),
   rejected: true,
   hintIndex,
   hintTerm,
 });
 
-export const requestVote = (route: Route, lastLogIndex = 0, lastLogTerm = 0, leadershipTransfer = false): RequestVote => ({
+export const requestVote = (
+  route: Route,
+  lastLogIndex = 0,
+  lastLogTerm = 0,
+  leadershipTransfer = false,
+): RequestVote => ({
   type: "RequestVote",
   group: 0,
   ...route,
@@ -72,8 +92,18 @@ export const preVote = (route: Route, lastLogIndex = 0, lastLogTerm = 0): PreVot
   lastLogTerm,
 });
 
-export const vote = (route: Route, granted = true): RequestVoteResponse => ({ type: "RequestVoteResponse", group: 0, ...route, granted });
-export const preVoteAnswer = (route: Route, granted = true): PreVoteResponse => ({ type: "PreVoteResponse", group: 0, ...route, granted });
+export const vote = (route: Route, granted = true): RequestVoteResponse => ({
+  type: "RequestVoteResponse",
+  group: 0,
+  ...route,
+  granted,
+});
+export const preVoteAnswer = (route: Route, granted = true): PreVoteResponse => ({
+  type: "PreVoteResponse",
+  group: 0,
+  ...route,
+  granted,
+});
 
 export const heartbeat = (route: Route, commitIndex = 0, readRound = 0): Heartbeat => ({
   type: "Heartbeat",
@@ -90,7 +120,11 @@ export const heartbeatAnswer = (route: Route, readRound = 0): HeartbeatResponse 
   readRound,
 });
 
-export const timeoutNow = (route: Route): TimeoutNow => ({ type: "TimeoutNow", group: 0, ...route });
+export const timeoutNow = (route: Route): TimeoutNow => ({
+  type: "TimeoutNow",
+  group: 0,
+  ...route,
+});
 
 export const install = (route: Route, snapshot: SnapshotMetadata): InstallSnapshot => ({
   type: "InstallSnapshot",
@@ -99,12 +133,19 @@ export const install = (route: Route, snapshot: SnapshotMetadata): InstallSnapsh
   snapshot,
 });
 
-export const snapshotOf = (index: number, term: number, configuration: Configuration = group([1, 2, 3])): SnapshotMetadata => ({
+export const snapshotOf = (
+  index: number,
+  term: number,
+  configuration: Configuration = group([1, 2, 3]),
+): SnapshotMetadata => ({
   index,
   term,
   configuration,
 });
 
 /** The messages of one type. */
-export const only = <Type extends Message["type"]>(type: Type, messages: readonly Message[]): (Message & { type: Type })[] =>
+export const only = <Type extends Message["type"]>(
+  type: Type,
+  messages: readonly Message[],
+): (Message & { type: Type })[] =>
   messages.filter((message): message is Message & { type: Type } => message.type === type);

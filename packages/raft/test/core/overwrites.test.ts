@@ -3,12 +3,22 @@ import { describe, expect, it } from "vitest";
 import { PendingWrites } from "../../src/core/pending-writes.js";
 import type { Message } from "../../src/index.js";
 import { TestReplica } from "./cluster.js";
-import { accepted, append, heartbeat, install, only, requestVote, snapshotOf, vote } from "./messages.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  install,
+  only,
+  requestVote,
+  snapshotOf,
+  vote,
+} from "./messages.js";
 
 /** A follower that was sent, by leaders of several terms, entries for the same indexes, and has stored none of them yet. */
 function follower(...messages: Message[]): TestReplica {
   const replica = new TestReplica(3);
-  for (const metadata of [snapshotOf(1, 2), snapshotOf(2, 2)]) replica.disk.snapshots.push({ metadata, state: [] });
+  for (const metadata of [snapshotOf(1, 2), snapshotOf(2, 2)])
+    replica.disk.snapshots.push({ metadata, state: [] });
   for (const message of messages) replica.receive(message);
   return replica;
 }
@@ -28,16 +38,28 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
   });
 
   it("three in flight, the third like the first: only its own completion makes it durable", () => {
-    const replica = follower(append(from(1, 1), [0, 0], [1]), append(from(2, 2), [0, 0], [2]), append(from(1, 3), [0, 0], [3], 1));
+    const replica = follower(
+      append(from(1, 1), [0, 0], [1]),
+      append(from(2, 2), [0, 0], [2]),
+      append(from(1, 3), [0, 0], [3], 1),
+    );
     for (const durable of [0, 0, 1]) {
       replica.flush(1);
-      expect(replica.status).toMatchObject({ durableIndex: durable, commitIndex: 1, appliedIndex: durable });
+      expect(replica.status).toMatchObject({
+        durableIndex: durable,
+        commitIndex: 1,
+        appliedIndex: durable,
+      });
     }
     expect(replica.state).toEqual(["3.1"]);
   });
 
   it("what was not replaced stays durable by the first write", () => {
-    const replica = follower(append(from(1, 1), [0, 0], [1, 1, 1]), append(from(2, 2), [1, 1], [2, 2]), append(from(1, 3), [2, 2], [3]));
+    const replica = follower(
+      append(from(1, 1), [0, 0], [1, 1, 1]),
+      append(from(2, 2), [1, 1], [2, 2]),
+      append(from(1, 3), [2, 2], [3]),
+    );
     const durable = [1, 2, 3].map(() => {
       replica.flush(1);
       return replica.status.durableIndex;
@@ -47,7 +69,11 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
   });
 
   it("reported all at once, they count as in order", () => {
-    const replica = follower(append(from(1, 1), [0, 0], [1, 1]), append(from(2, 2), [0, 0], [2]), append(from(1, 3), [1, 2], [3]));
+    const replica = follower(
+      append(from(1, 1), [0, 0], [1, 1]),
+      append(from(2, 2), [0, 0], [2]),
+      append(from(1, 3), [1, 2], [3]),
+    );
     const last = replica.writes[2]?.sequence ?? 0;
     for (const write of replica.writes.splice(0)) replica.disk.write(write);
     const messages = replica.step({ durableSequence: last });
@@ -71,7 +97,10 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
   });
 
   it("with a snapshot of fewer entries than were on their way: they are gone, and their completion brings none back", () => {
-    const replica = follower(append(from(1, 1), [0, 0], [1, 1, 1, 1]), install(from(2, 2), snapshotOf(1, 2)));
+    const replica = follower(
+      append(from(1, 1), [0, 0], [1, 1, 1, 1]),
+      install(from(2, 2), snapshotOf(1, 2)),
+    );
     replica.flush(1);
     expect(replica.status).toMatchObject({ lastIndex: 1, durableIndex: 0 });
     replica.flush();
@@ -81,7 +110,11 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
   it("with entries in the same write as the snapshot", () => {
     const replica = follower(append(from(1, 1), [0, 0], [1]));
     replica.receive(install(from(2, 2), snapshotOf(2, 2)), append(from(2, 2), [2, 2], [2, 2]));
-    expect(replica.writes.at(-1)).toMatchObject({ snapshot: { index: 2 }, entries: [{ index: 3 }, { index: 4 }], lazy: false });
+    expect(replica.writes.at(-1)).toMatchObject({
+      snapshot: { index: 2 },
+      entries: [{ index: 3 }, { index: 4 }],
+      lazy: false,
+    });
     replica.flush();
     expect(replica.status).toMatchObject({ durableIndex: 4, lastIndex: 4 });
   });
@@ -112,7 +145,10 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
     asked.receive(requestVote(from(1, 3), 1, 2));
     expect(only("RequestVoteResponse", asked.flush(2))).toEqual([]);
     expect(asked.flush(1)).toMatchObject([{ granted: true }]);
-    expect(asked.disk).toMatchObject({ hardState: { currentTerm: 3, votedFor: 1 }, entries: [{ term: 2 }] });
+    expect(asked.disk).toMatchObject({
+      hardState: { currentTerm: 3, votedFor: 1 },
+      entries: [{ term: 2 }],
+    });
   });
 
   it("whatever the order of appends, snapshots and completions: what is called durable is on the disk, as the log now reads", () => {
@@ -124,7 +160,8 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
       let term = 1;
       for (let turn = 0; turn < 40; turn++) {
         if (pick(3) === 0) term++;
-        const after = replica.status.commitIndex + pick(model.length - replica.status.commitIndex + 1);
+        const after =
+          replica.status.commitIndex + pick(model.length - replica.status.commitIndex + 1);
         if (pick(8) === 0 && model.length > 0) {
           const index = 1 + pick(model.length + 3);
           const metadata = snapshotOf(index, term);
@@ -139,14 +176,18 @@ describe("writes that overtake each other's entries (A→B→A)", () => {
           const terms = Array.from({ length: pick(3) }, () => term);
           const prevTerm = after === 0 ? 0 : (model[after - 1] ?? 0);
           replica.receive(append({ from: 1 + (term % 2), to: 3, term }, [after, prevTerm], terms));
-          if (terms.some((value, i) => model[after + i] !== value)) model.splice(after, Number.POSITIVE_INFINITY, ...terms);
+          if (terms.some((value, i) => model[after + i] !== value))
+            model.splice(after, Number.POSITIVE_INFINITY, ...terms);
         }
         replica.flush(pick(replica.writes.length + 1));
         const { durableIndex, compactedIndex, lastIndex } = replica.status;
         expect(lastIndex).toBe(model.length);
-        if (durableIndex > compactedIndex) expect(replica.disk.lastIndex).toBeGreaterThanOrEqual(durableIndex);
+        if (durableIndex > compactedIndex)
+          expect(replica.disk.lastIndex).toBeGreaterThanOrEqual(durableIndex);
         for (let index = compactedIndex + 1; index <= durableIndex; index++) {
-          expect(replica.disk.entries[index - replica.disk.compactedIndex - 1]?.term).toBe(model[index - 1]);
+          expect(replica.disk.entries[index - replica.disk.compactedIndex - 1]?.term).toBe(
+            model[index - 1],
+          );
         }
       }
     }
@@ -159,10 +200,18 @@ describe("PendingWrites", () => {
     const promises = [1, 2, 3].map((index) => accepted(from(3, index), index));
     const sequences = promises.map((promise, at) => writes.add(10 * (at + 1), [promise], at === 2));
     expect(sequences).toEqual([1, 2, 3]);
-    expect(writes.complete(2)).toEqual({ lastIndex: 20, promises: promises.slice(0, 2), isFlushed: true });
+    expect(writes.complete(2)).toEqual({
+      lastIndex: 20,
+      promises: promises.slice(0, 2),
+      isFlushed: true,
+    });
     expect(writes.size).toBe(1);
     expect(writes.complete(2)).toEqual({ lastIndex: 0, promises: [], isFlushed: false });
-    expect(writes.complete(3)).toEqual({ lastIndex: 30, promises: promises.slice(2), isFlushed: false });
+    expect(writes.complete(3)).toEqual({
+      lastIndex: 30,
+      promises: promises.slice(2),
+      isFlushed: false,
+    });
   });
 
   it("completes many at once, after a disk has hung, in time that grows with their number and no faster", () => {
@@ -178,7 +227,9 @@ describe("PendingWrites", () => {
   });
 
   it("throws for a write that was never made: storage, or its driver, is confused", () => {
-    expect(() => new PendingWrites().complete(1)).toThrow(/storage reported write 1, the last one was 0/);
+    expect(() => new PendingWrites().complete(1)).toThrow(
+      /storage reported write 1, the last one was 0/,
+    );
   });
 
   it("voids what is replaced, and no more", () => {

@@ -11,9 +11,16 @@ describe("Raft §8, client interaction", () => {
     cluster.elect(2);
     for (const id of [1, 3]) {
       cluster.run(id, { proposals: [bytes("a"), bytes("b")] });
-      expect(cluster.at(id).proposed).toEqual({ count: 0, firstIndex: 2, term: 1, refusal: "notLeader" });
+      expect(cluster.at(id).proposed).toEqual({
+        count: 0,
+        firstIndex: 2,
+        term: 1,
+        refusal: "notLeader",
+      });
       expect(cluster.at(id).core.leaderId).toBe(2);
-      expect(cluster.at(id).traced("proposalsDropped")).toEqual([{ type: "proposalsDropped", refusal: "notLeader", count: 2, term: 1 }]);
+      expect(cluster.at(id).traced("proposalsDropped")).toEqual([
+        { type: "proposalsDropped", refusal: "notLeader", count: 2, term: 1 },
+      ]);
     }
   });
 
@@ -40,7 +47,10 @@ describe("Raft §8, client interaction", () => {
     cluster.stop(1);
     cluster.tick(15);
     const { leader } = cluster;
-    expect(leader.disk.entries.at(-1)).toMatchObject({ kind: "noop", term: leader.status.currentTerm });
+    expect(leader.disk.entries.at(-1)).toMatchObject({
+      kind: "noop",
+      term: leader.status.currentTerm,
+    });
     expect(leader.disk.entries.at(-1)?.data).toHaveLength(0);
     expect(leader.status.commitIndex).toBe(3);
   });

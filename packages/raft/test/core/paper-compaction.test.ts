@@ -1,7 +1,16 @@
 import { describe, expect, it } from "vitest";
 import { bytes, change, group, TestCluster, TestReplica, texts } from "./cluster.js";
 import { leading } from "./leading.js";
-import { accepted, append, heartbeat, install, only, rejected, requestVote, snapshotOf } from "./messages.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  install,
+  only,
+  rejected,
+  requestVote,
+  snapshotOf,
+} from "./messages.js";
 
 const at = { from: 2, to: 1 };
 
@@ -15,9 +24,18 @@ function follower(log: number[], commitIndex: number, sent = snapshotOf(5, 3)): 
 describe("Raft §7, log compaction", () => {
   it("§7: each server takes snapshots by itself, and they cover just what is committed and applied", () => {
     const replica = new TestReplica(1, { log: [1, 1, 2, 2], hardState: { commitIndex: 3 } });
-    expect(replica.core.describeSnapshot()).toEqual({ index: 3, term: 2, configuration: group([1, 2, 3]) });
+    expect(replica.core.describeSnapshot()).toEqual({
+      index: 3,
+      term: 2,
+      configuration: group([1, 2, 3]),
+    });
     replica.takeSnapshot(3);
-    expect(replica.status).toMatchObject({ snapshotIndex: 3, compactedIndex: 3, lastIndex: 4, role: "follower" });
+    expect(replica.status).toMatchObject({
+      snapshotIndex: 3,
+      compactedIndex: 3,
+      lastIndex: 4,
+      role: "follower",
+    });
   });
 
   it("§7: there is nothing to take a snapshot of before anything was applied", () => {
@@ -29,15 +47,23 @@ describe("Raft §7, log compaction", () => {
     replica.takeSnapshot(3);
     replica.restart();
     expect(replica.status).toMatchObject({ compactedIndex: 3, lastIndex: 3, appliedIndex: 3 });
-    expect(replica.answer(append({ ...at, term: 3 }, [3, 1], [3]))).toMatchObject([{ rejected: true }]);
-    expect(replica.answer(append({ ...at, term: 3 }, [3, 2], [3]))).toMatchObject([{ rejected: false, index: 4 }]);
+    expect(replica.answer(append({ ...at, term: 3 }, [3, 1], [3]))).toMatchObject([
+      { rejected: true },
+    ]);
+    expect(replica.answer(append({ ...at, term: 3 }, [3, 2], [3]))).toMatchObject([
+      { rejected: false, index: 4 },
+    ]);
   });
 
   it("§7: votes by the last included term where the log is empty", () => {
     const replica = new TestReplica(1, { log: [1, 1, 2], hardState: { commitIndex: 3 } });
     replica.takeSnapshot(3);
-    expect(replica.answer(requestVote({ ...at, term: 3 }, 9, 1))).toMatchObject([{ granted: false }]);
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 3 }, 3, 2))).toMatchObject([{ granted: true }]);
+    expect(replica.answer(requestVote({ ...at, term: 3 }, 9, 1))).toMatchObject([
+      { granted: false },
+    ]);
+    expect(replica.answer(requestVote({ from: 3, to: 1, term: 3 }, 3, 2))).toMatchObject([
+      { granted: true },
+    ]);
   });
 
   it("§7: keeps the latest configuration as of the last included index, for a restart", () => {
@@ -48,7 +74,8 @@ describe("Raft §7, log compaction", () => {
     cluster.run(1, { proposals: [bytes("a")] });
     for (const id of [1, 2, 3, 4]) cluster.settle(cluster.at(id).takeSnapshot(3));
     for (const id of [1, 2, 3, 4]) cluster.restart(id);
-    for (const id of [1, 2, 3, 4]) expect(cluster.at(id).status.configuration).toEqual(group([1, 2, 3, 4]));
+    for (const id of [1, 2, 3, 4])
+      expect(cluster.at(id).status.configuration).toEqual(group([1, 2, 3, 4]));
     expect(cluster.at(4).state).toEqual(["a"]);
     cluster.elect(4);
     expect(cluster.leader.id).toBe(4);
@@ -70,17 +97,34 @@ describe("Raft §7, log compaction", () => {
     expect(near).toMatchObject([{ type: "AppendEntries", prevLogIndex: 3, prevLogTerm: 1 }]);
     const far = leader.receive(rejected({ from: 3, to: 1, term: 2 }, 4, 2, 1));
     expect(far).toEqual([install({ from: 1, to: 3, term: 2 }, snapshotOf(4, 1))]);
-    expect(leader.progress(3)).toMatchObject({ state: "snapshot", pendingSnapshot: 4, paused: true });
+    expect(leader.progress(3)).toMatchObject({
+      state: "snapshot",
+      pendingSnapshot: 4,
+      paused: true,
+    });
   });
 
   it("§7: a follower that knows less discards its whole log for the snapshot, unsaved entries and contradictions included", () => {
     const replica = follower([1, 2, 2, 2, 2, 2, 2], 1);
     const answer = replica.answer(install({ ...at, term: 4 }, snapshotOf(5, 3)));
     expect(answer).toEqual([accepted({ from: 1, to: 2, term: 4 }, 5)]);
-    expect(replica.status).toMatchObject({ compactedIndex: 5, lastIndex: 5, commitIndex: 5, appliedIndex: 5, durableIndex: 5 });
-    expect(replica.disk).toMatchObject({ compactedIndex: 5, compactedTerm: 3, entries: [], hardState: { commitIndex: 5 } });
+    expect(replica.status).toMatchObject({
+      compactedIndex: 5,
+      lastIndex: 5,
+      commitIndex: 5,
+      appliedIndex: 5,
+      durableIndex: 5,
+    });
+    expect(replica.disk).toMatchObject({
+      compactedIndex: 5,
+      compactedTerm: 3,
+      entries: [],
+      hardState: { commitIndex: 5 },
+    });
     expect(replica.state).toEqual(["all", "of", "it"]);
-    expect(replica.answer(append({ ...at, term: 4 }, [5, 3], [4], 6))).toMatchObject([{ rejected: false, index: 6 }]);
+    expect(replica.answer(append({ ...at, term: 4 }, [5, 3], [4], 6))).toMatchObject([
+      { rejected: false, index: 6 },
+    ]);
     expect(texts(replica.applied).at(-1)).toBe("4.6");
   });
 
@@ -89,13 +133,22 @@ describe("Raft §7, log compaction", () => {
     const answer = replica.answer(install({ ...at, term: 4 }, snapshotOf(5, 3)));
     // What it acknowledges is what is committed; the leader goes on from there.
     expect(answer).toEqual([accepted({ from: 1, to: 2, term: 4 }, 5)]);
-    expect(replica.status).toMatchObject({ compactedIndex: 0, lastIndex: 7, commitIndex: 5, appliedIndex: 5 });
+    expect(replica.status).toMatchObject({
+      compactedIndex: 0,
+      lastIndex: 7,
+      commitIndex: 5,
+      appliedIndex: 5,
+    });
     expect(replica.state).toEqual(["1.1", "2.2", "2.3", "3.4", "3.5"]);
     expect(replica.traced("snapshot")).toMatchObject([{ phase: "fastForwarded" }]);
   });
 
   it("§7: takes over the snapshot's configuration with it", () => {
-    const metadata = snapshotOf(5, 3, group([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true }));
+    const metadata = snapshotOf(
+      5,
+      3,
+      group([1, 2, 4], { votersOutgoing: [1, 2, 3], autoLeave: true }),
+    );
     const replica = follower([], 0, metadata);
     replica.answer(install({ ...at, term: 4 }, metadata));
     expect(replica.status.configuration).toEqual(metadata.configuration);
@@ -139,6 +192,8 @@ describe("Raft §7, log compaction", () => {
     replica.answer(install({ ...at, term: 4 }, snapshotOf(5, 3)));
     replica.answer(heartbeat({ ...at, term: 4 }, 6));
     expect(replica.status.commitIndex).toBe(5);
-    expect(only("HeartbeatResponse", replica.answer(heartbeat({ ...at, term: 4 }, 5)))).toHaveLength(1);
+    expect(
+      only("HeartbeatResponse", replica.answer(heartbeat({ ...at, term: 4 }, 5))),
+    ).toHaveLength(1);
   });
 });

@@ -9,9 +9,17 @@ const joint = group([4, 5, 6], { votersOutgoing: [1, 2, 3] });
 /** A follower whose log ends with an entry that adds voter 4. */
 function follower(commitIndex: number): TestReplica {
   const replica = new TestReplica(3);
-  const entry = { index: 2, term: 1, kind: "configuration", data: encodeConfigurationChange(change("v4")) } as const;
+  const entry = {
+    index: 2,
+    term: 1,
+    kind: "configuration",
+    data: encodeConfigurationChange(change("v4")),
+  } as const;
   replica.answer(append({ from: 1, to: 3, term: 1 }, [0, 0], [1]));
-  replica.answer({ ...append({ from: 1, to: 3, term: 1 }, [1, 1], [1], commitIndex), entries: [entry] });
+  replica.answer({
+    ...append({ from: 1, to: 3, term: 1 }, [1, 1], [1], commitIndex),
+    entries: [entry],
+  });
   return replica;
 }
 
@@ -20,7 +28,9 @@ describe("Raft §6, cluster membership changes", () => {
     const leader = leading({ configuration: group([1, 5, 6], { votersOutgoing: [1, 2, 3] }) });
     for (const from of [2, 3, 5, 6]) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
     const sent = only("AppendEntries", leader.step({ proposals: [bytes("a")] }));
-    expect(sent.map(({ to, entries }) => [to, entries.length])).toEqual([2, 3, 5, 6].map((to) => [to, 1]));
+    expect(sent.map(({ to, entries }) => [to, entries.length])).toEqual(
+      [2, 3, 5, 6].map((to) => [to, 1]),
+    );
   });
 
   it("§6: any server of either configuration can lead", () => {
@@ -36,13 +46,16 @@ describe("Raft §6, cluster membership changes", () => {
     { granted: [2, 3], role: "candidate" },
     { granted: [4, 5, 6], role: "candidate" },
     { granted: [2, 5, 6], role: "leader" },
-  ])("§6: an election needs a majority of each: by $granted, server 1 of the old ones is a $role", ({ granted, role }) => {
-    const replica = new TestReplica(1, { configuration: joint, options: { preVote: false } });
-    replica.step({ campaign: true });
-    replica.flush();
-    for (const from of granted) replica.answer(vote({ from, to: 1, term: 1 }));
-    expect(replica.status.role).toBe(role);
-  });
+  ])(
+    "§6: an election needs a majority of each: by $granted, server 1 of the old ones is a $role",
+    ({ granted, role }) => {
+      const replica = new TestReplica(1, { configuration: joint, options: { preVote: false } });
+      replica.step({ campaign: true });
+      replica.flush();
+      for (const from of granted) replica.answer(vote({ from, to: 1, term: 1 }));
+      expect(replica.status.role).toBe(role);
+    },
+  );
 
   it("§6: one lost majority loses the election, whatever the other says", () => {
     const replica = new TestReplica(1, { configuration: joint, options: { preVote: false } });
@@ -56,13 +69,16 @@ describe("Raft §6, cluster membership changes", () => {
   it.each([
     { first: [2, 3, 4], last: 6 },
     { first: [4, 5, 6], last: 2 },
-  ])("§6: an entry is committed by a majority of each: not by the leader and $first, but with $last", ({ first, last }) => {
-    const leader = leading({ configuration: joint });
-    for (const from of first) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
-    expect(leader.status.commitIndex).toBe(0);
-    leader.answer(accepted({ from: last, to: 1, term: 1 }, 1));
-    expect(leader.status.commitIndex).toBe(1);
-  });
+  ])(
+    "§6: an entry is committed by a majority of each: not by the leader and $first, but with $last",
+    ({ first, last }) => {
+      const leader = leading({ configuration: joint });
+      for (const from of first) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
+      expect(leader.status.commitIndex).toBe(0);
+      leader.answer(accepted({ from: last, to: 1, term: 1 }, 1));
+      expect(leader.status.commitIndex).toBe(1);
+    },
+  );
 
   it("§6 (departure, RULE 6): a configuration takes effect when it is applied, not when it is in the log", () => {
     const ahead = follower(1);
@@ -88,7 +104,10 @@ describe("Raft §6, cluster membership changes", () => {
     replica.finishApply();
     // It asks the new quorum.
     expect(only("PreVote", replica.step({ ticks: 1 })).map(({ to }) => to)).toEqual([1, 2, 4]);
-    expect(replica.status).toMatchObject({ role: "preCandidate", configuration: group([1, 2, 3, 4]) });
+    expect(replica.status).toMatchObject({
+      role: "preCandidate",
+      configuration: group([1, 2, 3, 4]),
+    });
   });
 
   it("§6 (departure, RULE 6): an uncommitted change keeps nobody from campaigning", () => {
@@ -112,7 +131,10 @@ describe("Raft §6, cluster membership changes", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     for (const id of [4, 5, 6]) cluster.join(id);
-    expect(cluster.change(1, change("v4 v5 v6 r1 r2 r3"))).toMatchObject({ accepted: true, index: 2 });
+    expect(cluster.change(1, change("v4 v5 v6 r1 r2 r3"))).toMatchObject({
+      accepted: true,
+      index: 2,
+    });
     cluster.tick(3);
     const inEffect = cluster
       .at(1)
@@ -144,15 +166,23 @@ describe("Raft §6, cluster membership changes", () => {
     cluster.elect(1);
     // The joint configuration commits by everybody; the one without the leader is appended and reaches nobody.
     cluster.run(1, { change: { change: change("r1", "explicit"), mustKeepQuorum: false } });
-    expect(cluster.at(1).status.configuration).toEqual(group([2, 3], { votersOutgoing: [1, 2, 3] }));
+    expect(cluster.at(1).status.configuration).toEqual(
+      group([2, 3], { votersOutgoing: [1, 2, 3] }),
+    );
     cluster.filter = ({ type, from }) => type !== "AppendEntriesResponse" || from !== 3;
     cluster.run(1, { proposals: [bytes("a")] });
     // The old half has 1 and 2; of the new half it is 2 alone.
     expect(cluster.at(1).status).toMatchObject({ role: "leader", commitIndex: 3, lastIndex: 4 });
     cluster.heal();
     cluster.tick(2);
-    cluster.run(1, { change: { change: { transition: "auto", changes: [] }, mustKeepQuorum: false } });
-    expect(cluster.at(1).status).toMatchObject({ role: "follower", configuration: group([2, 3]), leaderId: 0 });
+    cluster.run(1, {
+      change: { change: { transition: "auto", changes: [] }, mustKeepQuorum: false },
+    });
+    expect(cluster.at(1).status).toMatchObject({
+      role: "follower",
+      configuration: group([2, 3]),
+      leaderId: 0,
+    });
     cluster.tick(15);
     expect([2, 3]).toContain(cluster.leader.id);
     expect(cluster.at(1).status.role).toBe("follower");
@@ -166,7 +196,11 @@ describe("Raft §6, cluster membership changes", () => {
     cluster.change(1, change("r4"));
     cluster.heal();
     cluster.tick(60);
-    expect(cluster.at(4).status).toMatchObject({ role: "preCandidate", currentTerm: 1, configuration: group([1, 2, 3, 4]) });
+    expect(cluster.at(4).status).toMatchObject({
+      role: "preCandidate",
+      currentTerm: 1,
+      configuration: group([1, 2, 3, 4]),
+    });
     expect(cluster.leader).toMatchObject({ id: 1 });
     expect(cluster.leader.status.currentTerm).toBe(1);
   });
@@ -175,12 +209,17 @@ describe("Raft §6, cluster membership changes", () => {
     const replica = new TestReplica(1);
     replica.answer(heartbeat({ from: 2, to: 1, term: 1 }));
     replica.step({ ticks: 9 });
-    for (const ask of [requestVote({ from: 3, to: 1, term: 5 }, 9, 1), preVote({ from: 3, to: 1, term: 5 }, 9, 1)]) {
+    for (const ask of [
+      requestVote({ from: 3, to: 1, term: 5 }, 9, 1),
+      preVote({ from: 3, to: 1, term: 5 }, 9, 1),
+    ]) {
       expect(replica.answer(ask)).toEqual([]);
       expect(replica.status.currentTerm).toBe(1);
       expect(replica.traced("shielded").at(-1)).toMatchObject({ message: ask, remainingTicks: 1 });
     }
     replica.step({ ticks: 1 });
-    expect(replica.answer(requestVote({ from: 3, to: 1, term: 5 }, 9, 1))).toMatchObject([{ granted: true }]);
+    expect(replica.answer(requestVote({ from: 3, to: 1, term: 5 }, 9, 1))).toMatchObject([
+      { granted: true },
+    ]);
   });
 });

@@ -9,7 +9,10 @@ const at = { from: 2, to: 1 };
 describe("Raft §5.3, log replication: the leader", () => {
   it("§5.3: appends a command to its own log, and sends it to all others at once", () => {
     const leader = leading({ options });
-    leader.answer(accepted({ from: 2, to: 1, term: 1 }, 1), accepted({ from: 3, to: 1, term: 1 }, 1));
+    leader.answer(
+      accepted({ from: 2, to: 1, term: 1 }, 1),
+      accepted({ from: 3, to: 1, term: 1 }, 1),
+    );
     const sent = only("AppendEntries", leader.step({ proposals: [bytes("a")] }));
     expect(leader.status.lastIndex).toBe(2);
     const entry = { index: 2, term: 1, kind: "command", data: bytes("a") };
@@ -24,18 +27,24 @@ describe("Raft §5.3, log replication: the leader", () => {
     [3, 1],
     [4, 2],
     [5, 2],
-  ])("§5.3: commits an entry as soon as a majority holds it, and applies it: of %i, that takes %i besides the leader", (size, needed) => {
-    const leader = leading({ options, configuration: group(Array.from({ length: size }, (_, i) => i + 1)) });
-    for (let from = 2; from <= size; from++) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
-    leader.step({ proposals: [bytes("a")] });
-    leader.flush();
-    for (let from = 2; from <= needed + 1; from++) {
-      expect(leader.status.commitIndex).toBe(1);
-      leader.answer(accepted({ from, to: 1, term: 1 }, 2));
-    }
-    expect(leader.status).toMatchObject({ commitIndex: 2, appliedIndex: 2 });
-    expect(texts(leader.applied)).toEqual(["a"]);
-  });
+  ])(
+    "§5.3: commits an entry as soon as a majority holds it, and applies it: of %i, that takes %i besides the leader",
+    (size, needed) => {
+      const leader = leading({
+        options,
+        configuration: group(Array.from({ length: size }, (_, i) => i + 1)),
+      });
+      for (let from = 2; from <= size; from++) leader.answer(accepted({ from, to: 1, term: 1 }, 1));
+      leader.step({ proposals: [bytes("a")] });
+      leader.flush();
+      for (let from = 2; from <= needed + 1; from++) {
+        expect(leader.status.commitIndex).toBe(1);
+        leader.answer(accepted({ from, to: 1, term: 1 }, 2));
+      }
+      expect(leader.status).toMatchObject({ commitIndex: 2, appliedIndex: 2 });
+      expect(texts(leader.applied)).toEqual(["a"]);
+    },
+  );
 
   it("§5.3: tries again for ever, committed or not, until every follower has stored everything", () => {
     const cluster = new TestCluster(3);
@@ -68,7 +77,9 @@ describe("Raft §5.3, log replication: the leader", () => {
   it("§5.3: tells of its commit index with every append and heartbeat, so that followers learn of it", () => {
     const leader = leading({ options });
     leader.answer(accepted({ ...at, term: 1 }, 1));
-    expect(only("AppendEntries", leader.step({ proposals: [bytes("a")] }))).toMatchObject([{ to: 2, leaderCommit: 1 }]);
+    expect(only("AppendEntries", leader.step({ proposals: [bytes("a")] }))).toMatchObject([
+      { to: 2, leaderCommit: 1 },
+    ]);
     expect(only("Heartbeat", leader.step({ ticks: 1 }))).toMatchObject([
       { to: 2, commitIndex: 1 },
       // It is not known to hold anything: a commit index could make it commit another leader's entries.
@@ -80,7 +91,10 @@ describe("Raft §5.3, log replication: the leader", () => {
     const leader = new TestReplica(1, { options, log: [1, 1, 2] });
     leader.step({ campaign: true });
     leader.flush();
-    const sent = only("AppendEntries", leader.receive({ type: "RequestVoteResponse", group: 0, ...at, term: 3, granted: true }));
+    const sent = only(
+      "AppendEntries",
+      leader.receive({ type: "RequestVoteResponse", group: 0, ...at, term: 3, granted: true }),
+    );
     expect(sent).toMatchObject([
       { to: 2, prevLogIndex: 3, prevLogTerm: 2, entries: [{ index: 4, kind: "noop" }] },
       { to: 3, prevLogIndex: 3, prevLogTerm: 2, entries: [{ index: 4, kind: "noop" }] },
@@ -91,7 +105,11 @@ describe("Raft §5.3, log replication: the leader", () => {
     const leader = leading({ options, log: [1, 1, 1] });
     const first = leader.receive(rejected({ ...at, term: 2 }, 3, 0, 0));
     expect(only("AppendEntries", first)).toMatchObject([
-      { prevLogIndex: 0, prevLogTerm: 0, entries: [{ index: 1 }, { index: 2 }, { index: 3 }, { index: 4 }] },
+      {
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        entries: [{ index: 1 }, { index: 2 }, { index: 3 }, { index: 4 }],
+      },
     ]);
     leader.receive(accepted({ ...at, term: 2 }, 4));
     expect(leader.progress(2)).toMatchObject({ state: "replicate", matchIndex: 4, nextIndex: 5 });
@@ -102,15 +120,25 @@ describe("Raft §5.3, log replication: the leader", () => {
     const leader = leading({ options, log: [1, 1, 1, 1, 1, 5] });
     const sent = only("AppendEntries", leader.receive(rejected({ ...at, term: 6 }, 6, 6, 3)));
     expect(sent).toMatchObject([{ prevLogIndex: 5, prevLogTerm: 1 }]);
-    const follower = new TestReplica(3, { options, log: [1, 3, 3, 3, 3, 3], hardState: { currentTerm: 6 } });
-    expect(follower.answer(append({ from: 1, to: 3, term: 6 }, [5, 1], []))).toMatchObject([{ rejected: true, hintIndex: 1, hintTerm: 1 }]);
+    const follower = new TestReplica(3, {
+      options,
+      log: [1, 3, 3, 3, 3, 3],
+      hardState: { currentTerm: 6 },
+    });
+    expect(follower.answer(append({ from: 1, to: 3, term: 6 }, [5, 1], []))).toMatchObject([
+      { rejected: true, hintIndex: 1, hintTerm: 1 },
+    ]);
   });
 
   it("§5.3: never overwrites or deletes entries of its own log; it only appends", () => {
     const leader = leading({ options, log: [1, 1] });
     const before = leader.status;
     leader.answer(append({ ...at, term: 2 }, [0, 0], [2, 2]));
-    expect(leader.status).toMatchObject({ role: "leader", lastIndex: before.lastIndex, currentTerm: 2 });
+    expect(leader.status).toMatchObject({
+      role: "leader",
+      lastIndex: before.lastIndex,
+      currentTerm: 2,
+    });
     expect(leader.traced("drop").at(-1)).toMatchObject({ reason: "secondLeader" });
     expect(leader.traced("truncate")).toEqual([]);
   });
@@ -129,10 +157,15 @@ describe("Raft §5.3, log replication: followers", () => {
     [[1, 2], [3, 2], null],
     [[1, 2], [2, 3], null],
     [[1, 3], [2, 2], null],
-  ])("§5.3: with the log %j, it takes what follows %j only if it holds that entry: %s", (log, after, index) => {
-    const answer = follower(log).answer(append({ ...at, term: 6 }, after, []));
-    expect(answer).toMatchObject([index === null ? { rejected: true, index: after[0] } : { rejected: false, index }]);
-  });
+  ])(
+    "§5.3: with the log %j, it takes what follows %j only if it holds that entry: %s",
+    (log, after, index) => {
+      const answer = follower(log).answer(append({ ...at, term: 6 }, after, []));
+      expect(answer).toMatchObject([
+        index === null ? { rejected: true, index: after[0] } : { rejected: false, index },
+      ]);
+    },
+  );
 
   it.each<[log: number[], after: [number, number], sent: number[], result: number[]]>([
     [[1, 2], [2, 2], [3], [1, 2, 3]],
@@ -163,11 +196,14 @@ describe("Raft §5.3, log replication: followers", () => {
       [2, 3],
       [1, 2, 3],
     ],
-  ])("§5.3: with the log %j, and after %j entries of terms %j, its log becomes %j", (log, after, sent, result) => {
-    const replica = follower(log);
-    replica.answer(append({ ...at, term: 6 }, after, sent));
-    expect(terms(replica)).toEqual(result);
-  });
+  ])(
+    "§5.3: with the log %j, and after %j entries of terms %j, its log becomes %j",
+    (log, after, sent, result) => {
+      const replica = follower(log);
+      replica.answer(append({ ...at, term: 6 }, after, sent));
+      expect(terms(replica)).toEqual(result);
+    },
+  );
 
   it.each([
     [0, 0],
@@ -192,7 +228,11 @@ describe("Raft §5.3, log replication: followers", () => {
 
   it("§5.3: to an append from before its commit index, a follower answers with that, and not with a tail that may be another's", () => {
     const log = [1, 1, 2, 2];
-    const replica = new TestReplica(1, { options, log, hardState: { currentTerm: 6, commitIndex: 2 } });
+    const replica = new TestReplica(1, {
+      options,
+      log,
+      hardState: { currentTerm: 6, commitIndex: 2 },
+    });
     expect(replica.answer(append({ ...at, term: 6 }, [1, 1], [1], 1))).toMatchObject([
       { type: "AppendEntriesResponse", rejected: false, index: 2 },
     ]);
@@ -201,7 +241,9 @@ describe("Raft §5.3, log replication: followers", () => {
   it("§5.3: an answer to a heartbeat brings on what was lost", () => {
     const leader = leading({ options, log: [1] });
     const term = 2;
-    expect(only("AppendEntries", leader.receive(heartbeatAnswer({ ...at, term })))).toMatchObject([{ prevLogIndex: 1, entries: [] }]);
+    expect(only("AppendEntries", leader.receive(heartbeatAnswer({ ...at, term })))).toMatchObject([
+      { prevLogIndex: 1, entries: [] },
+    ]);
     expect(only("AppendEntries", leader.receive(accepted({ ...at, term }, 1)))).toMatchObject([
       { prevLogIndex: 1, entries: [{ index: 2 }] },
     ]);
@@ -215,13 +257,22 @@ describe("Raft §5.3, log replication: followers", () => {
     ["d", [1, 1, 1, 4, 4, 5, 5, 6, 6, 6, 7, 7]],
     ["e", [1, 1, 1, 4, 4, 4, 4]],
     ["f", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
-  ])("§5.3, figure 7 (%s): the follower's log becomes the leader's, by at most one refusal per term", (_, log) => {
-    const leader = leading({ options: { ...options }, log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6], hardState: { currentTerm: 7 } });
-    const replica = new TestReplica(2, { options, log, hardState: { currentTerm: 7 } });
-    let messages = leader.receive(heartbeatAnswer({ ...at, term: 8 })).filter(({ to }) => to === 2);
-    for (let round = 0; round < 10 && messages.length > 0; round++)
-      messages = leader.receive(...replica.answer(...messages)).filter(({ to }) => to === 2);
-    expect(replica.disk.entries).toEqual(leader.disk.entries);
-    expect(replica.traced("appendRefused").length).toBeLessThanOrEqual(2);
-  });
+  ])(
+    "§5.3, figure 7 (%s): the follower's log becomes the leader's, by at most one refusal per term",
+    (_, log) => {
+      const leader = leading({
+        options: { ...options },
+        log: [1, 1, 1, 4, 4, 5, 5, 6, 6, 6],
+        hardState: { currentTerm: 7 },
+      });
+      const replica = new TestReplica(2, { options, log, hardState: { currentTerm: 7 } });
+      let messages = leader
+        .receive(heartbeatAnswer({ ...at, term: 8 }))
+        .filter(({ to }) => to === 2);
+      for (let round = 0; round < 10 && messages.length > 0; round++)
+        messages = leader.receive(...replica.answer(...messages)).filter(({ to }) => to === 2);
+      expect(replica.disk.entries).toEqual(leader.disk.entries);
+      expect(replica.traced("appendRefused").length).toBeLessThanOrEqual(2);
+    },
+  );
 });

@@ -17,11 +17,16 @@ describe("Raft §5.4.1, election restriction", () => {
     [[2], [1, 1], false],
     [[2], [9, 1], false],
     [[], [0, 0], true],
-  ])("§5.4.1: with the log %j, a candidate whose log ends at %j gets its vote: %s", (log, [lastIndex, lastTerm], granted) => {
-    const voter = new TestReplica(1, { options, log, hardState: { currentTerm: 3 } });
-    expect(voter.answer(requestVote({ from: 2, to: 1, term: 4 }, lastIndex, lastTerm))).toMatchObject([{ granted }]);
-    expect(voter.disk.hardState).toMatchObject({ currentTerm: 4, votedFor: granted ? 2 : 0 });
-  });
+  ])(
+    "§5.4.1: with the log %j, a candidate whose log ends at %j gets its vote: %s",
+    (log, [lastIndex, lastTerm], granted) => {
+      const voter = new TestReplica(1, { options, log, hardState: { currentTerm: 3 } });
+      expect(
+        voter.answer(requestVote({ from: 2, to: 1, term: 4 }, lastIndex, lastTerm)),
+      ).toMatchObject([{ granted }]);
+      expect(voter.disk.hardState).toMatchObject({ currentTerm: 4, votedFor: granted ? 2 : 0 });
+    },
+  );
 
   it("§5.4.1: a candidate says with its request how far its log goes, in index and term", () => {
     const replica = new TestReplica(1, { options, log: [1, 1, 4] });
@@ -39,7 +44,8 @@ describe("Raft §5.4.1, election restriction", () => {
       const leader = cluster.leader.id;
       const other = [1, 2, 3, 4, 5].filter((id) => id !== leader && id !== behind);
       // Two of the others hold it: a bare majority with the leader.
-      cluster.filter = ({ from, to }) => [leader, other[0], other[1]].includes(from) && [leader, other[0], other[1]].includes(to);
+      cluster.filter = ({ from, to }) =>
+        [leader, other[0], other[1]].includes(from) && [leader, other[0], other[1]].includes(to);
       cluster.run(leader, { proposals: [bytes("committed")] });
       expect(cluster.at(leader).status.commitIndex).toBe(2);
       cluster.stop(leader);
@@ -47,7 +53,8 @@ describe("Raft §5.4.1, election restriction", () => {
       for (let attempt = 0; attempt < 5; attempt++) cluster.elect(behind);
       expect(cluster.at(behind).status.role).not.toBe("leader");
       const heir = other[0] ?? 0;
-      for (let attempt = 0; attempt < 8 && cluster.at(heir).status.role !== "leader"; attempt++) cluster.elect(heir);
+      for (let attempt = 0; attempt < 8 && cluster.at(heir).status.role !== "leader"; attempt++)
+        cluster.elect(heir);
       expect(cluster.at(behind).state).toEqual(["committed"]);
     }
   });
@@ -58,11 +65,17 @@ describe("Raft §5.4.2, entries of earlier terms", () => {
     [1, 0],
     [2, 0],
     [3, 3],
-  ])("§5.4.2: counts replicas only for entries of its own term: a majority at %i commits %i", (index, commits) => {
-    const leader = leading({ options, log: [1, 2] });
-    leader.answer(accepted({ from: 2, to: 1, term: 3 }, index), accepted({ from: 3, to: 1, term: 3 }, Math.min(index, 2)));
-    expect(leader.status.commitIndex).toBe(commits);
-  });
+  ])(
+    "§5.4.2: counts replicas only for entries of its own term: a majority at %i commits %i",
+    (index, commits) => {
+      const leader = leading({ options, log: [1, 2] });
+      leader.answer(
+        accepted({ from: 2, to: 1, term: 3 }, index),
+        accepted({ from: 3, to: 1, term: 3 }, Math.min(index, 2)),
+      );
+      expect(leader.status.commitIndex).toBe(commits);
+    },
+  );
 
   it("§5.4.2: a new leader appends an entry of its own term at once, by which the earlier ones get committed", () => {
     const leader = leading({ options, log: [1, 2] });
@@ -73,7 +86,12 @@ describe("Raft §5.4.2, entries of earlier terms", () => {
 
   it("§5.4.2, figure 8 (d): an entry of an earlier term that a majority holds can still be overwritten", () => {
     // S1 and S2 hold 2.2, S5 holds 3.2; S1 leads term 4 and has brought 2.2 to S3 as well.
-    const s1 = leading({ options, configuration: group([1, 2, 3, 4, 5]), log: [1, 2], hardState: { currentTerm: 3 } });
+    const s1 = leading({
+      options,
+      configuration: group([1, 2, 3, 4, 5]),
+      log: [1, 2],
+      hardState: { currentTerm: 3 },
+    });
     s1.answer(accepted({ from: 2, to: 1, term: 4 }, 2), accepted({ from: 3, to: 1, term: 4 }, 2));
     expect(s1.status.commitIndex).toBeLessThan(2);
     const s3 = new TestReplica(3, { options, log: [1, 2], hardState: { currentTerm: 4 } });
@@ -100,19 +118,25 @@ describe("Raft §5.4.3, safety", () => {
 
   const seeds = [1, 2, 3, 4, 5, 6, 7, 8];
 
-  it.each(seeds)("§5.4.3: in turmoil %i, no two state machines apply different entries at an index, and none twice", (seed) => {
-    const cluster = turmoil(seed);
-    const states = [...cluster.replicas.values()].map(({ state }) => state);
-    const longest = states.reduce((best, state) => (state.length > best.length ? state : best));
-    expect(longest.length).toBeGreaterThan(5);
-    for (const state of states) expect(state).toEqual(longest.slice(0, state.length));
-  });
+  it.each(seeds)(
+    "§5.4.3: in turmoil %i, no two state machines apply different entries at an index, and none twice",
+    (seed) => {
+      const cluster = turmoil(seed);
+      const states = [...cluster.replicas.values()].map(({ state }) => state);
+      const longest = states.reduce((best, state) => (state.length > best.length ? state : best));
+      expect(longest.length).toBeGreaterThan(5);
+      for (const state of states) expect(state).toEqual(longest.slice(0, state.length));
+    },
+  );
 
-  it.each(seeds)("§5.3, log matching: in turmoil %i, logs that hold the same entry hold the same before it", (seed) => {
-    const cluster = turmoil(seed);
-    const logs = [...cluster.replicas.values()].map(({ disk }) => disk.entries);
-    for (const log of logs) for (const other of logs) expect(matching(log, other)).toBe(true);
-  });
+  it.each(seeds)(
+    "§5.3, log matching: in turmoil %i, logs that hold the same entry hold the same before it",
+    (seed) => {
+      const cluster = turmoil(seed);
+      const logs = [...cluster.replicas.values()].map(({ disk }) => disk.entries);
+      for (const log of logs) for (const other of logs) expect(matching(log, other)).toBe(true);
+    },
+  );
 
   it.each(seeds)("§5.2, election safety: in turmoil %i, no term has two leaders", (seed) => {
     const cluster = turmoil(seed);
@@ -140,7 +164,8 @@ describe("Raft §5.4.3, safety", () => {
       cluster.cut(id, 1 + (random.uint32() % 5), 1 + (random.uint32() % 5));
       const { commitIndex } = cluster.at(id).status;
       cluster.run(id, { proposals: [bytes(`${round}`)] });
-      if (cluster.at(id).status.commitIndex > commitIndex) committed.splice(0, committed.length, ...cluster.at(id).state);
+      if (cluster.at(id).status.commitIndex > commitIndex)
+        committed.splice(0, committed.length, ...cluster.at(id).state);
       cluster.heal();
     }
     expect(committed.length).toBeGreaterThan(10);
@@ -150,7 +175,12 @@ describe("Raft §5.4.3, safety", () => {
   function matching(log: readonly Entry[], other: readonly Entry[]): boolean {
     let last = Math.min(log.length, other.length) - 1;
     while (last >= 0 && log[last]?.term !== other[last]?.term) last--;
-    return log.slice(0, last + 1).every((entry, at) => entry.term === other[at]?.term && entry.data.join() === other[at]?.data.join());
+    return log
+      .slice(0, last + 1)
+      .every(
+        (entry, at) =>
+          entry.term === other[at]?.term && entry.data.join() === other[at]?.data.join(),
+      );
   }
 });
 
@@ -168,14 +198,18 @@ describe("Raft §5.5, crashes of followers and candidates", () => {
       const [second] = follower.answer(message);
       expect([follower.status, follower.disk.entries, follower.disk.hardState]).toEqual(before);
       // What is committed is acknowledged as such, whatever the append says.
-      if (first?.type === "AppendEntriesResponse") expect(second).toMatchObject({ rejected: false });
+      if (first?.type === "AppendEntriesResponse")
+        expect(second).toMatchObject({ rejected: false });
       else expect(second).toEqual(first);
     }
   });
 
   it("§5.5: an old append that comes late takes nothing back", () => {
     const follower = new TestReplica(1, { options });
-    const [first, second] = [append({ from: 2, to: 1, term: 1 }, [0, 0], [1]), append({ from: 2, to: 1, term: 1 }, [0, 0], [1, 1, 1], 2)];
+    const [first, second] = [
+      append({ from: 2, to: 1, term: 1 }, [0, 0], [1]),
+      append({ from: 2, to: 1, term: 1 }, [0, 0], [1, 1, 1], 2),
+    ];
     follower.answer(second);
     follower.answer(first);
     expect(follower.status).toMatchObject({ lastIndex: 3, commitIndex: 2 });
@@ -184,7 +218,9 @@ describe("Raft §5.5, crashes of followers and candidates", () => {
   it("§5.5: a follower that crashed before it answered gets the same request again, and takes it", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
-    const [sent] = only("AppendEntries", cluster.at(1).step({ proposals: [bytes("a")] })).filter(({ to }) => to === 3);
+    const [sent] = only("AppendEntries", cluster.at(1).step({ proposals: [bytes("a")] })).filter(
+      ({ to }) => to === 3,
+    );
     // It has the entry in memory when it crashes.
     if (sent !== undefined) cluster.at(3).receive(sent);
     cluster.restart(3);
@@ -199,6 +235,8 @@ describe("Raft §5.5, crashes of followers and candidates", () => {
     replica.flush();
     replica.restart();
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 1, votedFor: 1 });
-    expect(replica.answer(requestVote({ from: 2, to: 1, term: 1 }))).toMatchObject([{ granted: false }]);
+    expect(replica.answer(requestVote({ from: 2, to: 1, term: 1 }))).toMatchObject([
+      { granted: false },
+    ]);
   });
 });

@@ -8,7 +8,12 @@ const at = { from: 2, to: 1, term: 1 };
 describe("probe", () => {
   it("sends one message, and nothing more until something comes back", () => {
     const replica = leading();
-    expect(replica.progress(2)).toMatchObject({ state: "probe", matchIndex: 0, nextIndex: 1, paused: true });
+    expect(replica.progress(2)).toMatchObject({
+      state: "probe",
+      matchIndex: 0,
+      nextIndex: 1,
+      paused: true,
+    });
     expect(propose(replica, "a")).toEqual([]);
     expect(propose(replica, "b")).toEqual([]);
     // A heartbeat's answer says that it is alive. What was sent may be lost, or still be on its way: an empty message finds out.
@@ -20,7 +25,12 @@ describe("probe", () => {
   it("ends when an append is accepted", () => {
     const replica = leading();
     replica.receive(accepted(at, 1));
-    expect(replica.progress(2)).toMatchObject({ state: "replicate", matchIndex: 1, nextIndex: 2, paused: false });
+    expect(replica.progress(2)).toMatchObject({
+      state: "replicate",
+      matchIndex: 1,
+      nextIndex: 2,
+      paused: false,
+    });
   });
 
   it("a follower that has everything leaves it by the answer to an empty append", () => {
@@ -80,7 +90,12 @@ describe("replicate", () => {
       propose(replica, "a");
       propose(replica, "b");
       trouble(replica);
-      expect(replica.progress(2)).toMatchObject({ state: "probe", matchIndex: 1, nextIndex: 2, inflight: 0 });
+      expect(replica.progress(2)).toMatchObject({
+        state: "probe",
+        matchIndex: 1,
+        nextIndex: 2,
+        inflight: 0,
+      });
     }
   });
 
@@ -136,7 +151,9 @@ describe("commit indexes", () => {
     const replica = leading({ configuration: group([1, 2, 3]), log: [] });
     replica.receive(accepted({ ...at, from: 3 }, 1));
     expect(replica.receive(accepted(at, 1))).toEqual([]);
-    expect(only("AppendEntries", replica.step({}))).toMatchObject([{ to: 2, entries: [], leaderCommit: 1 }]);
+    expect(only("AppendEntries", replica.step({}))).toMatchObject([
+      { to: 2, entries: [], leaderCommit: 1 },
+    ]);
   });
 
   it("an acknowledgement of what this leader never had is malformed", () => {
@@ -149,7 +166,17 @@ describe("commit indexes", () => {
   it("a follower takes no word of a commit beyond its log, and answers no such heartbeat", () => {
     const replica = new TestReplica(2);
     replica.answer(append({ from: 1, to: 2, term: 1 }, [0, 0], [1]));
-    expect(replica.answer({ type: "Heartbeat", group: 0, from: 1, to: 2, term: 1, commitIndex: 2, readRound: 0 })).toEqual([]);
+    expect(
+      replica.answer({
+        type: "Heartbeat",
+        group: 0,
+        from: 1,
+        to: 2,
+        term: 1,
+        commitIndex: 2,
+        readRound: 0,
+      }),
+    ).toEqual([]);
     expect(replica.status.commitIndex).toBe(0);
   });
 });

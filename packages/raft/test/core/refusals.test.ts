@@ -46,8 +46,15 @@ describe("proposals", () => {
   it("entryTooLarge: what comes before it is taken, what comes after it is not", () => {
     const replica = leader({ maxEntryBytes: 3 });
     replica.step({ proposals: [bytes("abc"), bytes("abcd"), bytes("a")] });
-    expect(replica.proposed).toEqual({ count: 1, firstIndex: 2, term: 1, refusal: "entryTooLarge" });
-    expect(replica.traced("proposalsDropped")).toMatchObject([{ refusal: "entryTooLarge", count: 2 }]);
+    expect(replica.proposed).toEqual({
+      count: 1,
+      firstIndex: 2,
+      term: 1,
+      refusal: "entryTooLarge",
+    });
+    expect(replica.traced("proposalsDropped")).toMatchObject([
+      { refusal: "entryTooLarge", count: 2 },
+    ]);
   });
 
   it("tooManyUncommittedBytes: within one step and over several; commits make room again", () => {
@@ -69,9 +76,24 @@ describe("proposals", () => {
   });
 
   it("tooManyUncommittedBytes: what earlier leaders left counts, and its commit makes no more room than it took", () => {
-    const replica = new TestReplica(1, { options: { preVote: false, maxEntryBytes: 100, maxUncommittedBytes: 6 * cost } });
-    const entries = [1, 2, 3].map((index) => ({ index, term: 1, kind: "command" as const, data: bytes("") }));
-    replica.answer({ type: "AppendEntries", group: 0, ...at, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0 });
+    const replica = new TestReplica(1, {
+      options: { preVote: false, maxEntryBytes: 100, maxUncommittedBytes: 6 * cost },
+    });
+    const entries = [1, 2, 3].map((index) => ({
+      index,
+      term: 1,
+      kind: "command" as const,
+      data: bytes(""),
+    }));
+    replica.answer({
+      type: "AppendEntries",
+      group: 0,
+      ...at,
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      entries,
+      leaderCommit: 0,
+    });
     replica.step({ ticks: 11 });
     replica.flush();
     replica.answer({ type: "RequestVoteResponse", group: 0, ...at, term: 2, granted: true });
@@ -99,9 +121,14 @@ describe("proposals", () => {
 });
 
 describe("changes of the membership", () => {
-  const step = (nodeId: number, type: MemberChange["type"] = "addLearner"): MemberChange => ({ type, nodeId });
+  const step = (nodeId: number, type: MemberChange["type"] = "addLearner"): MemberChange => ({
+    type,
+    nodeId,
+  });
   const joint = group([1, 2, 3], { votersOutgoing: [1, 2] });
-  const full = group([1, 2, 3], { learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, at) => at + 4) });
+  const full = group([1, 2, 3], {
+    learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, at) => at + 4),
+  });
   const cases: [ChangeRefusal, Parameters<typeof tryChange>[1], typeof joint?][] = [
     ["alreadyJoint", change("l9"), joint],
     ["alreadyJoint", change("l9", "explicit"), joint],
@@ -109,33 +136,58 @@ describe("changes of the membership", () => {
     ["noVotersLeft", change("r1"), group([1])],
     ["noVotersLeft", change("r1 r2 r3")],
     ["tooManyMembers", change("l2000"), full],
-    ["tooManyChanges", { transition: "auto", changes: Array.from({ length: maxConfigurationChanges + 1 }, () => step(4)) }],
-    ["contextTooLong", { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] }],
+    [
+      "tooManyChanges",
+      {
+        transition: "auto",
+        changes: Array.from({ length: maxConfigurationChanges + 1 }, () => step(4)),
+      },
+    ],
+    [
+      "contextTooLong",
+      { transition: "auto", changes: [{ ...step(4), context: new Uint8Array(4097) }] },
+    ],
     ["invalidNodeId", { transition: "auto", changes: [step(-1)] }],
     ["invalidNodeId", { transition: "auto", changes: [step(2 ** 53)] }],
-    ["unknownChange", { transition: "auto", changes: [JSON.parse('{ "type": "addJudge", "nodeId": 4 }')] }],
+    [
+      "unknownChange",
+      { transition: "auto", changes: [JSON.parse('{ "type": "addJudge", "nodeId": 4 }')] },
+    ],
     ["unknownChange", JSON.parse('{ "transition": "later", "changes": [] }')],
   ];
 
-  function tryChange(replica: TestReplica, wanted: ReturnType<typeof change>, mustKeepQuorum = false): TestReplica["changed"] {
+  function tryChange(
+    replica: TestReplica,
+    wanted: ReturnType<typeof change>,
+    mustKeepQuorum = false,
+  ): TestReplica["changed"] {
     replica.step({ change: { change: wanted, mustKeepQuorum } });
     return replica.changed;
   }
 
-  it.each(cases)("%s: refused, with a reason, and nothing is appended", (refusal, wanted, configuration) => {
-    const replica = leader({}, configuration);
-    const { lastIndex } = replica.status;
-    expect(tryChange(replica, wanted)).toMatchObject({ accepted: false, refusal });
-    expect(replica.status.lastIndex).toBe(lastIndex);
-    expect(replica.traced("changeRefused")).toMatchObject([{ refusal, reason: expect.stringMatching(/\w+ \w+/) }]);
-    // Nothing is under way: a change that fits goes through.
-    if (configuration === undefined) expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true });
-  });
+  it.each(cases)(
+    "%s: refused, with a reason, and nothing is appended",
+    (refusal, wanted, configuration) => {
+      const replica = leader({}, configuration);
+      const { lastIndex } = replica.status;
+      expect(tryChange(replica, wanted)).toMatchObject({ accepted: false, refusal });
+      expect(replica.status.lastIndex).toBe(lastIndex);
+      expect(replica.traced("changeRefused")).toMatchObject([
+        { refusal, reason: expect.stringMatching(/\w+ \w+/) },
+      ]);
+      // Nothing is under way: a change that fits goes through.
+      if (configuration === undefined)
+        expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true });
+    },
+  );
 
   it("changePending: until the one before it is applied, also if that is void", () => {
     const replica = leader();
     expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true, index: 2 });
-    expect(tryChange(replica, change("l5"))).toMatchObject({ accepted: false, refusal: "changePending" });
+    expect(tryChange(replica, change("l5"))).toMatchObject({
+      accepted: false,
+      refusal: "changePending",
+    });
     replica.flush();
     replica.answer(accepted(at, 2));
     expect(tryChange(replica, change("l5"))).toMatchObject({ accepted: true, index: 3 });
@@ -173,10 +225,13 @@ describe("changes of the membership", () => {
       expect(tryChange(replica, change("r2"), true)).toMatchObject({
         accepted: false,
         refusal: "wouldLoseQuorum",
-        reason: "it would leave voters 1, 3, of whom 3 have not been heard of lately, or store nothing, and so no quorum",
+        reason:
+          "it would leave voters 1, 3, of whom 3 have not been heard of lately, or store nothing, and so no quorum",
       });
       expect(tryChange(replica, change("v4"), true)).toMatchObject({ refusal: "wouldLoseQuorum" });
-      expect(tryChange(replica, change("v4 v5 r2"), true)).toMatchObject({ refusal: "wouldLoseQuorum" });
+      expect(tryChange(replica, change("v4 v5 r2"), true)).toMatchObject({
+        refusal: "wouldLoseQuorum",
+      });
     });
 
     it("takes what leaves one, and anything if it need not care", () => {

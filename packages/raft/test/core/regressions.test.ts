@@ -28,7 +28,10 @@ describe("bugs of others", () => {
     replica.step({ messages: [heartbeat({ from: 2, to: 1, term: 7 })], proposals: [bytes("a")] });
     expect(replica.proposed).toEqual({ count: 0, firstIndex: 2, term: 7, refusal: "notLeader" });
     replica.flush();
-    expect(replica.disk).toMatchObject({ hardState: { currentTerm: 7 }, entries: [{ term: 1, index: 1 }] });
+    expect(replica.disk).toMatchObject({
+      hardState: { currentTerm: 7 },
+      entries: [{ term: 1, index: 1 }],
+    });
   });
 
   it("databendlabs/openraft#1808, disjoint quorums: a change that was never committed does not outlive a snapshot", () => {
@@ -48,18 +51,27 @@ describe("bugs of others", () => {
         .traced("append")
         .flatMap(({ entries }) => entries),
     ).toContainEqual(expect.objectContaining({ kind: "configuration" }));
-    expect(cluster.at(1).status).toMatchObject({ role: "follower", configuration: group([1, 2, 3]), compactedIndex: 7 });
+    expect(cluster.at(1).status).toMatchObject({
+      role: "follower",
+      configuration: group([1, 2, 3]),
+      compactedIndex: 7,
+    });
     cluster.restart(1);
     expect(cluster.at(1).status.configuration).toEqual(group([1, 2, 3]));
   });
 
   it("hashicorp/raft#697, livelock: a log that contradicts the snapshot is given up for it, and the follower goes on", () => {
-    const replica = new TestReplica(1, { log: [1, 2, 2, 2, 2, 2, 2, 2], hardState: { currentTerm: 4, commitIndex: 1 } });
+    const replica = new TestReplica(1, {
+      log: [1, 2, 2, 2, 2, 2, 2, 2],
+      hardState: { currentTerm: 4, commitIndex: 1 },
+    });
     replica.disk.snapshots.push({ metadata: snapshotOf(5, 3), state: [] });
     replica.answer(install({ from: 2, to: 1, term: 4 }, snapshotOf(5, 3)));
     expect(replica.status).toMatchObject({ lastIndex: 5, compactedIndex: 5 });
     // Neither the append that follows nor a second snapshot finds anything of the old log.
-    expect(replica.answer(append({ from: 2, to: 1, term: 4 }, [5, 3], [4]))).toMatchObject([{ rejected: false, index: 6 }]);
+    expect(replica.answer(append({ from: 2, to: 1, term: 4 }, [5, 3], [4]))).toMatchObject([
+      { rejected: false, index: 6 },
+    ]);
     replica.restart();
     expect(replica.status).toMatchObject({ lastIndex: 6, compactedIndex: 5 });
   });
@@ -82,7 +94,9 @@ describe("bugs of others", () => {
     for (const from of [2, 3]) replica.receive(accepted({ from, to: 1, term: 1 }, 1));
     let sent = 0;
     for (let index = 2; index <= 100; index++) {
-      sent += only("AppendEntries", replica.step({ proposals: [bytes("a")] })).filter(({ to }) => to === 3).length;
+      sent += only("AppendEntries", replica.step({ proposals: [bytes("a")] })).filter(
+        ({ to }) => to === 3,
+      ).length;
       replica.flush();
       replica.answer(accepted({ from: 2, to: 1, term: 1 }, index));
     }
@@ -99,7 +113,10 @@ describe("bugs of others", () => {
     replica.answer(vote({ from: 2, to: 1, term: 5 }));
     expect(replica.status).toMatchObject({ role: "leader", currentTerm: 5, lastIndex: 4 });
     // In between, another leader had it replace these entries.
-    replica.answer(accepted({ from: 2, to: 1, term: 1 }, 3), accepted({ from: 3, to: 1, term: 4 }, 4));
+    replica.answer(
+      accepted({ from: 2, to: 1, term: 1 }, 3),
+      accepted({ from: 3, to: 1, term: 4 }, 4),
+    );
     expect(replica.status.commitIndex).toBe(0);
     expect(replica.progress(2).matchIndex).toBe(0);
   });
@@ -166,8 +183,10 @@ describe("bugs of others", () => {
     const { lastIndex } = cluster.at(1).status;
     const written = [1, 2, 3].map((id) => cluster.at(id).disk.hardState);
     for (let round = 0; round < 20; round++)
-      for (const id of [1, 2, 3]) cluster.run(id, { reads: [{ id: 10 * round + id, lease: false }] });
-    for (const id of [1, 2, 3]) expect(cluster.at(id).reads.filter(({ index }) => index === lastIndex)).toHaveLength(20);
+      for (const id of [1, 2, 3])
+        cluster.run(id, { reads: [{ id: 10 * round + id, lease: false }] });
+    for (const id of [1, 2, 3])
+      expect(cluster.at(id).reads.filter(({ index }) => index === lastIndex)).toHaveLength(20);
     expect(cluster.at(1).status.lastIndex).toBe(lastIndex);
     expect([1, 2, 3].map((id) => cluster.at(id).disk.hardState)).toEqual(written);
   });
@@ -192,7 +211,13 @@ describe("bugs of others", () => {
 
   it("cockroachdb/cockroach#90314, out of memory: what is on its way to a follower is bounded in bytes, not only in messages", () => {
     const mebibyte = 1024 * 1024;
-    const replica = leading({ options: { maxInflightMessages: 128, maxInflightBytes: 4 * mebibyte, maxAppendBytes: mebibyte } });
+    const replica = leading({
+      options: {
+        maxInflightMessages: 128,
+        maxInflightBytes: 4 * mebibyte,
+        maxAppendBytes: mebibyte,
+      },
+    });
     replica.receive(accepted({ from: 2, to: 1, term: 1 }, 1));
     const data = new Uint8Array(mebibyte - 16);
     let bytesSent = 0;
@@ -210,7 +235,10 @@ describe("bugs of others", () => {
     cluster.tick(10);
     cluster.stop(3);
     cluster.tick(25);
-    expect(cluster.change(1, change("r2"), true)).toMatchObject({ accepted: false, refusal: "wouldLoseQuorum" });
+    expect(cluster.change(1, change("r2"), true)).toMatchObject({
+      accepted: false,
+      refusal: "wouldLoseQuorum",
+    });
     expect(cluster.change(1, change("r3"), true)).toMatchObject({ accepted: true });
     expect(cluster.at(2).status.configuration).toEqual(group([1, 2]));
   });
@@ -219,25 +247,54 @@ describe("bugs of others", () => {
     const replica = new TestReplica(1);
     replica.disk.snapshots.push({ metadata: snapshotOf(5, 1), state: ["snapshot"] });
     replica.holdRestore = true;
-    replica.answer(install({ from: 2, to: 1, term: 1 }, snapshotOf(5, 1)), append({ from: 2, to: 1, term: 1 }, [5, 1], [1], 6));
+    replica.answer(
+      install({ from: 2, to: 1, term: 1 }, snapshotOf(5, 1)),
+      append({ from: 2, to: 1, term: 1 }, [5, 1], [1], 6),
+    );
     expect(replica.applying).toBeNull();
     expect(replica.state).toEqual([]);
     // Restarted in the middle, it begins at the snapshot.
     replica.restart();
     expect(replica.state).toEqual(["snapshot", "1.6"]);
     // One that claims more than the log can prove is not started at all.
-    const log = { compactedIndex: 0, lastIndex: 3, terms: [{ firstIndex: 0, term: 0 }], commitIndex: 9, appliedIndex: 9 };
-    const start = { id: 1, group: 0, hardState: { currentTerm: 1, votedFor: 0, commitIndex: 9 }, configuration: group([1]), log };
-    expect(() => new RaftCore(start, {}, createRandom(1))).toThrow(/committed 9 is beyond the last entry 3/);
+    const log = {
+      compactedIndex: 0,
+      lastIndex: 3,
+      terms: [{ firstIndex: 0, term: 0 }],
+      commitIndex: 9,
+      appliedIndex: 9,
+    };
+    const start = {
+      id: 1,
+      group: 0,
+      hardState: { currentTerm: 1, votedFor: 0, commitIndex: 9 },
+      configuration: group([1]),
+      log,
+    };
+    expect(() => new RaftCore(start, {}, createRandom(1))).toThrow(
+      /committed 9 is beyond the last entry 3/,
+    );
   });
 
   it("rostamlabs/rostam#94, a failed flush: what was never reported durable is never promised, whatever else happens", () => {
     const replica = new TestReplica(1);
-    const said: Message[] = [...replica.receive(append({ from: 2, to: 1, term: 1 }, [0, 0], [1], 1))];
+    const said: Message[] = [
+      ...replica.receive(append({ from: 2, to: 1, term: 1 }, [0, 0], [1], 1)),
+    ];
     replica.step({ ticks: 9 });
-    said.push(...replica.receive(append({ from: 2, to: 1, term: 1 }, [1, 1], [1], 2), heartbeat({ from: 2, to: 1, term: 1 }, 2)));
+    said.push(
+      ...replica.receive(
+        append({ from: 2, to: 1, term: 1 }, [1, 1], [1], 2),
+        heartbeat({ from: 2, to: 1, term: 1 }, 2),
+      ),
+    );
     replica.step({ ticks: 11 });
-    said.push(...replica.receive(requestVote({ from: 3, to: 1, term: 2 }, 9, 1), preVote({ from: 3, to: 1, term: 3 }, 9, 1)));
+    said.push(
+      ...replica.receive(
+        requestVote({ from: 3, to: 1, term: 2 }, 9, 1),
+        preVote({ from: 3, to: 1, term: 3 }, 9, 1),
+      ),
+    );
     expect(said).toEqual([heartbeatAnswer({ from: 1, to: 2, term: 1 })]);
     expect(texts(replica.applied)).toEqual([]);
   });

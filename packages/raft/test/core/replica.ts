@@ -30,9 +30,13 @@ const fixedRandom = (value: number): Random => ({
 export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = ({ data }: Entry): string => new TextDecoder().decode(data);
 /** The commands among `entries`, as text. */
-export const texts = (entries: readonly Entry[]): string[] => entries.filter(({ kind }) => kind === "command").map(text);
+export const texts = (entries: readonly Entry[]): string[] =>
+  entries.filter(({ kind }) => kind === "command").map(text);
 
-export const group = (voters: readonly number[], parts: Partial<Configuration> = {}): Configuration => ({
+export const group = (
+  voters: readonly number[],
+  parts: Partial<Configuration> = {},
+): Configuration => ({
   voters,
   votersOutgoing: [],
   learners: [],
@@ -84,8 +88,18 @@ export class TestReplica {
     this.id = id;
     this.#setup = setup;
     const log = setup.log ?? [];
-    this.disk.entries = log.map((term, at) => ({ index: at + 1, term, kind: "command", data: bytes(`${term}.${at + 1}`) }));
-    this.disk.hardState = { currentTerm: log[log.length - 1] ?? 0, votedFor: 0, commitIndex: 0, ...setup.hardState };
+    this.disk.entries = log.map((term, at) => ({
+      index: at + 1,
+      term,
+      kind: "command",
+      data: bytes(`${term}.${at + 1}`),
+    }));
+    this.disk.hardState = {
+      currentTerm: log[log.length - 1] ?? 0,
+      votedFor: 0,
+      commitIndex: 0,
+      ...setup.hardState,
+    };
     this.core = this.#boot();
     this.step({});
   }
@@ -102,7 +116,11 @@ export class TestReplica {
   }
 
   #boot(): RaftCore {
-    const { configuration = group([1, 2, 3]), options = {}, random = fixedRandom(this.id) } = this.#setup;
+    const {
+      configuration = group([1, 2, 3]),
+      options = {},
+      random = fixedRandom(this.id),
+    } = this.#setup;
     const { start, state } = this.disk.start(this.id, configuration);
     this.state = [...state];
     return new RaftCore(start, options, random, (event) => this.trace.push(event));
@@ -169,7 +187,10 @@ export class TestReplica {
     const applied = entries ?? this.disk.read(from, to, Number.POSITIVE_INFINITY);
     this.applied.push(...applied);
     this.state.push(...texts(applied));
-    return { index: to, configurations: applied.filter(({ kind }) => kind === "configuration" || kind === "founding") };
+    return {
+      index: to,
+      configurations: applied.filter(({ kind }) => kind === "configuration" || kind === "founding"),
+    };
   }
 
   finishApply(): Message[] {

@@ -22,7 +22,9 @@ describe("replication", () => {
       .find(({ to }) => to === 2);
     const follower = cluster.at(2);
     expect(follower.step({ messages: append === undefined ? [] : [append] })).toEqual([]);
-    expect(follower.flush()).toMatchObject([{ type: "AppendEntriesResponse", rejected: false, index: 2 }]);
+    expect(follower.flush()).toMatchObject([
+      { type: "AppendEntriesResponse", rejected: false, index: 2 },
+    ]);
   });
 
   it("does not count the leader's own copy before it is durable", () => {
@@ -45,15 +47,21 @@ describe("replication", () => {
     cluster.cut(1, 2);
     cluster.run(1, { proposals: [bytes("old")] });
     expect(cluster.at(2).core.status().lastIndex).toBe(2);
-    cluster.filter = ({ from, to, type }) => ![from, to].some((id) => id < 3) && type !== "AppendEntries";
+    cluster.filter = ({ from, to, type }) =>
+      ![from, to].some((id) => id < 3) && type !== "AppendEntries";
     cluster.elect(5);
-    expect(cluster.at(5).core.status()).toMatchObject({ role: "leader", currentTerm: 2, lastIndex: 2 });
+    expect(cluster.at(5).core.status()).toMatchObject({
+      role: "leader",
+      currentTerm: 2,
+      lastIndex: 2,
+    });
     // What acknowledges the new term's no-op is lost; what acknowledges the old entry gets through.
     const acknowledgesNoop = (message: Message): boolean =>
       message.type === "AppendEntriesResponse" && !message.rejected && message.index > 2;
     const acknowledged = new Set<number>();
     cluster.filter = (message) => {
-      if (message.type === "AppendEntriesResponse" && !message.rejected && message.index === 2) acknowledged.add(message.from);
+      if (message.type === "AppendEntriesResponse" && !message.rejected && message.index === 2)
+        acknowledged.add(message.from);
       return message.from !== 5 && message.to !== 5 && !acknowledgesNoop(message);
     };
     cluster.at(1).restart();
@@ -97,13 +105,20 @@ describe("replication", () => {
   });
 
   it("feeds a slow follower from storage when the cache has moved on", () => {
-    const cluster = new TestCluster(3, { maxCacheBytes: 10, maxAppendBytes: 20, maxEntryBytes: 100, maxUncommittedBytes: 1000 });
+    const cluster = new TestCluster(3, {
+      maxCacheBytes: 10,
+      maxAppendBytes: 20,
+      maxEntryBytes: 100,
+      maxUncommittedBytes: 1000,
+    });
     cluster.elect(1);
     cluster.cut(3);
     for (let i = 0; i < 20; i++) cluster.run(1, { proposals: [bytes(`entry ${i}`)] });
     cluster.heal();
     cluster.tick(3);
-    expect(texts(cluster.at(3).applied)).toEqual(Array.from({ length: 20 }, (_, i) => `entry ${i}`));
+    expect(texts(cluster.at(3).applied)).toEqual(
+      Array.from({ length: 20 }, (_, i) => `entry ${i}`),
+    );
   });
 
   it("takes the completion of an overwritten write for what it is (A→B→A)", () => {
@@ -133,10 +148,18 @@ describe("replication", () => {
 
   it("refuses proposals over the limits, in order, and says why", () => {
     const cluster = new TestCluster(3, { maxEntryBytes: 4, maxUncommittedBytes: 2 * 256 + 6 });
-    expect(cluster.at(1).core.step({ proposals: [bytes("a")] }).proposed).toMatchObject({ count: 0, refusal: "notLeader" });
+    expect(cluster.at(1).core.step({ proposals: [bytes("a")] }).proposed).toMatchObject({
+      count: 0,
+      refusal: "notLeader",
+    });
     const leader = cluster.elect(1);
-    expect(leader.core.step({ proposals: [bytes("abcde")] }).proposed).toMatchObject({ count: 0, refusal: "entryTooLarge" });
-    const result = leader.core.step({ proposals: [bytes("abcd"), bytes("ef"), bytes("g")] }).proposed;
+    expect(leader.core.step({ proposals: [bytes("abcde")] }).proposed).toMatchObject({
+      count: 0,
+      refusal: "entryTooLarge",
+    });
+    const result = leader.core.step({
+      proposals: [bytes("abcd"), bytes("ef"), bytes("g")],
+    }).proposed;
     expect(result).toMatchObject({ count: 2, firstIndex: 2, refusal: "tooManyUncommittedBytes" });
   });
 
@@ -157,7 +180,13 @@ describe("replication", () => {
     } as const;
     cluster
       .at(3)
-      .step({ messages: [forged, { ...forged, leaderCommit: -1 }, { ...forged, entries: [{ ...forged.entries[0], index: 7 }] }] });
+      .step({
+        messages: [
+          forged,
+          { ...forged, leaderCommit: -1 },
+          { ...forged, entries: [{ ...forged.entries[0], index: 7 }] },
+        ],
+      });
     cluster.at(3).flush();
     expect(cluster.at(3).core.status().commitIndex).toBe(3);
     expect(cluster.at(3).trace.filter(({ type }) => type === "drop")).toHaveLength(2);

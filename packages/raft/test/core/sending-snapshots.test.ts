@@ -10,7 +10,9 @@ describe("a leader sends a snapshot", () => {
   function leader(): TestReplica {
     const replica = leading({ log: [1, 1, 1, 1], hardState: { commitIndex: 4 } });
     replica.takeSnapshot(4);
-    expect(replica.receive(rejected(peer, 4, 1, 1))).toMatchObject([{ type: "InstallSnapshot", to: 3 }]);
+    expect(replica.receive(rejected(peer, 4, 1, 1))).toMatchObject([
+      { type: "InstallSnapshot", to: 3 },
+    ]);
     return replica;
   }
 
@@ -18,7 +20,9 @@ describe("a leader sends a snapshot", () => {
     const replica = leader();
     replica.step({ proposals: [bytes("a")] });
     expect(replica.receive(heartbeatAnswer(peer))).toEqual([]);
-    expect(replica.step({ ticks: 1 }).filter(({ to }) => to === 3)).toMatchObject([{ type: "Heartbeat" }]);
+    expect(replica.step({ ticks: 1 }).filter(({ to }) => to === 3)).toMatchObject([
+      { type: "Heartbeat" },
+    ]);
     expect(replica.progress(3)).toMatchObject({ state: "snapshot", pendingSnapshot: 4 });
   });
 
@@ -26,7 +30,9 @@ describe("a leader sends a snapshot", () => {
     const replica = leader();
     expect(replica.step({ snapshotReports: [{ peer: 3, delivered: true }] })).toEqual([]);
     expect(replica.progress(3)).toMatchObject({ state: "probe", nextIndex: 5, paused: true });
-    expect(replica.receive(accepted(peer, 4))).toMatchObject([{ type: "AppendEntries", prevLogIndex: 4, entries: [{ index: 5 }] }]);
+    expect(replica.receive(accepted(peer, 4))).toMatchObject([
+      { type: "AppendEntries", prevLogIndex: 4, entries: [{ index: 5 }] },
+    ]);
   });
 
   it("the follower's acknowledgement alone does as well, without any report", () => {
@@ -41,8 +47,15 @@ describe("a leader sends a snapshot", () => {
   it("failed: it goes back to where the follower was, and sends it again when that answers", () => {
     const replica = leader();
     replica.step({ snapshotReports: [{ peer: 3, delivered: false }] });
-    expect(replica.progress(3)).toMatchObject({ state: "probe", matchIndex: 0, nextIndex: 1, pendingSnapshot: 0 });
-    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([{ type: "InstallSnapshot", to: 3 }]);
+    expect(replica.progress(3)).toMatchObject({
+      state: "probe",
+      matchIndex: 0,
+      nextIndex: 1,
+      pendingSnapshot: 0,
+    });
+    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([
+      { type: "InstallSnapshot", to: 3 },
+    ]);
   });
 
   it("failed many times, and delivered at last: the follower is complete", () => {
@@ -72,8 +85,14 @@ describe("a leader sends a snapshot", () => {
     replica.flush();
     replica.answer(accepted({ ...peer, from: 2 }, 7));
     replica.takeSnapshot(7);
-    expect(replica.step({ unreachable: [3], proposals: [bytes("c")] }).map(({ type, to }) => [type, to])).toEqual([["AppendEntries", 2]]);
-    expect(replica.progress(3)).toMatchObject({ state: "probe", nextIndex: 6, recentlyActive: false });
+    expect(
+      replica.step({ unreachable: [3], proposals: [bytes("c")] }).map(({ type, to }) => [type, to]),
+    ).toEqual([["AppendEntries", 2]]);
+    expect(replica.progress(3)).toMatchObject({
+      state: "probe",
+      nextIndex: 6,
+      recentlyActive: false,
+    });
     expect(only("InstallSnapshot", replica.receive(heartbeatAnswer(peer)))).toHaveLength(1);
   });
 
@@ -89,7 +108,9 @@ describe("a leader sends a snapshot", () => {
     replica.answer(accepted({ ...peer, from: 2 }, 5));
     replica.takeSnapshot(5);
     replica.step({ snapshotReports: [{ peer: 3, delivered: false }] });
-    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([{ type: "InstallSnapshot", snapshot: { index: 5 } }]);
+    expect(replica.receive(heartbeatAnswer(peer))).toMatchObject([
+      { type: "InstallSnapshot", snapshot: { index: 5 } },
+    ]);
   });
 
   it("an older one than it has is not news", () => {

@@ -1,24 +1,36 @@
 import { describe, expect, it } from "vitest";
 import type { SnapshotMetadata } from "../../src/index.js";
 import { group, TestReplica } from "./cluster.js";
-import { accepted, append, heartbeat, install, preVote, requestVote, snapshotOf } from "./messages.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  install,
+  preVote,
+  requestVote,
+  snapshotOf,
+} from "./messages.js";
 
 const at = { from: 2, to: 1, term: 4 };
 
 /** A follower with a log of `terms`, on whose disk the data of the snapshots has arrived. */
 function follower(log: number[], commitIndex: number, ...sent: SnapshotMetadata[]): TestReplica {
   const replica = new TestReplica(1, { log, hardState: { currentTerm: 4, commitIndex } });
-  for (const metadata of sent) replica.disk.snapshots.push({ metadata, state: [`snapshot ${metadata.index}`] });
+  for (const metadata of sent)
+    replica.disk.snapshots.push({ metadata, state: [`snapshot ${metadata.index}`] });
   return replica;
 }
 
-const phases = (replica: TestReplica): string[] => replica.traced("snapshot").map(({ phase, snapshot }) => `${phase} ${snapshot.index}`);
+const phases = (replica: TestReplica): string[] =>
+  replica.traced("snapshot").map(({ phase, snapshot }) => `${phase} ${snapshot.index}`);
 
 describe("a follower takes a snapshot", () => {
   it("stale: it says how far it is, and changes nothing", () => {
     const replica = follower([1, 1, 1, 1], 3);
     for (const index of [2, 3]) {
-      expect(replica.answer(install(at, snapshotOf(index, 1)))).toEqual([accepted({ from: 1, to: 2, term: 4 }, 3)]);
+      expect(replica.answer(install(at, snapshotOf(index, 1)))).toEqual([
+        accepted({ from: 1, to: 2, term: 4 }, 3),
+      ]);
     }
     expect(replica.status).toMatchObject({ lastIndex: 4, commitIndex: 3, compactedIndex: 0 });
     expect(phases(replica)).toEqual(["ignored 2", "ignored 3"]);
@@ -28,9 +40,13 @@ describe("a follower takes a snapshot", () => {
     const replica = follower([], 0, snapshotOf(5, 3));
     replica.holdRestore = true;
     replica.answer(install(at, snapshotOf(5, 3)));
-    expect(replica.answer(install(at, snapshotOf(5, 3)))).toEqual([accepted({ from: 1, to: 2, term: 4 }, 5)]);
+    expect(replica.answer(install(at, snapshotOf(5, 3)))).toEqual([
+      accepted({ from: 1, to: 2, term: 4 }, 5),
+    ]);
     replica.finishRestore();
-    expect(replica.answer(install(at, snapshotOf(5, 3)))).toEqual([accepted({ from: 1, to: 2, term: 4 }, 5)]);
+    expect(replica.answer(install(at, snapshotOf(5, 3)))).toEqual([
+      accepted({ from: 1, to: 2, term: 4 }, 5),
+    ]);
     expect(replica.restoring).toEqual([]);
     expect(phases(replica)).toEqual(["restoring 5", "restored 5", "ignored 5", "ignored 5"]);
   });
@@ -46,7 +62,9 @@ describe("a follower takes a snapshot", () => {
   it("fast-forwarded: it has the entry, so it commits what it has; durable entries are not thrown away", () => {
     const replica = follower([1, 1, 3], 1);
     replica.answer(append(at, [3, 3], [4]));
-    expect(replica.answer(install(at, snapshotOf(3, 3)))).toEqual([accepted({ from: 1, to: 2, term: 4 }, 3)]);
+    expect(replica.answer(install(at, snapshotOf(3, 3)))).toEqual([
+      accepted({ from: 1, to: 2, term: 4 }, 3),
+    ]);
     expect(replica.status).toMatchObject({ lastIndex: 4, commitIndex: 3, appliedIndex: 3 });
     expect(replica.writes).toEqual([]);
   });
@@ -76,7 +94,16 @@ describe("a follower takes a snapshot", () => {
     }
     expect(replica.status).toMatchObject({ lastIndex: 0, configuration: group([1, 2, 3]) });
     const reasons = replica.traced("drop").map(({ reason }) => reason);
-    expect(reasons).toEqual(["notForUs", "notForUs", "malformed", "malformed", "malformed", "malformed", "malformed", "malformed"]);
+    expect(reasons).toEqual([
+      "notForUs",
+      "notForUs",
+      "malformed",
+      "malformed",
+      "malformed",
+      "malformed",
+      "malformed",
+      "malformed",
+    ]);
   });
 
   it("from two leaders of a term: only the first is one", () => {
@@ -111,7 +138,9 @@ describe("while a snapshot is restored", () => {
 
   it("nothing is applied, and what comes in the meantime follows the snapshot", () => {
     const replica = restoring();
-    expect(replica.answer(append(at, [5, 3], [4, 4], 7))).toMatchObject([{ rejected: false, index: 7 }]);
+    expect(replica.answer(append(at, [5, 3], [4, 4], 7))).toMatchObject([
+      { rejected: false, index: 7 },
+    ]);
     expect(replica.status).toMatchObject({ commitIndex: 7, appliedIndex: 1 });
     expect(replica.applying).toBeNull();
     replica.holdApply = false;
@@ -134,7 +163,9 @@ describe("while a snapshot is restored", () => {
     replica.step({ ticks: 60 });
     expect(replica.status.role).toBe("follower");
     expect(replica.answer(preVote({ ...at, term: 5 }, 9, 2))).toMatchObject([{ granted: false }]);
-    expect(replica.answer(requestVote({ ...at, term: 5 }, 5, 3))).toMatchObject([{ granted: true }]);
+    expect(replica.answer(requestVote({ ...at, term: 5 }, 5, 3))).toMatchObject([
+      { granted: true },
+    ]);
   });
 
   it("a second snapshot that goes further takes its place; the first one's end changes nothing", () => {
@@ -169,7 +200,10 @@ describe("while a snapshot is restored", () => {
       replica.holdRestore = true;
       replica.answer(heartbeat(at, 2));
       replica.answer(install(at, snapshotOf(5, 3)));
-      const applied = { ...replica.applyNow(), configurations: [{ index: 2, term: 1, kind: "founding" as const, data: new Uint8Array() }] };
+      const applied = {
+        ...replica.applyNow(),
+        configurations: [{ index: 2, term: 1, kind: "founding" as const, data: new Uint8Array() }],
+      };
       const restoredIndex = replica.restoreNow();
       // Both may end within one turn.
       if (together) replica.step({ applied, restoredIndex });

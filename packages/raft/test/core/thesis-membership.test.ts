@@ -16,7 +16,11 @@ describe("thesis §4.1, one server at a time", () => {
         .traced("configuration")
         .map(({ configuration }) => configuration),
     ).toEqual([group([1, 2, 3]), group([1, 2, 3, 4])]);
-    expect(cluster.at(1).disk.entries.map(({ kind }) => kind)).toEqual(["founding", "configuration", "noop"]);
+    expect(cluster.at(1).disk.entries.map(({ kind }) => kind)).toEqual([
+      "founding",
+      "configuration",
+      "noop",
+    ]);
   });
 
   it("§4.1 (departure): no further change before the one before it is applied, where the thesis asks for its commit", () => {
@@ -25,13 +29,21 @@ describe("thesis §4.1, one server at a time", () => {
     cluster.at(1).holdApply = true;
     expect(cluster.change(1, change("l4"))).toMatchObject({ accepted: true });
     expect(cluster.at(1).status).toMatchObject({ commitIndex: 2, appliedIndex: 1 });
-    expect(cluster.change(1, change("l5"))).toMatchObject({ accepted: false, refusal: "changePending" });
+    expect(cluster.change(1, change("l5"))).toMatchObject({
+      accepted: false,
+      refusal: "changePending",
+    });
     cluster.settle(cluster.at(1).finishApply());
     expect(cluster.change(1, change("l5"))).toMatchObject({ accepted: true });
   });
 
   it("§4.1: a new leader takes no change before it has applied all that it was elected with: one may be among it", () => {
-    const entry = { index: 2, term: 1, kind: "configuration", data: encodeConfigurationChange(change("v4")) } as const;
+    const entry = {
+      index: 2,
+      term: 1,
+      kind: "configuration",
+      data: encodeConfigurationChange(change("v4")),
+    } as const;
     const leader = new TestReplica(1, { options: { preVote: false } });
     leader.answer({
       ...append({ from: 2, to: 1, term: 1 }, [1, 1], [1]),
@@ -41,7 +53,14 @@ describe("thesis §4.1, one server at a time", () => {
     });
     leader.step({ ticks: 11 });
     leader.flush();
-    leader.answer({ type: "RequestVoteResponse", group: 0, from: 2, to: 1, term: 2, granted: true });
+    leader.answer({
+      type: "RequestVoteResponse",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 2,
+      granted: true,
+    });
     leader.step({ change: { change: change("l5"), mustKeepQuorum: false } });
     expect(leader.changed).toMatchObject({ accepted: false, refusal: "changePending" });
     leader.answer(accepted({ from: 2, to: 1, term: 2 }, 3));
@@ -89,7 +108,14 @@ describe("thesis §4.2, availability", () => {
     const candidate = new TestReplica(1, { configuration, options: { preVote: false } });
     candidate.step({ campaign: true });
     expect(only("RequestVote", candidate.flush()).map(({ to }) => to)).toEqual([2, 3]);
-    candidate.answer({ type: "RequestVoteResponse", group: 0, from: 4, to: 1, term: 1, granted: true });
+    candidate.answer({
+      type: "RequestVoteResponse",
+      group: 0,
+      from: 4,
+      to: 1,
+      term: 1,
+      granted: true,
+    });
     expect(candidate.status.role).toBe("candidate");
   });
 
@@ -100,7 +126,11 @@ describe("thesis §4.2, availability", () => {
     cluster.change(1, change("r1"));
     expect(cluster.at(1).status).toMatchObject({ role: "leader", commitIndex: 2 });
     cluster.settle(cluster.at(1).finishApply());
-    expect(cluster.at(1).status).toMatchObject({ role: "follower", leaderId: 0, configuration: group([2, 3]) });
+    expect(cluster.at(1).status).toMatchObject({
+      role: "follower",
+      leaderId: 0,
+      configuration: group([2, 3]),
+    });
     cluster.tick(15);
     expect(cluster.leader.status.configuration).toEqual(group([2, 3]));
   });
@@ -109,7 +139,10 @@ describe("thesis §4.2, availability", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.change(1, change("l1"));
-    expect(cluster.at(1).status).toMatchObject({ role: "follower", configuration: group([2, 3], { learners: [1] }) });
+    expect(cluster.at(1).status).toMatchObject({
+      role: "follower",
+      configuration: group([2, 3], { learners: [1] }),
+    });
     cluster.tick(60);
     expect([2, 3]).toContain(cluster.leader.id);
     expect(cluster.at(1).status.leaderId).toBe(cluster.leader.id);
@@ -154,7 +187,9 @@ describe("thesis §4.2, availability", () => {
     cluster.at(2).holdApply = true;
     cluster.change(1, change("r1"));
     cluster.stop(1);
-    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([{ obstacle: "unappliedChange" }]);
+    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([
+      { obstacle: "unappliedChange" },
+    ]);
     cluster.at(2).holdApply = false;
     cluster.settle(cluster.at(2).finishApply());
     expect(cluster.leader.id).toBe(2);
@@ -217,12 +252,30 @@ describe("thesis §4.2, availability", () => {
   it("§4.2.3: pre-vote alone does not keep a removed server with a complete log from deposing a leader; the shield does", () => {
     const shielded = new TestReplica(2);
     shielded.answer(heartbeat({ from: 1, to: 2, term: 1 }));
-    expect(shielded.answer({ type: "PreVote", group: 0, from: 4, to: 2, term: 2, lastLogIndex: 9, lastLogTerm: 1 })).toEqual([]);
+    expect(
+      shielded.answer({
+        type: "PreVote",
+        group: 0,
+        from: 4,
+        to: 2,
+        term: 2,
+        lastLogIndex: 9,
+        lastLogTerm: 1,
+      }),
+    ).toEqual([]);
     const unshielded = new TestReplica(2, { options: { checkQuorum: false } });
     unshielded.answer(heartbeat({ from: 1, to: 2, term: 1 }));
-    expect(unshielded.answer({ type: "PreVote", group: 0, from: 4, to: 2, term: 2, lastLogIndex: 9, lastLogTerm: 1 })).toMatchObject([
-      { granted: true },
-    ]);
+    expect(
+      unshielded.answer({
+        type: "PreVote",
+        group: 0,
+        from: 4,
+        to: 2,
+        term: 2,
+        lastLogIndex: 9,
+        lastLogTerm: 1,
+      }),
+    ).toMatchObject([{ granted: true }]);
   });
 });
 
@@ -234,7 +287,9 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     cluster.at(1).holdApply = true;
     cluster.change(1, change("v4 v5"));
     cluster.tick(2);
-    expect(cluster.at(2).status.configuration).toEqual(group([1, 2, 3, 4, 5], { votersOutgoing: [1, 2, 3], autoLeave: true }));
+    expect(cluster.at(2).status.configuration).toEqual(
+      group([1, 2, 3, 4, 5], { votersOutgoing: [1, 2, 3], autoLeave: true }),
+    );
     cluster.stop(1);
     cluster.tick(40);
     expect(cluster.leader.status.configuration).toEqual(group([1, 2, 3, 4, 5]));
@@ -248,7 +303,10 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     cluster.change(1, change("v4", "explicit"));
     cluster.run(1, { proposals: [bytes("a")] });
     expect(cluster.at(4).state).toEqual(["a"]);
-    expect(cluster.change(1, change("v5"))).toMatchObject({ accepted: false, refusal: "alreadyJoint" });
+    expect(cluster.change(1, change("v5"))).toMatchObject({
+      accepted: false,
+      refusal: "alreadyJoint",
+    });
     expect(cluster.change(1, leaveJointChange)).toMatchObject({ accepted: true });
     expect(cluster.at(4).status.configuration).toEqual(group([1, 2, 3, 4]));
   });
@@ -265,4 +323,5 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
 });
 
 const tellsOfCommit = (message: Message, index: number): boolean =>
-  (message.type === "AppendEntries" && message.leaderCommit >= index) || (message.type === "Heartbeat" && message.commitIndex >= index);
+  (message.type === "AppendEntries" && message.leaderCommit >= index) ||
+  (message.type === "Heartbeat" && message.commitIndex >= index);

@@ -41,16 +41,24 @@ describe("thesis §9.6, pre-vote", () => {
     [[1, 2], [9, 1], false],
     [[1, 2], [1, 2], false],
     [[1, 2], [1, 3], true],
-  ])("§9.6: a server with the log %j would vote for one that ends at %j: %s", (log, [lastIndex, lastTerm], granted) => {
-    const voter = new TestReplica(1, { log, hardState: { currentTerm: 3 } });
-    expect(voter.answer(preVote(ask, lastIndex, lastTerm))).toMatchObject([{ granted, term: granted ? 4 : 3 }]);
-    // It has promised nothing.
-    expect(voter.status).toMatchObject({ currentTerm: 3, votedFor: 0 });
-  });
+  ])(
+    "§9.6: a server with the log %j would vote for one that ends at %j: %s",
+    (log, [lastIndex, lastTerm], granted) => {
+      const voter = new TestReplica(1, { log, hardState: { currentTerm: 3 } });
+      expect(voter.answer(preVote(ask, lastIndex, lastTerm))).toMatchObject([
+        { granted, term: granted ? 4 : 3 },
+      ]);
+      // It has promised nothing.
+      expect(voter.status).toMatchObject({ currentTerm: 3, votedFor: 0 });
+    },
+  );
 
   it("§9.6: may say yes to several, and to one in a term in which it has voted for another", () => {
     const voter = new TestReplica(1, { hardState: { currentTerm: 3, votedFor: 3 } });
-    expect(voter.answer(preVote(ask), preVote({ ...ask, from: 3 }))).toMatchObject([{ granted: true }, { granted: true }]);
+    expect(voter.answer(preVote(ask), preVote({ ...ask, from: 3 }))).toMatchObject([
+      { granted: true },
+      { granted: true },
+    ]);
     expect(voter.answer(preVote({ ...ask, term: 3 }))).toMatchObject([{ granted: false }]);
   });
 
@@ -103,14 +111,28 @@ describe("thesis §9.6, pre-vote", () => {
 
   it("a pre-candidate ignores votes, a candidate pre-votes, and a follower both", () => {
     const replica = preCandidate();
-    replica.answer({ type: "RequestVoteResponse", group: 0, from: 2, to: 1, term: 3, granted: true });
+    replica.answer({
+      type: "RequestVoteResponse",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 3,
+      granted: true,
+    });
     expect(replica.status.role).toBe("preCandidate");
     replica.answer(preVoteAnswer(ask));
     replica.answer(preVoteAnswer({ ...ask, from: 3 }));
     expect(replica.status.role).toBe("candidate");
-    replica.answer(append({ ...ask, term: 4 }, [0, 0], []), preVoteAnswer({ ...ask, from: 3, term: 5 }));
+    replica.answer(
+      append({ ...ask, term: 4 }, [0, 0], []),
+      preVoteAnswer({ ...ask, from: 3, term: 5 }),
+    );
     expect(replica.status).toMatchObject({ role: "follower", currentTerm: 4, leaderId: 2 });
-    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(["unexpected", "unexpected", "unexpected"]);
+    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
+      "unexpected",
+      "unexpected",
+      "unexpected",
+    ]);
   });
 
   it("a pre-candidate that hears from the leader of its term follows it", () => {
@@ -146,7 +168,8 @@ describe("thesis §9.6, pre-vote", () => {
     const cluster = new TestCluster(3);
     const delayed: Message[] = [];
     cluster.filter = (message) => {
-      if (message.type === "PreVoteResponse" && message.to === 1 && message.from === 2) delayed.push(message);
+      if (message.type === "PreVoteResponse" && message.to === 1 && message.from === 2)
+        delayed.push(message);
       return !(message.to === 1 && message.from !== 1);
     };
     cluster.run(1, { campaign: true });

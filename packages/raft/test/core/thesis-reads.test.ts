@@ -51,7 +51,10 @@ describe("thesis §6.4, read-only queries", () => {
     const [old] = only("Heartbeat", replica.step({ reads: [read(1)] }));
     replica.receive(heartbeatAnswer(at, old?.readRound));
     replica.step({ reads: [read(2)] });
-    replica.receive(heartbeatAnswer(at, old?.readRound), heartbeatAnswer({ ...at, from: 3 }, old?.readRound));
+    replica.receive(
+      heartbeatAnswer(at, old?.readRound),
+      heartbeatAnswer({ ...at, from: 3 }, old?.readRound),
+    );
     expect(replica.reads).toEqual([{ id: 1, index: 1, refusal: null }]);
     // Nor does an answer to a round that was never begun.
     replica.receive(heartbeatAnswer(at, 99));
@@ -64,10 +67,13 @@ describe("thesis §6.4, read-only queries", () => {
   ])(
     "§6.4, step 3: it takes a majority of each half of a joint configuration, learners not counted: $first and $last",
     ({ first, last }) => {
-      const replica = leading({ configuration: group([1, 4, 5], { votersOutgoing: [1, 2, 3], learners: [6] }) });
+      const replica = leading({
+        configuration: group([1, 4, 5], { votersOutgoing: [1, 2, 3], learners: [6] }),
+      });
       for (const from of [2, 4]) replica.answer(accepted({ from, to: 1, term: 1 }, 1));
       const [beat] = only("Heartbeat", replica.step({ reads: [read(1)] }));
-      for (const from of first) replica.receive(heartbeatAnswer({ from, to: 1, term: 1 }, beat?.readRound));
+      for (const from of first)
+        replica.receive(heartbeatAnswer({ from, to: 1, term: 1 }, beat?.readRound));
       expect(replica.reads).toEqual([]);
       replica.receive(heartbeatAnswer({ from: last, to: 1, term: 1 }, beat?.readRound));
       expect(replica.reads).toHaveLength(1);
@@ -129,8 +135,18 @@ describe("thesis §6.4, read-only queries", () => {
     cluster.filter = ({ type }) => type !== "HeartbeatResponse";
     cluster.run(2, { reads: [read(7)] });
     expect(cluster.at(2).reads).toEqual([]);
-    const asked: Message = { type: "ReadIndex", group: 0, from: 2, to: 3, term: 1, requestId: 8, lease: false };
-    expect(cluster.at(3).receive(asked)).toMatchObject([{ type: "ReadIndexResponse", requestId: 8, index: 0, refusal: "noLeader" }]);
+    const asked: Message = {
+      type: "ReadIndex",
+      group: 0,
+      from: 2,
+      to: 3,
+      term: 1,
+      requestId: 8,
+      lease: false,
+    };
+    expect(cluster.at(3).receive(asked)).toMatchObject([
+      { type: "ReadIndexResponse", requestId: 8, index: 0, refusal: "noLeader" },
+    ]);
   });
 
   it("§6.4: an answer may refuse the read; one that nobody waits for, or waits no longer, changes nothing", () => {
@@ -154,7 +170,9 @@ describe("thesis §6.4, read-only queries", () => {
     replica.step({ reads: [read(2)] });
     replica.step({ ticks: 11 });
     replica.step({ reads: [read(3)] });
-    expect(replica.reads).toEqual([1, 2, 3].map((id) => ({ id, index: null, refusal: "noLeader" })));
+    expect(replica.reads).toEqual(
+      [1, 2, 3].map((id) => ({ id, index: null, refusal: "noLeader" })),
+    );
   });
 
   it("reads over the limit are refused at once, one's own and a follower's", () => {
@@ -163,7 +181,9 @@ describe("thesis §6.4, read-only queries", () => {
     const said = replica.step({ reads: [read(1), read(2), read(3)] });
     expect(replica.reads).toEqual([{ id: 3, index: null, refusal: "tooManyReads" }]);
     expect(only("Heartbeat", said)).toHaveLength(2);
-    expect(only("ReadIndexResponse", replica.receive(asked))).toMatchObject([{ requestId: 9, index: 0, refusal: "tooManyReads" }]);
+    expect(only("ReadIndexResponse", replica.receive(asked))).toMatchObject([
+      { requestId: 9, index: 0, refusal: "tooManyReads" },
+    ]);
     const early = leading({ options: { maxPendingReads: 1 } });
     early.step({ reads: [read(1), read(2)] });
     expect(early.reads).toEqual([{ id: 2, index: null, refusal: "tooManyReads" }]);
@@ -193,7 +213,9 @@ describe("thesis §6.4, read-only queries", () => {
   it("a read by a follower of an earlier term gets no answer: it will ask again", () => {
     const replica = new TestReplica(1, { log: [1, 1], hardState: { currentTerm: 4 } });
     replica.answer(append({ ...at, term: 4 }, [2, 1], []));
-    expect(replica.receive({ type: "ReadIndex", group: 0, ...at, requestId: 1, lease: false })).toEqual([]);
+    expect(
+      replica.receive({ type: "ReadIndex", group: 0, ...at, requestId: 1, lease: false }),
+    ).toEqual([]);
     expect(replica.traced("drop").at(-1)).toMatchObject({ reason: "staleTerm" });
   });
 });

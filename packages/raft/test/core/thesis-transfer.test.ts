@@ -2,7 +2,18 @@ import { describe, expect, it } from "vitest";
 import { encodeConfigurationChange } from "../../src/index.js";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { leading } from "./leading.js";
-import { accepted, append, heartbeat, heartbeatAnswer, install, only, requestVote, snapshotOf, timeoutNow, vote } from "./messages.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  heartbeatAnswer,
+  install,
+  only,
+  requestVote,
+  snapshotOf,
+  timeoutNow,
+  vote,
+} from "./messages.js";
 
 /** A leader whose follower 2 has everything, and whose follower 3 has nothing. */
 function leader(options = {}): TestReplica {
@@ -29,7 +40,9 @@ describe("thesis §3.10, leadership transfer", () => {
   });
 
   it("§3.10: tells the target to campaign at once if it has everything", () => {
-    expect(only("TimeoutNow", leader().step({ transferTo: 2 }))).toEqual([timeoutNow({ from: 1, to: 2, term: 1 })]);
+    expect(only("TimeoutNow", leader().step({ transferTo: 2 }))).toEqual([
+      timeoutNow({ from: 1, to: 2, term: 1 }),
+    ]);
   });
 
   it("§3.10: brings the target up to date first if it has not", () => {
@@ -37,7 +50,9 @@ describe("thesis §3.10, leadership transfer", () => {
     replica.step({ proposals: [bytes("a")] });
     replica.flush();
     expect(replica.step({ transferTo: 2 })).toMatchObject([{ type: "AppendEntries", to: 2 }]);
-    expect(replica.receive(accepted({ from: 2, to: 1, term: 1 }, 2))).toContainEqual(timeoutNow({ from: 1, to: 2, term: 1 }));
+    expect(replica.receive(accepted({ from: 2, to: 1, term: 1 }, 2))).toContainEqual(
+      timeoutNow({ from: 1, to: 2, term: 1 }),
+    );
   });
 
   it("§3.10: others' answers do not set it off", () => {
@@ -45,7 +60,9 @@ describe("thesis §3.10, leadership transfer", () => {
     replica.step({ proposals: [bytes("a")] });
     replica.flush();
     replica.step({ transferTo: 2 });
-    expect(only("TimeoutNow", replica.receive(accepted({ from: 3, to: 1, term: 1 }, 2)))).toEqual([]);
+    expect(only("TimeoutNow", replica.receive(accepted({ from: 3, to: 1, term: 1 }, 2)))).toEqual(
+      [],
+    );
   });
 
   it("§3.10: the target campaigns without waiting and without a pre-vote, and voters do not shield the old leader from it", () => {
@@ -53,10 +70,14 @@ describe("thesis §3.10, leadership transfer", () => {
     target.answer(append({ from: 1, to: 2, term: 1 }, [0, 0], [1]));
     target.receive(timeoutNow({ from: 1, to: 2, term: 1 }));
     const requests = only("RequestVote", target.flush());
-    expect(requests).toMatchObject([1, 3].map((to) => requestVote({ from: 2, to, term: 2 }, 1, 1, true)));
+    expect(requests).toMatchObject(
+      [1, 3].map((to) => requestVote({ from: 2, to, term: 2 }, 1, 1, true)),
+    );
     const voter = new TestReplica(3);
     voter.answer(append({ from: 1, to: 3, term: 1 }, [0, 0], [1]));
-    expect(voter.answer(requestVote({ from: 2, to: 3, term: 2 }, 1, 1, true))).toMatchObject([{ granted: true }]);
+    expect(voter.answer(requestVote({ from: 2, to: 3, term: 2 }, 1, 1, true))).toMatchObject([
+      { granted: true },
+    ]);
   });
 
   it("§3.10: a target that is busy with a change of the membership campaigns afterwards, unless its leader goes on leading", () => {
@@ -79,7 +100,12 @@ describe("thesis §3.10, leadership transfer", () => {
     cluster.elect(1);
     cluster.run(1, { proposals: [bytes("a")] });
     cluster.run(1, { transferTo: 2 });
-    expect(cluster.at(1).status).toMatchObject({ role: "follower", leaderId: 2, currentTerm: 2, transferTarget: 0 });
+    expect(cluster.at(1).status).toMatchObject({
+      role: "follower",
+      leaderId: 2,
+      currentTerm: 2,
+      transferTarget: 0,
+    });
     cluster.run(2, { proposals: [bytes("b")] });
     for (const id of [1, 2, 3]) expect(cluster.at(id).state).toEqual(["a", "b"]);
   });
@@ -123,7 +149,13 @@ describe("thesis §3.10, leadership transfer", () => {
     replica.step({ ticks: 5 });
     replica.step({ transferTo: 2 });
     replica.step({ transferTo: 3 });
-    expect(phases(replica)).toEqual(["started 2", "timeoutNow 2", "repeated 2", "replaced 2", "started 3"]);
+    expect(phases(replica)).toEqual([
+      "started 2",
+      "timeoutNow 2",
+      "repeated 2",
+      "replaced 2",
+      "started 3",
+    ]);
     expect(replica.status.transferTarget).toBe(3);
   });
 
@@ -174,7 +206,10 @@ describe("thesis §3.10, leadership transfer", () => {
     const restoring = new TestReplica(2);
     restoring.disk.snapshots.push({ metadata: snapshotOf(5, 1), state: [] });
     restoring.holdRestore = true;
-    restoring.answer(install({ from: 1, to: 2, term: 1 }, snapshotOf(5, 1)), timeoutNow({ from: 1, to: 2, term: 1 }));
+    restoring.answer(
+      install({ from: 1, to: 2, term: 1 }, snapshotOf(5, 1)),
+      timeoutNow({ from: 1, to: 2, term: 1 }),
+    );
     expect(restoring.traced("campaignRefused")).toMatchObject([{ obstacle: "restoring" }]);
     restoring.step({ ticks: 50 });
     expect(restoring.status.role).toBe("follower");
@@ -187,12 +222,22 @@ describe("thesis §3.10, leadership transfer", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     // Nothing tells node 2 that the change is committed.
-    cluster.filter = ({ to, type }) => to !== 2 || type === "TimeoutNow" || type === "RequestVoteResponse";
-    const entry = { index: 2, term: 1, kind: "configuration", data: encodeConfigurationChange(change("l4")) } as const;
+    cluster.filter = ({ to, type }) =>
+      to !== 2 || type === "TimeoutNow" || type === "RequestVoteResponse";
+    const entry = {
+      index: 2,
+      term: 1,
+      kind: "configuration",
+      data: encodeConfigurationChange(change("l4")),
+    } as const;
     cluster.change(1, change("l4"));
-    cluster.run(2, { messages: [{ ...append({ from: 1, to: 2, term: 1 }, [1, 1], []), entries: [entry] }] });
+    cluster.run(2, {
+      messages: [{ ...append({ from: 1, to: 2, term: 1 }, [1, 1], []), entries: [entry] }],
+    });
     cluster.run(1, { transferTo: 2 });
-    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([{ obstacle: "unappliedChange" }]);
+    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([
+      { obstacle: "unappliedChange" },
+    ]);
     expect(cluster.at(1).status.role).toBe("leader");
     cluster.heal();
     cluster.tick(3);

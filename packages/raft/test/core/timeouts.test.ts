@@ -19,15 +19,23 @@ describe("election timeouts", () => {
   it.each([
     { electionTicks: 10, electionDelayTicks: 0 },
     { electionTicks: 7, electionDelayTicks: 25 },
-  ])("§5.2: are random in [n, 2n), and every value occurs; a delay comes on top ($electionDelayTicks)", (times) => {
-    const { electionTicks, electionDelayTicks } = times;
-    const seen = new Set<number>();
-    const random = createRandom(3);
-    for (let boot = 0; boot < 40 * electionTicks; boot++) {
-      seen.add(ticksToCampaign(new TestReplica(1, { options: { ...asInPaper, ...times }, random })) - electionDelayTicks);
-    }
-    expect([...seen].sort((a, b) => a - b)).toEqual(Array.from({ length: electionTicks }, (_, at) => electionTicks + at));
-  });
+  ])(
+    "§5.2: are random in [n, 2n), and every value occurs; a delay comes on top ($electionDelayTicks)",
+    (times) => {
+      const { electionTicks, electionDelayTicks } = times;
+      const seen = new Set<number>();
+      const random = createRandom(3);
+      for (let boot = 0; boot < 40 * electionTicks; boot++) {
+        seen.add(
+          ticksToCampaign(new TestReplica(1, { options: { ...asInPaper, ...times }, random })) -
+            electionDelayTicks,
+        );
+      }
+      expect([...seen].sort((a, b) => a - b)).toEqual(
+        Array.from({ length: electionTicks }, (_, at) => electionTicks + at),
+      );
+    },
+  );
 
   it("§5.2: are drawn anew at the start of each election", () => {
     const replica = new TestReplica(1, { options: asInPaper, random: createRandom(8) });
@@ -40,7 +48,9 @@ describe("election timeouts", () => {
     const random = createRandom(5);
     let splits = 0;
     for (let round = 0; round < 150; round++) {
-      const replicas = [1, 2, 3, 4, 5].map((id) => new TestReplica(id, { options: asInPaper, random }));
+      const replicas = [1, 2, 3, 4, 5].map(
+        (id) => new TestReplica(id, { options: asInPaper, random }),
+      );
       const first = replicas.map(ticksToCampaign).sort((a, b) => a - b);
       if (first[0] === first[1]) splits++;
     }
@@ -81,7 +91,10 @@ describe("election timeouts", () => {
   });
 
   it("let a campaign that the timer began go on when it is ordered too, and then when they are switched off", () => {
-    for (const inputs of [[{ orderCampaign: true }, { enableElection: false }], [{ enableElection: false, orderCampaign: true }]]) {
+    for (const inputs of [
+      [{ orderCampaign: true }, { enableElection: false }],
+      [{ enableElection: false, orderCampaign: true }],
+    ]) {
       const replica = new TestReplica(1);
       replica.step({ ticks: 20 });
       expect(replica.status.role).toBe("preCandidate");
@@ -121,11 +134,23 @@ describe("election timeouts", () => {
     const voter = new TestReplica(1, { options: { electionDelayTicks: 500 } });
     voter.answer(heartbeat({ from: 2, to: 1, term: 1 }));
     voter.step({ ticks: 10 });
-    expect(only("RequestVoteResponse", voter.answer(requestVote({ from: 3, to: 1, term: 2 })))).toMatchObject([{ granted: true }]);
-    const leader = new TestReplica(1, { options: { electionDelayTicks: 500, preVote: false }, configuration: group([1, 2]) });
+    expect(
+      only("RequestVoteResponse", voter.answer(requestVote({ from: 3, to: 1, term: 2 }))),
+    ).toMatchObject([{ granted: true }]);
+    const leader = new TestReplica(1, {
+      options: { electionDelayTicks: 500, preVote: false },
+      configuration: group([1, 2]),
+    });
     leader.step({ campaign: true });
     leader.flush();
-    leader.answer({ type: "RequestVoteResponse", group: 0, from: 2, to: 1, term: 1, granted: true });
+    leader.answer({
+      type: "RequestVoteResponse",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 1,
+      granted: true,
+    });
     leader.step({ ticks: 9 });
     expect(leader.status.role).toBe("leader");
     leader.step({ ticks: 1 });
@@ -141,12 +166,16 @@ describe("election timeouts", () => {
       expect(replica.status.role).toBe("follower");
       expect(replica.traced("campaignRefused")).toMatchObject([{ obstacle: "notVoter" }]);
     }
-    const leaving = new TestReplica(1, { configuration: group([2, 3], { votersOutgoing: [1, 2, 3] }) });
+    const leaving = new TestReplica(1, {
+      configuration: group([2, 3], { votersOutgoing: [1, 2, 3] }),
+    });
     leaving.step({ ticks: 11 });
     expect(leaving.status.role).toBe("preCandidate");
   });
 
   it("§5.6: heartbeats must come more often than elections, or the options are refused", () => {
-    expect(() => new TestReplica(1, { options: { electionTicks: 5, heartbeatTicks: 5 } })).toThrow(/electionTicks \(5\) must exceed/);
+    expect(() => new TestReplica(1, { options: { electionTicks: 5, heartbeatTicks: 5 } })).toThrow(
+      /electionTicks \(5\) must exceed/,
+    );
   });
 });

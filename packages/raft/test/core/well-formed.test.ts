@@ -20,8 +20,21 @@ import {
 } from "./messages.js";
 
 const at = { from: 2, to: 1, term: 3 };
-const forward = { type: "ForwardProposals", group: 0, ...at, requestId: 1, commands: [bytes("a")] } as const;
-const refusedRead = { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, refusal: "noLeader" } as const;
+const forward = {
+  type: "ForwardProposals",
+  group: 0,
+  ...at,
+  requestId: 1,
+  commands: [bytes("a")],
+} as const;
+const refusedRead = {
+  type: "ReadIndexResponse",
+  group: 0,
+  ...at,
+  requestId: 1,
+  index: 0,
+  refusal: "noLeader",
+} as const;
 const forwarded = {
   type: "ForwardProposalsResponse",
   group: 0,
@@ -39,9 +52,18 @@ const [whole] = entriesOf(1, 1);
 
 /** What no honest peer sends. */
 const malformed: [string, Message][] = [
-  ["an entry whose term cannot be compared", { ...append(at, [0, 0], []), entries: [{ ...whole, term: thorn }] } as unknown as Message],
-  ["an entry whose kind cannot be a key", { ...append(at, [0, 0], []), entries: [{ ...whole, kind: thorn }] } as unknown as Message],
-  ["an entry whose kind is a list", { ...append(at, [0, 0], []), entries: [{ ...whole, kind: ["command"] }] } as unknown as Message],
+  [
+    "an entry whose term cannot be compared",
+    { ...append(at, [0, 0], []), entries: [{ ...whole, term: thorn }] } as unknown as Message,
+  ],
+  [
+    "an entry whose kind cannot be a key",
+    { ...append(at, [0, 0], []), entries: [{ ...whole, kind: thorn }] } as unknown as Message,
+  ],
+  [
+    "an entry whose kind is a list",
+    { ...append(at, [0, 0], []), entries: [{ ...whole, kind: ["command"] }] } as unknown as Message,
+  ],
   ["a snapshot whose voters are no numbers", thornySnapshot()],
   ["a negative term", heartbeat({ ...at, term: -1 })],
   ["a term above the safe integers", heartbeat({ ...at, term: 2 ** 53 })],
@@ -61,7 +83,10 @@ const malformed: [string, Message][] = [
   ["entries of an earlier term than those they follow", append(at, [1, 2], [1])],
   ["entries of a later term than its own", append(at, [0, 0], [4])],
   ["entries of a fractional term", append(at, [0, 0], [1.5])],
-  ["entries with a gap", { ...append(at, [0, 0], []), entries: [...entriesOf(1, 1), ...entriesOf(3, 1)] }],
+  [
+    "entries with a gap",
+    { ...append(at, [0, 0], []), entries: [...entriesOf(1, 1), ...entriesOf(3, 1)] },
+  ],
   ["entries that do not follow", { ...append(at, [0, 0], []), entries: entriesOf(2, 1) }],
   ["an acknowledged index below 0", accepted(at, -1)],
   ["a hint below 0", rejected(at, 1, -1, 0)],
@@ -74,18 +99,42 @@ const malformed: [string, Message][] = [
   ["a read round below 0", heartbeat(at, 0, -1)],
   ["a read round that is none", heartbeatAnswer(at, Number.POSITIVE_INFINITY)],
   ["a snapshot of a later term", install(at, snapshotOf(1, 4))],
-  ["a snapshot of a configuration that contradicts itself", install(at, snapshotOf(1, 1, group([1], { learners: [1] })))],
+  [
+    "a snapshot of a configuration that contradicts itself",
+    install(at, snapshotOf(1, 1, group([1], { learners: [1] }))),
+  ],
   ["a read without a number", { type: "ReadIndex", group: 0, ...at, requestId: -1, lease: false }],
-  ["a read that is unclear about leases", { type: "ReadIndex", group: 0, ...at, requestId: 1, lease: JSON.parse("null") }],
-  ["a read index below 0", { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: -1, refusal: null }],
-  ["a read that has an index and is refused", { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 1, refusal: "noLeader" }],
-  ["a read that is refused for no reason", { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, refusal: null }],
-  ["a read that is refused for a reason that nobody knows", { ...refusedRead, refusal: JSON.parse('"toString"') }],
-  ["forwarded commands that are refused for a reason that nobody knows", { ...forwarded, refusal: JSON.parse('"toString"') }],
+  [
+    "a read that is unclear about leases",
+    { type: "ReadIndex", group: 0, ...at, requestId: 1, lease: JSON.parse("null") },
+  ],
+  [
+    "a read index below 0",
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: -1, refusal: null },
+  ],
+  [
+    "a read that has an index and is refused",
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 1, refusal: "noLeader" },
+  ],
+  [
+    "a read that is refused for no reason",
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, refusal: null },
+  ],
+  [
+    "a read that is refused for a reason that nobody knows",
+    { ...refusedRead, refusal: JSON.parse('"toString"') },
+  ],
+  [
+    "forwarded commands that are refused for a reason that nobody knows",
+    { ...forwarded, refusal: JSON.parse('"toString"') },
+  ],
   ["a hole among forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
   ["nothing to forward", { ...forward, commands: [] }],
   ["a count of forwarded commands below 0", { ...forwarded, count: -1 }],
-  ["a kind of message that nobody knows", JSON.parse('{ "type": "Gossip", "group": 0, "from": 2, "to": 1, "term": 3 }')],
+  [
+    "a kind of message that nobody knows",
+    JSON.parse('{ "type": "Gossip", "group": 0, "from": 2, "to": 1, "term": 3 }'),
+  ],
 ];
 
 describe("messages that make no sense", () => {
@@ -124,32 +173,65 @@ describe("messages that make no sense", () => {
 
   it("answers of whoever was asked nothing: dropped, their terms unread", () => {
     const replica = new TestReplica(1);
-    for (const message of [accepted({ ...at, from: 9 }, 0), heartbeatAnswer({ ...at, from: 9 }), vote({ ...at, from: 9 })])
+    for (const message of [
+      accepted({ ...at, from: 9 }, 0),
+      heartbeatAnswer({ ...at, from: 9 }),
+      vote({ ...at, from: 9 }),
+    ])
       replica.answer(message);
-    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(["unknownSender", "unknownSender", "unknownSender"]);
+    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
+      "unknownSender",
+      "unknownSender",
+      "unknownSender",
+    ]);
     expect(replica.status.currentTerm).toBe(0);
   });
 
   it("requests of strangers are heard: a member may not know of another yet", () => {
     const replica = new TestReplica(1);
-    expect(replica.answer(append({ ...at, from: 9 }, [0, 0], [3]))).toMatchObject([{ to: 9, rejected: false, index: 1 }]);
+    expect(replica.answer(append({ ...at, from: 9 }, [0, 0], [3]))).toMatchObject([
+      { to: 9, rejected: false, index: 1 },
+    ]);
   });
 
   it("answers that only a leader asks for, and what drivers say to each other: unexpected", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 3 } });
-    for (const message of [accepted(at, 0), heartbeatAnswer(at), forward, forwarded, timeoutNow(at)]) replica.answer(message);
-    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(Array.from({ length: 5 }, () => "unexpected"));
+    for (const message of [
+      accepted(at, 0),
+      heartbeatAnswer(at),
+      forward,
+      forwarded,
+      timeoutNow(at),
+    ])
+      replica.answer(message);
+    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(
+      Array.from({ length: 5 }, () => "unexpected"),
+    );
   });
 
   it("a core that nobody watches does the same", () => {
     const configuration = group([1]);
-    const log = { compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }], commitIndex: 0, appliedIndex: 0 };
+    const log = {
+      compactedIndex: 0,
+      lastIndex: 0,
+      terms: [{ firstIndex: 0, term: 0 }],
+      commitIndex: 0,
+      appliedIndex: 0,
+    };
     const hardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
-    const core = new RaftCore({ id: 1, group: 0, hardState, configuration, log }, { preVote: false }, createRandom(1));
+    const core = new RaftCore(
+      { id: 1, group: 0, hardState, configuration, log },
+      { preVote: false },
+      createRandom(1),
+    );
     let output = core.step({ campaign: true, messages: [heartbeat({ ...at, term: -1 })] });
-    for (let turn = 0; turn < 2; turn++) output = core.step({ durableSequence: output.write?.sequence });
+    for (let turn = 0; turn < 2; turn++)
+      output = core.step({ durableSequence: output.write?.sequence });
     expect(output.apply).toMatchObject({ from: 1, to: 1 });
-    core.step({ applied: { index: 1, configurations: output.apply?.entries ?? [] }, unreachable: [1] });
+    core.step({
+      applied: { index: 1, configurations: output.apply?.entries ?? [] },
+      unreachable: [1],
+    });
     expect([core.currentTerm, core.leaderId, core.readableIndex]).toEqual([1, 1, 1]);
   });
 
@@ -160,7 +242,15 @@ describe("messages that make no sense", () => {
 });
 
 describe("reads of others", () => {
-  const asked: Message = { type: "ReadIndex", group: 0, from: 2, to: 1, term: 1, requestId: 4, lease: false };
+  const asked: Message = {
+    type: "ReadIndex",
+    group: 0,
+    from: 2,
+    to: 1,
+    term: 1,
+    requestId: 4,
+    lease: false,
+  };
 
   it("that wait on a leader which is deposed get no answer: the asker learns of the new leader by itself", () => {
     const leader = leading();

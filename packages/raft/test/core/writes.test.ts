@@ -1,7 +1,15 @@
 import { describe, expect, it } from "vitest";
 import { bytes, TestReplica } from "./cluster.js";
 import { leading, replicating } from "./leading.js";
-import { accepted, append, heartbeat, install, preVote, requestVote, snapshotOf } from "./messages.js";
+import {
+  accepted,
+  append,
+  heartbeat,
+  install,
+  preVote,
+  requestVote,
+  snapshotOf,
+} from "./messages.js";
 
 const at = { from: 2, to: 1, term: 1 };
 
@@ -18,9 +26,17 @@ describe("what a step has storage write", () => {
     const replica = new TestReplica(1);
     replica.receive(requestVote(at));
     expect(replica.writes).toMatchObject([
-      { sequence: 1, hardState: { currentTerm: 1, votedFor: 2, commitIndex: 0 }, entries: [], snapshot: null, lazy: false },
+      {
+        sequence: 1,
+        hardState: { currentTerm: 1, votedFor: 2, commitIndex: 0 },
+        entries: [],
+        snapshot: null,
+        lazy: false,
+      },
     ]);
-    expect(replica.writes[0]?.releases).toMatchObject([{ type: "RequestVoteResponse", granted: true }]);
+    expect(replica.writes[0]?.releases).toMatchObject([
+      { type: "RequestVoteResponse", granted: true },
+    ]);
     replica.receive(requestVote({ ...at, from: 3 }));
     // The refusal says nothing new: it only waits for the write before it.
     expect(replica.writes[1]).toMatchObject({ sequence: 2, hardState: null, lazy: true });
@@ -29,39 +45,53 @@ describe("what a step has storage write", () => {
   it("a term alone, with a flush as well: it must not be forgotten", () => {
     const replica = new TestReplica(1);
     replica.receive(heartbeat(at));
-    expect(replica.writes).toMatchObject([{ hardState: { currentTerm: 1, votedFor: 0 }, lazy: false, releases: [] }]);
+    expect(replica.writes).toMatchObject([
+      { hardState: { currentTerm: 1, votedFor: 0 }, lazy: false, releases: [] },
+    ]);
   });
 
   it("entries, with a flush; the acknowledgement waits for it", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.receive(append(at, [0, 0], [1, 1]));
-    expect(replica.writes).toMatchObject([{ hardState: null, entries: [{ index: 1 }, { index: 2 }], lazy: false }]);
+    expect(replica.writes).toMatchObject([
+      { hardState: null, entries: [{ index: 1 }, { index: 2 }], lazy: false },
+    ]);
     expect(replica.writes[0]?.releases).toEqual([accepted({ from: 1, to: 2, term: 1 }, 2)]);
   });
 
   it("a snapshot, with a flush, and with the commit index that goes with it", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.receive(install(at, snapshotOf(5, 1)));
-    expect(replica.writes).toMatchObject([{ snapshot: { index: 5 }, hardState: { commitIndex: 5 }, entries: [], lazy: false }]);
+    expect(replica.writes).toMatchObject([
+      { snapshot: { index: 5 }, hardState: { commitIndex: 5 }, entries: [], lazy: false },
+    ]);
   });
 
   it("a snapshot that follows another within a step: the last one only", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.receive(install(at, snapshotOf(5, 1)), install(at, snapshotOf(9, 1)));
-    expect(replica.writes).toMatchObject([{ snapshot: { index: 9 }, hardState: { commitIndex: 9 } }]);
+    expect(replica.writes).toMatchObject([
+      { snapshot: { index: 9 }, hardState: { commitIndex: 9 } },
+    ]);
   });
 
   it("a commit index alone without a flush: what is lost of it is learned again", () => {
     const replica = new TestReplica(1, { log: [1, 1] });
     replica.receive(heartbeat(at, 2));
-    expect(replica.writes).toMatchObject([{ hardState: { currentTerm: 1, commitIndex: 2 }, lazy: true, releases: [] }]);
+    expect(replica.writes).toMatchObject([
+      { hardState: { currentTerm: 1, commitIndex: 2 }, lazy: true, releases: [] },
+    ]);
   });
 
   it("with a change that follows another, the commit of the first: by it a node that holds the second knows that the first is in effect", () => {
     const replica = new TestReplica(1, { hardState: { currentTerm: 1 } });
     replica.receive(append(at, [0, 0], [1]));
     replica.receive(append(at, [1, 1], [1], 1));
-    expect(replica.writes[1]).toMatchObject({ hardState: { commitIndex: 1 }, entries: [{ index: 2 }], lazy: false });
+    expect(replica.writes[1]).toMatchObject({
+      hardState: { commitIndex: 1 },
+      entries: [{ index: 2 }],
+      lazy: false,
+    });
   });
 
   it("an answer to a pre-vote without a flush: it promises nothing but what was written before", () => {
@@ -110,7 +140,12 @@ describe("what a step has the state machine apply", () => {
     replica.answer(append(at, [2, 1], [1, 1, 1, 1], 6));
     expect(replica.applying).toEqual({ from: 1, to: 2, entries: null, hasNext: false });
     replica.finishApply();
-    expect(replica.applying).toMatchObject({ from: 3, to: 4, entries: [{ index: 3 }, { index: 4 }], hasNext: true });
+    expect(replica.applying).toMatchObject({
+      from: 3,
+      to: 4,
+      entries: [{ index: 3 }, { index: 4 }],
+      hasNext: true,
+    });
     replica.finishApply();
     expect(replica.applying).toMatchObject({ from: 5, to: 6, hasNext: false });
   });
@@ -142,8 +177,14 @@ describe("a write that was done at once", () => {
   });
 
   it.each([
-    ["its entries are committed, and can be applied now", (replica: TestReplica) => replica.receive(append(at, [0, 0], [1, 1], 2))],
-    ["a snapshot has to be restored", (replica: TestReplica) => replica.receive(install(at, snapshotOf(5, 1)))],
+    [
+      "its entries are committed, and can be applied now",
+      (replica: TestReplica) => replica.receive(append(at, [0, 0], [1, 1], 2)),
+    ],
+    [
+      "a snapshot has to be restored",
+      (replica: TestReplica) => replica.receive(install(at, snapshotOf(5, 1))),
+    ],
     ["it is a candidate's own vote", (replica: TestReplica) => replica.step({ ticks: 40 })],
   ])("takes a step if %s", (_, begin) => {
     const replica = follower();

@@ -10,7 +10,10 @@ const frames = effort > 1 ? 2_000_000 : 150_000;
 
 /** Frames of all kinds of messages, as a peer sends them. */
 function goodFrames(): Uint8Array[] {
-  const batches = fc.sample(fc.array(message, { minLength: 1, maxLength: 5 }), { seed: 11, numRuns: 300 });
+  const batches = fc.sample(fc.array(message, { minLength: 1, maxLength: 5 }), {
+    seed: 11,
+    numRuns: 300,
+  });
   return batches.map((batch) => join(encodeMessages(batch)));
 }
 
@@ -45,12 +48,17 @@ function spoil(random: Seeded, frame: Uint8Array, other: Uint8Array): Uint8Array
 
 const bytesOf = (decoded: readonly Message[]): number =>
   decoded.reduce((sum, one) => {
-    if (one.type === "AppendEntries") return sum + one.entries.reduce((bytes, entry) => bytes + entry.data.length, 0);
-    return one.type === "ForwardProposals" ? sum + one.commands.reduce((bytes, command) => bytes + command.length, 0) : sum;
+    if (one.type === "AppendEntries")
+      return sum + one.entries.reduce((bytes, entry) => bytes + entry.data.length, 0);
+    return one.type === "ForwardProposals"
+      ? sum + one.commands.reduce((bytes, command) => bytes + command.length, 0)
+      : sum;
   }, 0);
 
 describe("frames that were tampered with", () => {
-  it("give a sentence, or just the messages that the frame stands for, well formed, and never an exception", { timeout: 300_000 }, () => {
+  it("give a sentence, or just the messages that the frame stands for, well formed, and never an exception", {
+    timeout: 300_000,
+  }, () => {
     const random = new Seeded(5);
     const good = goodFrames();
     let refused = 0;
@@ -64,7 +72,11 @@ describe("frames that were tampered with", () => {
       }
       // There is one way to write each message, so what was taken reads back as it came.
       const again = join(encodeMessages(decoded));
-      if (!decoded.every(isWellFormed) || bytesOf(decoded) > frame.length || Buffer.compare(again, frame) !== 0) {
+      if (
+        !decoded.every(isWellFormed) ||
+        bytesOf(decoded) > frame.length ||
+        Buffer.compare(again, frame) !== 0
+      ) {
         expect.fail(`frame ${made} was taken: ${Buffer.from(frame).toString("hex")}`);
       }
     }

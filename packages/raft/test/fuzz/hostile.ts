@@ -1,5 +1,14 @@
 import type { Message } from "../../src/index.js";
-import { anyTerm, entriesAfter, otherMember, plausible, somewhere, strangers, types, type Victim } from "./plausible.js";
+import {
+  anyTerm,
+  entriesAfter,
+  otherMember,
+  plausible,
+  somewhere,
+  strangers,
+  types,
+  type Victim,
+} from "./plausible.js";
 
 /**
  * A message that no honest peer sent, well formed, and that Raft has to bear without harm. What is not among them: lies of a member about what
@@ -15,11 +24,21 @@ export function harmless(victim: Victim): Message {
     case 0:
       return ballotOf(victim, stranger);
     case 1:
-      return plausible(victim, random.pick(["AppendEntries", "Heartbeat", "InstallSnapshot"]), member, past);
+      return plausible(
+        victim,
+        random.pick(["AppendEntries", "Heartbeat", "InstallSnapshot"]),
+        member,
+        past,
+      );
     case 2:
       return plausible(
         victim,
-        random.pick(["RequestVoteResponse", "AppendEntriesResponse", "HeartbeatResponse", "TimeoutNow"]),
+        random.pick([
+          "RequestVoteResponse",
+          "AppendEntriesResponse",
+          "HeartbeatResponse",
+          "TimeoutNow",
+        ]),
         member,
         past,
       );
@@ -27,19 +46,43 @@ export function harmless(victim: Victim): Message {
       // There is a leader already: none of these is it.
       const other = leaderId === 0 || leaderId === member ? stranger : member;
       const term = leaderId === 0 ? past : currentTerm;
-      return plausible(victim, random.pick(["AppendEntries", "Heartbeat", "InstallSnapshot", "TimeoutNow"]), other, term);
+      return plausible(
+        victim,
+        random.pick(["AppendEntries", "Heartbeat", "InstallSnapshot", "TimeoutNow"]),
+        other,
+        term,
+      );
     }
     case 4:
       return contradiction(victim, leaderId === 0 || leaderId === status.id ? member : leaderId);
     case 5: {
-      const refused = { rejected: true, index: somewhere(victim), hintIndex: somewhere(victim), hintTerm: random.below(4) - 1 };
-      const beyond = { rejected: false, index: status.lastIndex + 1 + random.below(9), hintIndex: 0, hintTerm: 0 };
-      const head = { type: "AppendEntriesResponse", group: 0, from: member, to: status.id, term: currentTerm } as const;
+      const refused = {
+        rejected: true,
+        index: somewhere(victim),
+        hintIndex: somewhere(victim),
+        hintTerm: random.below(4) - 1,
+      };
+      const beyond = {
+        rejected: false,
+        index: status.lastIndex + 1 + random.below(9),
+        hintIndex: 0,
+        hintTerm: 0,
+      };
+      const head = {
+        type: "AppendEntriesResponse",
+        group: 0,
+        from: member,
+        to: status.id,
+        term: currentTerm,
+      } as const;
       return { ...head, ...random.pick([refused, beyond]) };
     }
     case 6:
       // Under an id that the member never uses: it would take an old answer for the one to its own question. No two lives of a node share ids.
-      return { ...plausible(victim, "ReadIndex", random.chance(0.5) ? member : stranger, currentTerm), requestId: 2 ** 45 } as Message;
+      return {
+        ...plausible(victim, "ReadIndex", random.chance(0.5) ? member : stranger, currentTerm),
+        requestId: 2 ** 45,
+      } as Message;
     default:
       return random.chance(0.5)
         ? {
@@ -52,7 +95,14 @@ export function harmless(victim: Victim): Message {
             index: commitIndex + 1000,
             refusal: null,
           }
-        : { type: "HeartbeatResponse", group: 0, from: member, to: status.id, term: currentTerm, readRound: 2 ** 45 };
+        : {
+            type: "HeartbeatResponse",
+            group: 0,
+            from: member,
+            to: status.id,
+            term: currentTerm,
+            readRound: 2 ** 45,
+          };
   }
 }
 
@@ -60,7 +110,12 @@ export function harmless(victim: Victim): Message {
 function ballotOf(victim: Victim, stranger: number): Message {
   const { random, status } = victim;
   const term = status.currentTerm + random.pick([0, 1, 2 ** 33, 2 ** 52]);
-  const ballot = plausible(victim, random.pick(["RequestVote", "PreVote"]), stranger, random.pick([term, 2 ** 53 - 1]));
+  const ballot = plausible(
+    victim,
+    random.pick(["RequestVote", "PreVote"]),
+    stranger,
+    random.pick([term, 2 ** 53 - 1]),
+  );
   return ballot.type === "RequestVote" ? { ...ballot, leadershipTransfer: false } : ballot;
 }
 
@@ -72,7 +127,13 @@ function contradiction(victim: Victim, from: number): Message {
   const isBelow = commitIndex > 0 && random.chance(0.6);
   const prevLogIndex = isBelow ? random.below(commitIndex) : lastIndex + 1 + random.below(9);
   const prevLogTerm = random.below(term + 1);
-  return { ...head, prevLogIndex, prevLogTerm, entries: entriesAfter(victim, prevLogIndex, term), leaderCommit: somewhere(victim) };
+  return {
+    ...head,
+    prevLogIndex,
+    prevLogTerm,
+    entries: entriesAfter(victim, prevLogIndex, term),
+    leaderCommit: somewhere(victim),
+  };
 }
 
 /** One field of a message is changed into something else. */
@@ -81,10 +142,23 @@ export function mutated({ random }: Victim, message: Message): Message {
   const field = random.pick(fields) as keyof Message;
   const before: unknown = message[field];
   if (typeof before === "number") {
-    return { ...message, [field]: random.pick([before + 1, before - 1, before * 2, 0, 1, 2 ** 31, 2 ** 53 - 1, Number.NaN]) };
+    return {
+      ...message,
+      [field]: random.pick([
+        before + 1,
+        before - 1,
+        before * 2,
+        0,
+        1,
+        2 ** 31,
+        2 ** 53 - 1,
+        Number.NaN,
+      ]),
+    };
   }
   if (typeof before === "boolean") return { ...message, [field]: !before };
-  if (Array.isArray(before)) return { ...message, [field]: random.chance(0.5) ? before.slice(1) : [...before, ...before] };
+  if (Array.isArray(before))
+    return { ...message, [field]: random.chance(0.5) ? before.slice(1) : [...before, ...before] };
   return { ...message, term: message.term + 1 };
 }
 
@@ -103,9 +177,16 @@ function convincing(victim: Victim): Message {
   const isNew = status.leaderId === 0 || status.leaderId === status.id || random.chance(0.2);
   const from = isNew ? otherMember(victim) : status.leaderId;
   const term = status.currentTerm + (isNew ? 1 : 0);
-  const prevLogIndex = Math.min(status.lastIndex, status.commitIndex + random.below(status.lastIndex - status.commitIndex + 1));
+  const prevLogIndex = Math.min(
+    status.lastIndex,
+    status.commitIndex + random.below(status.lastIndex - status.commitIndex + 1),
+  );
   const prevLogTerm = Math.max(0, log.termAt(prevLogIndex));
-  const entries = entriesAfter(victim, prevLogIndex, prevLogTerm + random.below(Math.max(1, term - prevLogTerm + 1)));
+  const entries = entriesAfter(
+    victim,
+    prevLogIndex,
+    prevLogTerm + random.below(Math.max(1, term - prevLogTerm + 1)),
+  );
   return {
     type: "AppendEntries",
     group: 0,

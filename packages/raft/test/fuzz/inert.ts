@@ -1,6 +1,15 @@
 import type { Configuration, Entry, Message, MessageType } from "../../src/index.js";
 import type { Seeded } from "../property/seeded.js";
-import { anyTerm, configurationOf, otherMember, plausible, responses, strangers, types, type Victim } from "./plausible.js";
+import {
+  anyTerm,
+  configurationOf,
+  otherMember,
+  plausible,
+  responses,
+  strangers,
+  types,
+  type Victim,
+} from "./plausible.js";
 
 const nonsense: readonly unknown[] = [
   Number.NaN,
@@ -57,7 +66,10 @@ export function inert(victim: Victim): Message {
     case 3:
       return { ...message, term: random.pick(nonsense) } as Message;
     case 4:
-      return { ...message, type: random.pick(["Nonsense", "", "__proto__", "constructor", null]) } as unknown as Message;
+      return {
+        ...message,
+        type: random.pick(["Nonsense", "", "__proto__", "constructor", null]),
+      } as unknown as Message;
     case 5:
       return plausible(victim, random.pick(responses), random.pick(strangers), anyTerm(victim));
     case 6:
@@ -65,7 +77,12 @@ export function inert(victim: Victim): Message {
     default:
       return random.chance(0.5)
         ? unsoundSnapshot(victim, anybody)
-        : plausible(victim, random.pick(["ForwardProposals", "ForwardProposalsResponse"]), anybody, 0);
+        : plausible(
+            victim,
+            random.pick(["ForwardProposals", "ForwardProposalsResponse"]),
+            anybody,
+            0,
+          );
   }
 }
 
@@ -73,17 +90,24 @@ export function inert(victim: Victim): Message {
 function deformed(victim: Victim, message: Message): Message {
   const { random } = victim;
   const fields = counted[message.type];
-  if (message.type === "AppendEntries" && random.chance(0.6)) return withBadEntries(random, message);
+  if (message.type === "AppendEntries" && random.chance(0.6))
+    return withBadEntries(random, message);
   if (message.type === "AppendEntriesResponse" && random.chance(0.2))
     return { ...message, hintTerm: random.pick([-2, 0.5, 2 ** 53, Number.NaN]) };
-  if (message.type === "RequestVoteResponse" || message.type === "PreVoteResponse") return { ...message, granted: 1 } as unknown as Message;
+  if (message.type === "RequestVoteResponse" || message.type === "PreVoteResponse")
+    return { ...message, granted: 1 } as unknown as Message;
   if (fields === undefined) return { ...message, term: Number.NaN };
   return { ...message, [random.pick(fields)]: random.pick(nonsense) } as Message;
 }
 
 function withBadEntries(random: Seeded, message: Message & { type: "AppendEntries" }): Message {
   const { prevLogIndex: at, prevLogTerm, term } = message;
-  const entry = (index: number, entryTerm: number): Entry => ({ index, term: entryTerm, kind: "command", data: new Uint8Array(1) });
+  const entry = (index: number, entryTerm: number): Entry => ({
+    index,
+    term: entryTerm,
+    kind: "command",
+    data: new Uint8Array(1),
+  });
   const entries = random.pick([
     [entry(at, prevLogTerm)],
     [entry(at + 2, prevLogTerm)],
@@ -107,5 +131,12 @@ function unsoundSnapshot(victim: Victim, from: number): Message {
     { index: 9, term: 2 ** 53, configuration: configurationOf({}) },
     { index: 9, term: status.currentTerm + 50, configuration: configurationOf({}) },
   ]);
-  return { type: "InstallSnapshot", group: 0, from, to: status.id, term: status.currentTerm + random.below(3), snapshot };
+  return {
+    type: "InstallSnapshot",
+    group: 0,
+    from,
+    to: status.id,
+    term: status.currentTerm + random.below(3),
+    snapshot,
+  };
 }

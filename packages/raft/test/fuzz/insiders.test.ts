@@ -16,7 +16,15 @@ const unconcerned = (founding: Configuration): Judge => ({
   committed: [],
   committedIndex: 0,
   latest: { index: 0, configuration: founding },
-  ...{ written: nothing, sent: nothing, elected: nothing, commits: nothing, applied: nothing, snapshotted: nothing, configured: nothing },
+  ...{
+    written: nothing,
+    sent: nothing,
+    elected: nothing,
+    commits: nothing,
+    applied: nothing,
+    snapshotted: nothing,
+    configured: nothing,
+  },
 });
 const nothing = (): void => undefined;
 
@@ -38,14 +46,17 @@ function shootLies(siege: Siege): void {
   for (const message of volley) {
     if (message.type !== "InstallSnapshot") replica.receive(message);
     // Its data is stored before the core gets to know. Two that differ under one index are beyond what a disk can bear.
-    else if (!replica.disk.snapshots.has(message.snapshot.index)) replica.receiveSnapshot(message, { metadata: message.snapshot, hash: 0 });
+    else if (!replica.disk.snapshots.has(message.snapshot.index))
+      replica.receiveSnapshot(message, { metadata: message.snapshot, hash: 0 });
   }
   siege.injected += volley.length;
   replica.step();
 }
 
 describe("hostile input from members", () => {
-  it("never makes a replica throw, cut what it has committed, or go back in its term or commit index", { timeout: 600_000 }, () => {
+  it("never makes a replica throw, cut what it has committed, or go back in its term or commit index", {
+    timeout: 600_000,
+  }, () => {
     const run = (siege: Siege): void => {
       siege.live(siege.random.below(6));
       shootLies(siege);
@@ -53,9 +64,20 @@ describe("hostile input from members", () => {
     const stillThere = ({ cluster }: Siege): void => {
       for (const replica of cluster.replicas) replica.step();
     };
-    const seen = besiege({ count: messages, perSiege: 10_000, Cluster: BetrayedCluster }, run, stillThere);
+    const seen = besiege(
+      { count: messages, perSiege: 10_000, Cluster: BetrayedCluster },
+      run,
+      stillThere,
+    );
     expect(seen.get("injected")).toBeGreaterThanOrEqual(messages);
-    for (const event of ["truncate", "commit", "snapshot restored", "appendRefused", "drop secondLeader", "drop malformed"]) {
+    for (const event of [
+      "truncate",
+      "commit",
+      "snapshot restored",
+      "appendRefused",
+      "drop secondLeader",
+      "drop malformed",
+    ]) {
       expect(seen.get(event) ?? 0, event).toBeGreaterThan(20);
     }
   });

@@ -1,18 +1,49 @@
 import { describe, expect, it } from "vitest";
 import type { Message, RaftNode } from "../../src/index.js";
-import { commandAt, GatedLog, GatedMachine, GatedSnapshots, type Lonely, oneChunk, openLonely } from "./ports.js";
+import {
+  commandAt,
+  GatedLog,
+  GatedMachine,
+  GatedSnapshots,
+  type Lonely,
+  oneChunk,
+  openLonely,
+} from "./ports.js";
 
-const configuration = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const configuration = {
+  voters: [1, 2, 3],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
+  autoLeave: false,
+};
 const head = { group: 0, from: 2, to: 1, term: 1 } as const;
-const heartbeat = (commitIndex: number): Message => ({ type: "Heartbeat", ...head, commitIndex, readRound: 0 });
-const offer = (index: number) => ({ type: "InstallSnapshot", ...head, snapshot: { index, term: 1, configuration } }) as const;
+const heartbeat = (commitIndex: number): Message => ({
+  type: "Heartbeat",
+  ...head,
+  commitIndex,
+  readRound: 0,
+});
+const offer = (index: number) =>
+  ({ type: "InstallSnapshot", ...head, snapshot: { index, term: 1, configuration } }) as const;
 
 const appended = (from: number, to: number, leaderCommit: number): Message => {
   const entries = Array.from({ length: to - from + 1 }, (_, at) => commandAt(from + at));
-  return { type: "AppendEntries", ...head, prevLogIndex: from - 1, prevLogTerm: from === 1 ? 0 : 1, entries, leaderCommit };
+  return {
+    type: "AppendEntries",
+    ...head,
+    prevLogIndex: from - 1,
+    prevLogTerm: from === 1 ? 0 : 1,
+    entries,
+    leaderCommit,
+  };
 };
 
-const parts = () => ({ log: new GatedLog(), snapshots: new GatedSnapshots(), machine: new GatedMachine() });
+const parts = () => ({
+  log: new GatedLog(),
+  snapshots: new GatedSnapshots(),
+  machine: new GatedMachine(),
+});
 
 async function expectWorking({ node, receiver, pass }: Lonely, lastIndex: number): Promise<void> {
   receiver.receive(2, [appended(lastIndex + 1, lastIndex + 3, lastIndex + 3)]);
@@ -69,7 +100,9 @@ describe("a node and its peers", () => {
     await own;
     expect(node.status().compactedIndex).toBe(50);
     // A crash now: the log is as it was, and needs a snapshot that reaches to where it begins.
-    const usable = [...snapshots.stored.keys()].filter((index) => index >= log.log.compactedIndex && index <= log.log.lastIndex);
+    const usable = [...snapshots.stored.keys()].filter(
+      (index) => index >= log.log.compactedIndex && index <= log.log.lastIndex,
+    );
     expect(usable).not.toEqual([]);
     log.installing.open();
     await pass(5);
@@ -86,7 +119,9 @@ describe("a node and its peers", () => {
       yield Uint8Array.of(9);
       throw new Error("the connection broke");
     };
-    await expect(receiver.receiveSnapshot(2, offer(50), broken())).rejects.toThrow("the connection broke");
+    await expect(receiver.receiveSnapshot(2, offer(50), broken())).rejects.toThrow(
+      "the connection broke",
+    );
     await pass(5);
     expect(node.status()).toMatchObject({ compactedIndex: 0, lastIndex: 3 });
     snapshots.creating.isOpen = false;
@@ -109,8 +144,13 @@ describe("a node and its peers", () => {
       served = index;
     });
     await pass(5);
-    const { requestId } = sent.find(({ type }) => type === "ReadIndex") as Extract<Message, { type: "ReadIndex" }>;
-    receiver.receive(2, [{ type: "ReadIndexResponse", ...head, requestId, index: 5, refusal: null }]);
+    const { requestId } = sent.find(({ type }) => type === "ReadIndex") as Extract<
+      Message,
+      { type: "ReadIndex" }
+    >;
+    receiver.receive(2, [
+      { type: "ReadIndexResponse", ...head, requestId, index: 5, refusal: null },
+    ]);
     await pass(5);
     expect(served).toBeNull();
     receiver.receive(2, [appended(4, 6, 4)]);
@@ -131,8 +171,17 @@ describe("a node and its peers", () => {
       outcome = result;
     });
     await pass(5);
-    const { requestId } = sent.find(({ type }) => type === "ForwardProposals") as Extract<Message, { type: "ForwardProposals" }>;
-    const answer = { type: "ForwardProposalsResponse", ...head, requestId, firstIndex: 4, entryTerm: 1 } as const;
+    const { requestId } = sent.find(({ type }) => type === "ForwardProposals") as Extract<
+      Message,
+      { type: "ForwardProposals" }
+    >;
+    const answer = {
+      type: "ForwardProposalsResponse",
+      ...head,
+      requestId,
+      firstIndex: 4,
+      entryTerm: 1,
+    } as const;
     receiver.receive(3, [{ ...answer, from: 3, count: 0, refusal: "entryTooLarge" }]);
     await pass(5);
     expect(outcome).toBeNull();
@@ -156,7 +205,13 @@ describe("a node and its peers", () => {
     expect(forwards()).toHaveLength(2);
     const places = [4, 2 ** 52];
     for (const [at, { requestId }] of forwards().entries()) {
-      const place = { requestId, count: 2 ** 31, firstIndex: places[at] ?? 0, entryTerm: 1, refusal: null };
+      const place = {
+        requestId,
+        count: 2 ** 31,
+        firstIndex: places[at] ?? 0,
+        entryTerm: 1,
+        refusal: null,
+      };
       receiver.receive(2, [{ type: "ForwardProposalsResponse", ...head, ...place }]);
     }
     await pass(5);

@@ -31,7 +31,10 @@ function shootInert(siege: Siege): void {
   promise(JSON.stringify(replica.status) === before && cluster.parcels.length === parcels, () => {
     return `one of these was not dropped without a trace: ${JSON.stringify(volley)}\n${before}\n${JSON.stringify(replica.status)}`;
   });
-  promise(cluster.drops() === dropsBefore + volley.length, () => `one of these was not counted as dropped: ${JSON.stringify(volley)}`);
+  promise(
+    cluster.drops() === dropsBefore + volley.length,
+    () => `one of these was not counted as dropped: ${JSON.stringify(volley)}`,
+  );
 }
 
 function shootHarmless(siege: Siege): void {
@@ -52,7 +55,9 @@ function shootReplays(siege: Siege): void {
 }
 
 describe("hostile input from outside the group", () => {
-  it("is counted and dropped, changes no commit, and leaves a group that works", { timeout: 600_000 }, () => {
+  it("is counted and dropped, changes no commit, and leaves a group that works", {
+    timeout: 600_000,
+  }, () => {
     const run = (siege: Siege): void => {
       siege.live(siege.random.below(10));
       shootInert(siege);
@@ -60,9 +65,21 @@ describe("hostile input from outside the group", () => {
       shootHarmless(siege);
       shootReplays(siege);
     };
-    const seen = besiege({ count: messages, perSiege: 20_000, Cluster: BesiegedCluster }, run, ({ cluster }) => cluster.recover(900));
+    const seen = besiege(
+      { count: messages, perSiege: 20_000, Cluster: BesiegedCluster },
+      run,
+      ({ cluster }) => cluster.recover(900),
+    );
     expect(seen.get("injected")).toBeGreaterThanOrEqual(messages);
-    for (const reason of ["malformed", "notForUs", "unknownSender", "staleTerm", "secondLeader", "unexpected", "leaderIsAlive"]) {
+    for (const reason of [
+      "malformed",
+      "notForUs",
+      "unknownSender",
+      "staleTerm",
+      "secondLeader",
+      "unexpected",
+      "leaderIsAlive",
+    ]) {
       expect(seen.get(`drop ${reason}`) ?? 0, reason).toBeGreaterThan(1000);
     }
     expect(seen.get("commit")).toBeGreaterThan(1000);

@@ -4,11 +4,25 @@ import type { Seeded } from "../property/seeded.js";
 
 /** Ids of nobody. */
 export const strangers = [77, 4_000_000_000, Number.MAX_SAFE_INTEGER];
-export const responses = ["AppendEntriesResponse", "HeartbeatResponse", "RequestVoteResponse", "PreVoteResponse"] as const;
+export const responses = [
+  "AppendEntriesResponse",
+  "HeartbeatResponse",
+  "RequestVoteResponse",
+  "PreVoteResponse",
+] as const;
 /** The types that a core is sent. */
 export const types: readonly MessageType[] = [
   ...responses,
-  ...(["AppendEntries", "InstallSnapshot", "RequestVote", "PreVote", "Heartbeat", "ReadIndex", "ReadIndexResponse", "TimeoutNow"] as const),
+  ...([
+    "AppendEntries",
+    "InstallSnapshot",
+    "RequestVote",
+    "PreVote",
+    "Heartbeat",
+    "ReadIndex",
+    "ReadIndexResponse",
+    "TimeoutNow",
+  ] as const),
   ...(["Quiesce", "Wake", "SnapshotKept"] as const),
 ];
 
@@ -27,9 +41,19 @@ export interface Victim {
 
 /** A number about where a log might be. */
 export const somewhere = ({ random, status }: Victim): number =>
-  random.pick([0, 1, status.commitIndex, status.lastIndex, status.lastIndex + 1, random.below(status.lastIndex + 5), 2 ** 40, 2 ** 53 - 1]);
+  random.pick([
+    0,
+    1,
+    status.commitIndex,
+    status.lastIndex,
+    status.lastIndex + 1,
+    random.below(status.lastIndex + 5),
+    2 ** 40,
+    2 ** 53 - 1,
+  ]);
 
-export const otherMember = ({ random, status, members }: Victim): number => 1 + ((status.id + random.below(members - 1)) % members);
+export const otherMember = ({ random, status, members }: Victim): number =>
+  1 + ((status.id + random.below(members - 1)) % members);
 
 export function entriesAfter(victim: Victim, prevLogIndex: number, term: number): Entry[] {
   const { random } = victim;
@@ -46,7 +70,10 @@ export function entriesAfter(victim: Victim, prevLogIndex: number, term: number)
 export function plausible(victim: Victim, type: MessageType, from: number, term: number): Message {
   const { random, status } = victim;
   const head = { group: 0, from, to: status.id, term } as const;
-  const log = { lastLogIndex: somewhere(victim), lastLogTerm: random.below(Math.min(term, 1000) + 1) };
+  const log = {
+    lastLogIndex: somewhere(victim),
+    lastLogTerm: random.below(Math.min(term, 1000) + 1),
+  };
   switch (type) {
     case "AppendEntries": {
       const prevLogIndex = Math.min(somewhere(victim), 2 ** 52);
@@ -68,7 +95,11 @@ export function plausible(victim: Victim, type: MessageType, from: number, term:
       return {
         type,
         ...head,
-        snapshot: { index: 1 + random.below(50), term: Math.max(1, Math.min(term, 3)), configuration: configurationOf({}) },
+        snapshot: {
+          index: 1 + random.below(50),
+          term: Math.max(1, Math.min(term, 3)),
+          configuration: configurationOf({}),
+        },
       };
     case "RequestVote":
       return { type, ...head, ...log, leadershipTransfer: random.chance(0.5) };
@@ -93,17 +124,38 @@ export function plausible(victim: Victim, type: MessageType, from: number, term:
     case "Quiesce":
       return { type, ...head, commitIndex: somewhere(victim) };
     case "SnapshotKept":
-      return { type, ...head, index: somewhere(victim), prefix: { bytes: somewhere(victim), sha256: random.bytes(32) } };
+      return {
+        type,
+        ...head,
+        index: somewhere(victim),
+        prefix: { bytes: somewhere(victim), sha256: random.bytes(32) },
+      };
     case "Wake":
     case "TimeoutNow":
       return { type, ...head };
     case "ForwardProposals":
       return { type, ...head, requestId: somewhere(victim), commands: [random.bytes(3)] };
     case "ForwardProposalsResponse":
-      return { type, ...head, requestId: 1, count: 1, firstIndex: somewhere(victim), entryTerm: term, refusal: null };
+      return {
+        type,
+        ...head,
+        requestId: 1,
+        count: 1,
+        firstIndex: somewhere(victim),
+        entryTerm: term,
+        refusal: null,
+      };
   }
 }
 
 /** Any term, near or absurd. */
 export const anyTerm = ({ random, status }: Victim): number =>
-  random.pick([0, 1, status.currentTerm, status.currentTerm + 1, status.currentTerm + 9, 2 ** 52, 2 ** 53 - 1]);
+  random.pick([
+    0,
+    1,
+    status.currentTerm,
+    status.currentTerm + 1,
+    status.currentTerm + 9,
+    2 ** 52,
+    2 ** 53 - 1,
+  ]);

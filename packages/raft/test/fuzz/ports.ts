@@ -47,7 +47,12 @@ export class GatedLog implements LogStorage {
     return Promise.resolve();
   }
 
-  async read(_group: number, from: number, to: number, maxBytes: number): Promise<readonly Entry[]> {
+  async read(
+    _group: number,
+    from: number,
+    to: number,
+    maxBytes: number,
+  ): Promise<readonly Entry[]> {
     let bytes = 0;
     return this.log.slice(from, to).filter(({ index, data }) => {
       bytes += data.length;
@@ -59,7 +64,11 @@ export class GatedLog implements LogStorage {
     if (index <= this.log.lastIndex) this.log.compact(index);
   }
 
-  async install(_group: number, hardState: HardState | null, snapshot: SnapshotMetadata): Promise<void> {
+  async install(
+    _group: number,
+    hardState: HardState | null,
+    snapshot: SnapshotMetadata,
+  ): Promise<void> {
     await this.installing.pass();
     if (hardState !== null) this.hardState = hardState;
     this.log.install(snapshot);
@@ -72,10 +81,15 @@ export class GatedSnapshots implements SnapshotStorage {
   readonly creating = new Gate();
 
   async list(): Promise<SnapshotMetadata[]> {
-    return [...this.stored.values()].map(({ metadata }) => metadata).sort((a, b) => a.index - b.index);
+    return [...this.stored.values()]
+      .map(({ metadata }) => metadata)
+      .sort((a, b) => a.index - b.index);
   }
 
-  async create(_group: number, metadata: SnapshotMetadata): Promise<Awaited<ReturnType<SnapshotStorage["create"]>>> {
+  async create(
+    _group: number,
+    metadata: SnapshotMetadata,
+  ): Promise<Awaited<ReturnType<SnapshotStorage["create"]>>> {
     await this.creating.pass();
     const data: Uint8Array[] = [];
     return {
@@ -138,7 +152,13 @@ export async function openLonely(
       return () => undefined;
     },
   };
-  const configuration: Configuration = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const configuration: Configuration = {
+    voters: [1, 2, 3],
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
   const { clock, scheduler } = time;
   const ports = {
     storage: parts.log,
@@ -149,7 +169,12 @@ export async function openLonely(
     scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode({ id: 1, configuration }, ports, { tickMs: 10, snapshotEntries: 0, snapshotBytes: 0, ...options });
+  const node = await openRaftNode({ id: 1, configuration }, ports, {
+    tickMs: 10,
+    snapshotEntries: 0,
+    snapshotBytes: 0,
+    ...options,
+  });
   const [receiver] = receivers;
   if (receiver === undefined) throw new Error("the node did not attach");
   const pass = async (milliseconds: number): Promise<void> => {
@@ -161,7 +186,12 @@ export async function openLonely(
   return { node, sent, receiver, pass };
 }
 
-export const commandAt = (index: number, term = 1): Entry => ({ index, term, kind: "command", data: new Uint8Array(8) });
+export const commandAt = (index: number, term = 1): Entry => ({
+  index,
+  term,
+  kind: "command",
+  data: new Uint8Array(8),
+});
 
 export const oneChunk = async function* (value: number): AsyncIterable<Uint8Array> {
   yield Uint8Array.of(value);

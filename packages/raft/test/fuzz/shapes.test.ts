@@ -3,24 +3,66 @@ import type { InstallSnapshot, Message, PeerReceiver } from "../../src/index.js"
 import { Group, outcomeOf, set } from "../node/group.js";
 
 /** What untyped code may have put where something else belongs. */
-const oddities: readonly unknown[] = [undefined, null, true, "x", -1, 0.5, Number.NaN, 2 ** 53, 1n, {}, [], [null], [{}], ["x"], () => 1];
+const oddities: readonly unknown[] = [
+  undefined,
+  null,
+  true,
+  "x",
+  -1,
+  0.5,
+  Number.NaN,
+  2 ** 53,
+  1n,
+  {},
+  [],
+  [null],
+  [{}],
+  ["x"],
+  () => 1,
+];
 
 const head = { group: 0, from: 2, to: 1, term: 1 };
-const configuration = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const configuration = {
+  voters: [1, 2, 3],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
+  autoLeave: false,
+};
 const entry = { index: 1, term: 1, kind: "command", data: Uint8Array.of(1) };
 /** One of each; every field of theirs, at any depth, is replaced by each oddity in turn. */
 const samples: readonly object[] = [
-  { ...head, type: "AppendEntries", prevLogIndex: 0, prevLogTerm: 0, entries: [entry], leaderCommit: 0 },
+  {
+    ...head,
+    type: "AppendEntries",
+    prevLogIndex: 0,
+    prevLogTerm: 0,
+    entries: [entry],
+    leaderCommit: 0,
+  },
   { ...head, type: "AppendEntriesResponse", rejected: false, index: 0, hintIndex: 0, hintTerm: 0 },
   { ...head, type: "InstallSnapshot", snapshot: { index: 9, term: 1, configuration } },
-  { ...head, type: "InstallSnapshot", snapshot: { index: 9, term: 1, configuration }, omitted: { bytes: 1, sha256: new Uint8Array(32) } },
+  {
+    ...head,
+    type: "InstallSnapshot",
+    snapshot: { index: 9, term: 1, configuration },
+    omitted: { bytes: 1, sha256: new Uint8Array(32) },
+  },
   {
     ...head,
     type: "InstallSnapshot",
     snapshot: { index: 9, term: 1, configuration: { ...configuration, witnesses: [3] } },
     forWitness: true,
   },
-  { ...head, type: "RequestVote", lastLogIndex: 9, lastLogTerm: 1, leadershipTransfer: false, commitIndex: 1, commitTerm: 1 },
+  {
+    ...head,
+    type: "RequestVote",
+    lastLogIndex: 9,
+    lastLogTerm: 1,
+    leadershipTransfer: false,
+    commitIndex: 1,
+    commitTerm: 1,
+  },
   { ...head, type: "RequestVoteResponse", granted: true, commitIndex: 1, commitTerm: 1 },
   { ...head, type: "PreVote", lastLogIndex: 9, lastLogTerm: 1, commitIndex: 1, commitTerm: 1 },
   { ...head, type: "PreVoteResponse", granted: true, commitIndex: 1, commitTerm: 1 },
@@ -33,7 +75,15 @@ const samples: readonly object[] = [
   { ...head, type: "Wake" },
   { ...head, type: "SnapshotKept", index: 1, prefix: { bytes: 1, sha256: new Uint8Array(32) } },
   { ...head, type: "ForwardProposals", requestId: 1, commands: [Uint8Array.of(1)] },
-  { ...head, type: "ForwardProposalsResponse", requestId: 1, count: 1, firstIndex: 1, entryTerm: 1, refusal: null },
+  {
+    ...head,
+    type: "ForwardProposalsResponse",
+    requestId: 1,
+    count: 1,
+    firstIndex: 1,
+    entryTerm: 1,
+    refusal: null,
+  },
 ];
 
 /** Every copy of `value` in which one part is an oddity. */
@@ -74,25 +124,31 @@ async function* brokenOff(): AsyncGenerator<Uint8Array, void, void> {
 }
 
 describe.each(["leader", "follower"])("a %s that is sent what no type allows", (role) => {
-  it.each(samples.map((sample) => [(sample as Message).type, sample] as const))("in the place of a %s goes on", async (_type, sample) => {
-    const { group, receiver } = await openWithReceiver();
-    await group.elect(role === "leader" ? 1 : 3);
-    const { node } = group.member(1);
-    const from = role === "leader" ? 2 : 3;
-    for (const odd of spoilt({ ...sample, from, term: node.status().currentTerm })) {
-      const message = odd as Message;
-      receiver.receive(from, [message]);
-      const isSnapshot = typeof odd === "object" && odd !== null && "snapshot" in odd;
-      if (isSnapshot) await group.settled(outcomeOf(receiver.receiveSnapshot(from, message as InstallSnapshot, brokenOff())));
-    }
-    await group.pass(50);
-    expect(node.stoppedBy).toBeNull();
-    // Some of it passes for a leader's word to campaign, or for a later term: then somebody leads again soon.
-    await group.until(() => [...group.members.values()].some((member) => member.isLeader));
-    await group.pass(500);
-    expect(await group.settled(group.member(2).node.propose(set("a")))).toBeNull();
-    await group.close();
-  });
+  it.each(samples.map((sample) => [(sample as Message).type, sample] as const))(
+    "in the place of a %s goes on",
+    async (_type, sample) => {
+      const { group, receiver } = await openWithReceiver();
+      await group.elect(role === "leader" ? 1 : 3);
+      const { node } = group.member(1);
+      const from = role === "leader" ? 2 : 3;
+      for (const odd of spoilt({ ...sample, from, term: node.status().currentTerm })) {
+        const message = odd as Message;
+        receiver.receive(from, [message]);
+        const isSnapshot = typeof odd === "object" && odd !== null && "snapshot" in odd;
+        if (isSnapshot)
+          await group.settled(
+            outcomeOf(receiver.receiveSnapshot(from, message as InstallSnapshot, brokenOff())),
+          );
+      }
+      await group.pass(50);
+      expect(node.stoppedBy).toBeNull();
+      // Some of it passes for a leader's word to campaign, or for a later term: then somebody leads again soon.
+      await group.until(() => [...group.members.values()].some((member) => member.isLeader));
+      await group.pass(500);
+      expect(await group.settled(group.member(2).node.propose(set("a")))).toBeNull();
+      await group.close();
+    },
+  );
 });
 
 describe("a program without types", () => {
@@ -100,7 +156,10 @@ describe("a program without types", () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     const { node } = leader;
-    const change = { transition: "auto", changes: [{ type: "addLearner", nodeId: 9, context: Uint8Array.of(1) }] };
+    const change = {
+      transition: "auto",
+      changes: [{ type: "addLearner", nodeId: 9, context: Uint8Array.of(1) }],
+    };
     for (const odd of spoilt(change)) {
       const outcome = await group.settled(outcomeOf(node.changeMembership(odd as never)));
       if (!(outcome instanceof Error)) continue;

@@ -42,7 +42,12 @@ export class Siege {
     if (replica.core === null) return null;
     return {
       replica,
-      victim: { random: this.random, status: replica.status, members: this.cluster.replicas.length, log: replica.disk.view },
+      victim: {
+        random: this.random,
+        status: replica.status,
+        members: this.cluster.replicas.length,
+        log: replica.disk.view,
+      },
     };
   }
 
@@ -72,7 +77,8 @@ export class BesiegedCluster extends SimulatedCluster {
       return;
     }
     // Old ones give way to new ones, at places that go round.
-    if (message.type !== "InstallSnapshot") this.remembered[this.#remember++ % maxRemembered] = message;
+    if (message.type !== "InstallSnapshot")
+      this.remembered[this.#remember++ % maxRemembered] = message;
     super.send(message, data);
   }
 
@@ -85,7 +91,11 @@ export class BesiegedCluster extends SimulatedCluster {
 
 /** Runs sieges until so many messages were injected; says the seed if one goes wrong. @param end - after each siege. */
 export function besiege(
-  { count, perSiege, Cluster }: { count: number; perSiege: number; Cluster: typeof BesiegedCluster },
+  {
+    count,
+    perSiege,
+    Cluster,
+  }: { count: number; perSiege: number; Cluster: typeof BesiegedCluster },
   run: (siege: Siege) => void,
   end: (siege: Siege) => void,
 ): Map<string, number> {
@@ -97,7 +107,8 @@ export function besiege(
       while (siege.injected < Math.min(perSiege, count - injected)) run(siege);
       end(siege);
     } catch (error) {
-      if (error instanceof Violation) throw new Error(`seed ${seed}, after ${siege.injected} messages: ${error.message}`);
+      if (error instanceof Violation)
+        throw new Error(`seed ${seed}, after ${siege.injected} messages: ${error.message}`);
       throw error;
     }
     injected += siege.injected;

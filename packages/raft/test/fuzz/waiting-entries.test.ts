@@ -32,7 +32,8 @@ describe("WaitingEntries", () => {
             expect(entries.take(index)).toBe(model.get(index));
             model.delete(index);
           } else {
-            const odd = (one: Waiter<number>): boolean => [...model].some(([at, other]) => other === one && at % 2 === 1);
+            const odd = (one: Waiter<number>): boolean =>
+              [...model].some(([at, other]) => other === one && at % 2 === 1);
             entries.sweep(odd);
             for (const at of [...model.keys()]) if (at % 2 === 1) model.delete(at);
           }
@@ -66,7 +67,11 @@ describe("WaitingEntries", () => {
     entries.place(2 ** 40, far);
     entries.place(2 ** 52, low);
     expect(entries.slots).toBeLessThan(10);
-    expect([entries.take(7), entries.take(2 ** 52), entries.take(2 ** 40)]).toEqual([near, low, far]);
+    expect([entries.take(7), entries.take(2 ** 52), entries.take(2 ** 40)]).toEqual([
+      near,
+      low,
+      far,
+    ]);
     expect(entries.count).toBe(0);
   });
 

@@ -16,8 +16,12 @@ function cacheOf(first: number, count: number, size = 0): EntryCache {
   return cache;
 }
 
-const indexes = (cache: EntryCache, from: number, to: number, maxBytes = Number.POSITIVE_INFINITY): number[] =>
-  cache.slice(from, to, maxBytes).map(({ index }) => index);
+const indexes = (
+  cache: EntryCache,
+  from: number,
+  to: number,
+  maxBytes = Number.POSITIVE_INFINITY,
+): number[] => cache.slice(from, to, maxBytes).map(({ index }) => index);
 
 describe("EntryCache", () => {
   it("begins empty, where the next entry will be", () => {
@@ -37,9 +41,12 @@ describe("EntryCache", () => {
     [52, [1, 2]],
     [78, [1, 2, 3]],
     [1_000, [1, 2, 3, 4]],
-  ])("of entries of 10 bytes and 16 more on the wire, %i bytes give %j: at least one", (maxBytes, expected) => {
-    expect(indexes(cacheOf(1, 4, 10), 1, 4, maxBytes)).toEqual(expected);
-  });
+  ])(
+    "of entries of 10 bytes and 16 more on the wire, %i bytes give %j: at least one",
+    (maxBytes, expected) => {
+      expect(indexes(cacheOf(1, 4, 10), 1, 4, maxBytes)).toEqual(expected);
+    },
+  );
 
   it("forgets what is truncated, and counts its bytes no more", () => {
     const cache = cacheOf(1, 5, 10);
@@ -86,7 +93,8 @@ describe("EntryCache", () => {
       expect(cache.bytes).toBeLessThanOrEqual(10 * entryMemoryBytes);
     }
     expect(cache.firstIndex).toBeGreaterThan(4_990);
-    for (let index = cache.firstIndex; index <= 5_000; index++) expect(indexes(cache, index, index)).toEqual([index]);
+    for (let index = cache.firstIndex; index <= 5_000; index++)
+      expect(indexes(cache, index, index)).toEqual([index]);
   });
 
   it("agrees with a plain list, whatever is added in which batches, cut, forgotten and asked for", () => {
@@ -116,8 +124,12 @@ describe("EntryCache", () => {
           expect(cache.bytes).toBeGreaterThanOrEqual(held.length * entryMemoryBytes);
           if (held.length === 0) continue;
           const from = cache.firstIndex + (place % held.length);
-          expect(cache.slice(from, all.length, Number.POSITIVE_INFINITY)).toEqual(all.slice(from - 1));
-          expect(cache.dataBytes(from, all.length)).toBe(all.slice(from - 1).reduce((sum, { data }) => sum + data.length, 0));
+          expect(cache.slice(from, all.length, Number.POSITIVE_INFINITY)).toEqual(
+            all.slice(from - 1),
+          );
+          expect(cache.dataBytes(from, all.length)).toBe(
+            all.slice(from - 1).reduce((sum, { data }) => sum + data.length, 0),
+          );
         }
       }),
       { seed: 1, numRuns: 200 },

@@ -3,10 +3,20 @@ import { type LogStart, RaftLog } from "../../src/log/raft-log.js";
 import { entryMemoryBytes } from "../../src/types.js";
 import { entries } from "./entries.js";
 
-const empty: LogStart = { compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }], commitIndex: 0, appliedIndex: 0 };
+const empty: LogStart = {
+  compactedIndex: 0,
+  lastIndex: 0,
+  terms: [{ firstIndex: 0, term: 0 }],
+  commitIndex: 0,
+  appliedIndex: 0,
+};
 
 /** A log that holds entries of `terms`, none of them written. */
-function logOf(terms: readonly number[], start: LogStart = empty, maxCacheBytes = 1_000_000): RaftLog {
+function logOf(
+  terms: readonly number[],
+  start: LogStart = empty,
+  maxCacheBytes = 1_000_000,
+): RaftLog {
   const log = new RaftLog(start, maxCacheBytes);
   for (const entry of entries(start.lastIndex + 1, terms)) log.append([entry]);
   return log;
@@ -100,7 +110,10 @@ describe("RaftLog", () => {
 
   it("appends at its end only", () => {
     const log = logOf([1]);
-    for (const at of [1, 3]) expect(() => entries(at, [1]).map((entry) => log.append([entry]))).toThrow(/appended after 1/);
+    for (const at of [1, 3])
+      expect(() => entries(at, [1]).map((entry) => log.append([entry]))).toThrow(
+        /appended after 1/,
+      );
   });
 
   it("gives every entry to storage once, and those that replaced others again", () => {
@@ -116,7 +129,12 @@ describe("RaftLog", () => {
 
   it("never truncates what is committed, nor commits what is not there, nor goes back", () => {
     const log = logOf([1, 1, 1]);
-    expect([log.commitTo(2), log.commitTo(2), log.commitTo(1), log.committedIndex]).toEqual([true, false, false, 2]);
+    expect([log.commitTo(2), log.commitTo(2), log.commitTo(1), log.committedIndex]).toEqual([
+      true,
+      false,
+      false,
+      2,
+    ]);
     expect(() => log.truncate(2)).toThrow(/entry 2 removed though 2 is committed/);
     expect(() => log.commitTo(4)).toThrow(/commit of 4 beyond the last entry 3/);
   });
@@ -165,7 +183,17 @@ describe("RaftLog", () => {
     const log = logOf([1, 1, 1]);
     log.takeUnwritten();
     log.markDurable(3);
-    log.restore({ index: 2, term: 9, configuration: { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false } });
+    log.restore({
+      index: 2,
+      term: 9,
+      configuration: {
+        voters: [],
+        votersOutgoing: [],
+        learners: [],
+        learnersNext: [],
+        autoLeave: false,
+      },
+    });
     expect(log).toMatchObject({
       compactedIndex: 2,
       lastIndex: 2,
@@ -185,7 +213,13 @@ describe("RaftLog", () => {
     const older = {
       index: 2,
       term: 9,
-      configuration: { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
+      configuration: {
+        voters: [],
+        votersOutgoing: [],
+        learners: [],
+        learnersNext: [],
+        autoLeave: false,
+      },
     };
     expect(() => log.restore(older)).toThrow(/snapshot 2 is not beyond the commit index 2/);
   });
@@ -197,7 +231,13 @@ describe("RaftLog", () => {
     log.markDurable(2);
     log.applyingIndex = 2;
     log.markApplied(2);
-    expect([1, 2, 3, 4, 5].map((index) => log.isCached(index))).toEqual([false, false, true, true, false]);
+    expect([1, 2, 3, 4, 5].map((index) => log.isCached(index))).toEqual([
+      false,
+      false,
+      true,
+      true,
+      false,
+    ]);
   });
 
   it("counts what entries cost, as far as they are in memory", () => {

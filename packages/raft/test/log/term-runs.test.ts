@@ -65,12 +65,20 @@ describe("TermRuns", () => {
   it("gives the index before all that it knows when even the first run is above", () => {
     const known = runs();
     known.compact(4);
-    expect([known.lastIndexNotAbove(1, 6), known.lastIndexNotAbove(0, 4), known.lastIndexNotAbove(2, 6)]).toEqual([3, 3, 5]);
+    expect([
+      known.lastIndexNotAbove(1, 6),
+      known.lastIndexNotAbove(0, 4),
+      known.lastIndexNotAbove(2, 6),
+    ]).toEqual([3, 3, 5]);
   });
 
   it("agrees with a plain list, whatever is done to it", () => {
     const operation = fc.oneof(
-      fc.record({ kind: fc.constant("extend" as const), by: fc.nat(2), count: fc.integer({ min: 1, max: 4 }) }),
+      fc.record({
+        kind: fc.constant("extend" as const),
+        by: fc.nat(2),
+        count: fc.integer({ min: 1, max: 4 }),
+      }),
       fc.record({ kind: fc.constant("compact" as const), at: fc.nat(100) }),
       fc.record({ kind: fc.constant("truncate" as const), at: fc.nat(100) }),
     );
@@ -101,7 +109,9 @@ describe("TermRuns", () => {
           for (let term = 0; term <= (terms.at(-1) ?? 0); term++) {
             let expected = first + terms.length - 1;
             while (expected > first && (terms[expected - first] ?? 0) > term) expected--;
-            expect(Math.max(known.lastIndexNotAbove(term, first + terms.length - 1), first)).toBe(expected);
+            expect(Math.max(known.lastIndexNotAbove(term, first + terms.length - 1), first)).toBe(
+              expected,
+            );
           }
         }
       }),

@@ -70,7 +70,12 @@ describe("many small commands that are committed at once", () => {
           network: {
             sendSnapshot: (...args) => network.sendSnapshot(...args),
             send: (to, messages) => {
-              if (messages.some((message) => message.type === "AppendEntries" && message.entries.length === 1)) done.push(`send to ${to}`);
+              if (
+                messages.some(
+                  (message) => message.type === "AppendEntries" && message.entries.length === 1,
+                )
+              )
+                done.push(`send to ${to}`);
               network.send(to, messages);
             },
             attach: (ofGroup, receiver) =>

@@ -14,26 +14,32 @@ describe("a node whose disk is behind what the others have committed", () => {
     { bytes: 0, commands: 1, waits: true },
     { bytes: 1_000, commands: 3, waits: false },
     { bytes: 1_000, commands: 4, waits: true },
-  ])("may apply $bytes bytes ahead, and waits with $commands commands: $waits", async ({ bytes, commands, waits }) => {
-    const { group, leader } = await slowLeader(bytes);
-    const begun = group.time.clock.now();
-    await group.write(leader, commands);
-    expect(group.time.clock.now() - begun >= 50).toBe(waits);
-    await group.close();
-  });
+  ])(
+    "may apply $bytes bytes ahead, and waits with $commands commands: $waits",
+    async ({ bytes, commands, waits }) => {
+      const { group, leader } = await slowLeader(bytes);
+      const begun = group.time.clock.now();
+      await group.write(leader, commands);
+      expect(group.time.clock.now() - begun >= 50).toBe(waits);
+      await group.close();
+    },
+  );
 
-  it.each([10, 70])("has lost nothing after a crash %d ms into a snapshot of what its log lacked", async (afterMs) => {
-    const { group, leader } = await slowLeader(10_000);
-    await group.settled(leader.node.snapshot());
-    await group.pass(200);
-    await group.settled(leader.node.propose(set("a")));
-    void outcomeOf(leader.node.snapshot());
-    await group.pass(afterMs);
-    expect(leader.node.stoppedBy).toBeNull();
-    await leader.crash();
-    await group.pass(100);
-    await group.settled(group.start(1));
-    await group.until(() => leader.machine.get("a") === "a");
-    await group.close();
-  });
+  it.each([10, 70])(
+    "has lost nothing after a crash %d ms into a snapshot of what its log lacked",
+    async (afterMs) => {
+      const { group, leader } = await slowLeader(10_000);
+      await group.settled(leader.node.snapshot());
+      await group.pass(200);
+      await group.settled(leader.node.propose(set("a")));
+      void outcomeOf(leader.node.snapshot());
+      await group.pass(afterMs);
+      expect(leader.node.stoppedBy).toBeNull();
+      await leader.crash();
+      await group.pass(100);
+      await group.settled(group.start(1));
+      await group.until(() => leader.machine.get("a") === "a");
+      await group.close();
+    },
+  );
 });

@@ -16,7 +16,10 @@ it("a campaign under way is not begun anew by whoever says so again and again", 
 
 it("tells a state machine of no change of the membership when only the leader has changed", async () => {
   const told: number[] = [];
-  const stateMachine = { apply: () => [], membershipApplied: ({ length }: readonly unknown[]) => void told.push(length) };
+  const stateMachine = {
+    apply: () => [],
+    membershipApplied: ({ length }: readonly unknown[]) => void told.push(length),
+  };
   const group = await Group.open({ ports: (id) => (id === 2 ? { stateMachine } : {}) });
   await group.elect(1);
   await group.elect(2);

@@ -14,7 +14,14 @@ function statusOf(
   role: RaftStatus["role"] = "leader",
   { nextIndex = (matchIndex ?? 0) + 1, pendingSnapshot = 0 } = {},
 ): RaftStatus {
-  const peer = { id: 4, isLearner: true, nextIndex, state: "replicate", recentlyActive: true, paused: false } as const;
+  const peer = {
+    id: 4,
+    isLearner: true,
+    nextIndex,
+    state: "replicate",
+    recentlyActive: true,
+    paused: false,
+  } as const;
   const progress =
     matchIndex === null
       ? []
@@ -29,9 +36,25 @@ function statusOf(
             isInflightFull: false,
           },
         ];
-  const indexes = { compactedIndex: 0, lastIndex, durableIndex: lastIndex, commitIndex: lastIndex, appliedIndex: lastIndex };
+  const indexes = {
+    compactedIndex: 0,
+    lastIndex,
+    durableIndex: lastIndex,
+    commitIndex: lastIndex,
+    appliedIndex: lastIndex,
+  };
   return {
-    ...{ id: 1, role, currentTerm: 1, votedFor: 1, leaderId: 1, snapshotIndex: 0, transferTarget: 0, isQuiescent: false, isWitness: false },
+    ...{
+      id: 1,
+      role,
+      currentTerm: 1,
+      votedFor: 1,
+      leaderId: 1,
+      snapshotIndex: 0,
+      transferTarget: 0,
+      isQuiescent: false,
+      isWitness: false,
+    },
     ...indexes,
     configuration: votersOf(1, 2, 3),
     configurationIndex: 1,
@@ -40,13 +63,21 @@ function statusOf(
 }
 
 /** A learner that is waited for from time 0, when the leader's log ends at 10; and what the wait came to. */
-function lab(rounds = 3, patienceMs: number | null = null): { catchUp: CatchUp; outcome: () => Promise<unknown> } {
+function lab(
+  rounds = 3,
+  patienceMs: number | null = null,
+): { catchUp: CatchUp; outcome: () => Promise<unknown> } {
   const catchUp = new CatchUp(electionTimeoutMs, rounds);
   let outcome: unknown = "waits";
   const settle = (value: unknown): void => {
     outcome = value;
   };
-  const waiter = new Waiter<void>(patienceMs ?? 5_000, undefined, () => settle("caught up"), settle);
+  const waiter = new Waiter<void>(
+    patienceMs ?? 5_000,
+    undefined,
+    () => settle("caught up"),
+    settle,
+  );
   catchUp.add(4, waiter, 10, 0, patienceMs);
   catchUp.check(statusOf(10, 0), 0);
   return { catchUp, outcome: () => drain().then(() => outcome) };
@@ -78,7 +109,10 @@ describe("catching up (thesis §4.2.1)", () => {
     catchUp.check(statusOf(30, 20), 400);
     expect(await outcome()).toBe("waits");
     catchUp.check(statusOf(40, 30), 600);
-    expect(await outcome()).toMatchObject({ code: "OCTOPII_RAFT_CATCH_UP_FAILED", outcome: "failed" });
+    expect(await outcome()).toMatchObject({
+      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      outcome: "failed",
+    });
     expect(catchUp.count).toBe(0);
   });
 
@@ -110,13 +144,19 @@ describe("catching up (thesis §4.2.1)", () => {
       catchUp.check(statusOf(100, 0, "leader", { nextIndex: 51, pendingSnapshot: 50 }), attempt);
       catchUp.check(statusOf(100, 0), attempt);
     }
-    expect(await outcome()).toMatchObject({ code: "OCTOPII_RAFT_CATCH_UP_FAILED", message: expect.stringContaining("3 attempts") });
+    expect(await outcome()).toMatchObject({
+      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      message: expect.stringContaining("3 attempts"),
+    });
   });
 
   it("fails when the learner is no member any more", async () => {
     const { catchUp, outcome } = lab();
     catchUp.check(statusOf(20, null), 20);
-    expect(await outcome()).toMatchObject({ code: "OCTOPII_RAFT_CATCH_UP_FAILED", outcome: "failed" });
+    expect(await outcome()).toMatchObject({
+      code: "OCTOPII_RAFT_CATCH_UP_FAILED",
+      outcome: "failed",
+    });
   });
 
   it("ends with leadership, and says so", async () => {
@@ -130,7 +170,10 @@ describe("catching up (thesis §4.2.1)", () => {
     first.catchUp.expire(4_999);
     expect(await first.outcome()).toBe("waits");
     first.catchUp.expire(5_000);
-    expect(await first.outcome()).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT", outcome: "failed" });
+    expect(await first.outcome()).toMatchObject({
+      code: "OCTOPII_RAFT_TIMEOUT",
+      outcome: "failed",
+    });
     expect(first.catchUp.count).toBe(0);
     const second = lab();
     second.catchUp.rejectAll(stoppedError(null, "failed"));

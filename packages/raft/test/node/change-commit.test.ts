@@ -11,7 +11,11 @@ describe("a change of the membership", () => {
     storage.held = [];
     acknowledge(2);
     await pass(2);
-    expect(node.status()).toMatchObject({ commitIndex: 2, appliedIndex: 1, configuration: { voters: [1, 2] } });
+    expect(node.status()).toMatchObject({
+      commitIndex: 2,
+      appliedIndex: 1,
+      configuration: { voters: [1, 2] },
+    });
     storage.release();
     await pass(4);
     expect((await removed).voters).toEqual([1]);
@@ -47,7 +51,10 @@ describe("a change of the membership", () => {
     await pass(2);
     hear({ type: "Heartbeat", group: 0, from: 2, to: 1, term: 2, commitIndex: 2, readRound: 0 });
     await pass(2);
-    expect(await removed).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "unknown" });
+    expect(await removed).toMatchObject({
+      code: "OCTOPII_RAFT_LEADERSHIP_LOST",
+      outcome: "unknown",
+    });
     await node.close();
   });
 
@@ -57,7 +64,10 @@ describe("a change of the membership", () => {
     await pass(2);
     const refused = node.addVoter(2).catch((error: unknown) => error);
     await pass(2);
-    expect(await refused).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", details: { leaderId: 2 } });
+    expect(await refused).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      details: { leaderId: 2 },
+    });
     await node.close();
   });
 

@@ -1,16 +1,27 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryKeyValue, createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
+import {
+  createMemoryKeyValue,
+  createMemoryLogStorage,
+  createMemoryNetwork,
+} from "../../src/conformance/index.js";
 import { openRaftNode } from "../../src/index.js";
 import { RecordedMetrics } from "../observability/recorded-metrics.js";
 import { drain, Group, set, votersOf } from "./group.js";
 
 describe("the ports of a node", () => {
   it("need not bring a clock, a scheduler or random numbers: the system's will do", async () => {
-    const scheduler = { setTimer: () => ({ cancel: () => undefined }), nextTurn: (callback: () => void) => void setImmediate(callback) };
+    const scheduler = {
+      setTimer: () => ({ cancel: () => undefined }),
+      nextTurn: (callback: () => void) => void setImmediate(callback),
+    };
     const stateMachine = createMemoryKeyValue();
     const node = await openRaftNode(
       { id: 1, configuration: votersOf(1) },
-      { storage: createMemoryLogStorage(), network: createMemoryNetwork({ scheduler }).connect(1), stateMachine },
+      {
+        storage: createMemoryLogStorage(),
+        network: createMemoryNetwork({ scheduler }).connect(1),
+        stateMachine,
+      },
     );
     node.campaign();
     while (node.leaderId !== 1) await drain();

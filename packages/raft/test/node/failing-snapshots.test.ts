@@ -4,18 +4,23 @@ import { drain, Group, type Member, outcomeOf, set } from "./group.js";
 
 /** One lone voter, and 20 keys. Nothing is taken by itself, unless the options say so. */
 async function loneVoter(options: RaftNodeOptions = {}): Promise<{ group: Group; member: Member }> {
-  const group = await Group.open({ voters: [1], options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options } });
+  const group = await Group.open({
+    voters: [1],
+    options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options },
+  });
   const member = await group.elect(1);
   for (let at = 0; at < 20; at++) await group.settled(member.node.propose(set(`key ${at}`)));
   return { group, member };
 }
 
-const indexes = async (member: Member): Promise<number[]> => (await member.snapshots.list(0)).map(({ index }) => index);
+const indexes = async (member: Member): Promise<number[]> =>
+  (await member.snapshots.list(0)).map(({ index }) => index);
 
 describe("a snapshot that fails", () => {
   const broken = new Error("ENOSPC");
   const failures: Readonly<Record<string, (member: Member) => () => void>> = {
-    "when it is created": ({ snapshots }) => replaced(snapshots, "create", () => Promise.reject(broken)),
+    "when it is created": ({ snapshots }) =>
+      replaced(snapshots, "create", () => Promise.reject(broken)),
     "while it is written": ({ snapshots }) => writing(snapshots, "write"),
     "when it is committed": ({ snapshots }) => writing(snapshots, "commit"),
     "because the state machine throws": ({ machine }) =>
@@ -45,25 +50,32 @@ describe("a snapshot that fails", () => {
     }));
   }
 
-  it.each(Object.entries(failures))("%s leaves everything as it was, for all who waited, and the next may succeed", async (_when, fail) => {
-    const { group, member } = await loneVoter();
-    const mend = fail(member);
-    const both = [outcomeOf(member.node.snapshot())];
-    await drain();
-    both.push(outcomeOf(member.node.snapshot()));
-    for (const outcome of await group.settled(Promise.all(both))) {
-      expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED", outcome: "failed", cause: broken });
-    }
-    expect(await indexes(member)).toEqual([]);
-    expect(member.node.status()).toMatchObject({ snapshotIndex: 0, compactedIndex: 0 });
-    expect(member.node.stoppedBy).toBeNull();
-    expect(member.events.filter(({ type }) => type === "snapshotFailed")).toEqual([
-      { type: "snapshotFailed", error: expect.objectContaining({ cause: broken }) as unknown },
-    ]);
-    mend();
-    expect((await group.settled(member.node.snapshot())).index).toBe(21);
-    await group.close();
-  });
+  it.each(Object.entries(failures))(
+    "%s leaves everything as it was, for all who waited, and the next may succeed",
+    async (_when, fail) => {
+      const { group, member } = await loneVoter();
+      const mend = fail(member);
+      const both = [outcomeOf(member.node.snapshot())];
+      await drain();
+      both.push(outcomeOf(member.node.snapshot()));
+      for (const outcome of await group.settled(Promise.all(both))) {
+        expect(outcome).toMatchObject({
+          code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
+          outcome: "failed",
+          cause: broken,
+        });
+      }
+      expect(await indexes(member)).toEqual([]);
+      expect(member.node.status()).toMatchObject({ snapshotIndex: 0, compactedIndex: 0 });
+      expect(member.node.stoppedBy).toBeNull();
+      expect(member.events.filter(({ type }) => type === "snapshotFailed")).toEqual([
+        { type: "snapshotFailed", error: expect.objectContaining({ cause: broken }) as unknown },
+      ]);
+      mend();
+      expect((await group.settled(member.node.snapshot())).index).toBe(21);
+      await group.close();
+    },
+  );
 
   it("lets go of what the state machine holds for it, whether it was read or not", async () => {
     for (const fault of ["create", "write", "commit"] as const) {
@@ -100,7 +112,10 @@ describe("a snapshot that fails", () => {
     };
     const before = group.time.clock.now();
     const failed = await group.settled(outcomeOf(member.node.snapshot()));
-    expect(failed).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED", cause: { message: "Nothing moved for 100 ms." } });
+    expect(failed).toMatchObject({
+      code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
+      cause: { message: "Nothing moved for 100 ms." },
+    });
     expect(group.time.clock.now() - before).toBeLessThanOrEqual(110);
     member.machine.snapshot = snapshot;
     expect((await group.settled(member.node.snapshot())).index).toBe(21);
@@ -134,7 +149,10 @@ describe("a snapshot that fails", () => {
     await group.pass(3);
     member.log.fail(broken);
     void outcomeOf(member.node.propose(set("a")));
-    expect(await group.settled(given, 5)).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", cause: broken });
+    expect(await group.settled(given, 5)).toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      cause: broken,
+    });
     await group.pass(3);
     expect(group.time.pending).toBe(0);
     expect(await indexes(member)).toEqual([]);
@@ -152,7 +170,10 @@ describe("a leader's own snapshot that is damaged", () => {
     leader.snapshots.damage(0, index);
     group.hub.heal();
     const before = leader.count("progress");
-    await group.until(() => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex, 3_000);
+    await group.until(
+      () => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex,
+      3_000,
+    );
     expect(leader.count("progress") - before).toBeLessThan(20);
     await group.close();
   });
@@ -166,10 +187,14 @@ describe("a leader's own snapshot that is damaged", () => {
     leader.snapshots.damage(0, index);
     leader.snapshots.create = () => Promise.reject(new Error("ENOSPC"));
     group.hub.heal();
-    const failures = (): number => leader.events.filter((event) => event.type === "progress" && event.cause === "snapshotFailed").length;
+    const failures = (): number =>
+      leader.events.filter((event) => event.type === "progress" && event.cause === "snapshotFailed")
+        .length;
     await group.pass(5_000);
     expect(failures()).toBeLessThan(10);
-    expect(await group.settled(outcomeOf(leader.node.snapshot()))).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED" });
+    expect(await group.settled(outcomeOf(leader.node.snapshot()))).toMatchObject({
+      code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
+    });
     await group.settled(leader.node.close(), 1_000);
   });
 });
@@ -196,7 +221,12 @@ describe("a snapshot that is being read for a follower", () => {
         };
         const { list, create, removeBelow } = snapshots;
         return {
-          snapshots: { list: list.bind(snapshots), create: create.bind(snapshots), removeBelow: removeBelow.bind(snapshots), read },
+          snapshots: {
+            list: list.bind(snapshots),
+            create: create.bind(snapshots),
+            removeBelow: removeBelow.bind(snapshots),
+            read,
+          },
         };
       },
     });

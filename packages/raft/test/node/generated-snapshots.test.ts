@@ -1,6 +1,10 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { createMemoryLogStorage, createMemoryNetwork, createMemorySnapshotStorage } from "../../src/conformance/index.js";
+import {
+  createMemoryLogStorage,
+  createMemoryNetwork,
+  createMemorySnapshotStorage,
+} from "../../src/conformance/index.js";
 import { type Entry, openRaftNode, type RaftNode, type StateMachine } from "../../src/index.js";
 import { drain, votersOf } from "./group.js";
 
@@ -29,14 +33,24 @@ it("a snapshot method that is an async generator tells of the moment of the call
   const open = (stateMachine: StateMachine<number>): Promise<RaftNode<number>> => {
     // Storage takes a while before the first chunk is wanted.
     const create: typeof snapshots.create = (...args) =>
-      new Promise((resolve) => void scheduler.setTimer(5, () => resolve(snapshots.create(...args))));
+      new Promise(
+        (resolve) => void scheduler.setTimer(5, () => resolve(snapshots.create(...args))),
+      );
     const slow = {
       list: snapshots.list.bind(snapshots),
       read: snapshots.read.bind(snapshots),
       removeBelow: snapshots.removeBelow.bind(snapshots),
       create,
     };
-    const ports = { storage, snapshots: slow, network: network.connect(1), stateMachine, clock, scheduler, random: createRandom(1) };
+    const ports = {
+      storage,
+      snapshots: slow,
+      network: network.connect(1),
+      stateMachine,
+      clock,
+      scheduler,
+      random: createRandom(1),
+    };
     return openRaftNode({ id: 1, configuration: votersOf(1) }, ports, { tickMs: 10 });
   };
   const pass = async (milliseconds: number): Promise<void> => {

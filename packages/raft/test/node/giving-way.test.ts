@@ -14,7 +14,9 @@ class Thread {
   }
 
   /** The ports of a node on it, whose state machine is that of the group, with these changes. */
-  ports(change: (machine: StateMachine<string | null>) => Partial<StateMachine<string | null>>): ChangePorts {
+  ports(
+    change: (machine: StateMachine<string | null>) => Partial<StateMachine<string | null>>,
+  ): ChangePorts {
     return ({ clock, scheduler, stateMachine }) => ({
       clock: { now: () => clock.now() + this.#busyMs, wallTime: () => clock.wallTime() },
       scheduler: {
@@ -48,7 +50,10 @@ class Thread {
 describe("where every port is done at once, timers and messages get their turns", () => {
   it("while a snapshot is taken, and while a follower restores it", async () => {
     const [taking, restoring] = [new Thread(), new Thread()];
-    const group = new Group({ voters: [1], options: { tailEntries: 0, snapshotBytesPerSecond: 0 } });
+    const group = new Group({
+      voters: [1],
+      options: { tailEntries: 0, snapshotBytesPerSecond: 0 },
+    });
     await group.start(1, {}, taking.slowState);
     const leader = await group.elect(1);
     await group.write(leader, 5);

@@ -25,7 +25,8 @@ it("names its group in every message and every call of a port, so that many grou
     }),
   });
   const leader = await group.elect(1);
-  const hasAll = (): boolean => group.member(3).node.status().appliedIndex === leader.node.status().lastIndex;
+  const hasAll = (): boolean =>
+    group.member(3).node.status().appliedIndex === leader.node.status().lastIndex;
   for (const isCompacted of [false, true]) {
     group.hub.isolate(3);
     await group.write(leader, 5);
@@ -42,6 +43,8 @@ it("names its group in every message and every call of a port, so that many grou
   calls.push(...["create", "list", "read", "removeBelow"].map((name) => `snapshots.${name}`));
   expect([...groups.keys()].sort()).toEqual(calls);
   for (const [call, named] of groups) expect([...named], call).toEqual([7]);
-  const sent = [...group.members.values()].flatMap((member) => member.sent.flatMap(({ messages }) => messages));
+  const sent = [...group.members.values()].flatMap((member) =>
+    member.sent.flatMap(({ messages }) => messages),
+  );
   expect(new Set(sent.map((message) => message.group))).toEqual(new Set([7]));
 });

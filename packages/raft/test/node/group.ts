@@ -37,7 +37,8 @@ export const votersOf = (...voters: number[]): Configuration => ({ ...emptyConfi
 export const set = (key: string, value = key): Uint8Array => encodeKeyValueCommand({ key, value });
 
 /** What a call comes to: its value, or the error. Handled from the first moment. */
-export const outcomeOf = <Value>(call: Promise<Value>): Promise<unknown> => call.catch((error: unknown) => error);
+export const outcomeOf = <Value>(call: Promise<Value>): Promise<unknown> =>
+  call.catch((error: unknown) => error);
 
 /** A line of a log. */
 export interface LogLine {
@@ -46,7 +47,11 @@ export interface LogLine {
 }
 
 /** A logger that keeps what an operator is to see. */
-export function keepingLogger(): { readonly logger: Logger; readonly warnings: LogLine[]; readonly errors: LogLine[] } {
+export function keepingLogger(): {
+  readonly logger: Logger;
+  readonly warnings: LogLine[];
+  readonly errors: LogLine[];
+} {
   const quiet = (): void => undefined;
   const warnings: LogLine[] = [];
   const errors: LogLine[] = [];
@@ -90,10 +95,16 @@ export class Member {
   }
 
   get isLeader(): boolean {
-    return this.#node !== null && this.#node.stoppedBy === null && this.#node.status().role === "leader";
+    return (
+      this.#node !== null && this.#node.stoppedBy === null && this.#node.status().role === "leader"
+    );
   }
 
-  async open(configuration: Configuration, options: RaftNodeOptions, change: ChangePorts): Promise<void> {
+  async open(
+    configuration: Configuration,
+    options: RaftNodeOptions,
+    change: ChangePorts,
+  ): Promise<void> {
     const ports: Ports = {
       storage: this.log,
       snapshots: this.snapshots,
@@ -104,7 +115,12 @@ export class Member {
       random: createRandom(`node ${this.id}, start ${++this.#starts}`),
     };
     const all = { ...ports, ...change(ports) };
-    this.#node = await openRaftNode({ id: this.id, group: this.#group, configuration }, all, options, (event) => this.events.push(event));
+    this.#node = await openRaftNode(
+      { id: this.id, group: this.#group, configuration },
+      all,
+      options,
+      (event) => this.events.push(event),
+    );
   }
 
   /** The process is gone, and with it what was not on stable storage. */
@@ -165,7 +181,9 @@ export class FakePeer {
 
   /** What came of one type. */
   heard<Type extends Message["type"]>(type: Type): Extract<Message, { type: Type }>[] {
-    return this.received.flatMap((message) => (message.type === type ? [message as Extract<Message, { type: Type }>] : []));
+    return this.received.flatMap((message) =>
+      message.type === type ? [message as Extract<Message, { type: Type }>] : [],
+    );
   }
 }
 
@@ -208,12 +226,22 @@ export class Group {
   }
 
   /** Starts a founder, one that was away, or somebody new. */
-  async start(id: number, options: RaftNodeOptions = {}, ports: ChangePorts = () => ({})): Promise<Member> {
-    const member = this.members.get(id) ?? new Member(id, this.time, this.hub, this.#how.writeMs ?? 0, this.#how.group ?? 0);
+  async start(
+    id: number,
+    options: RaftNodeOptions = {},
+    ports: ChangePorts = () => ({}),
+  ): Promise<Member> {
+    const member =
+      this.members.get(id) ??
+      new Member(id, this.time, this.hub, this.#how.writeMs ?? 0, this.#how.group ?? 0);
     this.members.set(id, member);
     const configuration = this.#founders.voters.includes(id) ? this.#founders : emptyConfiguration;
     const change: ChangePorts = (all) => ({ ...this.#how.ports?.(id, all), ...ports(all) });
-    await member.open(configuration, { tickMs: 10, requestTimeoutMs: 1_000, ...this.#how.options, ...options }, change);
+    await member.open(
+      configuration,
+      { tickMs: 10, requestTimeoutMs: 1_000, ...this.#how.options, ...options },
+      change,
+    );
     return member;
   }
 
@@ -250,18 +278,28 @@ export class Group {
       // Where leases are in use only the one that leads can have another take over.
       const other = [...this.members.values()].find((one) => one !== member && one.isLeader);
       if (!member.isLeader && this.time.clock.now() % 20 === 0)
-        void outcomeOf(other?.node.transferLeadership(id) ?? Promise.resolve(member.node.campaign()));
-      return member.isLeader && member.node.status().appliedIndex === member.node.status().lastIndex;
+        void outcomeOf(
+          other?.node.transferLeadership(id) ?? Promise.resolve(member.node.campaign()),
+        );
+      return (
+        member.isLeader && member.node.status().appliedIndex === member.node.status().lastIndex
+      );
     });
     await this.until(() =>
-      [...this.members.values()].every((one) => this.isAway(one) || one.node.stoppedBy !== null || one.node.leaderId === id),
+      [...this.members.values()].every(
+        (one) => this.isAway(one) || one.node.stoppedBy !== null || one.node.leaderId === id,
+      ),
     );
     return member;
   }
 
   /** Proposes so many commands at once, and waits for all. */
   async write(member: Member, count: number, prefix = "key"): Promise<void> {
-    await this.settled(Promise.all(Array.from({ length: count }, (_, at) => member.node.propose(set(`${prefix} ${at}`)))));
+    await this.settled(
+      Promise.all(
+        Array.from({ length: count }, (_, at) => member.node.propose(set(`${prefix} ${at}`))),
+      ),
+    );
   }
 
   /** Closes everybody. Fails if that leaves a timer behind. */
@@ -270,7 +308,8 @@ export class Group {
     const closing = Promise.all(open.map((member) => member.node.close()));
     await this.settled(closing);
     await this.pass(20);
-    if (this.time.pending > 0) throw new Error(`${this.time.pending} timers or turns are left behind`);
+    if (this.time.pending > 0)
+      throw new Error(`${this.time.pending} timers or turns are left behind`);
   }
 
   /** Crashed, and not started again. */

@@ -8,7 +8,8 @@ it("a read of the leader's log that never returns does not shut out the follower
   await group.write(leader, 50);
   const { read } = leader.log;
   let hung = 0;
-  leader.log.read = (...range) => (hung++ === 0 ? new Promise(() => undefined) : read.apply(leader.log, range));
+  leader.log.read = (...range) =>
+    hung++ === 0 ? new Promise(() => undefined) : read.apply(leader.log, range);
   await group.start(3);
   await group.until(() => hung > 0);
   await group.until(() => group.member(3).machine.get("key 49") !== null, 500);

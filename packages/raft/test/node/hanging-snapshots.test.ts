@@ -5,7 +5,10 @@ import { Group, outcomeOf } from "./group.js";
 const never = (): Promise<never> => new Promise(() => undefined);
 
 /** A storage of which one call of the kind hangs, once. */
-function hangingOnce(storage: SnapshotStorage, what: "create" | "write" | "commit"): SnapshotStorage {
+function hangingOnce(
+  storage: SnapshotStorage,
+  what: "create" | "write" | "commit",
+): SnapshotStorage {
   let hasHung = false;
   return {
     list: (group) => storage.list(group),
@@ -16,7 +19,12 @@ function hangingOnce(storage: SnapshotStorage, what: "create" | "write" | "commi
       hasHung = true;
       if (what === "create") return never();
       const writer = await storage.create(group, metadata);
-      return { write: (chunk) => writer.write(chunk), commit: () => writer.commit(), abort: () => writer.abort(), [what]: never };
+      return {
+        write: (chunk) => writer.write(chunk),
+        commit: () => writer.commit(),
+        abort: () => writer.abort(),
+        [what]: never,
+      };
     },
   };
 }
@@ -34,14 +42,17 @@ describe.each(calls)("a snapshot storage whose %s hangs once", (what) => {
     await group.write(leader, 5);
     const first = await group.settled(outcomeOf(leader.node.snapshot({ timeoutMs: 500 })));
     expect(first).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED" });
-    expect(await group.settled(leader.node.snapshot({ timeoutMs: 500 }))).toMatchObject({ index: expect.any(Number) });
+    expect(await group.settled(leader.node.snapshot({ timeoutMs: 500 }))).toMatchObject({
+      index: expect.any(Number),
+    });
     await group.close();
   });
 
   it("does not keep a follower from taking the leader's next one", async () => {
     const group = await Group.open({
       options: { snapshotStallMs: 100, snapshotFlushMs: 100, tailEntries: 1 },
-      ports: (id, { snapshots }) => (id === 3 ? { snapshots: hangingOnce(snapshots as SnapshotStorage, what) } : {}),
+      ports: (id, { snapshots }) =>
+        id === 3 ? { snapshots: hangingOnce(snapshots as SnapshotStorage, what) } : {},
     });
     const leader = await group.elect(1);
     group.hub.isolate(3);
@@ -49,7 +60,10 @@ describe.each(calls)("a snapshot storage whose %s hangs once", (what) => {
     await group.settled(leader.node.snapshot());
     await group.write(leader, 5);
     group.hub.heal();
-    await group.until(() => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex, 3_000);
+    await group.until(
+      () => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex,
+      3_000,
+    );
     await group.close();
   });
 
@@ -87,7 +101,10 @@ it("a node that closes while a snapshot's file is being made waits for its end",
       return { write: (chunk) => writer.write(chunk), commit: () => writer.commit(), abort };
     },
   });
-  const group = await Group.open({ voters: [1], ports: (_, { snapshots }) => ({ snapshots: slow(snapshots as SnapshotStorage) }) });
+  const group = await Group.open({
+    voters: [1],
+    ports: (_, { snapshots }) => ({ snapshots: slow(snapshots as SnapshotStorage) }),
+  });
   const leader = await group.elect(1);
   await group.write(leader, 5);
   void outcomeOf(leader.node.snapshot());

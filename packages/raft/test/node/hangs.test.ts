@@ -12,15 +12,24 @@ describe("A leader that can do no work", () => {
     const leader = await group.elect(1);
     const { append } = leader.log;
     const held: (() => void)[] = [];
-    leader.log.append = (...written) => new Promise((resolve) => held.push(() => resolve(append.apply(leader.log, written))));
+    leader.log.append = (...written) =>
+      new Promise((resolve) => held.push(() => resolve(append.apply(leader.log, written))));
     const lost = outcomeOf(leader.node.propose(set("a")));
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader, 3_000);
-    expect(leader.events).toContainEqual({ type: "stalled", part: "storage", term: expect.any(Number) });
+    expect(leader.events).toContainEqual({
+      type: "stalled",
+      part: "storage",
+      term: expect.any(Number),
+    });
     expect(await lost).toMatchObject({ outcome: "unknown" });
     expect(await group.settled(group.member(2).node.propose(set("b")))).toBe(null);
     leader.node.campaign();
     await group.pass(20);
-    expect(leader.events).toContainEqual({ type: "campaignRefused", obstacle: "stalled", term: expect.any(Number) });
+    expect(leader.events).toContainEqual({
+      type: "campaignRefused",
+      obstacle: "stalled",
+      term: expect.any(Number),
+    });
     leader.log.append = append;
     for (const release of held) release();
     await group.until(() => leader.machine.get("b") === "b");
@@ -30,13 +39,23 @@ describe("A leader that can do no work", () => {
     let hangs = false;
     const group = await Group.open({
       ports: (id, { stateMachine }) =>
-        id !== 1 ? {} : { stateMachine: { apply: (commands) => (hangs ? never() : stateMachine.apply(commands)) } },
+        id !== 1
+          ? {}
+          : {
+              stateMachine: {
+                apply: (commands) => (hangs ? never() : stateMachine.apply(commands)),
+              },
+            },
     });
     const leader = await group.elect(1);
     hangs = true;
     void outcomeOf(leader.node.propose(set("a")));
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader, 3_000);
-    expect(leader.events).toContainEqual({ type: "stalled", part: "stateMachine", term: expect.any(Number) });
+    expect(leader.events).toContainEqual({
+      type: "stalled",
+      part: "stateMachine",
+      term: expect.any(Number),
+    });
     expect(await group.settled(group.member(2).node.propose(set("b")))).toBe(null);
   });
 });
@@ -48,7 +67,8 @@ describe("A follower whose disk hangs", () => {
     const follower = group.member(3);
     const { append } = follower.log;
     const held: (() => void)[] = [];
-    follower.log.append = (...written) => new Promise((resolve) => held.push(() => resolve(append.apply(follower.log, written))));
+    follower.log.append = (...written) =>
+      new Promise((resolve) => held.push(() => resolve(append.apply(follower.log, written))));
     const add = vi.spyOn(PendingWrites.prototype, "add");
     await group.write(leader, 1);
     await group.pass(15_000);
@@ -71,13 +91,19 @@ describe("A follower whose disk hangs", () => {
     await group.write(leader, 1);
     await group.until(() => follower.count("stalled") > 0);
     await group.pass(500);
-    expect(follower.events.filter(({ type }) => type === "stalled")).toEqual([{ type: "stalled", part: "storage", term: 1 }]);
-    expect(errors).toMatchObject([{ message: expect.stringMatching(/Storage has finished no write for too long/) }]);
+    expect(follower.events.filter(({ type }) => type === "stalled")).toEqual([
+      { type: "stalled", part: "storage", term: 1 },
+    ]);
+    expect(errors).toMatchObject([
+      { message: expect.stringMatching(/Storage has finished no write for too long/) },
+    ]);
     expect(follower.node.leaderId).toBe(1);
     await leader.crash();
     await group.pass(250);
     expect(follower.node.leaderId).toBe(0);
-    expect(await group.settled(outcomeOf(follower.node.propose(set("a"))), 20)).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER" });
+    expect(await group.settled(outcomeOf(follower.node.propose(set("a"))), 20)).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+    });
   });
 });
 
@@ -124,12 +150,17 @@ describe("close", () => {
     expect(append).not.toHaveBeenCalled();
   });
 
-  it.each([Number.POSITIVE_INFINITY, Number.NaN, -5])("refuses to wait for %d ms, and closes all the same", async (timeoutMs) => {
-    const group = await Group.open({ voters: [1] });
-    const { node } = await group.elect(1);
-    expect(await group.settled(outcomeOf(node.close({ timeoutMs })))).toBeInstanceOf(RangeError);
-    expect(await group.settled(outcomeOf(node.propose(set("a"))))).toMatchObject({ code: "OCTOPII_RAFT_STOPPED" });
-  });
+  it.each([Number.POSITIVE_INFINITY, Number.NaN, -5])(
+    "refuses to wait for %d ms, and closes all the same",
+    async (timeoutMs) => {
+      const group = await Group.open({ voters: [1] });
+      const { node } = await group.elect(1);
+      expect(await group.settled(outcomeOf(node.close({ timeoutMs })))).toBeInstanceOf(RangeError);
+      expect(await group.settled(outcomeOf(node.propose(set("a"))))).toMatchObject({
+        code: "OCTOPII_RAFT_STOPPED",
+      });
+    },
+  );
 
   it("ends with the reason of its signal, and goes on by itself", async () => {
     const group = await Group.open({ writeMs: 1 });
@@ -147,7 +178,11 @@ describe("close", () => {
 describe("openRaftNode", () => {
   it("ends with the reason of its signal while storage hangs", async () => {
     const controller = new AbortController();
-    const group = new Group({ ports: (_, { storage }) => ({ storage: Object.assign(Object.create(storage), { load: never }) }) });
+    const group = new Group({
+      ports: (_, { storage }) => ({
+        storage: Object.assign(Object.create(storage), { load: never }),
+      }),
+    });
     const opening = outcomeOf(group.start(1, { signal: controller.signal } as object));
     controller.abort("enough");
     expect(await opening).toBe("enough");
@@ -164,7 +199,8 @@ describe("Randomness from a seed", () => {
   it("that begins anew with each start does not have a node's commands taken for those of its last life", async () => {
     const group = await Group.open({ ports: (id) => ({ random: createRandom(`node ${id}`) }) });
     await group.elect(1);
-    for (let count = 0; count < 5; count++) await group.settled(group.member(2).node.propose(set("a")));
+    for (let count = 0; count < 5; count++)
+      await group.settled(group.member(2).node.propose(set("a")));
     await group.member(2).crash();
     await group.start(2);
     await group.until(() => group.member(2).node.leaderId === 1);

@@ -22,7 +22,11 @@ describe("waitForLeader", () => {
     await group.until(() => removed.node.leaderId === 0);
     const told = { code: "OCTOPII_RAFT_NOT_MEMBER", outcome: "failed" };
     const { node } = removed;
-    const calls = [outcomeOf(node.waitForLeader()), outcomeOf(node.readIndex()), outcomeOf(node.propose(set("a")))];
+    const calls = [
+      outcomeOf(node.waitForLeader()),
+      outcomeOf(node.readIndex()),
+      outcomeOf(node.propose(set("a"))),
+    ];
     expect(await group.settled(Promise.all(calls), 20)).toMatchObject([told, told, told]);
     await group.settled(node.close());
     await group.start(3);
@@ -44,7 +48,9 @@ describe("waitForLeader", () => {
     const { node } = group.member(3);
     await group.until(() => node.leaderId === 0);
     expect(node.status().lastIndex).toBeGreaterThan(node.status().appliedIndex);
-    expect(await group.settled(outcomeOf(node.waitForLeader()), 20)).toMatchObject({ code: "OCTOPII_RAFT_NOT_MEMBER" });
+    expect(await group.settled(outcomeOf(node.waitForLeader()), 20)).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_MEMBER",
+    });
     await group.close();
   });
 
@@ -54,7 +60,9 @@ describe("waitForLeader", () => {
     await group.settled(leader.node.removeMember(3));
     await group.settled(leader.node.addVoter(3));
     await group.write(leader, 3);
-    await group.until(() => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex);
+    await group.until(
+      () => group.member(3).node.status().appliedIndex === leader.node.status().appliedIndex,
+    );
     await group.settled(group.member(3).node.close());
     group.hub.isolate(3);
     const { node } = await group.start(3);
@@ -67,8 +75,14 @@ describe("waitForLeader", () => {
 
   it("ends at its deadline where nobody leads", async () => {
     const group = await Group.open({ options: quiet });
-    const outcome = await group.settled(outcomeOf(group.member(1).node.waitForLeader({ timeoutMs: 55 })));
-    expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT", outcome: "failed", message: expect.stringContaining("lead") });
+    const outcome = await group.settled(
+      outcomeOf(group.member(1).node.waitForLeader({ timeoutMs: 55 })),
+    );
+    expect(outcome).toMatchObject({
+      code: "OCTOPII_RAFT_TIMEOUT",
+      outcome: "failed",
+      message: expect.stringContaining("lead"),
+    });
     await group.close();
   });
 

@@ -21,13 +21,23 @@ class Storage implements LogStorage {
   held: (() => void)[] | null = null;
 
   load(): Promise<StoredLog> {
-    return Promise.resolve({ hardState: null, compactedIndex: 0, lastIndex: 0, terms: [{ firstIndex: 0, term: 0 }] });
+    return Promise.resolve({
+      hardState: null,
+      compactedIndex: 0,
+      lastIndex: 0,
+      terms: [{ firstIndex: 0, term: 0 }],
+    });
   }
 
-  async append(_group: number, hardState: HardState | null, entries: readonly Entry[]): Promise<void> {
+  async append(
+    _group: number,
+    hardState: HardState | null,
+    entries: readonly Entry[],
+  ): Promise<void> {
     if (this.held !== null) await new Promise<void>((resolve) => this.held?.push(resolve));
     const [first] = entries;
-    if (first !== undefined) this.entries.splice(first.index - 1, Number.POSITIVE_INFINITY, ...entries);
+    if (first !== undefined)
+      this.entries.splice(first.index - 1, Number.POSITIVE_INFINITY, ...entries);
     if (hardState !== null) this.hardState = hardState;
   }
 
@@ -70,7 +80,12 @@ class Network implements PeerNetwork {
 /** Takes whatever it is given, and keeps nothing. */
 const nowhere: SnapshotStorage = {
   list: () => Promise.resolve([]),
-  create: () => Promise.resolve({ write: () => Promise.resolve(), commit: () => Promise.resolve(), abort: () => Promise.resolve() }),
+  create: () =>
+    Promise.resolve({
+      write: () => Promise.resolve(),
+      commit: () => Promise.resolve(),
+      abort: () => Promise.resolve(),
+    }),
   async *read() {
     yield await Promise.reject(new Error("there is nothing"));
   },
@@ -95,8 +110,15 @@ export async function leadingNode(snapshot?: StateMachine<null>["snapshot"]): Pr
   const storage = new Storage();
   const network = new Network();
   const apply = (commands: readonly Entry[]): null[] => commands.map(() => null);
-  const stateMachine = snapshot === undefined ? { apply } : { apply, snapshot, restore: () => Promise.resolve() };
-  const configuration = { voters: [1, 2], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+  const stateMachine =
+    snapshot === undefined ? { apply } : { apply, snapshot, restore: () => Promise.resolve() };
+  const configuration = {
+    voters: [1, 2],
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
   const ports = {
     storage,
     snapshots: nowhere,
@@ -106,7 +128,11 @@ export async function leadingNode(snapshot?: StateMachine<null>["snapshot"]): Pr
     scheduler: time.scheduler,
     random: createRandom(1),
   };
-  const node = await openRaftNode<null>({ id: 1, configuration }, ports, { tickMs: 10, electionTicks: 100, preVote: false });
+  const node = await openRaftNode<null>({ id: 1, configuration }, ports, {
+    tickMs: 10,
+    electionTicks: 100,
+    preVote: false,
+  });
   const pass = async (milliseconds: number): Promise<void> => {
     for (let passed = 0; passed < milliseconds; passed++) {
       time.advance(1);
@@ -115,7 +141,17 @@ export async function leadingNode(snapshot?: StateMachine<null>["snapshot"]): Pr
   };
   const hear = (message: Message): void => network.receiver?.receive(2, [message]);
   const acknowledge = (index: number): void =>
-    hear({ type: "AppendEntriesResponse", group: 0, from: 2, to: 1, term: 1, rejected: false, index, hintIndex: 0, hintTerm: 0 });
+    hear({
+      type: "AppendEntriesResponse",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 1,
+      rejected: false,
+      index,
+      hintIndex: 0,
+      hintTerm: 0,
+    });
   node.campaign();
   await pass(2);
   hear({ type: "RequestVoteResponse", group: 0, from: 2, to: 1, term: 1, granted: true });

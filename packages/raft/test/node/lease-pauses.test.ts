@@ -57,7 +57,10 @@ async function staleRead(group: Group, old: Member): Promise<boolean> {
     const next = [2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
     if (next === undefined) group.member(3).node.campaign();
     else if (next.node.status().commitIndex > old.node.status().commitIndex) {
-      const read = await group.settled(outcomeOf(old.node.readIndex({ lease: true, timeoutMs: 5 })), 50);
+      const read = await group.settled(
+        outcomeOf(old.node.readIndex({ lease: true, timeoutMs: 5 })),
+        50,
+      );
       return typeof read === "number" && read < next.node.status().commitIndex;
     }
   }
@@ -69,38 +72,41 @@ describe("a lease ends before the shield of a follower that paused does", () => 
     { maxClockDrift: 0, electionTicks: 10, pauses: false },
     { maxClockDrift: 0, electionTicks: 10, pauses: true },
     { maxClockDrift: 0.1, electionTicks: 5, pauses: true },
-  ])("with $electionTicks ticks and a drift of $clockDriftMax, paused: $pauses", async ({ pauses, ...options }) => {
-    const stale: number[] = [];
-    for (let offset = 0; offset < 20; offset++) {
-      let follower: Pausable | null = null;
-      const group = await Group.open({
-        options: { leaseReads: true, ...options },
-        ports: (id, { scheduler }) => {
-          if (id !== 2) return {};
-          follower = new Pausable(scheduler);
-          return { scheduler: follower };
-        },
-      });
-      await group.pass(150);
-      const old = await group.elect(1);
-      await group.write(old, 1);
-      await group.pass(5 + offset);
-      group.hub.cut(1, 3);
-      await group.pass(60);
-      // What the leader sends meanwhile waits in the follower's socket.
-      const process = follower as Pausable | null;
-      if (pauses) process?.pause();
-      await group.pass(35 + (offset % 10));
-      process?.resume();
-      for (let turn = 0; turn < 5; turn++) {
-        group.time.advance(0);
-        await drain();
+  ])(
+    "with $electionTicks ticks and a drift of $clockDriftMax, paused: $pauses",
+    async ({ pauses, ...options }) => {
+      const stale: number[] = [];
+      for (let offset = 0; offset < 20; offset++) {
+        let follower: Pausable | null = null;
+        const group = await Group.open({
+          options: { leaseReads: true, ...options },
+          ports: (id, { scheduler }) => {
+            if (id !== 2) return {};
+            follower = new Pausable(scheduler);
+            return { scheduler: follower };
+          },
+        });
+        await group.pass(150);
+        const old = await group.elect(1);
+        await group.write(old, 1);
+        await group.pass(5 + offset);
+        group.hub.cut(1, 3);
+        await group.pass(60);
+        // What the leader sends meanwhile waits in the follower's socket.
+        const process = follower as Pausable | null;
+        if (pauses) process?.pause();
+        await group.pass(35 + (offset % 10));
+        process?.resume();
+        for (let turn = 0; turn < 5; turn++) {
+          group.time.advance(0);
+          await drain();
+        }
+        group.hub.cut(1, 2);
+        if (await staleRead(group, old)) stale.push(offset);
+        group.hub.heal();
+        await group.close();
       }
-      group.hub.cut(1, 2);
-      if (await staleRead(group, old)) stale.push(offset);
-      group.hub.heal();
-      await group.close();
-    }
-    expect(stale).toEqual([]);
-  });
+      expect(stale).toEqual([]);
+    },
+  );
 });

@@ -9,10 +9,17 @@ describe("a new member", () => {
     await group.write(leader, 20);
     const newcomer = await group.start(4);
     await group.pass(300);
-    expect(newcomer.node.status()).toMatchObject({ currentTerm: 0, lastIndex: 0, configuration: { voters: [] } });
+    expect(newcomer.node.status()).toMatchObject({
+      currentTerm: 0,
+      lastIndex: 0,
+      configuration: { voters: [] },
+    });
     await group.settled(leader.node.addLearner(4));
     await group.until(() => newcomer.machine.get("key 19") === "key 19");
-    expect(newcomer.node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
+    expect(newcomer.node.status().configuration).toMatchObject({
+      voters: [1, 2, 3],
+      learners: [4],
+    });
     expect(newcomer.node.leaderId).toBe(1);
     await group.close();
   });
@@ -29,7 +36,9 @@ describe("a new member", () => {
     group.hub.isolate(3);
     await group.write(leader, 1);
     group.hub.isolate(2);
-    expect(await group.settled(outcomeOf(leader.node.propose(set("a"), { timeoutMs: 100 })))).toMatchObject({ outcome: "unknown" });
+    expect(
+      await group.settled(outcomeOf(leader.node.propose(set("a"), { timeoutMs: 100 }))),
+    ).toMatchObject({ outcome: "unknown" });
     await group.close();
   });
 
@@ -38,7 +47,10 @@ describe("a new member", () => {
     const leader = await group.elect(1);
     const newcomer = await group.start(4);
     const append = newcomer.log.append.bind(newcomer.log);
-    newcomer.log.append = (...args) => new Promise((resolve) => void group.time.scheduler.setTimer(150, () => resolve(append(...args))));
+    newcomer.log.append = (...args) =>
+      new Promise(
+        (resolve) => void group.time.scheduler.setTimer(150, () => resolve(append(...args))),
+      );
     const failed = outcomeOf(leader.node.addVoter(4));
     let isOver = false;
     void failed.then(() => {
@@ -59,11 +71,23 @@ describe("a new member", () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     // Nobody has started it: were its vote taken, it could not catch up to get it back.
-    const promoted = leader.node.changeMembership({ transition: "auto", changes: [{ type: "addVoter", nodeId: 4 }] }, { force: true });
-    const again = [leader.node.addLearner(4, { keepVote: true }), leader.node.addVoter(4, { timeoutMs: 100 })].map(outcomeOf);
+    const promoted = leader.node.changeMembership(
+      { transition: "auto", changes: [{ type: "addVoter", nodeId: 4 }] },
+      { force: true },
+    );
+    const again = [
+      leader.node.addLearner(4, { keepVote: true }),
+      leader.node.addVoter(4, { timeoutMs: 100 }),
+    ].map(outcomeOf);
     expect((await group.settled(promoted)).voters).toEqual([1, 2, 3, 4]);
-    expect(await group.settled(Promise.all(again))).toMatchObject([{ voters: [1, 2, 3, 4] }, { code: "OCTOPII_RAFT_TIMEOUT" }]);
-    expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2, 3, 4], learners: [] });
+    expect(await group.settled(Promise.all(again))).toMatchObject([
+      { voters: [1, 2, 3, 4] },
+      { code: "OCTOPII_RAFT_TIMEOUT" },
+    ]);
+    expect(leader.node.status().configuration).toMatchObject({
+      voters: [1, 2, 3, 4],
+      learners: [],
+    });
     await group.close();
   });
 
@@ -71,9 +95,16 @@ describe("a new member", () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     const removed = leader.node.removeMember(3);
-    const late = [leader.node.addLearner(3, { membersOnly: true }), leader.node.addVoter(3, { membersOnly: true })].map(outcomeOf);
+    const late = [
+      leader.node.addLearner(3, { membersOnly: true }),
+      leader.node.addVoter(3, { membersOnly: true }),
+    ].map(outcomeOf);
     expect((await group.settled(removed)).voters).toEqual([1, 2]);
-    const refusal = { code: "OCTOPII_RAFT_CHANGE_REFUSED", outcome: "failed", details: { refusal: "notMember" } };
+    const refusal = {
+      code: "OCTOPII_RAFT_CHANGE_REFUSED",
+      outcome: "failed",
+      details: { refusal: "notMember" },
+    };
     expect(await group.settled(Promise.all(late))).toMatchObject([refusal, refusal]);
     expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2], learners: [] });
     await group.close();
@@ -112,7 +143,10 @@ describe("a new member", () => {
     await group.until(() => leader.node.status().configuration.learners.length > 0);
     await group.pass(2);
     await group.settled(leader.node.transferLeadership(2));
-    expect(await group.settled(failed, 3)).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed" });
+    expect(await group.settled(failed, 3)).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+    });
     await group.close();
   });
 
@@ -125,7 +159,9 @@ describe("a new member", () => {
     const context = new TextEncoder().encode("four.example:4321");
     const configuration = await group.settled(leader.node.replaceMember(3, 4, { context }));
     expect(configuration).toMatchObject({ voters: [1, 2, 4], votersOutgoing: [], learners: [] });
-    const voters = leader.events.flatMap((event) => (event.type === "configuration" ? [event.configuration.voters.length] : []));
+    const voters = leader.events.flatMap((event) =>
+      event.type === "configuration" ? [event.configuration.voters.length] : [],
+    );
     expect(Math.min(...voters)).toBe(3);
     await group.close();
   });
@@ -178,8 +214,14 @@ describe("removeMember", () => {
     await group.member(3).crash();
     await group.pass(250);
     const refused = await group.settled(outcomeOf(leader.node.removeMember(2)));
-    expect(refused).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED", outcome: "failed", details: { refusal: "wouldLoseQuorum" } });
-    expect((await group.settled(leader.node.removeMember(2, { force: true }))).voters).toEqual([1, 3]);
+    expect(refused).toMatchObject({
+      code: "OCTOPII_RAFT_CHANGE_REFUSED",
+      outcome: "failed",
+      details: { refusal: "wouldLoseQuorum" },
+    });
+    expect((await group.settled(leader.node.removeMember(2, { force: true }))).voters).toEqual([
+      1, 3,
+    ]);
     await group.close();
   });
 
@@ -189,11 +231,15 @@ describe("removeMember", () => {
     const { log } = group.member(3);
     const { append } = log;
     const held: (() => void)[] = [];
-    log.append = (...written) => new Promise((resolve) => held.push(() => resolve(append.apply(log, written))));
+    log.append = (...written) =>
+      new Promise((resolve) => held.push(() => resolve(append.apply(log, written))));
     await group.write(leader, 1);
     await group.pass(250);
     const refused = await group.settled(outcomeOf(leader.node.removeMember(2)));
-    expect(refused).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED", details: { refusal: "wouldLoseQuorum" } });
+    expect(refused).toMatchObject({
+      code: "OCTOPII_RAFT_CHANGE_REFUSED",
+      details: { refusal: "wouldLoseQuorum" },
+    });
     log.append = append;
     for (const release of held) release();
     await group.pass(20);
@@ -207,10 +253,16 @@ describe("changeMembership", () => {
     const group = await Group.open({ writeMs: 5 });
     const leader = await group.elect(1);
     const calls = [4, 5, 6].map((id) => leader.node.addLearner(id));
-    expect((await group.settled(Promise.all(calls), 100)).map(({ learners }) => learners)).toEqual([[4], [4, 5], [4, 5, 6]]);
+    expect((await group.settled(Promise.all(calls), 100)).map(({ learners }) => learners)).toEqual([
+      [4],
+      [4, 5],
+      [4, 5, 6],
+    ]);
     await group.start(7);
     await group.start(8);
-    const voters = await group.settled(Promise.all([leader.node.addVoter(7), leader.node.addVoter(8)]));
+    const voters = await group.settled(
+      Promise.all([leader.node.addVoter(7), leader.node.addVoter(8)]),
+    );
     expect(voters.at(-1)?.voters).toEqual([1, 2, 3, 7, 8]);
     await group.close();
   });
@@ -241,7 +293,10 @@ describe("changeMembership", () => {
     });
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
     group.hub.heal();
-    expect(await group.settled(third)).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed" });
+    expect(await group.settled(third)).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+    });
     expect(await group.settled(first)).toMatchObject({ outcome: expect.any(String) });
     await group.close();
   });
@@ -250,11 +305,17 @@ describe("changeMembership", () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     const learner = (nodeId: number) => [{ type: "addLearner", nodeId } as const];
-    const joint = await group.settled(leader.node.changeMembership({ transition: "explicit", changes: learner(4) }));
+    const joint = await group.settled(
+      leader.node.changeMembership({ transition: "explicit", changes: learner(4) }),
+    );
     expect(joint.votersOutgoing).toEqual([1, 2, 3]);
-    const left = await group.settled(leader.node.changeMembership({ transition: "auto", changes: [] }));
+    const left = await group.settled(
+      leader.node.changeMembership({ transition: "auto", changes: [] }),
+    );
     expect(left).toMatchObject({ votersOutgoing: [], learners: [4] });
-    const implicit = await group.settled(leader.node.changeMembership({ transition: "implicit", changes: learner(5) }));
+    const implicit = await group.settled(
+      leader.node.changeMembership({ transition: "implicit", changes: learner(5) }),
+    );
     expect(implicit).toMatchObject({ votersOutgoing: [], learners: [4, 5] });
     await group.close();
   });
@@ -263,10 +324,21 @@ describe("changeMembership", () => {
     const group = await Group.open();
     const leader = await group.elect(1);
     const follower = await group.settled(outcomeOf(group.member(2).node.addLearner(4)));
-    expect(follower).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed", details: { leaderId: 1 } });
+    expect(follower).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+      details: { leaderId: 1 },
+    });
     for (const nodeId of [-1, 0.5, Number.NaN]) {
       expect(
-        await group.settled(outcomeOf(leader.node.changeMembership({ transition: "auto", changes: [{ type: "addLearner", nodeId }] }))),
+        await group.settled(
+          outcomeOf(
+            leader.node.changeMembership({
+              transition: "auto",
+              changes: [{ type: "addLearner", nodeId }],
+            }),
+          ),
+        ),
       ).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED" });
     }
     expect(leader.node.stoppedBy).toBeNull();
@@ -284,14 +356,21 @@ describe("changeMembership", () => {
           },
           membershipApplied: (entries: readonly Entry[]) => {
             if (id === 3)
-              told.push(...entries.map(({ kind, data }) => `${kind} ${new TextDecoder().decode(data).includes("four.example")}`));
+              told.push(
+                ...entries.map(
+                  ({ kind, data }) =>
+                    `${kind} ${new TextDecoder().decode(data).includes("four.example")}`,
+                ),
+              );
           },
         },
       }),
     });
     const leader = await group.elect(1);
     await group.write(leader, 1);
-    await group.settled(leader.node.addLearner(4, { context: new TextEncoder().encode("four.example") }));
+    await group.settled(
+      leader.node.addLearner(4, { context: new TextEncoder().encode("four.example") }),
+    );
     await group.write(leader, 1);
     await group.until(() => told.length === 4);
     expect(told).toEqual(["founding false", "command", "configuration true", "command"]);
@@ -305,7 +384,10 @@ describe("changeMembership", () => {
     const lost = outcomeOf(leader.node.addLearner(4));
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
     group.hub.heal();
-    expect(await group.settled(lost, 100)).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "failed" });
+    expect(await group.settled(lost, 100)).toMatchObject({
+      code: "OCTOPII_RAFT_LEADERSHIP_LOST",
+      outcome: "failed",
+    });
     await group.close();
   });
 
@@ -319,7 +401,10 @@ describe("changeMembership", () => {
     await group.write(next, 5);
     await group.settled(next.node.snapshot());
     group.hub.heal();
-    expect(await group.settled(lost, 100)).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "unknown" });
+    expect(await group.settled(lost, 100)).toMatchObject({
+      code: "OCTOPII_RAFT_LEADERSHIP_LOST",
+      outcome: "unknown",
+    });
     expect(leader.machine.get("key 4")).toBe("key 4");
     await group.close();
   });
@@ -369,15 +454,26 @@ describe("a change that is asked of a leader who has just been elected", () => {
     const old = await group.elect(1);
     await group.pass(100);
     const { lastIndex } = old.node.status();
-    old.mayPass = (message) => message.type !== "AppendEntries" || message.entries.every(({ index }) => index <= lastIndex + 1);
-    void outcomeOf(old.node.changeMembership({ transition: "implicit", changes: [{ type: "removeNode", nodeId: 5 }] }));
+    old.mayPass = (message) =>
+      message.type !== "AppendEntries" ||
+      message.entries.every(({ index }) => index <= lastIndex + 1);
+    void outcomeOf(
+      old.node.changeMembership({
+        transition: "implicit",
+        changes: [{ type: "removeNode", nodeId: 5 }],
+      }),
+    );
     await group.pass(50);
     await old.crash();
     group.hub.isolate(5);
-    const next = (): Member | undefined => [...group.members.values()].find(({ isLeader }) => isLeader);
+    const next = (): Member | undefined =>
+      [...group.members.values()].find(({ isLeader }) => isLeader);
     await group.until(() => next() !== undefined);
     const { node } = next() as Member;
     expect(node.status().configuration.autoLeave).toBe(true);
-    expect(await group.settled(node.addLearner(9))).toMatchObject({ voters: [1, 2, 3, 4], learners: [9] });
+    expect(await group.settled(node.addLearner(9))).toMatchObject({
+      voters: [1, 2, 3, 4],
+      learners: [9],
+    });
   });
 });

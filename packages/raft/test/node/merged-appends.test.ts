@@ -4,7 +4,12 @@ import { MergedAppends } from "../../src/node/merged-appends.js";
 import { WriteQueue } from "../../src/node/write-queue.js";
 import { drain, Group, outcomeOf, set, votersOf } from "./group.js";
 
-const entry = (index: number, term: number, bytes = 0): Entry => ({ index, term, kind: "command", data: new Uint8Array(bytes) });
+const entry = (index: number, term: number, bytes = 0): Entry => ({
+  index,
+  term,
+  kind: "command",
+  data: new Uint8Array(bytes),
+});
 
 /** Storage that is at four appends, and ends them when it is told to. */
 function busy() {
@@ -33,14 +38,18 @@ describe("appends that come while storage is busy", () => {
     const { calls, appends } = busy();
     const hardState = { currentTerm: 2, votedFor: 3, commitIndex: 1 };
     let isStored = false;
-    void appends.append({ ...hardState, votedFor: 0 }, [entry(5, 1), entry(6, 1), entry(7, 1)])?.then(() => {
-      isStored = true;
-    });
+    void appends
+      .append({ ...hardState, votedFor: 0 }, [entry(5, 1), entry(6, 1), entry(7, 1)])
+      ?.then(() => {
+        isStored = true;
+      });
     void appends.append(hardState, []);
     void appends.append(null, [entry(6, 2)]);
     for (const call of [...calls]) call.resolve();
     await drain();
-    expect(calls.slice(4).map(({ written }) => written)).toEqual([[hardState, [entry(5, 1), entry(6, 2)]]]);
+    expect(calls.slice(4).map(({ written }) => written)).toEqual([
+      [hardState, [entry(5, 1), entry(6, 2)]],
+    ]);
     expect(isStored).toBe(false);
     calls[4]?.resolve();
     await drain();
@@ -88,7 +97,10 @@ it("writes nothing behind a merged append at which storage threw", async () => {
     if (calls.push("append") === 5) throw new Error("EIO");
     return new Promise(() => undefined);
   };
-  const storage = { append, install: async () => void calls.push("install") } as unknown as LogStorage;
+  const storage = {
+    append,
+    install: async () => void calls.push("install"),
+  } as unknown as LogStorage;
   const errors: unknown[] = [];
   const queue = new WriteQueue(storage, 0, {
     durable: () => undefined,
@@ -96,8 +108,14 @@ it("writes nothing behind a merged append at which storage threw", async () => {
     failed: (error) => void errors.push(error),
   });
   const write = { hardState: null, snapshot: null, lazy: false, awaited: true, releases: [] };
-  for (const sequence of [1, 2, 3, 4, 5]) queue.push({ ...write, sequence, entries: [entry(sequence, 1)] });
-  queue.push({ ...write, sequence: 6, entries: [], snapshot: { index: 9, term: 2, configuration: votersOf(1) } });
+  for (const sequence of [1, 2, 3, 4, 5])
+    queue.push({ ...write, sequence, entries: [entry(sequence, 1)] });
+  queue.push({
+    ...write,
+    sequence: 6,
+    entries: [],
+    snapshot: { index: 9, term: 2, configuration: votersOf(1) },
+  });
   await drain();
   expect(calls).toHaveLength(5);
   expect(errors[0]).toMatchObject({ message: "EIO" });

@@ -1,6 +1,15 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryKeyValue, createMemoryLogStorage, createMemoryNetwork } from "../../src/conformance/index.js";
-import { openRaftNode, type RaftNodeIdentity, type RaftNodePorts, resolveRaftNodeOptions } from "../../src/index.js";
+import {
+  createMemoryKeyValue,
+  createMemoryLogStorage,
+  createMemoryNetwork,
+} from "../../src/conformance/index.js";
+import {
+  openRaftNode,
+  type RaftNodeIdentity,
+  type RaftNodePorts,
+  resolveRaftNodeOptions,
+} from "../../src/index.js";
 import { Group, outcomeOf, set, votersOf } from "./group.js";
 
 describe("what the types forbid", () => {
@@ -8,7 +17,14 @@ describe("what the types forbid", () => {
     const group = await Group.open({ voters: [1] });
     const { node } = await group.elect();
     const { lastIndex } = node.status();
-    for (const value of ["text", [1, 2], new Uint16Array([258]), new ArrayBuffer(3), null, undefined]) {
+    for (const value of [
+      "text",
+      [1, 2],
+      new Uint16Array([258]),
+      new ArrayBuffer(3),
+      null,
+      undefined,
+    ]) {
       const error = await group.settled(outcomeOf(node.propose(value as unknown as Uint8Array)));
       expect(error).toBeInstanceOf(TypeError);
       expect(String(error)).toMatch(/A command is a Uint8Array, not .*; encode it first\./);
@@ -27,14 +43,20 @@ describe("what the types forbid", () => {
     const open = (identity: object, ports: object): Promise<unknown> =>
       outcomeOf(openRaftNode(identity as RaftNodeIdentity, ports as RaftNodePorts<unknown>));
     for (const given of [{}, { configuration: null }, { configuration: { voters: [1] } }]) {
-      expect(String(await open({ id: 1, ...given }, whole))).toMatch(/^TypeError: The node's configuration .* emptyConfiguration/);
+      expect(String(await open({ id: 1, ...given }, whole))).toMatch(
+        /^TypeError: The node's configuration .* emptyConfiguration/,
+      );
     }
     for (const name of ["storage", "network", "stateMachine"]) {
       const ports = { ...whole, [name]: undefined };
-      expect(String(await open({ id: 1, configuration }, ports))).toMatch(`TypeError: The port ${name} is missing.`);
+      expect(String(await open({ id: 1, configuration }, ports))).toMatch(
+        `TypeError: The port ${name} is missing.`,
+      );
     }
     const halfDone = { ...whole, snapshots: { list: () => [] } };
-    expect(String(await open({ id: 1, configuration }, halfDone))).toMatch("The port snapshots has no create, read, removeBelow.");
+    expect(String(await open({ id: 1, configuration }, halfDone))).toMatch(
+      "The port snapshots has no create, read, removeBelow.",
+    );
   });
 
   it("a state machine whose apply gives no results stops the node, and is told what it must give", async () => {
@@ -43,7 +65,9 @@ describe("what the types forbid", () => {
       const group = await Group.open({ voters: [1], ports: () => ({ stateMachine: { apply } }) });
       const { node } = await group.elect();
       await group.settled(outcomeOf(node.propose(set("a"))));
-      expect(String(node.stoppedBy)).toMatch(/apply gave (undefined|0 results|7) for 1 commands; it must give an array/);
+      expect(String(node.stoppedBy)).toMatch(
+        /apply gave (undefined|0 results|7) for 1 commands; it must give an array/,
+      );
       await group.close();
     }
   });
@@ -62,7 +86,9 @@ describe("what the types forbid", () => {
       ];
       const outcomes = Promise.all(calls.map(outcomeOf));
       for (const outcome of await group.settled(outcomes))
-        expect(String(outcome)).toBe(`RangeError: ${id} is no node id: ids are safe integers above 0.`);
+        expect(String(outcome)).toBe(
+          `RangeError: ${id} is no node id: ids are safe integers above 0.`,
+        );
     }
     await group.close();
   });
@@ -70,7 +96,12 @@ describe("what the types forbid", () => {
   it("a deadline that never comes is refused, whatever is called", async () => {
     const group = await Group.open({ voters: [1] });
     const { node } = await group.elect();
-    for (const timeoutMs of [Number.NaN, Number.POSITIVE_INFINITY, -1, "500" as unknown as number]) {
+    for (const timeoutMs of [
+      Number.NaN,
+      Number.POSITIVE_INFINITY,
+      -1,
+      "500" as unknown as number,
+    ]) {
       const calls: Promise<unknown>[] = [
         node.propose(set("a"), { timeoutMs }),
         node.readIndex({ timeoutMs }),
@@ -83,14 +114,25 @@ describe("what the types forbid", () => {
       ];
       // All are handled before the first is waited for.
       const outcomes = Promise.all(calls.map(outcomeOf));
-      for (const outcome of await group.settled(outcomes)) expect(outcome).toBeInstanceOf(RangeError);
+      for (const outcome of await group.settled(outcomes))
+        expect(outcome).toBeInstanceOf(RangeError);
     }
     await group.close();
   });
 
   it("fractions of what can only be counted are refused, and of time are not", () => {
-    const whole = ["maxQueuedProposals", "maxInboxMessages", "snapshotEntries", "snapshotBytes", "tailEntries", "catchUpRounds"];
-    for (const name of whole) expect(() => resolveRaftNodeOptions({ [name]: 10.5 })).toThrow(`${name} must be a whole number`);
+    const whole = [
+      "maxQueuedProposals",
+      "maxInboxMessages",
+      "snapshotEntries",
+      "snapshotBytes",
+      "tailEntries",
+      "catchUpRounds",
+    ];
+    for (const name of whole)
+      expect(() => resolveRaftNodeOptions({ [name]: 10.5 })).toThrow(
+        `${name} must be a whole number`,
+      );
     for (const name of ["tickMs", "requestTimeoutMs", "snapshotStallMs"])
       expect(resolveRaftNodeOptions({ [name]: 10.5 })).toMatchObject({ [name]: 10.5 });
   });

@@ -1,12 +1,24 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryLogStorage, createMemorySnapshotStorage } from "../../src/conformance/index.js";
+import {
+  createMemoryLogStorage,
+  createMemorySnapshotStorage,
+} from "../../src/conformance/index.js";
 import type { Entry, HardState, SnapshotMetadata } from "../../src/index.js";
 import { type ChangePorts, Group, type Member, outcomeOf, set, votersOf } from "./group.js";
 
-const snapshotAt = (index: number, term = 1): SnapshotMetadata => ({ index, term, configuration: votersOf(1, 2, 3) });
+const snapshotAt = (index: number, term = 1): SnapshotMetadata => ({
+  index,
+  term,
+  configuration: votersOf(1, 2, 3),
+});
 
 const entries = (from: number, to: number, term = 1): Entry[] =>
-  Array.from({ length: to - from + 1 }, (_, at) => ({ index: from + at, term, kind: "command", data: set(`key ${from + at}`) }));
+  Array.from({ length: to - from + 1 }, (_, at) => ({
+    index: from + at,
+    term,
+    kind: "command",
+    data: set(`key ${from + at}`),
+  }));
 
 /** What a disk holds before the node opens. */
 interface Contents {
@@ -17,7 +29,10 @@ interface Contents {
 }
 
 /** Opens node 1 on a disk with those contents. Each snapshot holds a key that tells its index. */
-async function open(contents: Contents, ports: ChangePorts = () => ({})): Promise<{ group: Group; member: Member }> {
+async function open(
+  contents: Contents,
+  ports: ChangePorts = () => ({}),
+): Promise<{ group: Group; member: Member }> {
   const { compacted = 0, last, commit = 0, snapshots = [] } = contents;
   const hardState: HardState = { currentTerm: 1, votedFor: 0, commitIndex: commit };
   const group = new Group({});
@@ -27,19 +42,42 @@ async function open(contents: Contents, ports: ChangePorts = () => ({})): Promis
   const storage = createMemorySnapshotStorage();
   for (const metadata of snapshots) {
     const writer = await storage.create(0, metadata);
-    await writer.write(new TextEncoder().encode(`${JSON.stringify(["snapshot", `${metadata.index}`])}\n`));
+    await writer.write(
+      new TextEncoder().encode(`${JSON.stringify(["snapshot", `${metadata.index}`])}\n`),
+    );
     await writer.commit();
   }
-  const member = await group.start(1, {}, (all) => ({ storage: log, snapshots: storage, ...ports(all) }));
+  const member = await group.start(1, {}, (all) => ({
+    storage: log,
+    snapshots: storage,
+    ...ports(all),
+  }));
   await group.pass(5);
   return { group, member };
 }
 
 describe("a node that restarts", () => {
   it("has what the snapshot held, and what the log says was committed after it", async () => {
-    const { group, member } = await open({ compacted: 5, last: 12, commit: 10, snapshots: [snapshotAt(8)] });
-    expect(member.node.status()).toMatchObject({ appliedIndex: 10, commitIndex: 10, lastIndex: 12, compactedIndex: 5, snapshotIndex: 8 });
-    expect([7, 8, 9, 10, 11].map((at) => member.machine.get(`key ${at}`))).toEqual([null, null, "key 9", "key 10", null]);
+    const { group, member } = await open({
+      compacted: 5,
+      last: 12,
+      commit: 10,
+      snapshots: [snapshotAt(8)],
+    });
+    expect(member.node.status()).toMatchObject({
+      appliedIndex: 10,
+      commitIndex: 10,
+      lastIndex: 12,
+      compactedIndex: 5,
+      snapshotIndex: 8,
+    });
+    expect([7, 8, 9, 10, 11].map((at) => member.machine.get(`key ${at}`))).toEqual([
+      null,
+      null,
+      "key 9",
+      "key 10",
+      null,
+    ]);
     expect(member.machine.get("snapshot")).toBe("8");
     await group.close();
   });
@@ -48,13 +86,20 @@ describe("a node that restarts", () => {
     const snapshots = [snapshotAt(4), snapshotAt(6), snapshotAt(9, 7), snapshotAt(40)];
     const { group, member } = await open({ compacted: 4, last: 12, snapshots });
     expect(member.machine.get("snapshot")).toBe("6");
-    expect(member.node.status()).toMatchObject({ snapshotIndex: 6, appliedIndex: 6, commitIndex: 6 });
+    expect(member.node.status()).toMatchObject({
+      snapshotIndex: 6,
+      appliedIndex: 6,
+      commitIndex: 6,
+    });
     await group.close();
   });
 
   it("needs no snapshot where the log is whole, and takes the founders' word for the members", async () => {
     const { group, member } = await open({ last: 3, commit: 3 });
-    expect(member.node.status()).toMatchObject({ appliedIndex: 3, configuration: { voters: [1, 2, 3] } });
+    expect(member.node.status()).toMatchObject({
+      appliedIndex: 3,
+      configuration: { voters: [1, 2, 3] },
+    });
     await group.close();
   });
 
@@ -74,7 +119,8 @@ describe("a node that restarts", () => {
     await group.elect(2);
     for (const id of [1, 2, 3]) {
       await group.until(() => group.member(id).machine.get("round 4 6") !== null);
-      for (let round = 0; round < 5; round++) expect(group.member(id).machine.get(`round ${round} 3`)).toBe(`round ${round} 3`);
+      for (let round = 0; round < 5; round++)
+        expect(group.member(id).machine.get(`round ${round} 3`)).toBe(`round ${round} 3`);
     }
     await group.close();
   });
@@ -84,7 +130,10 @@ describe("a node whose disk lacks what was acknowledged", () => {
   const inconsistent = { code: "OCTOPII_RAFT_STORAGE_INCONSISTENT", outcome: "failed" };
 
   const disks: Readonly<Record<string, [Contents, RegExp, ChangePorts?]>> = {
-    "because the log ends before the commit index": [{ last: 3, commit: 5 }, /ends at 3, but entry 5 was committed/],
+    "because the log ends before the commit index": [
+      { last: 3, commit: 5 },
+      /ends at 3, but entry 5 was committed/,
+    ],
     "because the log was compacted and no snapshot is there": [
       { compacted: 4, last: 6, commit: 5 },
       /begins after entry 4, and no snapshot/,
@@ -109,7 +158,9 @@ describe("a node whose disk lacks what was acknowledged", () => {
     "because its state machine cannot restore": [
       { compacted: 4, last: 6, commit: 5, snapshots: [snapshotAt(5)] },
       /this state machine has no restore/,
-      ({ stateMachine }) => ({ stateMachine: { apply: (commands) => stateMachine.apply(commands) } }),
+      ({ stateMachine }) => ({
+        stateMachine: { apply: (commands) => stateMachine.apply(commands) },
+      }),
     ],
   };
 
@@ -124,10 +175,18 @@ describe("a node that cannot read its disk", () => {
     const rotten = new Error("a record is damaged");
     const load = () => Promise.reject(rotten);
     const list = () => Promise.reject(rotten);
-    expect(await outcomeOf(open({ last: 3 }, ({ storage }) => ({ storage: Object.assign(storage, { load }) })))).toBe(rotten);
-    expect(await outcomeOf(open({ last: 3 }, ({ snapshots }) => ({ snapshots: Object.assign(snapshots ?? {}, { list }) as never })))).toBe(
-      rotten,
-    );
+    expect(
+      await outcomeOf(
+        open({ last: 3 }, ({ storage }) => ({ storage: Object.assign(storage, { load }) })),
+      ),
+    ).toBe(rotten);
+    expect(
+      await outcomeOf(
+        open({ last: 3 }, ({ snapshots }) => ({
+          snapshots: Object.assign(snapshots ?? {}, { list }) as never,
+        })),
+      ),
+    ).toBe(rotten);
     const damaged = createMemorySnapshotStorage();
     const writer = await damaged.create(0, snapshotAt(2));
     await writer.commit();
@@ -139,7 +198,9 @@ describe("a node that cannot read its disk", () => {
 
   it("does not start with options or members that make no sense, and names every problem", async () => {
     const group = new Group({});
-    await expect(group.start(1, { tickMs: 0, snapshotStallMs: -1 })).rejects.toThrow(/tickMs must be above 0.*snapshotStallMs/);
+    await expect(group.start(1, { tickMs: 0, snapshotStallMs: -1 })).rejects.toThrow(
+      /tickMs must be above 0.*snapshotStallMs/,
+    );
     await expect(group.start(1, { electionTicks: 1 })).rejects.toThrow(/electionTicks/);
     await expect(new Group({ voters: [1, 1] }).start(1)).rejects.toThrow(RangeError);
   });
@@ -147,8 +208,13 @@ describe("a node that cannot read its disk", () => {
   it("is refused if its log holds entries of a later term than it knows of: its vote in that term is lost", async () => {
     const log = createMemoryLogStorage();
     await log.append(0, { currentTerm: 1, votedFor: 0, commitIndex: 0 }, entries(1, 1, 5));
-    const error = await outcomeOf(new Group({ voters: [1] }).start(1, {}, () => ({ storage: log })));
-    expect(error).toMatchObject({ code: "OCTOPII_RAFT_STORAGE_INCONSISTENT", details: { lastTerm: 5, currentTerm: 1 } });
+    const error = await outcomeOf(
+      new Group({ voters: [1] }).start(1, {}, () => ({ storage: log })),
+    );
+    expect(error).toMatchObject({
+      code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
+      details: { lastTerm: 5, currentTerm: 1 },
+    });
   });
 });
 
@@ -162,7 +228,10 @@ describe("what no node can be opened with", () => {
     const started = group.start(1, {}, ({ stateMachine }) => {
       const { apply, snapshot } = stateMachine;
       return {
-        stateMachine: { apply: apply.bind(stateMachine), ...(snapshot !== undefined && { snapshot: snapshot.bind(stateMachine) }) },
+        stateMachine: {
+          apply: apply.bind(stateMachine),
+          ...(snapshot !== undefined && { snapshot: snapshot.bind(stateMachine) }),
+        },
       };
     });
     await expect(started).rejects.toThrow("has a snapshot method and no restore");

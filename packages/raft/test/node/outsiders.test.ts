@@ -13,9 +13,20 @@ describe("commands that are passed on", () => {
     const { lastIndex, currentTerm: term } = leader.node.status();
     const stranger = new FakePeer(99, group.hub);
     const before = leader.count("drop");
-    stranger.say({ type: "ForwardProposals", group: 0, from: 99, to: 1, term, requestId: 5, commands: [set("evil")] });
+    stranger.say({
+      type: "ForwardProposals",
+      group: 0,
+      from: 99,
+      to: 1,
+      term,
+      requestId: 5,
+      commands: [set("evil")],
+    });
     await group.pass(100);
-    expect([leader.node.status().lastIndex, leader.machine.get("evil") ?? null]).toEqual([lastIndex, null]);
+    expect([leader.node.status().lastIndex, leader.machine.get("evil") ?? null]).toEqual([
+      lastIndex,
+      null,
+    ]);
     expect(stranger.heard("ForwardProposalsResponse")).toEqual([]);
     expect(leader.count("drop") - before).toBe(1);
     await group.close();
@@ -30,7 +41,11 @@ describe("commands that are passed on", () => {
     leader.mayPass = () => true;
     const before = leader.count("drop");
     const outcome = outcomeOf(removed.node.propose(set("late")));
-    expect(await group.settled(outcome, 5)).toMatchObject({ code: "OCTOPII_RAFT_NOT_MEMBER", outcome: "failed", details: { leaderId: 1 } });
+    expect(await group.settled(outcome, 5)).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_MEMBER",
+      outcome: "failed",
+      details: { leaderId: 1 },
+    });
     expect(leader.count("drop") - before).toBe(1);
     await group.pass(100);
     expect(leader.machine.get("late") ?? null).toBeNull();
@@ -44,10 +59,20 @@ describe("commands that are passed on", () => {
     const { node, machine } = await group.elect(1);
     await group.settled(node.removeMember(3));
     const term = node.status().currentTerm;
-    const forward: Message = { type: "ForwardProposals", group: 0, from: 3, to: 1, term, requestId: 5, commands: [set("late")] };
+    const forward: Message = {
+      type: "ForwardProposals",
+      group: 0,
+      from: 3,
+      to: 1,
+      term,
+      requestId: 5,
+      commands: [set("late")],
+    };
     peer.say(forward);
     await group.pass(5);
-    expect(peer.heard("ForwardProposalsResponse")).toMatchObject([{ count: 0, refusal: "notMember" }]);
+    expect(peer.heard("ForwardProposalsResponse")).toMatchObject([
+      { count: 0, refusal: "notMember" },
+    ]);
     await group.settled(node.addLearner(3));
     peer.say(forward);
     await group.pass(20);
@@ -68,7 +93,10 @@ describe("commands that are passed on", () => {
     const large = outcomeOf(group.member(2).node.propose(set("large", "x".repeat(500))));
     const small = outcomeOf(group.member(3).node.propose(set("small")));
     expect(await group.settled(small)).not.toBeInstanceOf(Error);
-    expect(await group.settled(large)).toMatchObject({ code: "OCTOPII_RAFT_ENTRY_TOO_LARGE", outcome: "failed" });
+    expect(await group.settled(large)).toMatchObject({
+      code: "OCTOPII_RAFT_ENTRY_TOO_LARGE",
+      outcome: "failed",
+    });
     await group.close();
   });
 });
@@ -79,7 +107,15 @@ describe("messages that have no effect", () => {
     const leader = await group.elect(1);
     const term = leader.node.status().currentTerm;
     const peer = group.hub.connect(2);
-    const forward = { type: "ForwardProposals", group: 0, from: 2, to: 1, term, requestId: 5, commands: [set("x")] };
+    const forward = {
+      type: "ForwardProposals",
+      group: 0,
+      from: 2,
+      to: 1,
+      term,
+      requestId: 5,
+      commands: [set("x")],
+    };
     const messages = [
       { ...forward, requestId: -5 },
       { ...forward, commands: [] },
@@ -110,7 +146,14 @@ describe("messages that have no effect", () => {
     const group = await Group.open({ options: { maxInboxMessages: 8 } });
     const leader = await group.elect(1);
     const term = leader.node.status().currentTerm;
-    const heartbeat: Message = { type: "HeartbeatResponse", group: 0, from: 2, to: 1, term, readRound: 2 ** 40 };
+    const heartbeat: Message = {
+      type: "HeartbeatResponse",
+      group: 0,
+      from: 2,
+      to: 1,
+      term,
+      readRound: 2 ** 40,
+    };
     group.hub.connect(2).send(
       1,
       Array.from({ length: 100 }, () => heartbeat),
@@ -125,24 +168,43 @@ describe("messages that have no effect", () => {
     const leader = await group.elect(1);
     const { currentTerm: term } = leader.node.status();
     const snapshot = { index: 1e9, term: "x", configuration: null };
-    const message = { type: "TimeoutNow", group: 0, from: 2, to: 1, term, snapshot } as unknown as Message & { type: "InstallSnapshot" };
-    const sent = group.hub.connect(2).sendSnapshot(1, message, nothing(), new AbortController().signal);
+    const message = {
+      type: "TimeoutNow",
+      group: 0,
+      from: 2,
+      to: 1,
+      term,
+      snapshot,
+    } as unknown as Message & { type: "InstallSnapshot" };
+    const sent = group.hub
+      .connect(2)
+      .sendSnapshot(1, message, nothing(), new AbortController().signal);
     expect(await group.settled(outcomeOf(sent))).toBeInstanceOf(Error);
     await group.close();
   });
 });
 
 describe("a stranger", () => {
-  it.each(["TimeoutNow", "ReadIndex", "ReadIndexResponse"] as const)("cannot depose a leader by the later term of a %s", async (type) => {
-    const group = await Group.open();
-    const leader = await group.elect(1);
-    const { currentTerm } = leader.node.status();
-    const more = { requestId: 1, lease: false, index: 1 };
-    new FakePeer(99, group.hub).say({ type, group: 0, from: 99, to: 1, term: currentTerm + 5, ...more } as unknown as Message);
-    await group.pass(5);
-    expect(leader.node.status()).toMatchObject({ role: "leader", currentTerm });
-    await group.close();
-  });
+  it.each(["TimeoutNow", "ReadIndex", "ReadIndexResponse"] as const)(
+    "cannot depose a leader by the later term of a %s",
+    async (type) => {
+      const group = await Group.open();
+      const leader = await group.elect(1);
+      const { currentTerm } = leader.node.status();
+      const more = { requestId: 1, lease: false, index: 1 };
+      new FakePeer(99, group.hub).say({
+        type,
+        group: 0,
+        from: 99,
+        to: 1,
+        term: currentTerm + 5,
+        ...more,
+      } as unknown as Message);
+      await group.pass(5);
+      expect(leader.node.status()).toMatchObject({ role: "leader", currentTerm });
+      await group.close();
+    },
+  );
 });
 
 describe("terms that a stranger makes up", () => {
@@ -156,7 +218,15 @@ describe("terms that a stranger makes up", () => {
     ] as const) {
       for (const length of [2 ** 32, 2 ** 19]) {
         for (let leap = 1; leap <= leaps; leap++) {
-          stranger.say({ type: "Heartbeat", group: 0, from: 77, to, term: leap * length, commitIndex: 0, readRound: 0 });
+          stranger.say({
+            type: "Heartbeat",
+            group: 0,
+            from: 77,
+            to,
+            term: leap * length,
+            commitIndex: 0,
+            readRound: 0,
+          });
         }
       }
     }
@@ -164,7 +234,9 @@ describe("terms that a stranger makes up", () => {
     for (const id of [1, 2, 3]) await group.member(id).crash();
     for (const id of [1, 2, 3]) await group.start(id);
     await group.until(() => [1, 2, 3].some((id) => group.member(id).isLeader));
-    await group.until(() => new Set([1, 2, 3].map((id) => group.member(id).node.leaderId)).size === 1);
+    await group.until(
+      () => new Set([1, 2, 3].map((id) => group.member(id).node.leaderId)).size === 1,
+    );
     expect(await group.settled(outcomeOf(group.member(2).node.propose(set("after"))))).toBe(null);
     // Terms never fall again, and whoever joins later has to take them as they are.
     const leader = [1, 2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
@@ -180,7 +252,15 @@ it("a member that claims more terms than any group has elections is not followed
   for (const id of [1, 2]) await group.start(id);
   const { node } = await group.elect(1);
   const { currentTerm } = node.status();
-  liar.say({ type: "Heartbeat", group: 0, from: 3, to: 2, term: 2 ** 52, commitIndex: 0, readRound: 0 });
+  liar.say({
+    type: "Heartbeat",
+    group: 0,
+    from: 3,
+    to: 2,
+    term: 2 ** 52,
+    commitIndex: 0,
+    readRound: 0,
+  });
   await group.pass(5);
   expect(group.member(2).node.status().currentTerm).toBe(currentTerm);
   expect(await group.settled(outcomeOf(node.propose(set("after"))))).toBe(null);

@@ -2,7 +2,8 @@ import { describe, expect, it } from "vitest";
 import { Group, type Member, outcomeOf, set } from "./group.js";
 
 /** Room for thirty commands. */
-const open = (): Promise<Group> => Group.open({ writeMs: 5, options: { maxUncommittedBytes: 8_400, maxEntryBytes: 2_000 } });
+const open = (): Promise<Group> =>
+  Group.open({ writeMs: 5, options: { maxUncommittedBytes: 8_400, maxEntryBytes: 2_000 } });
 
 /** Has so many callers on each member propose one command after the other, or two milliseconds after a refusal. */
 async function overload(
@@ -26,7 +27,9 @@ async function overload(
     }
     return done;
   };
-  const all = members.map((member) => Promise.all(Array.from({ length: callers }, () => call(member))));
+  const all = members.map((member) =>
+    Promise.all(Array.from({ length: callers }, () => call(member))),
+  );
   return { done: (await group.settled(Promise.all(all))).map(sum), refused };
 }
 
@@ -38,7 +41,9 @@ describe("a leader that is asked for more than it has room for", () => {
     const leader = await group.elect();
     const { done, refused } = await overload(group, [...group.members.values()], 300);
     for (const count of done) expect(count / sum(done)).toBeGreaterThan(0.25);
-    expect(sum(leader.events.map((event) => (event.type === "proposalsDropped" ? event.count : 0)))).toBe(refused);
+    expect(
+      sum(leader.events.map((event) => (event.type === "proposalsDropped" ? event.count : 0))),
+    ).toBe(refused);
     await group.close();
   });
 
@@ -48,7 +53,9 @@ describe("a leader that is asked for more than it has room for", () => {
     const before = await overload(group, [leader], 100);
     await overload(group, [...group.members.values()], 50);
     await overload(group, [leader], 120);
-    expect(sum((await overload(group, [leader], 100)).done)).toBeGreaterThan(0.9 * sum(before.done));
+    expect(sum((await overload(group, [leader], 100)).done)).toBeGreaterThan(
+      0.9 * sum(before.done),
+    );
     await group.close();
   });
 
@@ -87,8 +94,15 @@ describe("a leader that is asked for more than it has room for", () => {
   it("tells of what it refuses before its turn, too", async () => {
     const group = await Group.open({ options: { maxQueuedProposals: 1, maxEntryBytes: 100 } });
     const { node, events } = await group.elect();
-    await group.settled(Promise.allSettled([set("a"), set("b"), new Uint8Array(101)].map((command) => node.propose(command))));
-    expect(events.filter(({ type }) => type === "proposalsDropped")).toMatchObject([{ refusal: "busy" }, { refusal: "entryTooLarge" }]);
+    await group.settled(
+      Promise.allSettled(
+        [set("a"), set("b"), new Uint8Array(101)].map((command) => node.propose(command)),
+      ),
+    );
+    expect(events.filter(({ type }) => type === "proposalsDropped")).toMatchObject([
+      { refusal: "busy" },
+      { refusal: "entryTooLarge" },
+    ]);
     await group.close();
   });
 });

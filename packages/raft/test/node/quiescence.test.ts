@@ -16,25 +16,31 @@ async function quiescent(options: RaftNodeOptions = {}): Promise<Group> {
 }
 
 describe("a group that has nothing to do", () => {
-  it.each([1, 2, 4])("costs nothing, and serves node %d at once, under the same leader", async (id) => {
-    const group = await quiescent();
-    const { node } = group.member(id);
-    await group.settled(node.propose(set("a")), 5);
-    await untilQuiet(group);
-    await group.settled(node.readIndex(), 5);
-    await untilQuiet(group);
-    expect(node.status()).toMatchObject({ isQuiescent: true, leaderId: 1, currentTerm: 1 });
-    await group.close();
-  });
+  it.each([1, 2, 4])(
+    "costs nothing, and serves node %d at once, under the same leader",
+    async (id) => {
+      const group = await quiescent();
+      const { node } = group.member(id);
+      await group.settled(node.propose(set("a")), 5);
+      await untilQuiet(group);
+      await group.settled(node.readIndex(), 5);
+      await untilQuiet(group);
+      expect(node.status()).toMatchObject({ isQuiescent: true, leaderId: 1, currentTerm: 1 });
+      await group.close();
+    },
+  );
 
-  it.each([2, 4])("replaces a leader that died meanwhile within two election timeouts of a call on node %d", async (id) => {
-    const group = await quiescent();
-    await group.member(1).crash();
-    const call = outcomeOf(group.member(id).node.propose(set("a")));
-    await group.until(() => group.member(2).isLeader || group.member(3).isLeader, 205);
-    expect(await group.settled(call)).toMatchObject({ outcome: "unknown" });
-    await group.close();
-  });
+  it.each([2, 4])(
+    "replaces a leader that died meanwhile within two election timeouts of a call on node %d",
+    async (id) => {
+      const group = await quiescent();
+      await group.member(1).crash();
+      const call = outcomeOf(group.member(id).node.propose(set("a")));
+      await group.until(() => group.member(2).isLeader || group.member(3).isLeader, 205);
+      expect(await group.settled(call)).toMatchObject({ outcome: "unknown" });
+      await group.close();
+    },
+  );
 
   it.each([2, 4])("is found by node %d after its restart", async (id) => {
     const group = await quiescent();
@@ -62,7 +68,9 @@ describe("a group that has nothing to do", () => {
     group.hub.isolate(1);
     group.member(2).node.campaign();
     await group.until(() => group.member(2).isLeader || group.member(3).isLeader);
-    expect(await group.settled(outcomeOf(group.member(1).node.readIndex({ lease: true })))).toMatchObject({
+    expect(
+      await group.settled(outcomeOf(group.member(1).node.readIndex({ lease: true }))),
+    ).toMatchObject({
       code: "OCTOPII_RAFT_NOT_LEADER",
     });
     await group.close();
@@ -75,12 +83,16 @@ describe("a group that has nothing to do", () => {
     await group.member(4).crash();
     await untilQuiet(group);
     await group.member(3).crash();
-    expect(await group.settled(outcomeOf(node.removeMember(2)))).toMatchObject({ details: { refusal: "wouldLoseQuorum" } });
+    expect(await group.settled(outcomeOf(node.removeMember(2)))).toMatchObject({
+      details: { refusal: "wouldLoseQuorum" },
+    });
     await group.close();
   });
 
   it("needs pre-votes, and time to miss a member", () => {
-    expect(() => resolveRaftCoreOptions({ quiesceTicks: 19, preVote: false })).toThrow(/at least twice.*needs preVote/);
+    expect(() => resolveRaftCoreOptions({ quiesceTicks: 19, preVote: false })).toThrow(
+      /at least twice.*needs preVote/,
+    );
   });
 
   it("gives a call its whole time, however long ago another was refused", async () => {

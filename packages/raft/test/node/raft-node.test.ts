@@ -26,16 +26,27 @@ class TestStorage implements LogStorage {
 
   load(): Promise<StoredLog> {
     const terms = [{ firstIndex: 0, term: 0 }];
-    for (const { index, term } of this.entries) if (term !== terms[terms.length - 1]?.term) terms.push({ firstIndex: index, term });
-    return Promise.resolve({ hardState: this.hardState, compactedIndex: 0, lastIndex: this.entries.length, terms });
+    for (const { index, term } of this.entries)
+      if (term !== terms[terms.length - 1]?.term) terms.push({ firstIndex: index, term });
+    return Promise.resolve({
+      hardState: this.hardState,
+      compactedIndex: 0,
+      lastIndex: this.entries.length,
+      terms,
+    });
   }
 
-  async append(_group: number, hardState: HardState | null, entries: readonly Entry[]): Promise<void> {
+  async append(
+    _group: number,
+    hardState: HardState | null,
+    entries: readonly Entry[],
+  ): Promise<void> {
     this.appends++;
     if (this.held !== null) await new Promise<void>((resolve) => this.held?.push(resolve));
     if (this.failure !== null) throw this.failure;
     const first = entries[0];
-    if (first !== undefined) this.entries.splice(first.index - 1, Number.POSITIVE_INFINITY, ...entries);
+    if (first !== undefined)
+      this.entries.splice(first.index - 1, Number.POSITIVE_INFINITY, ...entries);
     if (hardState !== null) this.hardState = hardState;
   }
 
@@ -87,13 +98,31 @@ async function setUp(
   voters: readonly number[],
   options: RaftNodeOptions = {},
   storage: TestStorage = new TestStorage(),
-  stateMachine: StateMachine<string> = { apply: (commands) => commands.map((entry) => `did ${text(entry)}`) },
+  stateMachine: StateMachine<string> = {
+    apply: (commands) => commands.map((entry) => `did ${text(entry)}`),
+  },
 ): Promise<Setup> {
   const time = createManualTime();
   const network = new TestNetwork();
-  const configuration = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-  const ports = { storage, network, stateMachine, clock: time.clock, scheduler: time.scheduler, random: createRandom(1) };
-  const node = await openRaftNode<string>({ id: 1, configuration }, ports, { tickMs: 10, ...options });
+  const configuration = {
+    voters,
+    votersOutgoing: [],
+    learners: [],
+    learnersNext: [],
+    autoLeave: false,
+  };
+  const ports = {
+    storage,
+    network,
+    stateMachine,
+    clock: time.clock,
+    scheduler: time.scheduler,
+    random: createRandom(1),
+  };
+  const node = await openRaftNode<string>({ id: 1, configuration }, ports, {
+    tickMs: 10,
+    ...options,
+  });
   const pass = async (milliseconds: number): Promise<void> => {
     for (let passed = 0; passed < milliseconds; passed++) {
       time.advance(1);
@@ -126,18 +155,32 @@ describe("RaftNode", () => {
 
   it("refuses proposals when it does not lead and may not forward them, and says who does", async () => {
     const { node, network, pass } = await setUp([1, 2, 3], { forwardProposals: false });
-    const heartbeat = { type: "Heartbeat", group: 0, from: 2, to: 1, term: 5, commitIndex: 0, readRound: 0 } as const;
+    const heartbeat = {
+      type: "Heartbeat",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 5,
+      commitIndex: 0,
+      readRound: 0,
+    } as const;
     network.receiver?.receive(2, [heartbeat]);
     await pass(5);
     const refused = node.propose(bytes("x")).catch((error: unknown) => error);
     await pass(5);
-    expect(await refused).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed", details: { leaderId: 2 } });
+    expect(await refused).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+      details: { leaderId: 2 },
+    });
     await node.close();
   });
 
   it("drops messages that claim another sender than the network vouches for", async () => {
     const { node, network, pass } = await setUp([1, 2, 3]);
-    network.receiver?.receive(3, [{ type: "Heartbeat", group: 0, from: 2, to: 1, term: 5, commitIndex: 0, readRound: 0 }]);
+    network.receiver?.receive(3, [
+      { type: "Heartbeat", group: 0, from: 2, to: 1, term: 5, commitIndex: 0, readRound: 0 },
+    ]);
     await pass(5);
     expect(node.status()).toMatchObject({ currentTerm: 0, leaderId: 0 });
     await node.close();
@@ -154,7 +197,9 @@ describe("RaftNode", () => {
     expect(storage.hardState?.commitIndex).toBe(2);
 
     const applied: string[] = [];
-    const machine: StateMachine<string> = { apply: (commands) => commands.map((entry) => String(applied.push(text(entry)))) };
+    const machine: StateMachine<string> = {
+      apply: (commands) => commands.map((entry) => String(applied.push(text(entry)))),
+    };
     const second = await setUp([1, 2, 3], {}, storage, machine);
     await second.pass(5);
     expect(applied).toEqual(["kept"]);
@@ -168,9 +213,16 @@ describe("RaftNode", () => {
     storage.failure = new Error("EIO");
     const refused = node.propose(bytes("x")).catch((error: unknown) => error);
     await pass(20);
-    expect(await refused).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "unknown", cause: storage.failure });
+    expect(await refused).toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      outcome: "unknown",
+      cause: storage.failure,
+    });
     expect(node.stoppedBy).toBe(storage.failure);
-    await expect(node.propose(bytes("y"))).rejects.toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "failed" });
+    await expect(node.propose(bytes("y"))).rejects.toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      outcome: "failed",
+    });
     await node.close();
   });
 
@@ -196,7 +248,9 @@ describe("RaftNode", () => {
       node.campaign();
       await pass(5);
       const term = node.status().currentTerm;
-      network.receiver?.receive(2, [{ ...envelope, type: "RequestVoteResponse", term, granted: true }]);
+      network.receiver?.receive(2, [
+        { ...envelope, type: "RequestVoteResponse", term, granted: true },
+      ]);
       await pass(5);
       expect(node.status().role).toBe("leader");
     };
@@ -209,7 +263,15 @@ describe("RaftNode", () => {
     const term = node.status().currentTerm + 1;
     const noop = { index: 1, term, kind: "noop", data: new Uint8Array() } as const;
     network.receiver?.receive(2, [
-      { ...envelope, type: "AppendEntries", term, prevLogIndex: 0, prevLogTerm: 0, entries: [noop], leaderCommit: 0 },
+      {
+        ...envelope,
+        type: "AppendEntries",
+        term,
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        entries: [noop],
+        leaderCommit: 0,
+      },
     ]);
     await pass(5);
     await lead();

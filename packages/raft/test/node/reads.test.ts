@@ -61,15 +61,28 @@ describe("readIndex (thesis §6.4)", () => {
     const member = await group.start(1);
     const head = { group: 0, from: 2, to: 1, term: 1 } as const;
     const entry = { index: 1, term: 1, kind: "command", data: set("a") } as const;
-    leader.say({ ...head, type: "AppendEntries", prevLogIndex: 0, prevLogTerm: 0, entries: [entry], leaderCommit: 1 });
+    leader.say({
+      ...head,
+      type: "AppendEntries",
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      entries: [entry],
+      leaderCommit: 1,
+    });
     await group.until(() => member.node.status().appliedIndex === 1);
     const read = member.node.readIndex().then(() => isWhole);
     await group.until(() => leader.heard("ReadIndex").length > 0);
-    const offer: InstallSnapshot = { ...head, type: "InstallSnapshot", snapshot: { index: 50, term: 1, configuration: votersOf(1, 2, 3) } };
+    const offer: InstallSnapshot = {
+      ...head,
+      type: "InstallSnapshot",
+      snapshot: { index: 50, term: 1, configuration: votersOf(1, 2, 3) },
+    };
     const chunks = (async function* () {
       yield new Uint8Array(1);
     })();
-    await group.settled(group.hub.connect(2).sendSnapshot(1, offer, chunks, new AbortController().signal));
+    await group.settled(
+      group.hub.connect(2).sendSnapshot(1, offer, chunks, new AbortController().signal),
+    );
     await group.until(() => !isWhole);
     const [{ requestId } = { requestId: 0 }] = leader.heard("ReadIndex");
     leader.say({ ...head, type: "ReadIndexResponse", requestId, index: 1, refusal: null });
@@ -96,28 +109,33 @@ describe("readIndex (thesis §6.4)", () => {
     await group.close();
   });
 
-  it.each([1, 2])("over maxPendingReads is BUSY, and those before it go on (asked on node %i, 1 leads)", async (on) => {
-    const group = new Group({ options: { maxPendingReads: 4 } });
-    // A follower that would take more than its leader does.
-    await group.start(1);
-    await group.start(2, { maxPendingReads: 6 });
-    await group.start(3);
-    await group.elect(1);
-    const { node } = group.member(on);
-    // Reads of one turn would share a question.
-    group.member(2).mayPass = group.member(3).mayPass = ({ type }) => type !== "HeartbeatResponse";
-    const asked: Promise<unknown>[] = [];
-    for (let turn = 0; turn < 8; turn++) {
-      asked.push(outcomeOf(node.readIndex()));
-      await group.pass(1);
-    }
-    group.member(2).mayPass = group.member(3).mayPass = () => true;
-    const outcomes = await group.settled(Promise.all(asked));
-    const refused = outcomes.filter((outcome) => typeof outcome !== "number");
-    expect(refused).toHaveLength(4);
-    for (const outcome of refused) expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_BUSY", outcome: "failed" });
-    await group.close();
-  });
+  it.each([1, 2])(
+    "over maxPendingReads is BUSY, and those before it go on (asked on node %i, 1 leads)",
+    async (on) => {
+      const group = new Group({ options: { maxPendingReads: 4 } });
+      // A follower that would take more than its leader does.
+      await group.start(1);
+      await group.start(2, { maxPendingReads: 6 });
+      await group.start(3);
+      await group.elect(1);
+      const { node } = group.member(on);
+      // Reads of one turn would share a question.
+      group.member(2).mayPass = group.member(3).mayPass = ({ type }) =>
+        type !== "HeartbeatResponse";
+      const asked: Promise<unknown>[] = [];
+      for (let turn = 0; turn < 8; turn++) {
+        asked.push(outcomeOf(node.readIndex()));
+        await group.pass(1);
+      }
+      group.member(2).mayPass = group.member(3).mayPass = () => true;
+      const outcomes = await group.settled(Promise.all(asked));
+      const refused = outcomes.filter((outcome) => typeof outcome !== "number");
+      expect(refused).toHaveLength(4);
+      for (const outcome of refused)
+        expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_BUSY", outcome: "failed" });
+      await group.close();
+    },
+  );
 
   it("that its caller waits for no longer makes room for another", async () => {
     const group = await Group.open({ options: { maxPendingReads: 2 } });
@@ -125,8 +143,13 @@ describe("readIndex (thesis §6.4)", () => {
     const { node } = group.member(2);
     for (let round = 0; round < 3; round++) {
       group.member(2).mayPass = ({ type }) => type !== "ReadIndex";
-      const late = await group.settled(Promise.all([1, 2].map(() => outcomeOf(node.readIndex({ timeoutMs: 30 })))));
-      expect(late).toMatchObject([{ code: "OCTOPII_RAFT_TIMEOUT" }, { code: "OCTOPII_RAFT_TIMEOUT" }]);
+      const late = await group.settled(
+        Promise.all([1, 2].map(() => outcomeOf(node.readIndex({ timeoutMs: 30 })))),
+      );
+      expect(late).toMatchObject([
+        { code: "OCTOPII_RAFT_TIMEOUT" },
+        { code: "OCTOPII_RAFT_TIMEOUT" },
+      ]);
     }
     group.member(2).mayPass = () => true;
     expect(await group.settled(Promise.all([node.readIndex(), node.readIndex()]))).toEqual([1, 1]);
@@ -154,7 +177,11 @@ describe("readIndex (thesis §6.4)", () => {
   it("is refused while nobody leads", async () => {
     const group = await Group.open();
     const refused = await group.settled(outcomeOf(group.member(1).node.readIndex()), 3);
-    expect(refused).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed", details: { leaderId: 0 } });
+    expect(refused).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+      details: { leaderId: 0 },
+    });
     await group.close();
   });
 
@@ -177,7 +204,14 @@ describe("readIndex (thesis §6.4)", () => {
     const { node } = await group.start(1);
     const head = { group: 0, from: 2, to: 1, term: 1 } as const;
     const entry = { index: 1, term: 1, kind: "command", data: set("a") } as const;
-    leader.say({ ...head, type: "AppendEntries", prevLogIndex: 0, prevLogTerm: 0, entries: [entry], leaderCommit: 1 });
+    leader.say({
+      ...head,
+      type: "AppendEntries",
+      prevLogIndex: 0,
+      prevLogTerm: 0,
+      entries: [entry],
+      leaderCommit: 1,
+    });
     const lead = async (milliseconds: number): Promise<void> => {
       for (let passed = 0; passed < milliseconds; passed += 5) {
         leader.say({ ...head, type: "Heartbeat", commitIndex: 1, readRound: 0 });
@@ -202,7 +236,9 @@ describe("readIndex (thesis §6.4)", () => {
     leader.say({ ...head, type: "ReadIndexResponse", requestId: first, index: 1, refusal: null });
     expect(await group.settled(early)).toEqual(Array.from({ length: 50 }, () => 1));
     await group.close();
-    expect(await Promise.all(late)).toEqual(late.map(() => expect.objectContaining({ code: "OCTOPII_RAFT_STOPPED" })));
+    expect(await Promise.all(late)).toEqual(
+      late.map(() => expect.objectContaining({ code: "OCTOPII_RAFT_STOPPED" })),
+    );
   });
 
   it("shares one round with all reads of the turn", async () => {
@@ -227,7 +263,10 @@ describe("a flood of messages", () => {
     const leader = await group.elect(1);
     const stranger = group.hub.connect(2);
     const head = { group: 0, from: 2, to: 1, term: 1 } as const;
-    const stale = Array.from({ length: 1_000 }, (_, readRound) => ({ ...head, type: "HeartbeatResponse", readRound }) as const);
+    const stale = Array.from(
+      { length: 1_000 },
+      (_, readRound) => ({ ...head, type: "HeartbeatResponse", readRound }) as const,
+    );
     const before = leader.count("drop");
     stranger.send(1, stale);
     await group.pass(2);

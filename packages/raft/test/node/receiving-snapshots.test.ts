@@ -1,6 +1,15 @@
 import { describe, expect, it } from "vitest";
 import type { InstallSnapshot, PeerNetwork } from "../../src/index.js";
-import { drain, FakePeer, Group, type GroupOptions, type Member, outcomeOf, set, votersOf } from "./group.js";
+import {
+  drain,
+  FakePeer,
+  Group,
+  type GroupOptions,
+  type Member,
+  outcomeOf,
+  set,
+  votersOf,
+} from "./group.js";
 
 describe("a node that is offered a snapshot", () => {
   const offer: InstallSnapshot = {
@@ -10,11 +19,24 @@ describe("a node that is offered a snapshot", () => {
 
   async function lone(
     how: GroupOptions = {},
-  ): Promise<{ group: Group; member: Member; send: PeerNetwork["sendSnapshot"]; leader: FakePeer }> {
+  ): Promise<{
+    group: Group;
+    member: Member;
+    send: PeerNetwork["sendSnapshot"];
+    leader: FakePeer;
+  }> {
     const group = new Group(how);
     const leader = new FakePeer(2, group.hub);
     const member = await group.start(1);
-    leader.say({ type: "Heartbeat", group: 0, from: 2, to: 1, term: 5, commitIndex: 0, readRound: 0 });
+    leader.say({
+      type: "Heartbeat",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 5,
+      commitIndex: 0,
+      readRound: 0,
+    });
     await group.pass(2);
     const network = group.hub.connect(2);
     return { group, member, leader, send: (...args) => network.sendSnapshot(...args) };
@@ -35,8 +57,15 @@ describe("a node that is offered a snapshot", () => {
     await group.settled(send(1, offer, chunks, signal));
     await group.until(() => member.machine.get("a") === "1");
     await group.pass(3);
-    expect(leader.heard("AppendEntriesResponse").at(-1)).toMatchObject({ rejected: false, index: 50 });
-    expect(member.node.status()).toMatchObject({ appliedIndex: 50, lastIndex: 50, compactedIndex: 50 });
+    expect(leader.heard("AppendEntriesResponse").at(-1)).toMatchObject({
+      rejected: false,
+      index: 50,
+    });
+    expect(member.node.status()).toMatchObject({
+      appliedIndex: 50,
+      lastIndex: 50,
+      compactedIndex: 50,
+    });
     await group.close();
   });
 
@@ -56,7 +85,9 @@ describe("a node that is offered a snapshot", () => {
     );
     await group.pass(3);
     const later = { ...offer, snapshot: { ...offer.snapshot, index: 60 } };
-    expect(await group.settled(outcomeOf(send(1, later, noChunks(), signal)))).toMatchObject({ code: "OCTOPII_RAFT_SNAPSHOT_FAILED" });
+    expect(await group.settled(outcomeOf(send(1, later, noChunks(), signal)))).toMatchObject({
+      code: "OCTOPII_RAFT_SNAPSHOT_FAILED",
+    });
     end();
     await group.settled(first);
     await group.settled(send(1, later, noChunks(), signal));
@@ -89,7 +120,11 @@ describe("a node that is offered a snapshot", () => {
         throw new Error("it was read");
       },
     });
-    const unsound = { ...offer.snapshot, index: 90, configuration: { ...votersOf(1), learners: [1] } };
+    const unsound = {
+      ...offer.snapshot,
+      index: 90,
+      configuration: { ...votersOf(1), learners: [1] },
+    };
     const stale = { ...offer, snapshot: { ...offer.snapshot, index: 40 } };
     await group.settled(send(1, stale, chunks(), signal));
     const wrong: InstallSnapshot[] = [
@@ -99,7 +134,8 @@ describe("a node that is offered a snapshot", () => {
       { ...offer, snapshot: unsound },
       { ...offer, snapshot: { ...offer.snapshot, index: 2 ** 53 } },
     ];
-    for (const one of wrong) expect(await group.settled(outcomeOf(send(1, one, chunks(), signal)))).toBeInstanceOf(Error);
+    for (const one of wrong)
+      expect(await group.settled(outcomeOf(send(1, one, chunks(), signal)))).toBeInstanceOf(Error);
     expect(read).toBe(0);
     expect(member.node.status()).toMatchObject({ appliedIndex: 50, currentTerm: 5 });
     await group.close();
@@ -115,9 +151,18 @@ describe("a node that is offered a snapshot", () => {
       });
       const entry = { index: 1, term: 5, kind: "command", data: set("a") } as const;
       const head = { group: 0, from: 2, to: 1, term: 5 } as const;
-      leader.say({ ...head, type: "AppendEntries", prevLogIndex: 0, prevLogTerm: 0, entries: [entry], leaderCommit: 1 });
+      leader.say({
+        ...head,
+        type: "AppendEntries",
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        entries: [entry],
+        leaderCommit: 1,
+      });
       await group.pass(3);
-      expect(await group.settled(outcomeOf(send(1, offer, noChunks(), signal)))).toBeInstanceOf(Error);
+      expect(await group.settled(outcomeOf(send(1, offer, noChunks(), signal)))).toBeInstanceOf(
+        Error,
+      );
       await drain();
       expect(member.node.stoppedBy).toBeNull();
       expect(member.node.status()).toMatchObject({ appliedIndex: 1, lastIndex: 1 });
@@ -136,12 +181,25 @@ describe("a node that is offered a snapshot", () => {
     const first = outcomeOf(send(1, offer, slow(), signal));
     await group.pass(50);
     const other = new FakePeer(3, group.hub);
-    other.say({ type: "Heartbeat", group: 0, from: 3, to: 1, term: 6, commitIndex: 0, readRound: 0 });
+    other.say({
+      type: "Heartbeat",
+      group: 0,
+      from: 3,
+      to: 1,
+      term: 6,
+      commitIndex: 0,
+      readRound: 0,
+    });
     await group.pass(2);
     const line = (async function* () {
       yield new TextEncoder().encode('["a","1"]\n');
     })();
-    const newer = { ...offer, from: 3, term: 6, snapshot: { ...offer.snapshot, index: 60, term: 6 } };
+    const newer = {
+      ...offer,
+      from: 3,
+      term: 6,
+      snapshot: { ...offer.snapshot, index: 60, term: 6 },
+    };
     await group.settled(group.hub.connect(3).sendSnapshot(1, newer, line, signal));
     await group.until(() => member.machine.get("a") === "1");
     expect(String(await group.settled(first))).toMatch(/a later leader sends another one/);

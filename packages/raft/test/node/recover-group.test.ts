@@ -1,5 +1,9 @@
 import { describe, expect, it } from "vitest";
-import { createMemoryLogStorage, createMemorySnapshotStorage, type MemorySnapshotStorage } from "../../src/conformance/index.js";
+import {
+  createMemoryLogStorage,
+  createMemorySnapshotStorage,
+  type MemorySnapshotStorage,
+} from "../../src/conformance/index.js";
 import {
   type Entry,
   emptyConfiguration,
@@ -11,16 +15,28 @@ import {
 } from "../../src/index.js";
 import { Group, set, votersOf } from "./group.js";
 
-const command = (index: number, term: number): Entry => ({ index, term, kind: "command", data: set(`key ${index}`) });
-const commands = (last: number, term: number): Entry[] => Array.from({ length: last }, (_, at) => command(at + 1, term));
-const snapshotAt = (index: number, term: number): SnapshotMetadata => ({ index, term, configuration: votersOf(1, 2, 3) });
+const command = (index: number, term: number): Entry => ({
+  index,
+  term,
+  kind: "command",
+  data: set(`key ${index}`),
+});
+const commands = (last: number, term: number): Entry[] =>
+  Array.from({ length: last }, (_, at) => command(at + 1, term));
+const snapshotAt = (index: number, term: number): SnapshotMetadata => ({
+  index,
+  term,
+  configuration: votersOf(1, 2, 3),
+});
 
 /** Snapshots that each hold a key which tells their index. */
 async function snapshotsOf(...all: readonly SnapshotMetadata[]): Promise<MemorySnapshotStorage> {
   const snapshots = createMemorySnapshotStorage();
   for (const metadata of all) {
     const writer = await snapshots.create(0, metadata);
-    await writer.write(new TextEncoder().encode(`${JSON.stringify(["snapshot", `${metadata.index}`])}\n`));
+    await writer.write(
+      new TextEncoder().encode(`${JSON.stringify(["snapshot", `${metadata.index}`])}\n`),
+    );
     await writer.commit();
   }
   return snapshots;
@@ -35,7 +51,12 @@ describe("recovering a group from one disk", () => {
       transition: "explicit",
       changes: [...changes, { type: "removeNode", nodeId: 2 }, { type: "removeNode", nodeId: 3 }],
     } as const;
-    const joint: Entry = { index: 4, term: 3, kind: "configuration", data: encodeConfigurationChange(change) };
+    const joint: Entry = {
+      index: 4,
+      term: 3,
+      kind: "configuration",
+      data: encodeConfigurationChange(change),
+    };
     await storage.append(0, { currentTerm: 7, votedFor: 3, commitIndex: 2 }, [
       command(1, 1),
       command(2, 1),
@@ -47,37 +68,97 @@ describe("recovering a group from one disk", () => {
     const group = new Group({});
     const member = await group.start(1, {}, () => ({ storage }));
     await group.until(() => member.node.status().role === "leader");
-    expect(member.node.status()).toMatchObject({ currentTerm: 9, configuration: { ...emptyConfiguration, voters: [1] } });
-    expect([1, 2, 3, 5].map((at) => member.machine.get(`key ${at}`))).toEqual(["key 1", "key 2", "key 3", "key 5"]);
+    expect(member.node.status()).toMatchObject({
+      currentTerm: 9,
+      configuration: { ...emptyConfiguration, voters: [1] },
+    });
+    expect([1, 2, 3, 5].map((at) => member.machine.get(`key ${at}`))).toEqual([
+      "key 1",
+      "key 2",
+      "key 3",
+      "key 5",
+    ]);
     await group.close();
   });
 
   // Of a log with entries 1 to `last` in term 3, compacted up to `compacted`: from which snapshot, and which entries, the state comes.
   it.each([
-    ["the log where no snapshot has more", { last: 8 }, [snapshotAt(6, 3)], { lastIndex: 8, lastTerm: 3 }, "6", [7, 8], 9],
-    ["a snapshot beyond the log", { last: 3 }, [snapshotAt(2, 3), snapshotAt(6, 5)], { lastIndex: 6, lastTerm: 5 }, "6", [], 7],
-    ["a snapshot that proves the log's end void", { last: 8 }, [snapshotAt(6, 5)], { lastIndex: 6, lastTerm: 5 }, "6", [], 7],
-    ["the log where a snapshot is of a history given up", { last: 8 }, [snapshotAt(9, 2)], { lastIndex: 8, lastTerm: 3 }, null, [7, 8], 9],
-    ["a snapshot from before a gap", { last: 8, compacted: 6 }, [snapshotAt(4, 3)], { lastIndex: 4, lastTerm: 3 }, "4", [], 7],
-  ])("goes on from %s", async (_what, { last, compacted = 0 }: { last: number; compacted?: number }, all, found, from, keys, founding) => {
-    const storage = createMemoryLogStorage();
-    const hardState: HardState = { currentTerm: 3, votedFor: 1, commitIndex: last };
-    await storage.append(0, hardState, commands(last, 3));
-    await storage.compact(0, compacted);
-    const disk = { storage, snapshots: await snapshotsOf(...all) };
-    const survey = await surveyGroup(disk);
-    expect(survey).toMatchObject({ ...found, commitIndex: Math.max(last, Number(from)) });
-    expect(await storage.load(0)).toMatchObject({ hardState, compactedIndex: compacted, lastIndex: last });
-    expect(await recoverGroup(disk, 1, survey)).toBe(founding);
-    const group = new Group({});
-    const member = await group.start(1, {}, () => disk);
-    await group.until(() => member.node.status().role === "leader");
-    expect(member.machine.get("snapshot")).toBe(from);
-    expect([7, 8].filter((at) => member.machine.get(`key ${at}`) !== null)).toEqual(keys);
-    // Whatever snapshot is left of the old history must not pass for one of the new.
-    expect(member.node.status().currentTerm).toBeGreaterThan(Math.max(...all.map(({ term }) => term)) + 1);
-    await group.close();
-  });
+    [
+      "the log where no snapshot has more",
+      { last: 8 },
+      [snapshotAt(6, 3)],
+      { lastIndex: 8, lastTerm: 3 },
+      "6",
+      [7, 8],
+      9,
+    ],
+    [
+      "a snapshot beyond the log",
+      { last: 3 },
+      [snapshotAt(2, 3), snapshotAt(6, 5)],
+      { lastIndex: 6, lastTerm: 5 },
+      "6",
+      [],
+      7,
+    ],
+    [
+      "a snapshot that proves the log's end void",
+      { last: 8 },
+      [snapshotAt(6, 5)],
+      { lastIndex: 6, lastTerm: 5 },
+      "6",
+      [],
+      7,
+    ],
+    [
+      "the log where a snapshot is of a history given up",
+      { last: 8 },
+      [snapshotAt(9, 2)],
+      { lastIndex: 8, lastTerm: 3 },
+      null,
+      [7, 8],
+      9,
+    ],
+    [
+      "a snapshot from before a gap",
+      { last: 8, compacted: 6 },
+      [snapshotAt(4, 3)],
+      { lastIndex: 4, lastTerm: 3 },
+      "4",
+      [],
+      7,
+    ],
+  ])(
+    "goes on from %s",
+    async (_what, {
+      last,
+      compacted = 0,
+    }: { last: number; compacted?: number }, all, found, from, keys, founding) => {
+      const storage = createMemoryLogStorage();
+      const hardState: HardState = { currentTerm: 3, votedFor: 1, commitIndex: last };
+      await storage.append(0, hardState, commands(last, 3));
+      await storage.compact(0, compacted);
+      const disk = { storage, snapshots: await snapshotsOf(...all) };
+      const survey = await surveyGroup(disk);
+      expect(survey).toMatchObject({ ...found, commitIndex: Math.max(last, Number(from)) });
+      expect(await storage.load(0)).toMatchObject({
+        hardState,
+        compactedIndex: compacted,
+        lastIndex: last,
+      });
+      expect(await recoverGroup(disk, 1, survey)).toBe(founding);
+      const group = new Group({});
+      const member = await group.start(1, {}, () => disk);
+      await group.until(() => member.node.status().role === "leader");
+      expect(member.machine.get("snapshot")).toBe(from);
+      expect([7, 8].filter((at) => member.machine.get(`key ${at}`) !== null)).toEqual(keys);
+      // Whatever snapshot is left of the old history must not pass for one of the new.
+      expect(member.node.status().currentTerm).toBeGreaterThan(
+        Math.max(...all.map(({ term }) => term)) + 1,
+      );
+      await group.close();
+    },
+  );
 
   it("refuses what nobody can go on with, and a snapshot that cannot be read", async () => {
     const storage = createMemoryLogStorage();
@@ -86,7 +167,9 @@ describe("recovering a group from one disk", () => {
       outcome: "failed",
       message: expect.stringMatching(message),
     });
-    await expect(surveyGroup({ storage })).rejects.toMatchObject(refusal(/^There is nothing in this log .+ take another survivor/));
+    await expect(surveyGroup({ storage })).rejects.toMatchObject(
+      refusal(/^There is nothing in this log .+ take another survivor/),
+    );
     const snapshots = await snapshotsOf(snapshotAt(2, 3), snapshotAt(4, 3));
     await storage.append(0, { currentTerm: 3, votedFor: 0, commitIndex: 8 }, commands(8, 3));
     snapshots.damage(0, 4);
@@ -95,7 +178,9 @@ describe("recovering a group from one disk", () => {
     );
     await storage.compact(0, 3);
     await expect(surveyGroup({ storage })).rejects.toThrow("give the port snapshots");
-    await expect(surveyGroup({ storage, snapshots: createMemorySnapshotStorage() })).rejects.toMatchObject(
+    await expect(
+      surveyGroup({ storage, snapshots: createMemorySnapshotStorage() }),
+    ).rejects.toMatchObject(
       refusal(/begins after entry 3, and no snapshot .+ take another survivor/),
     );
   });
@@ -108,8 +193,8 @@ it("recovers no storage by the survey of another, which would cut it short", asy
   await group.write(leader, 5);
   await group.close();
   const before = await leader.log.load(0);
-  await expect(recoverGroup({ storage: leader.log }, 1, await surveyGroup({ storage: group.member(3).log }))).rejects.toThrow(
-    /survey it again/,
-  );
+  await expect(
+    recoverGroup({ storage: leader.log }, 1, await surveyGroup({ storage: group.member(3).log })),
+  ).rejects.toThrow(/survey it again/);
   expect(await leader.log.load(0)).toEqual(before);
 });

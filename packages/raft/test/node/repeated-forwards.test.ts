@@ -46,7 +46,9 @@ describe("proposals that were passed on, and that the network repeats", () => {
 
   it("are never said to have failed when the first copy was taken, and the second has no room", async () => {
     const { group, applied } = await open({ maxUncommittedBytes: 1024, maxEntryBytes: 1024 });
-    const outcome = await group.settled(outcomeOf(group.member(2).node.propose(set("a", "x".repeat(600)))));
+    const outcome = await group.settled(
+      outcomeOf(group.member(2).node.propose(set("a", "x".repeat(600)))),
+    );
     await group.pass(50);
     expect(outcome).toBeNull();
     expect(applied()).toBe(1);
@@ -82,10 +84,15 @@ describe("proposals that were passed on, and that the network repeats", () => {
     const { group, applied } = await open();
     const [leader, follower] = [group.member(1), group.member(2)];
     await group.settled(follower.node.propose(set("a")));
-    const sent = follower.sent.flatMap(({ messages }) => messages.filter(({ type }) => type === "ForwardProposals"));
+    const sent = follower.sent.flatMap(({ messages }) =>
+      messages.filter(({ type }) => type === "ForwardProposals"),
+    );
     await group.elect(3);
     await group.elect(1);
-    const answers = (): number => leader.sent.flatMap(({ messages }) => messages.filter(({ type }) => type.startsWith("Forward"))).length;
+    const answers = (): number =>
+      leader.sent.flatMap(({ messages }) =>
+        messages.filter(({ type }) => type.startsWith("Forward")),
+      ).length;
     const before = answers();
     group.hub.connect(2).send(1, sent);
     await group.pass(50);
@@ -96,49 +103,64 @@ describe("proposals that were passed on, and that the network repeats", () => {
   it.each([
     ["forgotten it in a crash", false],
     ["lost its disk", true],
-  ])("are never said to have failed by a leader that took the first copy, and has %s", async (_what, isWiped) => {
-    const group = await Group.open();
-    const leader = await group.elect(1);
-    const follower = group.member(2);
-    leader.mayPass = ({ type }) => type !== "ForwardProposalsResponse";
-    const outcome = outcomeOf(follower.node.propose(set("a")));
-    await group.until(() => group.member(3).node.status().lastIndex === 2);
-    await leader.crash();
-    if (isWiped) leader.forgetDisk();
-    await group.start(1);
-    leader.mayPass = () => true;
-    const sent = follower.sent.flatMap(({ messages }) => messages.filter(({ type }) => type === "ForwardProposals"));
-    expect(sent).toHaveLength(1);
-    const copies = group.hub.connect(2);
-    copies.send(1, sent);
-    await group.until(() => follower.node.leaderId !== 1 && leader.node.leaderId > 1);
-    copies.send(1, sent);
-    expect(await group.settled(outcome)).toMatchObject({ outcome: "unknown" });
-    await group.until(() => follower.machine.get("a") === "a");
-    await group.close();
-  });
+  ])(
+    "are never said to have failed by a leader that took the first copy, and has %s",
+    async (_what, isWiped) => {
+      const group = await Group.open();
+      const leader = await group.elect(1);
+      const follower = group.member(2);
+      leader.mayPass = ({ type }) => type !== "ForwardProposalsResponse";
+      const outcome = outcomeOf(follower.node.propose(set("a")));
+      await group.until(() => group.member(3).node.status().lastIndex === 2);
+      await leader.crash();
+      if (isWiped) leader.forgetDisk();
+      await group.start(1);
+      leader.mayPass = () => true;
+      const sent = follower.sent.flatMap(({ messages }) =>
+        messages.filter(({ type }) => type === "ForwardProposals"),
+      );
+      expect(sent).toHaveLength(1);
+      const copies = group.hub.connect(2);
+      copies.send(1, sent);
+      await group.until(() => follower.node.leaderId !== 1 && leader.node.leaderId > 1);
+      copies.send(1, sent);
+      expect(await group.settled(outcome)).toMatchObject({ outcome: "unknown" });
+      await group.until(() => follower.machine.get("a") === "a");
+      await group.close();
+    },
+  );
 });
 
 describe("TakenRequests", () => {
   it("knows the requests of each process of each peer apart", () => {
     const taken = new TakenRequests();
     const [first, second] = [7 * idsPerProcess, 3 * idsPerProcess];
-    expect([taken.isRepeated(1, first), taken.isRepeated(1, first + 1), taken.isRepeated(2, first)]).toEqual([false, false, false]);
+    expect([
+      taken.isRepeated(1, first),
+      taken.isRepeated(1, first + 1),
+      taken.isRepeated(2, first),
+    ]).toEqual([false, false, false]);
     expect([taken.isRepeated(1, first + 1), taken.isRepeated(1, first)]).toEqual([true, true]);
     // The peer starts anew, elsewhere, and a copy of what it said before comes late.
-    expect([taken.isRepeated(1, second), taken.isRepeated(1, first + 1), taken.isRepeated(1, second)]).toEqual([false, true, true]);
+    expect([
+      taken.isRepeated(1, second),
+      taken.isRepeated(1, first + 1),
+      taken.isRepeated(1, second),
+    ]).toEqual([false, true, true]);
   });
 
   it("knows the requests of a process that has made very many since", () => {
     const taken = new TakenRequests();
     const first = 7 * idsPerProcess;
-    for (let made = 0; made < 5; made++) expect(taken.isRepeated(1, first + made * (idsPerProcess - 1))).toBe(false);
+    for (let made = 0; made < 5; made++)
+      expect(taken.isRepeated(1, first + made * (idsPerProcess - 1))).toBe(false);
     expect([taken.isRepeated(1, first), taken.isRepeated(1, first + 1)]).toEqual([true, true]);
   });
 
   it("remembers as many processes as can matter, and no more", () => {
     const taken = new TakenRequests();
-    for (let process = 0; process < 1_000; process++) expect(taken.isRepeated(1, 2 * process * idsPerProcess)).toBe(false);
+    for (let process = 0; process < 1_000; process++)
+      expect(taken.isRepeated(1, 2 * process * idsPerProcess)).toBe(false);
     expect(taken.isRepeated(1, 2 * 999 * idsPerProcess)).toBe(true);
     expect(taken.isRepeated(1, 0)).toBe(false);
   });

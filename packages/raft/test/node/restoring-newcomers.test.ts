@@ -6,7 +6,11 @@ const slow =
   (milliseconds: number): ChangePorts =>
   ({ stateMachine, scheduler }) => ({
     stateMachine: {
-      apply: (commands) => new Promise((resolve) => void scheduler.setTimer(milliseconds, () => resolve(stateMachine.apply(commands)))),
+      apply: (commands) =>
+        new Promise(
+          (resolve) =>
+            void scheduler.setTimer(milliseconds, () => resolve(stateMachine.apply(commands))),
+        ),
     },
   });
 
@@ -27,14 +31,19 @@ async function grow(first: (group: Group) => Promise<void>) {
 
 describe("a newcomer that is sent a snapshot", () => {
   it("gets its vote when it has restored it", async () => {
-    const { newcomer, outcome } = await grow(({ time }) => new Promise((resolve) => void time.scheduler.setTimer(300, resolve)));
+    const { newcomer, outcome } = await grow(
+      ({ time }) => new Promise((resolve) => void time.scheduler.setTimer(300, resolve)),
+    );
     expect(outcome).toMatchObject({ voters: [1, 2] });
     expect(newcomer.machine.get("a")).toBe("a");
   });
 
   it("stays a learner if it fails at that, and the group goes on", async () => {
     const { group, node, outcome } = await grow(
-      ({ time }) => new Promise((_, reject) => void time.scheduler.setTimer(50, () => reject(new Error("No memory.")))),
+      ({ time }) =>
+        new Promise(
+          (_, reject) => void time.scheduler.setTimer(50, () => reject(new Error("No memory."))),
+        ),
     );
     expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT", outcome: "failed" });
     await group.settled(node.propose(set("b")));
@@ -52,7 +61,9 @@ describe("a newcomer that is sent the log", () => {
     const group = await Group.open({ voters: [1] });
     const leader = await group.elect();
     await group.write(leader, 1);
-    await group.start(2, {}, () => ({ stateMachine: { apply: () => new Promise(() => undefined) } }));
+    await group.start(2, {}, () => ({
+      stateMachine: { apply: () => new Promise(() => undefined) },
+    }));
     const added = outcomeOf(leader.node.addVoter(2));
     for (let time = 0; time < 12; time++) await group.write(leader, 1).then(() => group.pass(100));
     expect(await group.settled(added, 1)).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
@@ -66,22 +77,27 @@ describe("a newcomer that is sent the log", () => {
     await group.pass(50);
     await group.member(4).crash();
     await group.pass(20);
-    await expect(group.settled(node.replaceMember(3, 4))).rejects.toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
+    await expect(group.settled(node.replaceMember(3, 4))).rejects.toMatchObject({
+      code: "OCTOPII_RAFT_TIMEOUT",
+    });
   });
 
-  it.each([3, 4])("is waited for while it works, at what came meanwhile too, whether it once voted or not: node %d", async (id) => {
-    const group = await Group.open({ options: { maxApplyBytes: 1, requestTimeoutMs: 200 } });
-    const leader = await group.elect();
-    await group.member(3).crash();
-    await group.write(leader, 40);
-    await group.settled(leader.node.removeMember(3));
-    const { machine } = await group.start(id, {}, slow(10));
-    const added = leader.node.addVoter(id);
-    await group.pass(50);
-    await group.write(leader, 30, "later");
-    await group.settled(added);
-    expect(machine.get("later 29")).toBe("later 29");
-  });
+  it.each([3, 4])(
+    "is waited for while it works, at what came meanwhile too, whether it once voted or not: node %d",
+    async (id) => {
+      const group = await Group.open({ options: { maxApplyBytes: 1, requestTimeoutMs: 200 } });
+      const leader = await group.elect();
+      await group.member(3).crash();
+      await group.write(leader, 40);
+      await group.settled(leader.node.removeMember(3));
+      const { machine } = await group.start(id, {}, slow(10));
+      const added = leader.node.addVoter(id);
+      await group.pass(50);
+      await group.write(leader, 30, "later");
+      await group.settled(added);
+      expect(machine.get("later 29")).toBe("later 29");
+    },
+  );
 
   it("has to apply it anew after a restart", async () => {
     const group = await Group.open();
@@ -99,7 +115,10 @@ describe("a newcomer that is sent the log", () => {
   });
 
   it("need not be quicker than the leader's own state machine", async () => {
-    const group = await Group.open({ options: { catchUpRounds: 1 }, ports: (_id, ports) => slow(250)(ports) });
+    const group = await Group.open({
+      options: { catchUpRounds: 1 },
+      ports: (_id, ports) => slow(250)(ports),
+    });
     const { node } = await group.elect();
     await group.start(4);
     await group.settled(node.addLearner(4));
@@ -114,12 +133,19 @@ describe("a newcomer that is sent the log", () => {
     const group = await Group.open();
     const { node } = await group.elect();
     await group.start(4);
-    const outcomes = await group.settled(Promise.all([3, 2].map((id) => outcomeOf(node.replaceMember(id, 4)))));
-    expect(outcomes).toMatchObject([{ voters: [1, 2, 4] }, { details: { refusal: "votesAlready" } }]);
+    const outcomes = await group.settled(
+      Promise.all([3, 2].map((id) => outcomeOf(node.replaceMember(id, 4)))),
+    );
+    expect(outcomes).toMatchObject([
+      { voters: [1, 2, 4] },
+      { details: { refusal: "votesAlready" } },
+    ]);
   });
 
   it("is given up if it crashes at the same place again and again", async () => {
-    const group = await Group.open({ options: { maxApplyBytes: 1, catchUpRounds: 2, requestTimeoutMs: 200 } });
+    const group = await Group.open({
+      options: { maxApplyBytes: 1, catchUpRounds: 2, requestTimeoutMs: 200 },
+    });
     const leader = await group.elect();
     await group.write(leader, 30);
     const added = outcomeOf(leader.node.addVoter(4));

@@ -11,7 +11,10 @@ interface Circumstances extends RaftNodeOptions {
 }
 
 /** Node 4 joins by a snapshot, whose first `breaks` transfers break after 100 bytes each. @returns how much each transfer left out. */
-async function catchUp(breaks: number, { isDamaged = false, isHalfOpen = false, meanwhile, ...options }: Circumstances): Promise<number[]> {
+async function catchUp(
+  breaks: number,
+  { isDamaged = false, isHalfOpen = false, meanwhile, ...options }: Circumstances,
+): Promise<number[]> {
   const omitted: number[] = [];
   async function* broken(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     let left = 100;
@@ -30,10 +33,20 @@ async function catchUp(breaks: number, { isDamaged = false, isHalfOpen = false, 
         sendSnapshot: (to, message, chunks, signal) => {
           omitted.push(message.omitted?.bytes ?? 0);
           if (isHalfOpen && omitted.length === 1) {
-            void network.sendSnapshot(to, message, broken(chunks), new AbortController().signal).catch(() => undefined);
-            return new Promise((_, reject) => void group.time.scheduler.setTimer(5, () => reject(new Error("The link broke."))));
+            void network
+              .sendSnapshot(to, message, broken(chunks), new AbortController().signal)
+              .catch(() => undefined);
+            return new Promise(
+              (_, reject) =>
+                void group.time.scheduler.setTimer(5, () => reject(new Error("The link broke."))),
+            );
           }
-          return network.sendSnapshot(to, message, omitted.length > breaks ? chunks : broken(chunks), signal);
+          return network.sendSnapshot(
+            to,
+            message,
+            omitted.length > breaks ? chunks : broken(chunks),
+            signal,
+          );
         },
       },
     }),
@@ -56,7 +69,9 @@ async function catchUp(breaks: number, { isDamaged = false, isHalfOpen = false, 
 
 describe("a snapshot that breaks off", () => {
   it("goes on where it was, for longer than any limit on tries that bring nothing", async () => {
-    expect(await catchUp(6, { catchUpRounds: 2, snapshotResumeMs: 50 })).toEqual([0, 100, 200, 300, 400, 500, 600]);
+    expect(await catchUp(6, { catchUpRounds: 2, snapshotResumeMs: 50 })).toEqual([
+      0, 100, 200, 300, 400, 500, 600,
+    ]);
   });
 
   it("begins anew if what came was damaged", async () => {
@@ -82,7 +97,9 @@ describe("a snapshot that breaks off", () => {
       await group.settled(group.member(1).node.snapshot());
     };
     expect(await catchUp(2, { meanwhile })).toEqual([0, 100, 200]);
-    expect(await catchUp(1, { meanwhile, isHalfOpen: true, snapshotStallMs: 200 })).toEqual([0, 0, 100]);
+    expect(await catchUp(1, { meanwhile, isHalfOpen: true, snapshotStallMs: 200 })).toEqual([
+      0, 0, 100,
+    ]);
   });
 
   it("ends the call that waits for it if the log outruns it again and again", async () => {
@@ -93,7 +110,9 @@ describe("a snapshot that breaks off", () => {
         await group.settled(group.member(1).node.snapshot());
       }
     };
-    await expect(catchUp(100, { meanwhile, maxCatchUpBytes: 0, catchUpRounds: 4 })).rejects.toMatchObject({
+    await expect(
+      catchUp(100, { meanwhile, maxCatchUpBytes: 0, catchUpRounds: 4 }),
+    ).rejects.toMatchObject({
       code: "OCTOPII_RAFT_CATCH_UP_FAILED",
     });
   });
@@ -105,7 +124,9 @@ describe("a snapshot that breaks off", () => {
         network: {
           ...network,
           sendSnapshot: (...all) =>
-            network.sendSnapshot(...all).then(() => new Promise<void>((resolve) => void scheduler.setTimer(100, resolve))),
+            network
+              .sendSnapshot(...all)
+              .then(() => new Promise<void>((resolve) => void scheduler.setTimer(100, resolve))),
         },
       }),
     });
@@ -116,6 +137,8 @@ describe("a snapshot that breaks off", () => {
       await group.write(leader, 1);
       await group.pass(10);
     }
-    expect(await group.settled(added, 1)).toMatchObject({ message: expect.stringContaining("maxCatchUpBytes") });
+    expect(await group.settled(added, 1)).toMatchObject({
+      message: expect.stringContaining("maxCatchUpBytes"),
+    });
   });
 });

@@ -2,11 +2,19 @@ import { describe, expect, it } from "vitest";
 import type { PeerNetwork } from "../../src/index.js";
 import { Group, type GroupOptions, keepingLogger, type Member, outcomeOf, set } from "./group.js";
 
-const sendsOf = (network: PeerNetwork, sendSnapshot: PeerNetwork["sendSnapshot"]): PeerNetwork => ({ ...network, sendSnapshot });
+const sendsOf = (network: PeerNetwork, sendSnapshot: PeerNetwork["sendSnapshot"]): PeerNetwork => ({
+  ...network,
+  sendSnapshot,
+});
 
 /** Three nodes, of which the third was away while the others wrote 30 keys, and compacted. It is to be started. */
-async function leftBehind(how: GroupOptions = {}): Promise<{ group: Group; leader: Member; behind: Member }> {
-  const group = await Group.open({ ...how, options: { tailEntries: 3, snapshotEntries: 0, snapshotBytes: 0, ...how.options } });
+async function leftBehind(
+  how: GroupOptions = {},
+): Promise<{ group: Group; leader: Member; behind: Member }> {
+  const group = await Group.open({
+    ...how,
+    options: { tailEntries: 3, snapshotEntries: 0, snapshotBytes: 0, ...how.options },
+  });
   const leader = await group.elect(1);
   const behind = group.member(3);
   await behind.crash();
@@ -20,7 +28,10 @@ async function leftBehind(how: GroupOptions = {}): Promise<{ group: Group; leade
 /** It holds what the leader holds. */
 async function expectCaughtUp(group: Group, member: Member): Promise<void> {
   const leader = group.member(1);
-  await group.until(() => member.node.status().appliedIndex === leader.node.status().lastIndex, 5_000);
+  await group.until(
+    () => member.node.status().appliedIndex === leader.node.status().lastIndex,
+    5_000,
+  );
   for (let at = 0; at < 30; at++) expect(member.machine.get(`key ${at}`)).toBe(`key ${at}`);
   await group.settled(leader.node.propose(set("afterwards")));
   await group.until(() => member.machine.get("afterwards") === "afterwards");
@@ -59,8 +70,19 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
     await group.start(3, {}, () => ({ logger }));
     await group.pass(300);
     expect(behind.node.status()).toMatchObject({ lastIndex: 0, appliedIndex: 0 });
-    expect(behind.events).toContainEqual({ type: "entriesLost", leader: 1, term: 1, acknowledgedIndex: 32, lastIndex: 0 });
-    expect(errors).toMatchObject([{ fields: { acknowledgedIndex: 32 }, message: expect.stringContaining("replace it by a new member") }]);
+    expect(behind.events).toContainEqual({
+      type: "entriesLost",
+      leader: 1,
+      term: 1,
+      acknowledgedIndex: 32,
+      lastIndex: 0,
+    });
+    expect(errors).toMatchObject([
+      {
+        fields: { acknowledgedIndex: 32 },
+        message: expect.stringContaining("replace it by a new member"),
+      },
+    ]);
     await behind.crash();
     const newcomer = await group.start(4);
     expect((await group.settled(leader.node.replaceMember(3, 4))).voters).toEqual([1, 2, 4]);
@@ -74,7 +96,10 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
     await group.settled(leader.node.addLearner(4));
     await expectCaughtUp(group, newcomer);
     expect(newcomer.count("restored")).toBe(1);
-    expect(newcomer.node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [4] });
+    expect(newcomer.node.status().configuration).toMatchObject({
+      voters: [1, 2, 3],
+      learners: [4],
+    });
     const voter = await group.settled(leader.node.addVoter(4));
     expect(voter.voters).toEqual([1, 2, 3, 4]);
     await group.close();
@@ -118,7 +143,10 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
     await group.write(next, 10);
     await group.settled(next.node.snapshot());
     group.hub.heal();
-    expect(await group.settled(lost)).toMatchObject({ code: "OCTOPII_RAFT_LEADERSHIP_LOST", outcome: "unknown" });
+    expect(await group.settled(lost)).toMatchObject({
+      code: "OCTOPII_RAFT_LEADERSHIP_LOST",
+      outcome: "unknown",
+    });
     expect(leader.machine.get("key 9")).toBe("key 9");
     await group.close();
   });
@@ -151,7 +179,11 @@ describe("a snapshot on its way", () => {
     await group.pass(30);
     expect(await behind.snapshots.list(0)).toEqual([]);
     await group.pass(100);
-    expect(leader.events.filter((event) => event.type === "progress" && event.cause === "snapshotFailed")).toHaveLength(1);
+    expect(
+      leader.events.filter(
+        (event) => event.type === "progress" && event.cause === "snapshotFailed",
+      ),
+    ).toHaveLength(1);
     group.hub.heal();
     await expectCaughtUp(group, behind);
     await group.close();
@@ -173,7 +205,11 @@ describe("a snapshot on its way", () => {
           yield Uint8Array.of(1);
           await fail();
         };
-      } else snapshots.create = async (...args) => ({ ...(await create.apply(snapshots, args)), [fault]: fail });
+      } else
+        snapshots.create = async (...args) => ({
+          ...(await create.apply(snapshots, args)),
+          [fault]: fail,
+        });
       await group.start(3);
       await group.until(() => failures > 1);
       Object.assign(snapshots, { create, read });
@@ -205,7 +241,10 @@ describe("a snapshot on its way", () => {
     });
     await group.start(3);
     await expectCaughtUp(group, behind);
-    expect(given).toMatchObject([{ message: "Nothing moved for 100 ms." }, { message: "Nothing moved for 100 ms." }]);
+    expect(given).toMatchObject([
+      { message: "Nothing moved for 100 ms." },
+      { message: "Nothing moved for 100 ms." },
+    ]);
     expect(leader.node.stoppedBy).toBeNull();
     await group.close();
   });
@@ -227,7 +266,9 @@ describe("a snapshot on its way", () => {
     const install = behind.log.install;
     behind.log.install = () => new Promise(() => undefined);
     await group.start(3);
-    await group.until(() => behind.events.some((event) => event.type === "snapshot" && event.phase === "restored"));
+    await group.until(() =>
+      behind.events.some((event) => event.type === "snapshot" && event.phase === "restored"),
+    );
     expect((await behind.snapshots.list(0)).map(({ index }) => index)).toEqual([31]);
     expect(behind.machine.get("key 0")).toBeNull();
     behind.log.install = install;
@@ -246,7 +287,9 @@ describe("a member that is taken out while a snapshot for it is under way", () =
         id === 1
           ? {
               network: sendsOf(network, (to, message, chunks, signal) =>
-                isBroken ? Promise.reject(new Error("no way through")) : network.sendSnapshot(to, message, chunks, signal),
+                isBroken
+                  ? Promise.reject(new Error("no way through"))
+                  : network.sendSnapshot(to, message, chunks, signal),
               ),
             }
           : {},

@@ -6,7 +6,9 @@ const bytesPerMs = 1_250;
 const maxQueuedBytes = 400_000;
 
 const sizeOf = (message: Message): number =>
-  message.type === "AppendEntries" ? message.entries.reduce((bytes, { data }) => bytes + data.length, 100) : 0;
+  message.type === "AppendEntries"
+    ? message.entries.reduce((bytes, { data }) => bytes + data.length, 100)
+    : 0;
 
 /** The way to member 3 is slow. Heartbeats pass beside the data; data for which the queue has no room is lost, and the sender is told so. */
 const slowLink =
@@ -16,7 +18,8 @@ const slowLink =
     let freeAt = 0;
     const sendData = (message: Message): void => {
       const size = sizeOf(message);
-      if (Math.max(0, freeAt - clock.now()) * bytesPerMs + size > maxQueuedBytes) return receiver?.unreachable(3);
+      if (Math.max(0, freeAt - clock.now()) * bytesPerMs + size > maxQueuedBytes)
+        return receiver?.unreachable(3);
       carried.bytes += size;
       freeAt = Math.max(freeAt, clock.now()) + size / bytesPerMs;
       scheduler.setTimer(Math.ceil(freeAt - clock.now()), () => network.send(3, [message]));

@@ -10,7 +10,11 @@ describe("disks whose writes take longer than an election timeout, which is 100 
     const { currentTerm } = group.member(1).node.status();
     expect(await group.settled(group.member(1).node.propose(set("a")), 20 * writeMs)).toBeNull();
     await group.pass(20 * writeMs);
-    expect([...group.members.values()].map(({ node }) => node.status().currentTerm)).toEqual([currentTerm, currentTerm, currentTerm]);
+    expect([...group.members.values()].map(({ node }) => node.status().currentTerm)).toEqual([
+      currentTerm,
+      currentTerm,
+      currentTerm,
+    ]);
     await group.close();
   });
 });

@@ -14,11 +14,19 @@ function slowFor(network: PeerNetwork, scheduler: Scheduler, milliseconds: numbe
       yield chunk;
     }
   };
-  return { ...network, sendSnapshot: (to, message, chunks, signal) => network.sendSnapshot(to, message, slow(chunks), signal) };
+  return {
+    ...network,
+    sendSnapshot: (to, message, chunks, signal) =>
+      network.sendSnapshot(to, message, slow(chunks), signal),
+  };
 }
 
 /** A storage that takes so long to flush a whole snapshot. */
-function slowToFlush(storage: SnapshotStorage, scheduler: Scheduler, milliseconds: number): SnapshotStorage {
+function slowToFlush(
+  storage: SnapshotStorage,
+  scheduler: Scheduler,
+  milliseconds: number,
+): SnapshotStorage {
   const create: SnapshotStorage["create"] = async (...args) => {
     const writer = await storage.create(...args);
     const commit = (): Promise<void> => after(scheduler, milliseconds).then(() => writer.commit());
@@ -35,8 +43,14 @@ const bound = (storage: SnapshotStorage): SnapshotStorage => ({
 });
 
 /** A group that takes a snapshot every 50 entries and keeps few before it, with a newcomer that nobody has added yet. */
-async function busyGroup(options: RaftNodeOptions, how: GroupOptions = {}): Promise<{ group: Group; leader: Member; newcomer: Member }> {
-  const group = await Group.open({ ...how, options: { snapshotEntries: 50, tailEntries: 5, ...options } });
+async function busyGroup(
+  options: RaftNodeOptions,
+  how: GroupOptions = {},
+): Promise<{ group: Group; leader: Member; newcomer: Member }> {
+  const group = await Group.open({
+    ...how,
+    options: { snapshotEntries: 50, tailEntries: 5, ...options },
+  });
   const leader = await group.elect(1);
   await group.write(leader, 60);
   await group.pass(3);
@@ -53,11 +67,14 @@ async function load(group: Group, leader: Member, milliseconds: number): Promise
 }
 
 /** What the log holds beyond the newest snapshot and the tail before it. */
-const held = ({ node }: Member): number => node.status().snapshotIndex - node.status().compactedIndex;
+const held = ({ node }: Member): number =>
+  node.status().snapshotIndex - node.status().compactedIndex;
 
 describe("a follower that is sent a snapshot while there is load", () => {
   // A snapshot takes 150 ms, and 300 entries are written meanwhile: six snapshots.
-  const slowLink: GroupOptions = { ports: (_, { network, scheduler }) => ({ network: slowFor(network, scheduler, 150) }) };
+  const slowLink: GroupOptions = {
+    ports: (_, { network, scheduler }) => ({ network: slowFor(network, scheduler, 150) }),
+  };
 
   it("goes on from it by the log, which is kept for it until it has caught up", async () => {
     const { group, leader, newcomer } = await busyGroup({}, slowLink);
@@ -77,7 +94,12 @@ describe("a follower that is sent a snapshot while there is load", () => {
     const { logger, warnings } = keepingLogger();
     const { group, leader } = await busyGroup(
       { maxCatchUpBytes: 20_000 },
-      { ports: (_, { network, scheduler }) => ({ logger, network: slowFor(network, scheduler, 1_000) }) },
+      {
+        ports: (_, { network, scheduler }) => ({
+          logger,
+          network: slowFor(network, scheduler, 1_000),
+        }),
+      },
     );
     void outcomeOf(leader.node.addLearner(4));
     let most = 0;
@@ -89,7 +111,9 @@ describe("a follower that is sent a snapshot while there is load", () => {
     expect(most).toBeGreaterThan(50);
     expect(most).toBeLessThan(200);
     expect(held(leader)).toBeLessThanOrEqual(5);
-    expect(warnings).toMatchObject([{ fields: { peer: 4 }, message: expect.stringContaining("raise maxCatchUpBytes") }]);
+    expect(warnings).toMatchObject([
+      { fields: { peer: 4 }, message: expect.stringContaining("raise maxCatchUpBytes") },
+    ]);
     await group.close();
   });
 
@@ -122,12 +146,16 @@ describe("a snapshot storage that flushes for longer than snapshotStallMs", () =
       },
     );
     await newcomer.crash();
-    await group.start(4, {}, ({ snapshots, scheduler }) => ({ snapshots: slowToFlush(snapshots as SnapshotStorage, scheduler, 450) }));
+    await group.start(4, {}, ({ snapshots, scheduler }) => ({
+      snapshots: slowToFlush(snapshots as SnapshotStorage, scheduler, 450),
+    }));
     await group.settled(leader.node.addLearner(4));
     await group.until(() => newcomer.node.status().appliedIndex === leader.node.status().lastIndex);
     expect(transfers).toBe(1);
     await group.write(leader, 3);
-    expect(await group.settled(newcomer.node.snapshot())).toMatchObject({ index: newcomer.node.status().appliedIndex });
+    expect(await group.settled(newcomer.node.snapshot())).toMatchObject({
+      index: newcomer.node.status().appliedIndex,
+    });
     await group.close();
   });
 });
@@ -135,12 +163,19 @@ describe("a snapshot storage that flushes for longer than snapshotStallMs", () =
 describe("a follower that cannot store snapshots", () => {
   it("is tried less and less often, and again when it can", async () => {
     const { logger, warnings } = keepingLogger();
-    const { group, leader, newcomer } = await busyGroup({}, { ports: (id) => (id === 1 ? { logger } : {}) });
+    const { group, leader, newcomer } = await busyGroup(
+      {},
+      { ports: (id) => (id === 1 ? { logger } : {}) },
+    );
     const { create } = newcomer.snapshots;
     newcomer.snapshots.create = () => Promise.reject(new Error("ENOSPC"));
     await group.settled(leader.node.addLearner(4));
     await group.pass(3_000);
-    expect(warnings).toMatchObject([100, 200, 400, 800, 1_600].map((retryMs, at) => ({ fields: { peer: 4, failures: at + 1, retryMs } })));
+    expect(warnings).toMatchObject(
+      [100, 200, 400, 800, 1_600].map((retryMs, at) => ({
+        fields: { peer: 4, failures: at + 1, retryMs },
+      })),
+    );
     newcomer.snapshots.create = create;
     await group.until(() => newcomer.node.status().appliedIndex === leader.node.status().lastIndex);
     await group.close();

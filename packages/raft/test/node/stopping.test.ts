@@ -21,7 +21,10 @@ async function expectStopped(group: Group, member: Member, reason: unknown = bug
   const { length } = member.sent;
   await group.pass(300);
   expect(member.sent).toHaveLength(length);
-  expect(await outcomeOf(member.node.propose(set("z")))).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "failed" });
+  expect(await outcomeOf(member.node.propose(set("z")))).toMatchObject({
+    code: "OCTOPII_RAFT_STOPPED",
+    outcome: "failed",
+  });
   await member.node.close();
   expect(member.count("stopped")).toBe(1);
 }
@@ -36,8 +39,14 @@ describe.each(Object.entries(misdeeds))("a state machine that %s (RULE 9)", (_na
     machine.apply = apply as typeof machine.apply;
     const { appliedIndex } = group.member(2).node.status();
     const result = outcomeOf(group.member(2).node.propose(set("poison")));
-    expect(await group.settled(result)).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "unknown" });
-    expect(group.member(2).node.status()).toMatchObject({ appliedIndex, lastIndex: appliedIndex + 1 });
+    expect(await group.settled(result)).toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      outcome: "unknown",
+    });
+    expect(group.member(2).node.status()).toMatchObject({
+      appliedIndex,
+      lastIndex: appliedIndex + 1,
+    });
     await expectStopped(group, group.member(2), expect.anything());
     machine.apply = sound;
     await group.member(2).crash();
@@ -62,7 +71,10 @@ describe("a state machine", () => {
     const leader = await group.elect(1);
     await group.settled(leader.node.addLearner(4));
     await group.until(() => group.member(2).node.stoppedBy !== null);
-    expect(group.member(2).node.status()).toMatchObject({ configuration: { learners: [] }, appliedIndex: 1 });
+    expect(group.member(2).node.status()).toMatchObject({
+      configuration: { learners: [] },
+      appliedIndex: 1,
+    });
     await expectStopped(group, group.member(2));
     await group.close();
   });
@@ -148,7 +160,11 @@ describe("storage that fails (RULE 4)", () => {
 
   it("when the node opens, has it refuse", async () => {
     const group = new Group({ voters: [1] });
-    await expect(group.start(1, {}, () => ({ storage: Object.assign(group.member(1).log, { load: rejects }) }))).rejects.toBe(bug);
+    await expect(
+      group.start(1, {}, () => ({
+        storage: Object.assign(group.member(1).log, { load: rejects }),
+      })),
+    ).rejects.toBe(bug);
   });
 });
 
@@ -163,7 +179,12 @@ describe("close", () => {
   });
 
   describe("leaves no write behind that is still on its way:", () => {
-    async function writing(): Promise<{ group: Group; member: Member; say: (index: number) => void; pending: () => number }> {
+    async function writing(): Promise<{
+      group: Group;
+      member: Member;
+      say: (index: number) => void;
+      pending: () => number;
+    }> {
       const group = new Group({ writeMs: 20 });
       const leader = new FakePeer(2, group.hub);
       const member = await group.start(1);
@@ -173,10 +194,22 @@ describe("close", () => {
         pending++;
         return append.apply(member.log, args)?.finally(() => pending--);
       };
-      const head = { type: "AppendEntries", group: 0, from: 2, to: 1, term: 1, leaderCommit: 1 } as const;
+      const head = {
+        type: "AppendEntries",
+        group: 0,
+        from: 2,
+        to: 1,
+        term: 1,
+        leaderCommit: 1,
+      } as const;
       const say = (index: number): void => {
         const entry = { index, term: 1, kind: "command", data: set("a") } as const;
-        leader.say({ ...head, prevLogIndex: index - 1, prevLogTerm: index === 1 ? 0 : 1, entries: [entry] });
+        leader.say({
+          ...head,
+          prevLogIndex: index - 1,
+          prevLogTerm: index === 1 ? 0 : 1,
+          entries: [entry],
+        });
       };
       return { group, member, say, pending: () => pending };
     }
@@ -187,7 +220,10 @@ describe("close", () => {
       await group.until(() => pending() > 0);
       await group.settled(member.node.close());
       expect(pending()).toBe(0);
-      expect(await member.log.load(0)).toMatchObject({ lastIndex: 1, hardState: { currentTerm: 1 } });
+      expect(await member.log.load(0)).toMatchObject({
+        lastIndex: 1,
+        hardState: { currentTerm: 1 },
+      });
     });
 
     it("also where an event of the very turn calls it that would write", async () => {
@@ -260,7 +296,8 @@ describe("close", () => {
     const closed = node.close().then(() => {
       isClosed = true;
     });
-    for (const outcome of await Promise.all(results)) expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "unknown" });
+    for (const outcome of await Promise.all(results))
+      expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "unknown" });
     await drain();
     expect(isClosed).toBe(false);
     end();
@@ -323,7 +360,9 @@ it("gives its state machine no further batch of a long range once it has stopped
   let applied = 0;
   const apply: StateMachine<null>["apply"] = (commands) => {
     applied += commands.length;
-    return new Promise((resolve) => group.time.scheduler.setTimer(1, () => resolve(commands.map(() => null))));
+    return new Promise((resolve) =>
+      group.time.scheduler.setTimer(1, () => resolve(commands.map(() => null))),
+    );
   };
   await group.start(1, {}, () => ({ stateMachine: { apply } }));
   await group.until(() => applied === 5);

@@ -5,29 +5,43 @@ import { Group, keepingLogger, type Member, outcomeOf, set } from "./group.js";
 
 /** One lone voter, and 20 keys. Nothing is taken by itself, unless the options say so. */
 async function loneVoter(options: RaftNodeOptions = {}): Promise<{ group: Group; member: Member }> {
-  const group = await Group.open({ voters: [1], options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options } });
+  const group = await Group.open({
+    voters: [1],
+    options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options },
+  });
   const member = await group.elect(1);
   for (let at = 0; at < 20; at++) await group.settled(member.node.propose(set(`key ${at}`)));
   return { group, member };
 }
 
 /** Keys and values as a restart would find them in the newest snapshot. */
-async function stored(member: Member): Promise<{ index: number; get: (key: string) => string | null }> {
+async function stored(
+  member: Member,
+): Promise<{ index: number; get: (key: string) => string | null }> {
   const index = (await member.snapshots.list(0)).at(-1)?.index ?? 0;
   const machine = createMemoryKeyValue();
   await machine.restore(member.snapshots.read(0, index));
   return { index, get: (key) => machine.get(key) };
 }
 
-const indexes = async (member: Member): Promise<number[]> => (await member.snapshots.list(0)).map(({ index }) => index);
+const indexes = async (member: Member): Promise<number[]> =>
+  (await member.snapshots.list(0)).map(({ index }) => index);
 
 describe("a snapshot on demand", () => {
   it("is of the state at this moment, and the log is compacted behind it, but for its tail", async () => {
     const { group, member } = await loneVoter();
     const taken = await group.settled(member.node.snapshot());
-    expect(taken).toEqual({ index: 21, term: 1, configuration: member.node.status().configuration });
+    expect(taken).toEqual({
+      index: 21,
+      term: 1,
+      configuration: member.node.status().configuration,
+    });
     await group.pass(2);
-    expect(member.node.status()).toMatchObject({ snapshotIndex: 21, compactedIndex: 16, lastIndex: 21 });
+    expect(member.node.status()).toMatchObject({
+      snapshotIndex: 21,
+      compactedIndex: 16,
+      lastIndex: 21,
+    });
     expect(await member.log.load(0)).toMatchObject({ compactedIndex: 16, lastIndex: 21 });
     expect((await stored(member)).get("key 19")).toBe("key 19");
     await group.close();
@@ -64,7 +78,9 @@ describe("a snapshot on demand", () => {
         ...{ storage, network, stateMachine, clock, scheduler, random },
         snapshots: undefined as unknown as SnapshotStorage,
       }),
-      ({ stateMachine }) => ({ stateMachine: { apply: (commands) => stateMachine.apply(commands) } }),
+      ({ stateMachine }) => ({
+        stateMachine: { apply: (commands) => stateMachine.apply(commands) },
+      }),
     ];
     for (const way of ways) {
       const group = new Group({ voters: [1] });
@@ -101,7 +117,8 @@ describe("the policy", () => {
   it("takes one after so many bytes", async () => {
     const { group, member } = await loneVoter({ snapshotBytes: 20_000 });
     expect(await indexes(member)).toEqual([]);
-    for (let at = 0; at < 3; at++) await group.settled(member.node.propose(set("large", "x".repeat(10_000))));
+    for (let at = 0; at < 3; at++)
+      await group.settled(member.node.propose(set("large", "x".repeat(10_000))));
     await group.pass(3);
     expect(await indexes(member)).toEqual([23]);
     await group.close();
@@ -116,7 +133,10 @@ describe("the policy", () => {
   });
 
   it("takes one at a time, and counts on meanwhile", async () => {
-    const { group, member } = await loneVoter({ snapshotEntries: 10, snapshotBytesPerSecond: 4_000 });
+    const { group, member } = await loneVoter({
+      snapshotEntries: 10,
+      snapshotBytesPerSecond: 4_000,
+    });
     let reading = 0;
     let most = 0;
     const read = member.machine.snapshot;
@@ -128,10 +148,14 @@ describe("the policy", () => {
         reading--;
       })();
     };
-    for (let at = 0; at < 300; at++) await group.settled(member.node.propose(set(`more ${at % 40}`)));
+    for (let at = 0; at < 300; at++)
+      await group.settled(member.node.propose(set(`more ${at % 40}`)));
     await group.until(() => reading === 0);
     expect(most).toBe(1);
-    expect(member.events.filter((event) => event.type === "snapshot" && event.phase === "available").length).toBeGreaterThan(1);
+    expect(
+      member.events.filter((event) => event.type === "snapshot" && event.phase === "available")
+        .length,
+    ).toBeGreaterThan(1);
     await group.close();
   });
 });
@@ -201,7 +225,8 @@ describe("while a snapshot is taken", () => {
 
 it("keeps no more of a tail than makes a snapshot due by its bytes", async () => {
   const { group, member } = await loneVoter({ snapshotBytes: 100_000, tailEntries: 10_000 });
-  for (let at = 0; at < 100; at++) await group.settled(member.node.propose(set("key", "x".repeat(10_000))));
+  for (let at = 0; at < 100; at++)
+    await group.settled(member.node.propose(set("key", "x".repeat(10_000))));
   await group.pass(100);
   const { snapshotIndex, compactedIndex } = member.node.status();
   expect(snapshotIndex).toBeGreaterThan(110);
@@ -211,7 +236,12 @@ it("keeps no more of a tail than makes a snapshot due by its bytes", async () =>
 
 it("warns where a state machine could take snapshots and there is no port for them", async () => {
   const { logger, warnings } = keepingLogger();
-  const group = await Group.open({ voters: [1], ports: () => ({ snapshots: undefined, logger }) as never });
-  expect(warnings.map(({ message }) => message)).toEqual([expect.stringContaining("never compacted")]);
+  const group = await Group.open({
+    voters: [1],
+    ports: () => ({ snapshots: undefined, logger }) as never,
+  });
+  expect(warnings.map(({ message }) => message)).toEqual([
+    expect.stringContaining("never compacted"),
+  ]);
   await group.close();
 });

@@ -7,7 +7,11 @@ async function* once(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> 
 }
 
 /** When each piece of one chunk passed, and how long it was. */
-async function passages(bytesPerSecond: number, chunkBytes: number, ms: number): Promise<{ at: number; bytes: number }[]> {
+async function passages(
+  bytesPerSecond: number,
+  chunkBytes: number,
+  ms: number,
+): Promise<{ at: number; bytes: number }[]> {
   const time = createManualTime();
   const throttle = new Throttle(time.clock, time.scheduler, bytesPerSecond);
   const seen: { at: number; bytes: number }[] = [];

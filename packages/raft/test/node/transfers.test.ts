@@ -9,7 +9,8 @@ describe("transferLeadership (thesis §3.10)", () => {
     const { node, events } = group.member(2);
     let call: Promise<unknown> | undefined;
     events.push = (event) => {
-      if (event?.type === "role" && event.role === "leader") call ??= outcomeOf(node.transferLeadership(3));
+      if (event?.type === "role" && event.role === "leader")
+        call ??= outcomeOf(node.transferLeadership(3));
       return 0;
     };
     void outcomeOf(leader.node.transferLeadership(2));
@@ -24,7 +25,8 @@ describe("transferLeadership (thesis §3.10)", () => {
     const watched = ({ scheduler }: { scheduler: Scheduler }): { scheduler: Scheduler } => ({
       scheduler: {
         nextTurn: (callback) => scheduler.nextTurn(callback),
-        setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, () => void [callback(), afterTick()]),
+        setTimer: (delayMs, callback) =>
+          scheduler.setTimer(delayMs, () => void [callback(), afterTick()]),
       },
     });
     const group = await Group.open({ ports: (id, ports) => (id === 1 ? watched(ports) : {}) });
@@ -90,8 +92,13 @@ describe("transferLeadership (thesis §3.10)", () => {
     const before = group.time.clock.now();
     const failed = outcomeOf(leader.node.transferLeadership(3));
     await group.pass(5);
-    expect(await group.settled(outcomeOf(leader.node.propose(set("a"))))).toMatchObject({ code: "OCTOPII_RAFT_TRANSFERRING" });
-    expect(await group.settled(failed)).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED", outcome: "failed" });
+    expect(await group.settled(outcomeOf(leader.node.propose(set("a"))))).toMatchObject({
+      code: "OCTOPII_RAFT_TRANSFERRING",
+    });
+    expect(await group.settled(failed)).toMatchObject({
+      code: "OCTOPII_RAFT_TRANSFER_FAILED",
+      outcome: "failed",
+    });
     expect(group.time.clock.now() - before).toBeLessThanOrEqual(110);
     expect(await group.settled(leader.node.propose(set("a")))).toBe("0");
     await group.close();
@@ -103,7 +110,9 @@ describe("transferLeadership (thesis §3.10)", () => {
     leader.mayPass = ({ type }) => type !== "TimeoutNow";
     const late = await group.settled(outcomeOf(leader.node.transferLeadership(3)));
     expect(late).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED", outcome: "unknown" });
-    const word = leader.sent.flatMap(({ messages }) => messages.filter(({ type }) => type === "TimeoutNow")).slice(0, 1);
+    const word = leader.sent
+      .flatMap(({ messages }) => messages.filter(({ type }) => type === "TimeoutNow"))
+      .slice(0, 1);
     group.hub.connect(1).send(3, word);
     await group.until(() => group.member(3).isLeader, 20);
     await group.close();
@@ -142,7 +151,9 @@ describe("transferLeadership (thesis §3.10)", () => {
     const replaced = outcomeOf(leader.node.transferLeadership(2));
     await group.pass(ms);
     const second = leader.node.transferLeadership(3);
-    expect(await group.settled(replaced, 3)).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED" });
+    expect(await group.settled(replaced, 3)).toMatchObject({
+      code: "OCTOPII_RAFT_TRANSFER_FAILED",
+    });
     await group.settled(second);
     expect(leader.node.leaderId).toBe(3);
     await group.close();
@@ -151,8 +162,11 @@ describe("transferLeadership (thesis §3.10)", () => {
   it("fails both ways when the second of two targets, asked for in one turn, cannot lead", async () => {
     const group = await Group.open();
     const leader = await group.elect(1);
-    const both = Promise.all([2, 77].map((target) => outcomeOf(leader.node.transferLeadership(target))));
-    for (const outcome of await group.settled(both, 3)) expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED" });
+    const both = Promise.all(
+      [2, 77].map((target) => outcomeOf(leader.node.transferLeadership(target))),
+    );
+    for (const outcome of await group.settled(both, 3))
+      expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED" });
     expect(leader.isLeader).toBe(true);
     await group.close();
   });
@@ -160,7 +174,9 @@ describe("transferLeadership (thesis §3.10)", () => {
   it("resolves for all who asked for the same", async () => {
     const group = await Group.open();
     const leader = await group.elect(1);
-    await group.settled(Promise.all([leader.node.transferLeadership(2), leader.node.transferLeadership(2)]));
+    await group.settled(
+      Promise.all([leader.node.transferLeadership(2), leader.node.transferLeadership(2)]),
+    );
     expect(leader.node.leaderId).toBe(2);
     await group.close();
   });
@@ -173,7 +189,10 @@ describe("transferLeadership (thesis §3.10)", () => {
     await group.pass(2);
     const failed = outcomeOf(leader.node.transferLeadership(3));
     await group.settled(removed);
-    expect(await group.settled(failed, 3)).toMatchObject({ code: "OCTOPII_RAFT_TRANSFER_FAILED", outcome: "failed" });
+    expect(await group.settled(failed, 3)).toMatchObject({
+      code: "OCTOPII_RAFT_TRANSFER_FAILED",
+      outcome: "failed",
+    });
     expect(await group.settled(leader.node.propose(set("a")))).toBeNull();
     await group.close();
   });
@@ -199,7 +218,11 @@ describe("transferLeadership (thesis §3.10)", () => {
     const group = await Group.open();
     await group.elect(1);
     const refused = await outcomeOf(group.member(2).node.transferLeadership(3));
-    expect(refused).toMatchObject({ code: "OCTOPII_RAFT_NOT_LEADER", outcome: "failed", details: { leaderId: 1 } });
+    expect(refused).toMatchObject({
+      code: "OCTOPII_RAFT_NOT_LEADER",
+      outcome: "failed",
+      details: { leaderId: 1 },
+    });
     await group.close();
   });
 });

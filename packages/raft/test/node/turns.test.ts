@@ -5,7 +5,9 @@ import { type ChangePorts, Group, set } from "./group.js";
 type Append = Extract<Message, { type: "AppendEntries" }>;
 
 const appendsOf = (messages: readonly Message[]): Append[] =>
-  messages.flatMap((message) => (message.type === "AppendEntries" && message.entries.length > 0 ? [message] : []));
+  messages.flatMap((message) =>
+    message.type === "AppendEntries" && message.entries.length > 0 ? [message] : [],
+  );
 
 /** Notes each write that holds entries. */
 function watchedStorage(storage: LogStorage, appended: (count: number) => void): LogStorage {
@@ -25,17 +27,21 @@ describe("a turn", () => {
   it("takes all proposals into one write and one message to each peer", async () => {
     const appends: number[] = [];
     const group = await Group.open({
-      ports: (id, { storage }) => (id === 1 ? { storage: watchedStorage(storage, (count) => appends.push(count)) } : {}),
+      ports: (id, { storage }) =>
+        id === 1 ? { storage: watchedStorage(storage, (count) => appends.push(count)) } : {},
     });
     const leader = await group.elect();
     appends.length = 0;
     leader.sent.length = 0;
-    const results = Promise.all(Array.from({ length: 100 }, (_, at) => leader.node.propose(set(`key ${at}`))));
+    const results = Promise.all(
+      Array.from({ length: 100 }, (_, at) => leader.node.propose(set(`key ${at}`))),
+    );
     await group.pass(1);
     expect(appends).toEqual([100]);
     const replicated = leader.sent.filter(({ messages }) => appendsOf(messages).length > 0);
     expect(replicated.map(({ to }) => to)).toEqual([2, 3]);
-    for (const { messages } of replicated) expect(appendsOf(messages).map(({ entries }) => entries.length)).toEqual([100]);
+    for (const { messages } of replicated)
+      expect(appendsOf(messages).map(({ entries }) => entries.length)).toEqual([100]);
     expect(await group.settled(results)).toHaveLength(100);
     await group.close();
   });
@@ -68,7 +74,9 @@ describe("a turn", () => {
     batches.length = 0;
     for (let round = 0; round < 20; round++) {
       const calls = [1, 2, 3].map((at) => follower.node.propose(set(`${round} ${at}`)));
-      await group.settled(Promise.all([...calls, follower.node.readIndex(), follower.node.readIndex()]));
+      await group.settled(
+        Promise.all([...calls, follower.node.readIndex(), follower.node.readIndex()]),
+      );
     }
     expect(batches.length).toBeGreaterThan(40);
     expect(new Set(batches).size).toBe(batches.length);
@@ -104,7 +112,9 @@ describe("a turn", () => {
     const group = await Group.open({ voters: [1] });
     const { node } = await group.elect();
     const learner = { type: "addLearner", nodeId: 9 } as const;
-    await group.settled(node.changeMembership({ transition: "explicit", changes: [learner] }, { force: true }));
+    await group.settled(
+      node.changeMembership({ transition: "explicit", changes: [learner] }, { force: true }),
+    );
     await group.pass(5);
     let result: unknown = "none";
     void node.propose(set("a")).then((value) => {
@@ -123,19 +133,29 @@ describe("what need not have a step of its own", () => {
     await group.settled(leader.node.propose(set("a")));
     const { commitIndex } = leader.node.status();
     await group.pass(3);
-    for (const id of [2, 3]) expect(group.member(id).node.status()).toMatchObject({ commitIndex, appliedIndex: commitIndex });
+    for (const id of [2, 3])
+      expect(group.member(id).node.status()).toMatchObject({
+        commitIndex,
+        appliedIndex: commitIndex,
+      });
     await group.close();
   });
 
   it("goes with the entries that follow: in a row of commands no message tells of a commit alone", async () => {
     // As in an event loop, promises settle between one turn and the next.
-    const turns = (_id: number, { scheduler }: Parameters<ChangePorts>[0]): ReturnType<ChangePorts> => ({
+    const turns = (
+      _id: number,
+      { scheduler }: Parameters<ChangePorts>[0],
+    ): ReturnType<ChangePorts> => ({
       scheduler: {
         setTimer: (delayMs, callback) => scheduler.setTimer(delayMs, callback),
         nextTurn: (callback) => void setImmediate(callback),
       },
     });
-    const group = await Group.open({ ports: turns, options: { tickMs: 1_000, requestTimeoutMs: 60_000 } });
+    const group = await Group.open({
+      ports: turns,
+      options: { tickMs: 1_000, requestTimeoutMs: 60_000 },
+    });
     const leader = await group.elect();
     await group.pass(5);
     leader.sent.length = 0;
@@ -147,7 +167,9 @@ describe("what need not have a step of its own", () => {
     expect(appendsOf(messages)).toHaveLength(100);
     expect(messages.filter(({ type }) => type === "AppendEntries")).toHaveLength(100);
     // Each tells of the one before it.
-    expect(appendsOf(messages).every(({ leaderCommit, prevLogIndex }) => leaderCommit === prevLogIndex)).toBe(true);
+    expect(
+      appendsOf(messages).every(({ leaderCommit, prevLogIndex }) => leaderCommit === prevLogIndex),
+    ).toBe(true);
     await group.close();
   });
 
@@ -171,7 +193,8 @@ describe("the leader's disk and the network", () => {
     const { lastIndex } = leader.node.status();
     const slow = leader.log.append;
     const held: (() => void)[] = [];
-    leader.log.append = (...args) => new Promise<void>((resolve) => held.push(resolve)).then(() => slow.apply(leader.log, args));
+    leader.log.append = (...args) =>
+      new Promise<void>((resolve) => held.push(resolve)).then(() => slow.apply(leader.log, args));
     const result = leader.node.propose(set("a"));
     await group.pass(20);
     const { commitIndex, durableIndex, appliedIndex } = leader.node.status();
@@ -194,13 +217,18 @@ describe("the leader's disk and the network", () => {
     const follower = group.member(2);
     const held: (() => void)[] = [];
     const append = follower.log.append;
-    follower.log.append = (...args) => new Promise<void>((resolve) => held.push(resolve)).then(() => append.apply(follower.log, args));
+    follower.log.append = (...args) =>
+      new Promise<void>((resolve) => held.push(resolve)).then(() =>
+        append.apply(follower.log, args),
+      );
     const { lastIndex } = leader.node.status();
     const acknowledged = (): number =>
       Math.max(
         ...follower.sent
           .flatMap(({ messages }) => messages)
-          .map((message) => (message.type === "AppendEntriesResponse" && !message.rejected ? message.index : 0)),
+          .map((message) =>
+            message.type === "AppendEntriesResponse" && !message.rejected ? message.index : 0,
+          ),
       );
     const results = Promise.all([leader.node.propose(set("a"))]);
     await group.pass(3);

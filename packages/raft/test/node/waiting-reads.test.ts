@@ -30,6 +30,8 @@ describe("a read that waits for a follower's state machine", () => {
   it("ends when the follower, which was removed, hears of no leader any more", async () => {
     const group = await Group.open();
     await group.settled((await group.elect()).node.removeMember(3));
-    await expect(group.settled(group.member(3).node.readIndex(), 250)).rejects.toMatchObject({ code: "OCTOPII_RAFT_NOT_MEMBER" });
+    await expect(group.settled(group.member(3).node.readIndex(), 250)).rejects.toMatchObject({
+      code: "OCTOPII_RAFT_NOT_MEMBER",
+    });
   });
 });

@@ -46,7 +46,10 @@ const calls: Readonly<Record<string, Call>> = {
   changeMembership: {
     on: "leader",
     begin: ({ node }, options) =>
-      node.changeMembership({ transition: "explicit", changes: [{ type: "addLearner", nodeId: 9 }] }, { ...options }),
+      node.changeMembership(
+        { transition: "explicit", changes: [{ type: "addLearner", nodeId: 9 }] },
+        { ...options },
+      ),
     begun: "unknown",
     queued: "failed",
     missed: "committed",
@@ -93,7 +96,13 @@ const calls: Readonly<Record<string, Call>> = {
     queued: "unknown",
     missed: "Leadership",
   },
-  snapshot: { on: "leader", begin: ({ node }, options) => node.snapshot(options), begun: "unknown", queued: "failed", missed: "snapshot" },
+  snapshot: {
+    on: "leader",
+    begin: ({ node }, options) => node.snapshot(options),
+    begun: "unknown",
+    queued: "failed",
+    missed: "snapshot",
+  },
 };
 
 /** A leader, and a follower, that nobody answers; node 4 is a learner that never was there. A snapshot of theirs never ends. */
@@ -123,7 +132,11 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
     const { group, member } = await cutOff(on);
     const before = group.time.clock.now();
     const outcome = await group.settled(outcomeOf(begin(member, { timeoutMs: 55 })));
-    expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT", outcome: begun, message: expect.stringContaining(missed) });
+    expect(outcome).toMatchObject({
+      code: "OCTOPII_RAFT_TIMEOUT",
+      outcome: begun,
+      message: expect.stringContaining(missed),
+    });
     expect(group.time.clock.now() - before).toBeGreaterThanOrEqual(55);
     expect(group.time.clock.now() - before).toBeLessThanOrEqual(70);
     await group.close();
@@ -145,7 +158,9 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
   it("is not begun when its signal is aborted already", async () => {
     const { group, member } = await cutOff(on);
     const { lastIndex } = member.node.status();
-    expect(await outcomeOf(begin(member, { signal: AbortSignal.abort("never wanted") }))).toBe("never wanted");
+    expect(await outcomeOf(begin(member, { signal: AbortSignal.abort("never wanted") }))).toBe(
+      "never wanted",
+    );
     await group.pass(5);
     expect(member.node.status()).toMatchObject({ lastIndex, transferTarget: 0 });
     await group.close();
@@ -173,7 +188,10 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
   it("is refused on a node that was closed", async () => {
     const { group, member } = await cutOff(on);
     await member.node.close();
-    expect(await outcomeOf(begin(member, {}))).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: "failed" });
+    expect(await outcomeOf(begin(member, {}))).toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      outcome: "failed",
+    });
     await group.close();
   });
 
@@ -186,11 +204,22 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
       throw failure;
     };
     group.hub.heal();
-    const laterTerm = { type: "HeartbeatResponse", group: 0, from: 3, to: 1, term: 99, readRound: 0 } as const;
+    const laterTerm = {
+      type: "HeartbeatResponse",
+      group: 0,
+      from: 3,
+      to: 1,
+      term: 99,
+      readRound: 0,
+    } as const;
     // The leader is to write that there is a later term, the follower an entry.
     if (on === "leader") group.hub.connect(3).send(1, [laterTerm]);
     else void outcomeOf(group.member(1).node.propose(set("x")));
-    expect(await group.settled(call)).toMatchObject({ code: "OCTOPII_RAFT_STOPPED", outcome: begun, cause: failure });
+    expect(await group.settled(call)).toMatchObject({
+      code: "OCTOPII_RAFT_STOPPED",
+      outcome: begun,
+      cause: failure,
+    });
     await group.close();
   });
 });
@@ -207,8 +236,12 @@ describe("calls that wait", () => {
     for (const kind of kinds) {
       for (let round = 0; round < 3; round++) {
         const waiting = Promise.all([1, 2, 3, 4, 5].map(() => outcomeOf(kind({ timeoutMs: 20 }))));
-        expect(await outcomeOf(kind({}))).toMatchObject({ code: "OCTOPII_RAFT_BUSY", outcome: "failed" });
-        for (const outcome of await group.settled(waiting)) expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
+        expect(await outcomeOf(kind({}))).toMatchObject({
+          code: "OCTOPII_RAFT_BUSY",
+          outcome: "failed",
+        });
+        for (const outcome of await group.settled(waiting))
+          expect(outcome).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
         await group.pass(20);
       }
     }
@@ -219,15 +252,21 @@ describe("calls that wait", () => {
     const { group, member } = await cutOff("leader");
     const abort = new AbortController();
     const { signal } = abort;
-    const short = Array.from({ length: 20 }, () => outcomeOf(member.node.propose(set("a"), { signal, timeoutMs: 20 })));
+    const short = Array.from({ length: 20 }, () =>
+      outcomeOf(member.node.propose(set("a"), { signal, timeoutMs: 20 })),
+    );
     expect(getEventListeners(signal, "abort")).toHaveLength(1);
     await group.settled(Promise.all(short));
     expect(getEventListeners(signal, "abort")).toHaveLength(0);
-    const long = Array.from({ length: 20 }, () => outcomeOf(member.node.propose(set("a"), { signal })));
+    const long = Array.from({ length: 20 }, () =>
+      outcomeOf(member.node.propose(set("a"), { signal })),
+    );
     await group.pass(5);
     expect(getEventListeners(signal, "abort")).toHaveLength(1);
     abort.abort("no longer wanted");
-    expect(new Set(await group.settled(Promise.all(long), 1))).toEqual(new Set(["no longer wanted"]));
+    expect(new Set(await group.settled(Promise.all(long), 1))).toEqual(
+      new Set(["no longer wanted"]),
+    );
     expect(getEventListeners(signal, "abort")).toHaveLength(0);
     await group.close();
   });
@@ -237,7 +276,9 @@ describe("calls that wait", () => {
     const { node } = await group.elect(1);
     group.hub.isolate(1);
     const before = group.time.clock.now();
-    expect(await group.settled(outcomeOf(node.propose(set("a"))))).toMatchObject({ code: "OCTOPII_RAFT_TIMEOUT" });
+    expect(await group.settled(outcomeOf(node.propose(set("a"))))).toMatchObject({
+      code: "OCTOPII_RAFT_TIMEOUT",
+    });
     expect(group.time.clock.now() - before).toBeGreaterThanOrEqual(70);
     expect(group.time.clock.now() - before).toBeLessThanOrEqual(80);
     await group.close();

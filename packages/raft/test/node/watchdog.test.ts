@@ -11,13 +11,19 @@ interface Source extends AsyncIterable<Uint8Array> {
 
 /** A source whose chunks come when the test says so. */
 function source(): Source {
-  const waiting: { resolve: (result: IteratorResult<Uint8Array>) => void; reject: (error: unknown) => void }[] = [];
+  const waiting: {
+    resolve: (result: IteratorResult<Uint8Array>) => void;
+    reject: (error: unknown) => void;
+  }[] = [];
   const made: Source = {
     returned: 0,
     give: (chunk) => {
       const { resolve, reject } = waiting.shift() ?? {};
       if (chunk instanceof Error) reject?.(chunk);
-      else resolve?.(chunk === null ? { done: true, value: undefined } : { done: false, value: chunk });
+      else
+        resolve?.(
+          chunk === null ? { done: true, value: undefined } : { done: false, value: chunk },
+        );
     },
     [Symbol.asyncIterator]: () => ({
       next: () => new Promise((resolve, reject) => waiting.push({ resolve, reject })),
@@ -83,7 +89,9 @@ describe("the watchdog", () => {
     expect(watchdog.signal.aborted).toBe(false);
     await pass(1);
     expect(watchdog.signal.aborted).toBe(true);
-    expect(await outcomeOf(iterator.next())).toMatchObject({ message: "Nothing moved for 100 ms." });
+    expect(await outcomeOf(iterator.next())).toMatchObject({
+      message: "Nothing moved for 100 ms.",
+    });
     expect(from.returned).toBe(1);
   });
 
@@ -96,7 +104,9 @@ describe("the watchdog", () => {
     await pass(999);
     expect(watchdog.signal.aborted).toBe(false);
     await pass(1);
-    expect(watchdog.signal.reason).toMatchObject({ message: expect.stringContaining("not on stable storage") });
+    expect(watchdog.signal.reason).toMatchObject({
+      message: expect.stringContaining("not on stable storage"),
+    });
     expect(time.pending).toBe(0);
   });
 

@@ -4,16 +4,34 @@ import type { Entry, HardState, LogStorage, LogWrite, SnapshotMetadata } from ".
 import { WriteQueue } from "../../src/node/write-queue.js";
 import { drain, votersOf } from "./group.js";
 
-const entry = (index: number): Entry => ({ index, term: 1, kind: "command", data: new Uint8Array(1) });
+const entry = (index: number): Entry => ({
+  index,
+  term: 1,
+  kind: "command",
+  data: new Uint8Array(1),
+});
 const snapshot: SnapshotMetadata = { index: 5, term: 1, configuration: votersOf(1) };
 
 /** A write of the core; lazy ones carry a commit index at most. */
 function write(sequence: number, parts: Partial<LogWrite>): LogWrite {
   const lazy = parts.entries === undefined && parts.snapshot === undefined && parts.lazy !== false;
-  return { sequence, hardState: null, snapshot: null, entries: [], releases: [], lazy, awaited: false, ...parts };
+  return {
+    sequence,
+    hardState: null,
+    snapshot: null,
+    entries: [],
+    releases: [],
+    lazy,
+    awaited: false,
+    ...parts,
+  };
 }
 
-const committed = (commitIndex: number): HardState => ({ currentTerm: 1, votedFor: 1, commitIndex });
+const committed = (commitIndex: number): HardState => ({
+  currentTerm: 1,
+  votedFor: 1,
+  commitIndex,
+});
 
 interface Held {
   readonly hardState: HardState | null;
@@ -27,7 +45,9 @@ function lab(answersAtOnce: (call: number) => boolean = () => false) {
   const told: (number | string)[] = [];
   let calls = 0;
   const take = (hardState: HardState | null): Promise<void> | undefined =>
-    answersAtOnce(calls++) ? undefined : new Promise((resolve, reject) => held.push({ hardState, resolve, reject }));
+    answersAtOnce(calls++)
+      ? undefined
+      : new Promise((resolve, reject) => held.push({ hardState, resolve, reject }));
   const storage: LogStorage = {
     ...createMemoryLogStorage(),
     append: (_group, hardState) => take(hardState),
@@ -58,7 +78,8 @@ describe("the write queue", () => {
   it("catches up with a hundred thousand writes, each reported by itself, without moving the rest for each", async () => {
     const { queue, held, told } = lab();
     const count = 100_000;
-    for (let sequence = 1; sequence <= count; sequence++) queue.push(write(sequence, { entries: [entry(sequence)] }));
+    for (let sequence = 1; sequence <= count; sequence++)
+      queue.push(write(sequence, { entries: [entry(sequence)] }));
     void queue.flush();
     const before = process.cpuUsage();
     for (const { resolve } of held) resolve();

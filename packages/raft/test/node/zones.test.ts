@@ -17,7 +17,10 @@ describe("voters in several zones", () => {
     group.hub.isolate(2);
     await group.settled(written);
     await group.pass(100);
-    expect(events.flatMap((event) => (event.type === "degraded" ? [event.cause] : []))).toEqual(["oneZone", null]);
+    expect(events.flatMap((event) => (event.type === "degraded" ? [event.cause] : []))).toEqual([
+      "oneZone",
+      null,
+    ]);
     await group.close();
   });
 
@@ -36,11 +39,16 @@ describe("voters in several zones", () => {
   });
 
   it("keep the last voter that works in a second zone", async () => {
-    const group = await Group.open({ voters: [1, 2, 3, 4], options: { zones: { ...zones, 4: "west" } } });
+    const group = await Group.open({
+      voters: [1, 2, 3, 4],
+      options: { zones: { ...zones, 4: "west" } },
+    });
     const { node } = await group.elect();
     group.hub.isolate(4);
     await group.pass(300);
-    expect(await group.settled(outcomeOf(node.removeMember(3)))).toMatchObject({ details: { refusal: "wouldLoseQuorum" } });
+    expect(await group.settled(outcomeOf(node.removeMember(3)))).toMatchObject({
+      details: { refusal: "wouldLoseQuorum" },
+    });
     await group.settled(node.removeMember(4));
     await group.close();
   });
@@ -48,9 +56,15 @@ describe("voters in several zones", () => {
   it("hold in two zones what the best pair of them from different ones holds", () => {
     const random = new Seeded(1);
     for (let round = 0; round < 1_000; round++) {
-      const nodes = [1, 2, 3, 4, 5].map((id) => ({ id, zone: random.pick(["a", "a", "b", "c", ""]), held: random.below(5) }));
+      const nodes = [1, 2, 3, 4, 5].map((id) => ({
+        id,
+        zone: random.pick(["a", "a", "b", "c", ""]),
+        held: random.below(5),
+      }));
       const placed = nodes.filter(({ zone }) => zone !== "");
-      const pairs = placed.flatMap((a) => placed.filter((b) => a.zone !== b.zone).map((b) => Math.min(a.held, b.held)));
+      const pairs = placed.flatMap((a) =>
+        placed.filter((b) => a.zone !== b.zone).map((b) => Math.min(a.held, b.held)),
+      );
       const found = twoZonesIndex(
         [1, 2, 3, 4, 5],
         Object.fromEntries(placed.map(({ id, zone }) => [id, zone])),
@@ -64,7 +78,9 @@ describe("voters in several zones", () => {
     const group = await Group.open({ options: { zones } });
     const { node } = await group.elect();
     await group.start(4);
-    await expect(group.settled(node.replaceMember(3, 4))).rejects.toThrow(/not in two zones.*setZones/);
+    await expect(group.settled(node.replaceMember(3, 4))).rejects.toThrow(
+      /not in two zones.*setZones/,
+    );
     node.setZones({ ...zones, 4: "west" });
     await group.settled(node.replaceMember(3, 4));
     await group.close();

@@ -1,6 +1,12 @@
 import { readFile } from "node:fs/promises";
 import { describe, expect, it } from "vitest";
-import { createRaftMetrics, type Message, type RaftMetrics, type RaftStatus, type TraceEvent } from "../../src/index.js";
+import {
+  createRaftMetrics,
+  type Message,
+  type RaftMetrics,
+  type RaftStatus,
+  type TraceEvent,
+} from "../../src/index.js";
 import { Group } from "../node/group.js";
 import { SimulatedCluster } from "../property/cluster.js";
 import { scheduleOf } from "../property/explore.js";
@@ -8,15 +14,30 @@ import { everythingProfile } from "../property/profiles.js";
 import { act } from "../property/schedule.js";
 import { RecordedMetrics } from "./recorded-metrics.js";
 
-const configuration = { voters: [1, 2, 3], votersOutgoing: [4], learners: [5], learnersNext: [], autoLeave: false };
+const configuration = {
+  voters: [1, 2, 3],
+  votersOutgoing: [4],
+  learners: [5],
+  learnersNext: [],
+  autoLeave: false,
+};
 const drop = (type: string): TraceEvent => {
-  return { type: "drop", reason: "malformed", message: { type, group: 0, from: 2, to: 1, term: 1 } as unknown as Message };
+  return {
+    type: "drop",
+    reason: "malformed",
+    message: { type, group: 0, from: 2, to: 1, term: 1 } as unknown as Message,
+  };
 };
 
 function recorded(): { metrics: RecordedMetrics; raft: RaftMetrics; of: (name: string) => number } {
   const metrics = new RecordedMetrics();
   const raft = createRaftMetrics(metrics, { node: "n1" });
-  return { metrics, raft, of: (name) => metrics.of(name.replace("{", `{node="n1",`).replace(/^([^{]+)$/, '$1{node="n1"}')) };
+  return {
+    metrics,
+    raft,
+    of: (name) =>
+      metrics.of(name.replace("{", `{node="n1",`).replace(/^([^{]+)$/, '$1{node="n1"}')),
+  };
 }
 
 /** One node's metrics, and its events counted by hand. */
@@ -27,17 +48,25 @@ class Measured {
 
   take(event: TraceEvent): void {
     this.#raft.observe(event);
-    const count = (name: string, amount = 1): void => void this.tally.set(name, (this.tally.get(name) ?? 0) + amount);
+    const count = (name: string, amount = 1): void =>
+      void this.tally.set(name, (this.tally.get(name) ?? 0) + amount);
     if (event.type === "drop") count(`octopii_raft_drops_total{reason="${event.reason}"}`);
-    if (event.type === "campaign") count(`octopii_raft_campaigns_total{ballot="${event.ballot}",kind="${event.kind}"}`);
-    if (event.type === "role" && event.role === "leader") count("octopii_raft_elections_won_total{}");
-    if (event.type === "proposalsDropped") count(`octopii_raft_proposals_dropped_total{reason="${event.refusal}"}`, event.count);
+    if (event.type === "campaign")
+      count(`octopii_raft_campaigns_total{ballot="${event.ballot}",kind="${event.kind}"}`);
+    if (event.type === "role" && event.role === "leader")
+      count("octopii_raft_elections_won_total{}");
+    if (event.type === "proposalsDropped")
+      count(`octopii_raft_proposals_dropped_total{reason="${event.refusal}"}`, event.count);
     if (event.type === "append") count("octopii_raft_append_batch_entries{}");
-    if (event.type === "append") for (const { kind } of event.entries) count(`octopii_raft_entries_appended_total{kind="${kind}"}`);
-    if (event.type === "truncate") count("octopii_raft_entries_truncated_total{}", event.lastIndex - event.index + 1);
+    if (event.type === "append")
+      for (const { kind } of event.entries)
+        count(`octopii_raft_entries_appended_total{kind="${kind}"}`);
+    if (event.type === "truncate")
+      count("octopii_raft_entries_truncated_total{}", event.lastIndex - event.index + 1);
     if (event.type === "snapshot") count(`octopii_raft_snapshots_total{phase="${event.phase}"}`);
     if (event.type === "configuration") count('octopii_raft_changes_total{step="applied"}');
-    if (event.type === "changeRefused") count(`octopii_raft_changes_refused_total{reason="${event.refusal}"}`);
+    if (event.type === "changeRefused")
+      count(`octopii_raft_changes_refused_total{reason="${event.refusal}"}`);
   }
 }
 
@@ -66,8 +95,19 @@ describe("raft metrics", () => {
           compacted: metrics.of("octopii_raft_compacted_index{}"),
           role: metrics.of(`octopii_raft_role{role="${status.role}"}`),
         };
-        const { currentTerm: term, leaderId: leader, lastIndex: last, compactedIndex: compacted } = status;
-        expect(gauges, `seed ${seed}, node ${id}`).toEqual({ term, leader, last, compacted, role: 1 });
+        const {
+          currentTerm: term,
+          leaderId: leader,
+          lastIndex: last,
+          compactedIndex: compacted,
+        } = status;
+        expect(gauges, `seed ${seed}, node ${id}`).toEqual({
+          term,
+          leader,
+          last,
+          compacted,
+          role: 1,
+        });
       }
     }
     expect(compared).toBeGreaterThan(400);
@@ -76,7 +116,8 @@ describe("raft metrics", () => {
   it("have names and labels as Prometheus wants them, all made at once, whatever peers send", () => {
     const { metrics, raft } = recorded();
     const made = metrics.kinds.size;
-    for (const type of ["Nonsense", "__proto__", "constructor", "Heartbeat"]) raft.observe(drop(type));
+    for (const type of ["Nonsense", "__proto__", "constructor", "Heartbeat"])
+      raft.observe(drop(type));
     expect(metrics.kinds.size).toBe(made);
     for (const [key, kind] of metrics.kinds) {
       expect(key).toMatch(/^octopii_raft_[a-z_]+\{.*node="n1".*\}$/);
@@ -90,10 +131,16 @@ describe("raft metrics", () => {
 
   it("stand in the README, each of them and no other", async () => {
     const { metrics } = recorded();
-    const made = [...metrics.kinds.keys()].map((key) => key.slice("octopii_raft_".length, key.indexOf("{")));
+    const made = [...metrics.kinds.keys()].map((key) =>
+      key.slice("octopii_raft_".length, key.indexOf("{")),
+    );
     const page = await readFile(new URL("../../README.md", import.meta.url), "utf8");
     const table = page.slice(page.indexOf("## Metrics"), page.indexOf("## Speed"));
-    const named = table.split("\n").flatMap((line) => [...(line.split("|")[1] ?? "").matchAll(/`(\w+)`/g)].map(([, name]) => name));
+    const named = table
+      .split("\n")
+      .flatMap((line) =>
+        [...(line.split("|")[1] ?? "").matchAll(/`(\w+)`/g)].map(([, name]) => name),
+      );
     expect(named.sort()).toEqual([...new Set(made)].sort());
   });
 
@@ -107,7 +154,9 @@ describe("raft metrics", () => {
         { ...entry, index: 5 },
       ],
     });
-    expect([of("octopii_raft_entries_applied_total"), of("octopii_raft_applied_index")]).toEqual([2, 5]);
+    expect([of("octopii_raft_entries_applied_total"), of("octopii_raft_applied_index")]).toEqual([
+      2, 5,
+    ]);
     raft.observe({ type: "restored", snapshot: { index: 90, term: 2, configuration } });
     expect(of("octopii_raft_applied_index")).toBe(90);
     raft.observe({ type: "stopped", error: new Error("EIO") });
@@ -123,14 +172,17 @@ describe("raft metrics", () => {
 
   it("are true of a node that was opened again in the same process", async () => {
     const values = new Map<string, number>();
-    const group = await Group.open({ ports: (id) => (id === 1 ? { metrics: new RecordedMetrics(values) } : {}) });
+    const group = await Group.open({
+      ports: (id) => (id === 1 ? { metrics: new RecordedMetrics(values) } : {}),
+    });
     const leader = await group.elect();
     await group.write(leader, 3);
     const { index } = await group.settled(leader.node.snapshot());
     await leader.crash();
     const { node } = await group.start(1);
     expect(node.status().role).toBe("follower");
-    const of = (name: string, label = ""): number | undefined => values.get(`octopii_raft_${name}{group="0",node="1"${label}}`);
+    const of = (name: string, label = ""): number | undefined =>
+      values.get(`octopii_raft_${name}{group="0",node="1"${label}}`);
     const role = (name: string): number | undefined => of("role", `,role="${name}"`);
     expect(["follower", "preCandidate", "candidate", "leader"].map(role)).toEqual([1, 0, 0, 0]);
     expect([of("leader_id"), of("applied_index"), of("snapshot_index")]).toEqual([0, index, index]);
@@ -149,7 +201,14 @@ describe("raft metrics", () => {
       inflight: 0,
       isInflightFull: false,
     };
-    const indexes = { compactedIndex: 2, lastIndex: 30, durableIndex: 29, commitIndex: 28, appliedIndex: 27, snapshotIndex: 20 };
+    const indexes = {
+      compactedIndex: 2,
+      lastIndex: 30,
+      durableIndex: 29,
+      commitIndex: 28,
+      appliedIndex: 27,
+      snapshotIndex: 20,
+    };
     const status: RaftStatus = {
       ...{
         id: 1,
@@ -177,7 +236,11 @@ describe("raft metrics", () => {
     const state = (name: string): number => of(`octopii_raft_followers{state="${name}"}`);
     expect(["probe", "replicate", "snapshot"].map(state)).toEqual([1, 1, 1]);
     expect(of("octopii_raft_follower_lag_entries_max")).toBe(26);
-    expect([of("octopii_raft_durable_index"), of("octopii_raft_snapshot_index"), of("octopii_raft_term")]).toEqual([29, 20, 6]);
+    expect([
+      of("octopii_raft_durable_index"),
+      of("octopii_raft_snapshot_index"),
+      of("octopii_raft_term"),
+    ]).toEqual([29, 20, 6]);
   });
 });
 

@@ -1,11 +1,19 @@
 import { describe, expect, it } from "vitest";
-import { type ConfigurationChange, createStateTrace, type MemberChange, type Message, type StateTraceEvent } from "../../src/index.js";
+import {
+  type ConfigurationChange,
+  createStateTrace,
+  type MemberChange,
+  type Message,
+  type StateTraceEvent,
+} from "../../src/index.js";
 import { Group, Member } from "../node/group.js";
 import { Seeded } from "../property/seeded.js";
 import { brokenRules } from "./trace-rules.js";
 import { TracedGroup } from "./traced-group.js";
 
-const change = (...changes: MemberChange[]): { change: ConfigurationChange; mustKeepQuorum: boolean } => {
+const change = (
+  ...changes: MemberChange[]
+): { change: ConfigurationChange; mustKeepQuorum: boolean } => {
   return { change: { transition: "auto", changes }, mustKeepQuorum: false };
 };
 
@@ -23,7 +31,9 @@ function elected(): TracedGroup {
 describe("a trace in the schema of etcd's TLA+ specification", () => {
   it("tells an election and the first commit line by line", () => {
     const group = elected();
-    expect(group.events().slice(0, 6).map(brief)).toEqual(["1", "2", "3"].flatMap((id) => [`${id} InitState`, `${id} BecomeFollower`]));
+    expect(group.events().slice(0, 6).map(brief)).toEqual(
+      ["1", "2", "3"].flatMap((id) => [`${id} InitState`, `${id} BecomeFollower`]),
+    );
     expect(
       group
         .events()
@@ -62,7 +72,8 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
   it("has the fields that the specification reads, and as it writes them", () => {
     const group = elected();
     group.run(1, { proposals: [new Uint8Array(3), new Uint8Array(3)] });
-    const first = (name: string): StateTraceEvent | undefined => group.events().find((event) => event.name === name && event.nid === "1");
+    const first = (name: string): StateTraceEvent | undefined =>
+      group.events().find((event) => event.name === name && event.nid === "1");
     expect(JSON.parse(group.lines[0] ?? "")).toEqual({
       tag: "trace",
       event: {
@@ -74,17 +85,41 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
         conf: [["1", "2", "3"], []],
       },
     });
-    const message = { term: 1, from: "1", entries: 0, logTerm: 0, index: 0, commit: 0, vote: "0", reject: false, rejectHint: 0 };
-    expect(first("SendRequestVoteRequest")).toMatchObject({ role: "StateCandidate", state: { term: 1, vote: "1" } });
+    const message = {
+      term: 1,
+      from: "1",
+      entries: 0,
+      logTerm: 0,
+      index: 0,
+      commit: 0,
+      vote: "0",
+      reject: false,
+      rejectHint: 0,
+    };
+    expect(first("SendRequestVoteRequest")).toMatchObject({
+      role: "StateCandidate",
+      state: { term: 1, vote: "1" },
+    });
     expect(first("SendRequestVoteRequest")?.msg).toEqual({ ...message, type: "MsgVote", to: "2" });
-    expect(first("SendAppendEntriesRequest")).toMatchObject({ role: "StateLeader", log: 1, prop: { match: 0, next: 1 } });
-    expect(first("SendAppendEntriesRequest")?.msg).toEqual({ ...message, type: "MsgApp", to: "2", entries: 1 });
+    expect(first("SendAppendEntriesRequest")).toMatchObject({
+      role: "StateLeader",
+      log: 1,
+      prop: { match: 0, next: 1 },
+    });
+    expect(first("SendAppendEntriesRequest")?.msg).toEqual({
+      ...message,
+      type: "MsgApp",
+      to: "2",
+      entries: 1,
+    });
     expect(first("Commit")).toMatchObject({ state: { term: 1, vote: "1", commit: 1 } });
     // Each entry by itself, with the log as it is before it.
     const replicated = group.events().filter(({ name }) => name === "Replicate");
     expect(replicated.map(({ log }) => log)).toEqual([0, 1, 2]);
     // What a follower is like when a message reaches it, before it is handled.
-    expect(group.events().find(({ name }) => name === "ReceiveRequestVoteRequest")).toMatchObject({ state: { term: 0, vote: "0" } });
+    expect(group.events().find(({ name }) => name === "ReceiveRequestVoteRequest")).toMatchObject({
+      state: { term: 0, vote: "0" },
+    });
   });
 
   it("tells changes of the membership when they are proposed and when they take effect", () => {
@@ -93,14 +128,22 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     group.run(1, { change: change({ type: "addLearner", nodeId: 4 }) });
     group.run(1, { change: change({ type: "addVoter", nodeId: 4 }) });
     group.run(1, { change: change({ type: "removeNode", nodeId: 2 }) });
-    const told = group.events().filter(({ nid, name }) => nid === "1" && name.endsWith("e") === false && name.includes("Conf"));
-    expect(told.filter(({ name }) => name === "ChangeConf").map(({ prop, log }) => [log, prop?.cc])).toEqual([
+    const told = group
+      .events()
+      .filter(
+        ({ nid, name }) => nid === "1" && name.endsWith("e") === false && name.includes("Conf"),
+      );
+    expect(
+      told.filter(({ name }) => name === "ChangeConf").map(({ prop, log }) => [log, prop?.cc]),
+    ).toEqual([
       [1, { changes: [{ nid: "4", action: "AddLearner" }] }],
       [2, { changes: [{ nid: "4", action: "AddNewServer" }] }],
       // An entry without data has settled the one before.
       [4, { changes: [{ nid: "2", action: "RemoveServer" }] }],
     ]);
-    const applied = group.events().filter(({ nid, name }) => nid === "1" && name === "ApplyConfChange");
+    const applied = group
+      .events()
+      .filter(({ nid, name }) => nid === "1" && name === "ApplyConfChange");
     expect(applied.map(({ conf, prop }) => [conf[0], prop?.cc?.newconf])).toEqual([
       [
         ["1", "2", "3"],
@@ -128,13 +171,26 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
         group.filter = () => !lossy || random.chance(0.7);
         const id = 1 + random.below(3);
         if (random.chance(0.05)) group.at(id).restart();
-        else group.run(id, random.pick([{ ticks: 1 }, { ticks: 1 }, { proposals: [random.bytes(2)] }, { campaign: turn % 9 === 0 }]));
-        const last = (id: number): StateTraceEvent | undefined => group.events().findLast(({ nid }) => nid === String(id));
+        else
+          group.run(
+            id,
+            random.pick([
+              { ticks: 1 },
+              { ticks: 1 },
+              { proposals: [random.bytes(2)] },
+              { campaign: turn % 9 === 0 },
+            ]),
+          );
+        const last = (id: number): StateTraceEvent | undefined =>
+          group.events().findLast(({ nid }) => nid === String(id));
         for (const { id: nid, core } of group.replicas) {
           const { currentTerm, commitIndex, lastIndex } = core.status();
           const { state, log } = last(nid) as StateTraceEvent;
           // A follower's commit has no line of its own; it shows in the next one.
-          expect({ term: state.term, log }, `seed ${seed}, node ${nid}`).toEqual({ term: currentTerm, log: lastIndex });
+          expect({ term: state.term, log }, `seed ${seed}, node ${nid}`).toEqual({
+            term: currentTerm,
+            log: lastIndex,
+          });
           expect(state.commit).toBeLessThanOrEqual(commitIndex);
         }
       }
@@ -146,8 +202,15 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
 
   it("is found wrong when lines are missing or out of place", () => {
     const events = elected().events();
-    const without = (name: string): StateTraceEvent[] => events.filter((event) => event.name !== name);
-    for (const name of ["Ready", "SendAppendEntriesRequest", "ReceiveRequestVoteResponse", "ReceiveAppendEntriesResponse", "Replicate"]) {
+    const without = (name: string): StateTraceEvent[] =>
+      events.filter((event) => event.name !== name);
+    for (const name of [
+      "Ready",
+      "SendAppendEntriesRequest",
+      "ReceiveRequestVoteResponse",
+      "ReceiveAppendEntriesResponse",
+      "Replicate",
+    ]) {
       expect(brokenRules(without(name)), name).not.toEqual([]);
     }
     expect(brokenRules([...events].reverse())).not.toEqual([]);
@@ -156,11 +219,34 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
   it("does not tell of messages that never come before the protocol, nor of pre-votes", () => {
     const group = elected();
     const before = group.lines.length;
-    const heartbeat: Message = { type: "Heartbeat", group: 0, from: 2, to: 1, term: 1, commitIndex: 0, readRound: 0 };
-    const answer: Message = { type: "HeartbeatResponse", group: 0, from: 9, to: 1, term: 1, readRound: 0 };
-    const strange: Message[] = [{ ...heartbeat, group: 7 }, { ...heartbeat, commitIndex: -1 }, answer];
+    const heartbeat: Message = {
+      type: "Heartbeat",
+      group: 0,
+      from: 2,
+      to: 1,
+      term: 1,
+      commitIndex: 0,
+      readRound: 0,
+    };
+    const answer: Message = {
+      type: "HeartbeatResponse",
+      group: 0,
+      from: 9,
+      to: 1,
+      term: 1,
+      readRound: 0,
+    };
+    const strange: Message[] = [
+      { ...heartbeat, group: 7 },
+      { ...heartbeat, commitIndex: -1 },
+      answer,
+    ];
     for (const message of strange) group.run(1, { messages: [message] });
-    group.run(1, { messages: [{ type: "PreVote", group: 0, from: 2, to: 1, term: 1, lastLogIndex: 0, lastLogTerm: 0 }] });
+    group.run(1, {
+      messages: [
+        { type: "PreVote", group: 0, from: 2, to: 1, term: 1, lastLogIndex: 0, lastLogTerm: 0 },
+      ],
+    });
     expect(
       group
         .events()
@@ -187,7 +273,9 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     const events: StateTraceEvent[] = [];
     for (const id of [1, 2, 3]) {
       const member = new Member(id, group.time, group.hub, 2, 0);
-      const trace = createStateTrace(id, (line) => events.push((JSON.parse(line) as { event: StateTraceEvent }).event));
+      const trace = createStateTrace(id, (line) =>
+        events.push((JSON.parse(line) as { event: StateTraceEvent }).event),
+      );
       member.events.push = (...told) => told.map(trace).length;
       group.members.set(id, member);
       await group.start(id);
@@ -195,14 +283,18 @@ describe("a trace in the schema of etcd's TLA+ specification", () => {
     const leader = await group.elect(1);
     await group.write(leader, 20);
     group.hub.isolate(1);
-    const next = (): Member | undefined => [2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
+    const next = (): Member | undefined =>
+      [2, 3].map((id) => group.member(id)).find(({ isLeader }) => isLeader);
     await group.until(() => next() !== undefined);
     await group.write(next() as Member, 20);
     group.hub.heal();
     await group.pass(300);
     expect(brokenRules(events)).toEqual([]);
     expect(events.filter(({ name }) => name === "Replicate").length).toBeGreaterThan(40);
-    expect(events.findLast(({ nid }) => nid === "1")).toMatchObject({ role: "StateFollower", log: leader.node.status().lastIndex });
+    expect(events.findLast(({ nid }) => nid === "1")).toMatchObject({
+      role: "StateFollower",
+      log: leader.node.status().lastIndex,
+    });
     await group.close();
   });
 });

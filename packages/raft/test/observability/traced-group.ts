@@ -39,10 +39,21 @@ export class TracedReplica {
   #start(): RaftCore {
     const { hardState, durable } = this.disk;
     const { compactedIndex, lastIndex } = durable;
-    const log = { compactedIndex, lastIndex, terms: durable.terms(), commitIndex: hardState.commitIndex, appliedIndex: compactedIndex };
+    const log = {
+      compactedIndex,
+      lastIndex,
+      terms: durable.terms(),
+      commitIndex: hardState.commitIndex,
+      appliedIndex: compactedIndex,
+    };
     const start = { id: this.id, group: 0, hardState, configuration: this.#configuration, log };
     const options = { preVote: false, electionTicks: 5, maxAppendBytes: 40, traceSteps: true };
-    return new RaftCore(start, options, new Seeded(this.id), createStateTrace(this.id, this.#write));
+    return new RaftCore(
+      start,
+      options,
+      new Seeded(this.id),
+      createStateTrace(this.id, this.#write),
+    );
   }
 
   step(input: RaftInput): readonly Message[] {
@@ -68,7 +79,9 @@ export class TracedReplica {
       const { from, to, entries } = this.apply;
       this.apply = null;
       const applied = entries ?? this.disk.view.slice(from, to);
-      const configurations = applied.filter(({ kind }) => kind === "configuration" || kind === "founding");
+      const configurations = applied.filter(
+        ({ kind }) => kind === "configuration" || kind === "founding",
+      );
       messages.push(...this.step({ applied: { index: to, configurations } }));
     }
     return messages;
@@ -83,13 +96,21 @@ export class TracedGroup {
   filter: (message: Message) => boolean = () => true;
 
   constructor(founders: readonly number[], others: readonly number[] = []) {
-    const configuration = { voters: founders, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const configuration = {
+      voters: founders,
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
     const nobody = { ...configuration, voters: [] };
     const write = (line: string): void => {
       this.lines.push(line);
       this.#events.push((JSON.parse(line) as { event: StateTraceEvent }).event);
     };
-    this.replicas = [...founders, ...others].map((id) => new TracedReplica(id, founders.includes(id) ? configuration : nobody, write));
+    this.replicas = [...founders, ...others].map(
+      (id) => new TracedReplica(id, founders.includes(id) ? configuration : nobody, write),
+    );
   }
 
   at(id: number): TracedReplica {
@@ -106,7 +127,9 @@ export class TracedGroup {
       if (pending.length === 0) return;
       const batch = pending;
       pending = [];
-      for (const message of batch) if (this.filter(message)) pending.push(...this.at(message.to).step({ messages: [message] }));
+      for (const message of batch)
+        if (this.filter(message))
+          pending.push(...this.at(message.to).step({ messages: [message] }));
     }
     throw new Error("the group does not come to rest");
   }

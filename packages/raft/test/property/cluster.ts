@@ -65,11 +65,21 @@ export class SimulatedCluster implements ReplicaHost {
     this.random = new Seeded(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
     const founders = witnesses.filter((id) => id <= voters);
-    const founding = { ...emptyConfiguration, voters: ids.slice(0, voters), ...(founders.length > 0 && { witnesses: founders }) };
+    const founding = {
+      ...emptyConfiguration,
+      voters: ids.slice(0, voters),
+      ...(founders.length > 0 && { witnesses: founders }),
+    };
     this.oracle = createOracle(founding);
     this.#onEvent = onEvent;
     this.replicas = ids.map((id) => {
-      const parts = { host: this, options, random: this.random.fork(`node ${id}`), clockRate: clockRates[id - 1] ?? 1, isDiskHonest };
+      const parts = {
+        host: this,
+        options,
+        random: this.random.fork(`node ${id}`),
+        clockRate: clockRates[id - 1] ?? 1,
+        isDiskHonest,
+      };
       return new SimulatedReplica(id, founding, { ...parts, isWitness: witnesses.includes(id) });
     });
   }
@@ -80,7 +90,13 @@ export class SimulatedCluster implements ReplicaHost {
 
   event(id: NodeId, event: TraceEvent): void {
     this.#onEvent?.(id, event);
-    this.count(event.type === "drop" ? `drop ${event.reason}` : event.type === "snapshot" ? `snapshot ${event.phase}` : event.type);
+    this.count(
+      event.type === "drop"
+        ? `drop ${event.reason}`
+        : event.type === "snapshot"
+          ? `snapshot ${event.phase}`
+          : event.type,
+    );
   }
 
   count(what: string): void {
@@ -89,11 +105,16 @@ export class SimulatedCluster implements ReplicaHost {
 
   isOnQuorum({ voters, votersOutgoing }: Configuration, index: number): boolean {
     const { term } = this.oracle.committed[index] ?? { term: -1 };
-    return jointVoteResult(voters, votersOutgoing, (id) => this.at(id).disk.durable.holds(index, term)) === "won";
+    return (
+      jointVoteResult(voters, votersOutgoing, (id) =>
+        this.at(id).disk.durable.holds(index, term),
+      ) === "won"
+    );
   }
 
   send(message: Message, data: StoredSnapshot | null): void {
-    if (message.to < 1 || message.to > this.replicas.length) throw new Violation(`a message to nobody: ${message.to}`);
+    if (message.to < 1 || message.to > this.replicas.length)
+      throw new Violation(`a message to nobody: ${message.to}`);
     if (this.parcels.length < 500) this.parcels.push({ message, data, report: null });
   }
 
@@ -132,7 +153,8 @@ export class SimulatedCluster implements ReplicaHost {
 
   duplicate(at: number): void {
     const parcel = this.parcels[at];
-    if (parcel !== undefined && parcel.report === null && parcel.message.type !== "InstallSnapshot") this.parcels.push(parcel);
+    if (parcel !== undefined && parcel.report === null && parcel.message.type !== "InstallSnapshot")
+      this.parcels.push(parcel);
   }
 
   advance(ticks: number, isStalled: (id: NodeId) => boolean): void {
@@ -195,7 +217,8 @@ export class SimulatedCluster implements ReplicaHost {
 
   #isWorking(gone: ReadonlySet<NodeId>): boolean {
     const [leader, ...others] = this.leaders();
-    if (leader === undefined || others.length > 0 || leader.status.transferTarget !== 0) return false;
+    if (leader === undefined || others.length > 0 || leader.status.transferTarget !== 0)
+      return false;
     const before = this.oracle.committedIndex;
     leader.propose([this.command()]);
     leader.step();
@@ -206,16 +229,28 @@ export class SimulatedCluster implements ReplicaHost {
     }
     this.settle(20);
     const { configuration, lastIndex } = leader.status;
-    const isBehind = (id: NodeId): boolean => !gone.has(id) && this.at(id).status.appliedIndex < lastIndex;
+    const isBehind = (id: NodeId): boolean =>
+      !gone.has(id) && this.at(id).status.appliedIndex < lastIndex;
     return this.oracle.committedIndex > before && !membersOf(configuration).some(isBehind);
   }
 
   describe(): string {
     const lines = this.replicas.map(({ id, core, status }) => {
-      const { role, currentTerm, leaderId, compactedIndex, lastIndex, durableIndex, commitIndex, appliedIndex, configuration } = status;
+      const {
+        role,
+        currentTerm,
+        leaderId,
+        compactedIndex,
+        lastIndex,
+        durableIndex,
+        commitIndex,
+        appliedIndex,
+        configuration,
+      } = status;
       const where = `log (${compactedIndex}, ${lastIndex}] durable ${durableIndex} committed ${commitIndex} applied ${appliedIndex}`;
       const followers = status.progress.map(
-        (one) => `${one.id}:${one.state} ${one.matchIndex}/${one.nextIndex}${one.paused ? " paused" : ""}`,
+        (one) =>
+          `${one.id}:${one.state} ${one.matchIndex}/${one.nextIndex}${one.paused ? " paused" : ""}`,
       );
       const state = `${core === null ? "down, was " : ""}${role} of term ${currentTerm}, leader ${leaderId}, ${where}`;
       return `  node ${id}: ${state}, ${JSON.stringify(configuration)} ${followers.join(", ")}`;

@@ -53,7 +53,10 @@ export class Disk {
     const snapshot = this.#storeFirst();
     if (snapshot === undefined) return null;
     const next = this.#queue[0];
-    return { sequence: next === undefined ? this.#lastSequence : next.write.sequence - 1, installed: snapshot };
+    return {
+      sequence: next === undefined ? this.#lastSequence : next.write.sequence - 1,
+      installed: snapshot,
+    };
   }
 
   #storeFirst(): SnapshotMetadata | null | undefined {
@@ -92,7 +95,8 @@ export class Disk {
     const { compactedIndex, lastIndex } = this.durable;
     for (const stored of this.snapshots.values()) {
       const { index, term } = stored.metadata;
-      const isUsable = index >= compactedIndex && index <= lastIndex && this.durable.termAt(index) === term;
+      const isUsable =
+        index >= compactedIndex && index <= lastIndex && this.durable.termAt(index) === term;
       if (isUsable && index > (newest?.metadata.index ?? 0)) newest = stored;
     }
     return newest;

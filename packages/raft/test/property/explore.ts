@@ -1,6 +1,14 @@
 import type { RaftCoreOptions } from "../../src/index.js";
 import type { SimulatedCluster } from "./cluster.js";
-import { type Action, drawActions, drawClockRates, drawOptions, runSchedule, type Schedule, type Weights } from "./schedule.js";
+import {
+  type Action,
+  drawActions,
+  drawClockRates,
+  drawOptions,
+  runSchedule,
+  type Schedule,
+  type Weights,
+} from "./schedule.js";
 import { Seeded } from "./seeded.js";
 
 /** What a family of schedules is like. */
@@ -15,7 +23,8 @@ export interface Profile {
 }
 
 /** How many more schedules a long run tries: `OCTOPII_TEST_LONG=1`, or a number. */
-export const effort: number = process.env.OCTOPII_TEST_LONG === "1" ? 20 : Number(process.env.OCTOPII_TEST_LONG ?? 1) || 1;
+export const effort: number =
+  process.env.OCTOPII_TEST_LONG === "1" ? 20 : Number(process.env.OCTOPII_TEST_LONG ?? 1) || 1;
 
 /** Where the seeds begin: the same in every ordinary run; `OCTOPII_TEST_SEED=n` for others. */
 const firstSeed: number = Number(process.env.OCTOPII_TEST_SEED ?? 1) || 1;
@@ -25,7 +34,14 @@ export function scheduleOf(seed: number, profile: Profile): Schedule {
   const options = drawOptions(random, profile.options ?? {});
   const voters = random.pick(profile.voters);
   const nodes = voters + profile.others;
-  const setup = { seed, voters, nodes, witnesses: profile.witnesses ?? [], options, clockRates: drawClockRates(random, nodes, options) };
+  const setup = {
+    seed,
+    voters,
+    nodes,
+    witnesses: profile.witnesses ?? [],
+    options,
+    clockRates: drawClockRates(random, nodes, options),
+  };
   return { setup, actions: drawActions(random, profile.weights, profile.actions) };
 }
 
@@ -62,7 +78,11 @@ function explain(seed: number, schedule: Schedule): string {
 export function shrink(schedule: Schedule): Schedule {
   let kept: readonly Action[] = schedule.actions;
   let runs = 0;
-  for (let size = Math.ceil(kept.length / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {
+  for (
+    let size = Math.ceil(kept.length / 2);
+    size >= 1;
+    size = size === 1 ? 0 : Math.ceil(size / 2)
+  ) {
     for (let at = 0; at < kept.length && runs < 600; runs++) {
       const fewer = [...kept.slice(0, at), ...kept.slice(at + size)];
       if (runSchedule({ ...schedule, actions: fewer }) === null) at += size;

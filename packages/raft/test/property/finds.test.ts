@@ -4,7 +4,11 @@ import { logProfile, membershipProfile, readProfile } from "./profiles.js";
 import { runSchedule, type Schedule } from "./schedule.js";
 
 /** The first schedule that goes wrong in a world that is broken on purpose. */
-function firstWrong(profile: Parameters<typeof scheduleOf>[1], broken: Partial<Schedule["setup"]>, seeds: number): Schedule | null {
+function firstWrong(
+  profile: Parameters<typeof scheduleOf>[1],
+  broken: Partial<Schedule["setup"]>,
+  seeds: number,
+): Schedule | null {
   for (let seed = 1; seed <= seeds; seed++) {
     const schedule = scheduleOf(seed, profile);
     const wrong = { ...schedule, setup: { ...schedule.setup, ...broken } };

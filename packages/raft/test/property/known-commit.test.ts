@@ -1,19 +1,71 @@
 import { describe, expect, it } from "vitest";
-import { type Entry, encodeConfigurationChange, leaveJointChange, type Message, RaftCore, type RaftOutput } from "../../src/index.js";
+import {
+  type Entry,
+  encodeConfigurationChange,
+  leaveJointChange,
+  type Message,
+  RaftCore,
+  type RaftOutput,
+} from "../../src/index.js";
 import { Seeded } from "./seeded.js";
 
-const joint = { voters: [2, 4], votersOutgoing: [1, 2], learners: [], learnersNext: [1], autoLeave: true };
-const left = { voters: [2, 4], votersOutgoing: [], learners: [1], learnersNext: [], autoLeave: false };
-const leave: Entry = { index: 7, term: 1, kind: "configuration", data: encodeConfigurationChange(leaveJointChange) };
-const answer = { type: "PreVoteResponse", group: 0, from: 1, to: 2, term: 1, granted: false } as const;
-const request = { type: "PreVote", group: 0, from: 4, to: 2, term: 2, lastLogIndex: 8, lastLogTerm: 1 } as const;
+const joint = {
+  voters: [2, 4],
+  votersOutgoing: [1, 2],
+  learners: [],
+  learnersNext: [1],
+  autoLeave: true,
+};
+const left = {
+  voters: [2, 4],
+  votersOutgoing: [],
+  learners: [1],
+  learnersNext: [],
+  autoLeave: false,
+};
+const leave: Entry = {
+  index: 7,
+  term: 1,
+  kind: "configuration",
+  data: encodeConfigurationChange(leaveJointChange),
+};
+const answer = {
+  type: "PreVoteResponse",
+  group: 0,
+  from: 1,
+  to: 2,
+  term: 1,
+  granted: false,
+} as const;
+const request = {
+  type: "PreVote",
+  group: 0,
+  from: 4,
+  to: 2,
+  term: 2,
+  lastLogIndex: 8,
+  lastLogTerm: 1,
+} as const;
 
 /** Node 2 holds the entry by which the joint configuration is left, but was not told that it is committed. */
-function behind(): { core: RaftCore; step: (input: Parameters<RaftCore["step"]>[0]) => RaftOutput } {
+function behind(): {
+  core: RaftCore;
+  step: (input: Parameters<RaftCore["step"]>[0]) => RaftOutput;
+} {
   const snapshot = { index: 6, term: 1, configuration: joint };
-  const log = { compactedIndex: 6, lastIndex: 9, terms: [{ firstIndex: 6, term: 1 }], commitIndex: 6, appliedIndex: 6 };
+  const log = {
+    compactedIndex: 6,
+    lastIndex: 9,
+    terms: [{ firstIndex: 6, term: 1 }],
+    commitIndex: 6,
+    appliedIndex: 6,
+  };
   const hardState = { currentTerm: 1, votedFor: 1, commitIndex: 6 };
-  const core = new RaftCore({ id: 2, group: 0, hardState, configuration: joint, snapshot, log }, {}, new Seeded(1));
+  const core = new RaftCore(
+    { id: 2, group: 0, hardState, configuration: joint, snapshot, log },
+    {},
+    new Seeded(1),
+  );
   return { core, step: (input) => core.step(input) };
 }
 
@@ -31,7 +83,10 @@ describe("a commit that is learned from ballots", () => {
     expect(core.status()).toMatchObject({ role: "follower", commitIndex: 7 });
     expect(apply).toMatchObject({ from: 7, to: 7 });
     step({ campaign: true });
-    expect(core.status(), "it waits until the change is applied").toMatchObject({ role: "follower", configuration: joint });
+    expect(core.status(), "it waits until the change is applied").toMatchObject({
+      role: "follower",
+      configuration: joint,
+    });
     step({ applied: { index: 7, configurations: [leave] } });
     expect(core.status().configuration).toEqual(left);
     const asked = step({ campaign: true }).messages;
@@ -42,7 +97,9 @@ describe("a commit that is learned from ballots", () => {
     const { core, step } = behind();
     const { write } = step({ messages: [{ ...request, commitIndex: 8, commitTerm: 1 }] });
     expect(core.status().commitIndex).toBe(8);
-    expect(write?.releases).toMatchObject([{ type: "PreVoteResponse", granted: false, commitIndex: 8, commitTerm: 1 }]);
+    expect(write?.releases).toMatchObject([
+      { type: "PreVoteResponse", granted: false, commitIndex: 8, commitTerm: 1 },
+    ]);
     const vote = {
       type: "RequestVote",
       group: 0,
@@ -71,7 +128,11 @@ describe("a commit that is learned from ballots", () => {
 
   it("does not move a follower that has a leader to tell it", () => {
     const { core, step } = behind();
-    step({ messages: [{ type: "Heartbeat", group: 0, from: 1, to: 2, term: 1, commitIndex: 6, readRound: 0 }] });
+    step({
+      messages: [
+        { type: "Heartbeat", group: 0, from: 1, to: 2, term: 1, commitIndex: 6, readRound: 0 },
+      ],
+    });
     step({ messages: [{ ...request, term: 1, commitIndex: 8, commitTerm: 1 }] });
     expect(core.status()).toMatchObject({ commitIndex: 6, leaderId: 1 });
   });

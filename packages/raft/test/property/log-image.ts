@@ -37,7 +37,11 @@ export class LogImage {
     promise(first.index > this.compactedIndex && first.index <= this.lastIndex + 1, () => {
       return `a write begins at ${first.index}, the log is (${this.compactedIndex}, ${this.lastIndex}]`;
     });
-    this.entries.splice(first.index - this.compactedIndex - 1, Number.POSITIVE_INFINITY, ...entries);
+    this.entries.splice(
+      first.index - this.compactedIndex - 1,
+      Number.POSITIVE_INFINITY,
+      ...entries,
+    );
   }
 
   install({ index, term }: SnapshotMetadata): void {
@@ -55,7 +59,9 @@ export class LogImage {
   }
 
   slice(from: number, to: number): Entry[] {
-    return from <= this.compactedIndex ? [] : this.entries.slice(from - this.compactedIndex - 1, to - this.compactedIndex);
+    return from <= this.compactedIndex
+      ? []
+      : this.entries.slice(from - this.compactedIndex - 1, to - this.compactedIndex);
   }
 
   clone(): LogImage {
@@ -67,8 +73,11 @@ export class LogImage {
   }
 
   terms(): TermRun[] {
-    const runs: { firstIndex: number; term: number }[] = [{ firstIndex: this.compactedIndex, term: this.compactedTerm }];
-    for (const { index, term } of this.entries) if (term !== runs[runs.length - 1]?.term) runs.push({ firstIndex: index, term });
+    const runs: { firstIndex: number; term: number }[] = [
+      { firstIndex: this.compactedIndex, term: this.compactedTerm },
+    ];
+    for (const { index, term } of this.entries)
+      if (term !== runs[runs.length - 1]?.term) runs.push({ firstIndex: index, term });
     return runs;
   }
 }

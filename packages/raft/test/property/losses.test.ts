@@ -16,18 +16,27 @@ function isChanging({ oracle, parcels, replicas }: SimulatedCluster, { index }: 
   const isLater = (entry: Entry): boolean => entry.kind === "configuration" && entry.index > index;
   return (
     oracle.latest.index > index ||
-    parcels.some(({ message }) => message.type === "AppendEntries" && message.entries.some(isLater)) ||
-    replicas.some(({ disk: { view } }) => view.slice(Math.max(index, view.compactedIndex) + 1, view.lastIndex).some(isLater))
+    parcels.some(
+      ({ message }) => message.type === "AppendEntries" && message.entries.some(isLater),
+    ) ||
+    replicas.some(({ disk: { view } }) =>
+      view.slice(Math.max(index, view.compactedIndex) + 1, view.lastIndex).some(isLater),
+    )
   );
 }
 
 /** Everybody without whom there is still a quorum, beginning anywhere. */
-function dispensable(nodes: readonly NodeId[], { voters, votersOutgoing }: Configuration, first: number): Set<NodeId> {
+function dispensable(
+  nodes: readonly NodeId[],
+  { voters, votersOutgoing }: Configuration,
+  first: number,
+): Set<NodeId> {
   const gone = new Set<NodeId>();
   for (let at = 0; at < nodes.length; at++) {
     const id = nodes[(first + at) % nodes.length] as NodeId;
     gone.add(id);
-    if (jointVoteResult(voters, votersOutgoing, (voter) => !gone.has(voter)) !== "won") gone.delete(id);
+    if (jointVoteResult(voters, votersOutgoing, (voter) => !gone.has(voter)) !== "won")
+      gone.delete(id);
   }
   return gone;
 }
@@ -36,7 +45,16 @@ function dispensable(nodes: readonly NodeId[], { voters, votersOutgoing }: Confi
 function loseForGood(seed: number): number {
   const { setup, actions } = scheduleOf(seed, membershipProfile);
   const known = new Map<number, Configuration>();
-  let settled: Settled = { index: 0, configuration: { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false } };
+  let settled: Settled = {
+    index: 0,
+    configuration: {
+      voters: [],
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    },
+  };
   const cluster = new SimulatedCluster(setup, {
     onEvent: (_, event) => {
       if (event.type === "configuration") known.set(event.index, event.configuration);

@@ -4,7 +4,9 @@ import type { Disk, StoredSnapshot } from "./disk.js";
 import { chain, hashOf, type Judge } from "./oracle.js";
 import { promise } from "./violation.js";
 
-type Task = { readonly kind: "apply"; readonly range: ApplyRange } | { readonly kind: "restore"; readonly snapshot: SnapshotMetadata };
+type Task =
+  | { readonly kind: "apply"; readonly range: ApplyRange }
+  | { readonly kind: "restore"; readonly snapshot: SnapshotMetadata };
 
 /** A state machine that keeps no more than a hash of its history, and does one thing after the other, each when it is told to. */
 export class SimulatedMachine {
@@ -35,7 +37,9 @@ export class SimulatedMachine {
   /** Nothing is given out that a crash could take from the own log, nor what a snapshot stands for. */
   give(range: ApplyRange, mayBeAhead: boolean): void {
     const { durable, view } = this.#disk;
-    const isThere = range.from > view.compactedIndex && (mayBeAhead || durable.termAt(range.to) === view.termAt(range.to));
+    const isThere =
+      range.from > view.compactedIndex &&
+      (mayBeAhead || durable.termAt(range.to) === view.termAt(range.to));
     promise(isThere, () => {
       return `node ${this.#id} is to apply [${range.from}, ${range.to}]; on its disk is (${durable.compactedIndex}, ${durable.lastIndex}]`;
     });
@@ -75,7 +79,10 @@ export class SimulatedMachine {
 
   #restore({ index }: SnapshotMetadata, inbox: Inbox): void {
     const stored = this.#disk.snapshots.get(index);
-    promise(stored !== undefined, () => `node ${this.#id} is to restore a snapshot of ${index} that it does not have`);
+    promise(
+      stored !== undefined,
+      () => `node ${this.#id} is to restore a snapshot of ${index} that it does not have`,
+    );
     this.#index = index;
     this.#chained = stored?.hash ?? 0;
     inbox.restoredIndex = index;
@@ -84,7 +91,12 @@ export class SimulatedMachine {
   /** Begins a snapshot of what is applied. @param tail - how many entries before it the log is to keep. */
   take(metadata: SnapshotMetadata | null, tail: number): void {
     // What was applied last may not have come to the core's ears yet.
-    if (this.isBusy || metadata?.index !== this.#index || metadata.index === this.#lastSnapshotIndex) return;
+    if (
+      this.isBusy ||
+      metadata?.index !== this.#index ||
+      metadata.index === this.#lastSnapshotIndex
+    )
+      return;
     this.#oracle?.snapshotted(this.#id, metadata, this.#chained);
     this.#taking = { stored: { metadata, hash: this.#chained }, tail };
   }

@@ -7,7 +7,13 @@ describe("random schedules with changes of the membership (Raft §6, thesis chap
     timeout: 60_000 * effort,
   }, () => {
     const seen = explore(membershipProfile, 1200 * effort);
-    for (const event of ["autoLeave", "changeProposed", "changeRefused", "snapshot restored", "truncate"]) {
+    for (const event of [
+      "autoLeave",
+      "changeProposed",
+      "changeRefused",
+      "snapshot restored",
+      "truncate",
+    ]) {
       expect(seen.get(event) ?? 0, event).toBeGreaterThan(50);
     }
   });

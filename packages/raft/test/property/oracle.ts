@@ -15,11 +15,13 @@ import { promise } from "./violation.js";
 /** One number for all of an entry. */
 export function hashOf({ term, kind, data }: Entry): number {
   let hash = Math.imul(term + kind.length * 31, 0x9e3779b1);
-  for (let at = 0; at < data.length; at++) hash = Math.imul(hash ^ (data[at] as number), 0x01000193);
+  for (let at = 0; at < data.length; at++)
+    hash = Math.imul(hash ^ (data[at] as number), 0x01000193);
   return hash >>> 0;
 }
 
-export const chain = (before: number, hash: number): number => (Math.imul(before ^ hash, 0x85ebca6b) + 1) >>> 0;
+export const chain = (before: number, hash: number): number =>
+  (Math.imul(before ^ hash, 0x85ebca6b) + 1) >>> 0;
 
 interface Committed {
   readonly term: number;
@@ -85,10 +87,13 @@ export class Oracle {
     const { type, from, term } = message;
     if (type === "RequestVote" || (type === "RequestVoteResponse" && message.granted)) {
       const candidate = type === "RequestVote" ? from : message.to;
-      const isKept = hardState.currentTerm > term || (hardState.currentTerm === term && hardState.votedFor === candidate);
+      const isKept =
+        hardState.currentTerm > term ||
+        (hardState.currentTerm === term && hardState.votedFor === candidate);
       promise(
         isKept,
-        () => `durable before promised: node ${from} tells of a vote for ${candidate} in term ${term} that is not on its disk`,
+        () =>
+          `durable before promised: node ${from} tells of a vote for ${candidate} in term ${term} that is not on its disk`,
       );
       this.#vote(from, term, candidate);
     }
@@ -99,7 +104,9 @@ export class Oracle {
       });
     }
     if (type === "AppendEntriesResponse" && !message.rejected) {
-      const isKept = hardState.currentTerm > term || (hardState.currentTerm === term && durable.lastIndex >= message.index);
+      const isKept =
+        hardState.currentTerm > term ||
+        (hardState.currentTerm === term && durable.lastIndex >= message.index);
       // A leader from the past is told of our term, with index 0; that promises nothing.
       promise(isKept || message.index === 0, () => {
         return `durable before promised: node ${from} acknowledges entry ${message.index} in term ${term}, its disk ends at ${durable.lastIndex}`;
@@ -111,31 +118,56 @@ export class Oracle {
     const votes = this.#votes.get(term) ?? new Map<number, number>();
     this.#votes.set(term, votes);
     const before = votes.get(voter);
-    promise(before === undefined || before === candidate, () => `node ${voter} voted for ${before} and for ${candidate} in term ${term}`);
+    promise(
+      before === undefined || before === candidate,
+      () => `node ${voter} voted for ${before} and for ${candidate} in term ${term}`,
+    );
     votes.set(voter, candidate);
   }
 
   /** Election safety and leader completeness. */
-  elected(id: number, { currentTerm: term, configuration }: RaftStatus, { hardState }: Disk, log: LogImage): void {
+  elected(
+    id: number,
+    { currentTerm: term, configuration }: RaftStatus,
+    { hardState }: Disk,
+    log: LogImage,
+  ): void {
     const other = this.#leaders.get(term);
-    promise(other === undefined || other === id, () => `election safety: ${other} and ${id} both lead term ${term}`);
+    promise(
+      other === undefined || other === id,
+      () => `election safety: ${other} and ${id} both lead term ${term}`,
+    );
     this.#leaders.set(term, id);
     if (hardState.currentTerm === term && hardState.votedFor === id) this.#vote(id, term, id);
     const votes = this.#votes.get(term);
-    const result = jointVoteResult(configuration.voters, configuration.votersOutgoing, (voter) => votes?.get(voter) === id);
-    promise(result === "won", () => `node ${id} leads term ${term} without the votes of a quorum of ${JSON.stringify(configuration)}`);
+    const result = jointVoteResult(
+      configuration.voters,
+      configuration.votersOutgoing,
+      (voter) => votes?.get(voter) === id,
+    );
+    promise(
+      result === "won",
+      () =>
+        `node ${id} leads term ${term} without the votes of a quorum of ${JSON.stringify(configuration)}`,
+    );
     for (let index = log.compactedIndex; index <= this.committedIndex; index++) {
       const entry = this.committed[index] as Committed;
       if (entry.byTerm >= term || index === 0) continue;
       promise(
         log.termAt(index) === entry.term,
-        () => `leader completeness: leader ${id} of term ${term} lacks the committed entry ${index}`,
+        () =>
+          `leader completeness: leader ${id} of term ${term} lacks the committed entry ${index}`,
       );
     }
   }
 
   /** State machine safety, and that nothing is committed but by a quorum of disks. */
-  commits(id: number, { before, now: commitIndex, leaderTerm }: CommitMove, log: LogImage, isOnQuorum: (index: number) => boolean): void {
+  commits(
+    id: number,
+    { before, now: commitIndex, leaderTerm }: CommitMove,
+    log: LogImage,
+    isOnQuorum: (index: number) => boolean,
+  ): void {
     for (let index = Math.max(before + 1, log.compactedIndex, 1); index <= commitIndex; index++) {
       const known = this.committed[index];
       if (known !== undefined) {
@@ -145,24 +177,44 @@ export class Oracle {
         continue;
       }
       const entry = log.at(index);
-      promise(entry !== undefined && leaderTerm > 0, () => `node ${id} commits entry ${index}, which no leader has committed`);
+      promise(
+        entry !== undefined && leaderTerm > 0,
+        () => `node ${id} commits entry ${index}, which no leader has committed`,
+      );
       if (entry === undefined) return;
-      promise(entry.term === leaderTerm || commitIndex > index, () => `node ${id} commits entry ${index} of an earlier term by itself`);
+      promise(
+        entry.term === leaderTerm || commitIndex > index,
+        () => `node ${id} commits entry ${index} of an earlier term by itself`,
+      );
       const last = this.committed[index - 1] as Committed;
       const hash = hashOf(entry);
-      this.committed.push({ term: entry.term, hash, chained: chain(last.chained, hash), byTerm: leaderTerm });
-      promise(isOnQuorum(index), () => `node ${id} commits entry ${index}, which is not on the disks of a quorum`);
+      this.committed.push({
+        term: entry.term,
+        hash,
+        chained: chain(last.chained, hash),
+        byTerm: leaderTerm,
+      });
+      promise(
+        isOnQuorum(index),
+        () => `node ${id} commits entry ${index}, which is not on the disks of a quorum`,
+      );
     }
   }
 
   applied(id: number, index: number, chained: number): void {
     const known = this.committed[index];
-    promise(known?.chained === chained, () => `state machine safety: node ${id} applied something else up to ${index}`);
+    promise(
+      known?.chained === chained,
+      () => `state machine safety: node ${id} applied something else up to ${index}`,
+    );
   }
 
   snapshotted(id: number, { index, term, configuration }: SnapshotMetadata, chained: number): void {
     this.applied(id, index, chained);
-    promise(this.committed[index]?.term === term, () => `node ${id} describes a snapshot of ${index} with term ${term}`);
+    promise(
+      this.committed[index]?.term === term,
+      () => `node ${id} describes a snapshot of ${index} with term ${term}`,
+    );
     const expected = this.#configurationAt(index);
     promise(JSON.stringify(configuration) === expected, () => {
       return `node ${id} describes a snapshot of ${index} with ${JSON.stringify(configuration)} instead of ${expected}`;
@@ -171,10 +223,17 @@ export class Oracle {
 
   /** One history of configurations, each a legal successor of the one before, none in effect before it is committed. */
   configured(id: number, index: number, configuration: Configuration): void {
-    promise(index <= this.committedIndex, () => `node ${id} takes the configuration of ${index} into effect before it is committed`);
+    promise(
+      index <= this.committedIndex,
+      () => `node ${id} takes the configuration of ${index} into effect before it is committed`,
+    );
     const text = JSON.stringify(configuration);
     const known = this.#configurations.get(index);
-    if (known !== undefined) promise(known === text, () => `configuration of ${index}: ${known} elsewhere, ${text} on node ${id}`);
+    if (known !== undefined)
+      promise(
+        known === text,
+        () => `configuration of ${index}: ${known} elsewhere, ${text} on node ${id}`,
+      );
     // A snapshot tells of the configuration as of its own index, which no entry there has changed.
     if (known !== undefined || text === this.#configurationAt(index)) return;
     this.#configurations.set(index, text);
@@ -195,10 +254,13 @@ export class Oracle {
 
 /** Source: Raft §6, thesis §4.1: every two quorums of neighbours share a member. */
 function isSuccessor(before: Configuration, after: Configuration): boolean {
-  const same = (some: readonly number[], others: readonly number[]): boolean => some.join() === others.join();
+  const same = (some: readonly number[], others: readonly number[]): boolean =>
+    some.join() === others.join();
   if (membersOf(before).length === 0) return true;
   if (isJoint(before)) return !isJoint(after) && same(before.voters, after.voters);
   if (isJoint(after)) return same(after.votersOutgoing, before.voters);
-  const changed = [...before.voters, ...after.voters].filter((id) => before.voters.includes(id) !== after.voters.includes(id));
+  const changed = [...before.voters, ...after.voters].filter(
+    (id) => before.voters.includes(id) !== after.voters.includes(id),
+  );
   return changed.length <= 1;
 }

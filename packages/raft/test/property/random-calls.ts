@@ -51,7 +51,8 @@ export class RandomCalls {
     const member = random.pick(alive);
     const leader = alive.find((one) => one.isLeader) ?? member;
     if (dice < 45) for (let left = random.pick([1, 3, 20]); left > 0; left--) this.#propose(member);
-    else if (dice < 55) this.#call("readIndex", member.node.readIndex({ lease: random.chance(0.5) }));
+    else if (dice < 55)
+      this.#call("readIndex", member.node.readIndex({ lease: random.chance(0.5) }));
     else if (dice < 75) this.#administrate(member, leader);
     else await this.#disturb(member, alive.length);
   }
@@ -73,7 +74,13 @@ export class RandomCalls {
       () => this.#call("addVoter", leader.addVoter(id, limit), Number.POSITIVE_INFINITY),
       () => this.#call("addLearner", leader.addLearner(id)),
       () => this.#call("removeMember", leader.removeMember(id)),
-      () => id !== other && this.#call("replaceMember", leader.replaceMember(id, other, limit), Number.POSITIVE_INFINITY),
+      () =>
+        id !== other &&
+        this.#call(
+          "replaceMember",
+          leader.replaceMember(id, other, limit),
+          Number.POSITIVE_INFINITY,
+        ),
       () => this.#call("snapshot", node.snapshot()),
       () => node.campaign(),
     ];
@@ -92,7 +99,12 @@ export class RandomCalls {
   }
 
   /** Makes a call, and notes how it ends and whether in time. @param ended - gets the error, or null. */
-  #call(name: string, call: Promise<unknown>, withinMs = patienceMs, ended: (error: unknown) => void = () => undefined): void {
+  #call(
+    name: string,
+    call: Promise<unknown>,
+    withinMs = patienceMs,
+    ended: (error: unknown) => void = () => undefined,
+  ): void {
     const { clock } = this.#group.time;
     const startedAt = clock.now();
     const id = `call ${this.#calls++}, ${name} at ${startedAt} ms`;
@@ -109,7 +121,8 @@ export class RandomCalls {
 
   #expectNobodyStopped(): void {
     for (const { id, isOpen, node } of this.#running())
-      if (isOpen && node.stoppedBy !== null) throw new Error(`node ${id} stopped: ${node.stoppedBy}`);
+      if (isOpen && node.stoppedBy !== null)
+        throw new Error(`node ${id} stopped: ${node.stoppedBy}`);
   }
 
   #running(): Member[] {
@@ -124,21 +137,29 @@ export class RandomCalls {
     for (const id of everybody) if (!group.member(id).isOpen) await group.start(id);
     await group.pass(4_000);
     const [leader, rival] = this.#running().filter((member) => member.isLeader);
-    if (leader === undefined || rival !== undefined) throw new Error(`not one leader after all is well: ${leader?.id}, ${rival?.id}`);
+    if (leader === undefined || rival !== undefined)
+      throw new Error(`not one leader after all is well: ${leader?.id}, ${rival?.id}`);
     await group.settled(leader.node.propose(set("last")));
     await group.pass(1_500);
     const { configuration, lastIndex } = leader.node.status();
-    if (configuration.votersOutgoing.length > 0) throw new Error("a change of the membership was never ended");
-    for (const id of [...configuration.voters, ...configuration.learners]) this.#expectState(group.member(id), lastIndex);
+    if (configuration.votersOutgoing.length > 0)
+      throw new Error("a change of the membership was never ended");
+    for (const id of [...configuration.voters, ...configuration.learners])
+      this.#expectState(group.member(id), lastIndex);
     await group.pass(3_000);
     if (this.#open.size > 0) throw new Error(`took too long: ${[...this.#open].join("; ")}`);
   }
 
   #expectState({ id, node, machine }: Member, lastIndex: number): void {
     const { appliedIndex } = node.status();
-    if (appliedIndex !== lastIndex) throw new Error(`node ${id} has applied ${appliedIndex} of ${lastIndex}`);
-    for (const key of this.#confirmed) if (machine.get(key) !== key) throw new Error(`node ${id} has lost ${key}, which was confirmed`);
-    for (const key of this.#failed) if (machine.get(key) === key) throw new Error(`node ${id} holds ${key}, which was said to have failed`);
+    if (appliedIndex !== lastIndex)
+      throw new Error(`node ${id} has applied ${appliedIndex} of ${lastIndex}`);
+    for (const key of this.#confirmed)
+      if (machine.get(key) !== key)
+        throw new Error(`node ${id} has lost ${key}, which was confirmed`);
+    for (const key of this.#failed)
+      if (machine.get(key) === key)
+        throw new Error(`node ${id} holds ${key}, which was said to have failed`);
   }
 }
 
@@ -166,7 +187,8 @@ async function openGroup(random: Seeded): Promise<Group> {
       maxApplyAheadBytes: random.pick([0, 5_000]),
       zones: random.pick([null, null, { 1: "a", 2: "a", 3: "b", 4: "b" }]),
     },
-    ports: (_id, ports) => (maxApplyMs === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(maxApplyMs)) }),
+    ports: (_id, ports) =>
+      maxApplyMs === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(maxApplyMs)) },
   });
   await group.start(4);
   await group.start(5);
@@ -174,7 +196,10 @@ async function openGroup(random: Seeded): Promise<Group> {
 }
 
 /** The state machine, which takes its time for each range. */
-function slowed({ stateMachine, scheduler }: CompletePorts<string | null>, milliseconds: () => number): StateMachine<string | null> {
+function slowed(
+  { stateMachine, scheduler }: CompletePorts<string | null>,
+  milliseconds: () => number,
+): StateMachine<string | null> {
   const apply: StateMachine<string | null>["apply"] = async (entries) => {
     await new Promise<void>((resolve) => void scheduler.setTimer(milliseconds(), resolve));
     return stateMachine.apply(entries);

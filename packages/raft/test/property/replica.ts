@@ -62,11 +62,21 @@ export class SimulatedReplica {
   constructor(
     id: NodeId,
     founding: Configuration,
-    parts: { host: ReplicaHost; options: RaftCoreOptions; random: Seeded; clockRate: number; isDiskHonest: boolean; isWitness: boolean },
+    parts: {
+      host: ReplicaHost;
+      options: RaftCoreOptions;
+      random: Seeded;
+      clockRate: number;
+      isDiskHonest: boolean;
+      isWitness: boolean;
+    },
   ) {
     this.id = id;
     this.isWitness = parts.isWitness;
-    this.#founding = founding.voters.includes(id) || founding.learners.includes(id) ? founding : emptyConfiguration;
+    this.#founding =
+      founding.voters.includes(id) || founding.learners.includes(id)
+        ? founding
+        : emptyConfiguration;
     this.#host = parts.host;
     this.#options = parts.options;
     this.#random = parts.random;
@@ -82,7 +92,10 @@ export class SimulatedReplica {
   }
 
   get isBusy(): boolean {
-    return this.core !== null && (this.disk.pending > 0 || this.#fetches.length > 0 || this.#machine.isBusy);
+    return (
+      this.core !== null &&
+      (this.disk.pending > 0 || this.#fetches.length > 0 || this.#machine.isBusy)
+    );
   }
 
   start(): RaftStatus {
@@ -98,7 +111,12 @@ export class SimulatedReplica {
     );
     const appliedIndex = stored?.metadata.index ?? 0;
     this.inbox = new Inbox(1000);
-    this.#machine = new SimulatedMachine(this.id, disk, this.isWitness ? null : this.#host.oracle, stored);
+    this.#machine = new SimulatedMachine(
+      this.id,
+      disk,
+      this.isWitness ? null : this.#host.oracle,
+      stored,
+    );
     this.#fetches = [];
     this.#proposals = [];
     this.#reads = [];
@@ -120,7 +138,12 @@ export class SimulatedReplica {
       snapshot,
       log,
     };
-    this.core = new RaftCore(begin, this.#options, this.#random.fork(`start ${this.#nextReadId}`), (event) => this.#traced(event));
+    this.core = new RaftCore(
+      begin,
+      this.#options,
+      this.#random.fork(`start ${this.#nextReadId}`),
+      (event) => this.#traced(event),
+    );
     this.#nextTickAt = this.now + 1;
     this.status = this.core.status();
     return this.status;
@@ -133,9 +156,13 @@ export class SimulatedReplica {
   }
 
   #traced(event: TraceEvent): void {
-    if (event.type === "configuration") this.#host.oracle.configured(this.id, event.index, event.configuration);
+    if (event.type === "configuration")
+      this.#host.oracle.configured(this.id, event.index, event.configuration);
     if (event.type === "truncate")
-      promise(this.core === null || this.core.leaderId !== this.id, () => `leader ${this.id} cuts its own log`);
+      promise(
+        this.core === null || this.core.leaderId !== this.id,
+        () => `leader ${this.id} cuts its own log`,
+      );
     this.#host.event(this.id, event);
   }
 
@@ -155,7 +182,8 @@ export class SimulatedReplica {
     for (const message of output.messages) this.#send(message);
     for (const { id, index } of output.reads) this.#readable(id, index);
     this.#fetches.push(...output.fetch);
-    if (output.apply !== null) this.#machine.give(output.apply, (this.#options.maxApplyAheadBytes ?? 0) > 0);
+    if (output.apply !== null)
+      this.#machine.give(output.apply, (this.#options.maxApplyAheadBytes ?? 0) > 0);
     if (compactTo !== undefined) this.#compact(compactTo);
   }
 
@@ -163,7 +191,9 @@ export class SimulatedReplica {
     try {
       return core.step(input);
     } catch (error) {
-      throw error instanceof Violation ? error : new Violation(`node ${this.id} threw: ${String(error)}`);
+      throw error instanceof Violation
+        ? error
+        : new Violation(`node ${this.id} threw: ${String(error)}`);
     }
   }
 
@@ -173,7 +203,10 @@ export class SimulatedReplica {
     const first = write.entries[0];
     if (first !== undefined) {
       const { commitIndex } = this.status;
-      promise(first.index > commitIndex, () => `node ${this.id} replaces the committed entry ${first.index}`);
+      promise(
+        first.index > commitIndex,
+        () => `node ${this.id} replaces the committed entry ${first.index}`,
+      );
     }
     const durable = disk.push(write);
     if (this.isWitness)
@@ -187,22 +220,43 @@ export class SimulatedReplica {
 
   #judge(before: RaftStatus, after: RaftStatus): void {
     const { oracle } = this.#host;
-    promise(after.currentTerm >= before.currentTerm, () => `node ${this.id} went back to term ${after.currentTerm}`);
-    promise(after.commitIndex >= before.commitIndex, () => `node ${this.id} takes its commit index back to ${after.commitIndex}`);
-    const isNewLeader = after.role === "leader" && (before.role !== "leader" || before.currentTerm !== after.currentTerm);
-    promise(!this.isWitness || after.role === "follower", () => `witness ${this.id} is ${after.role}`);
+    promise(
+      after.currentTerm >= before.currentTerm,
+      () => `node ${this.id} went back to term ${after.currentTerm}`,
+    );
+    promise(
+      after.commitIndex >= before.commitIndex,
+      () => `node ${this.id} takes its commit index back to ${after.commitIndex}`,
+    );
+    const isNewLeader =
+      after.role === "leader" &&
+      (before.role !== "leader" || before.currentTerm !== after.currentTerm);
+    promise(
+      !this.isWitness || after.role === "follower",
+      () => `witness ${this.id} is ${after.role}`,
+    );
     if (isNewLeader) oracle.elected(this.id, after, this.disk, this.disk.view);
     if (after.commitIndex === before.commitIndex) return;
-    const leaderTerm = before.role === "leader" ? before.currentTerm : after.role === "leader" ? after.currentTerm : 0;
+    const leaderTerm =
+      before.role === "leader"
+        ? before.currentTerm
+        : after.role === "leader"
+          ? after.currentTerm
+          : 0;
     const move = { before: before.commitIndex, now: after.commitIndex, leaderTerm };
     oracle.commits(this.id, move, this.disk.view, (index) => {
-      return [before, after].some(({ configuration }) => this.#host.isOnQuorum(configuration, index));
+      return [before, after].some(({ configuration }) =>
+        this.#host.isOnQuorum(configuration, index),
+      );
     });
   }
 
   #send(message: Message): void {
     this.#host.oracle.sent(message, this.disk, this.status.role === "candidate");
-    const data = message.type === "InstallSnapshot" ? (this.disk.snapshots.get(message.snapshot.index) ?? null) : null;
+    const data =
+      message.type === "InstallSnapshot"
+        ? (this.disk.snapshots.get(message.snapshot.index) ?? null)
+        : null;
     this.#host.send(message, data);
   }
 
@@ -210,7 +264,9 @@ export class SimulatedReplica {
     const read = this.#pendingReads.get(id);
     this.#pendingReads.delete(id);
     if (read === undefined) return;
-    this.#host.count(index === null ? "read refused" : read.lease ? "read by lease" : "read by quorum");
+    this.#host.count(
+      index === null ? "read refused" : read.lease ? "read by lease" : "read by quorum",
+    );
     if (index === null) return;
     promise(index >= read.floor, () => {
       return `stale read: node ${this.id} may read at ${index}, but ${read.floor} was committed when the ${read.lease ? "lease " : ""}read came`;
@@ -283,9 +339,13 @@ export class SimulatedReplica {
   }
 
   /** @returns whether the snapshot was taken, as its sender is told. */
-  receiveSnapshot(message: Message & { type: "InstallSnapshot" }, data: StoredSnapshot | null): boolean {
+  receiveSnapshot(
+    message: Message & { type: "InstallSnapshot" },
+    data: StoredSnapshot | null,
+  ): boolean {
     if (this.core === null || data === null || message.term < this.status.currentTerm) return false;
-    if (message.snapshot.index > this.status.commitIndex) this.disk.snapshots.set(message.snapshot.index, data);
+    if (message.snapshot.index > this.status.commitIndex)
+      this.disk.snapshots.set(message.snapshot.index, data);
     this.inbox.add(message);
     return true;
   }

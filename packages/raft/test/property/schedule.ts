@@ -1,4 +1,9 @@
-import type { ConfigurationChange, MemberChange, RaftCoreOptions, Transition } from "../../src/index.js";
+import type {
+  ConfigurationChange,
+  MemberChange,
+  RaftCoreOptions,
+  Transition,
+} from "../../src/index.js";
 import { type ClusterSetup, SimulatedCluster } from "./cluster.js";
 import type { SimulatedReplica } from "./replica.js";
 import type { Seeded } from "./seeded.js";
@@ -11,8 +16,10 @@ export interface Action {
   readonly b: number;
 }
 
-const pick = <Value>(values: readonly Value[], at: number): Value | undefined => values[at % values.length];
-const chosen = (cluster: SimulatedCluster, { a }: Action): SimulatedReplica => pick(cluster.replicas, a) as SimulatedReplica;
+const pick = <Value>(values: readonly Value[], at: number): Value | undefined =>
+  values[at % values.length];
+const chosen = (cluster: SimulatedCluster, { a }: Action): SimulatedReplica =>
+  pick(cluster.replicas, a) as SimulatedReplica;
 /** Mostly whoever leads: others refuse. */
 const leading = (cluster: SimulatedCluster, action: Action): SimulatedReplica =>
   (action.b % 8 === 0 ? undefined : pick(cluster.leaders(), action.a)) ?? chosen(cluster, action);
@@ -38,7 +45,13 @@ function usurp(cluster: SimulatedCluster, old: SimulatedReplica, { a }: Action):
   rival.step();
 }
 
-const kinds: readonly MemberChange["type"][] = ["addVoter", "addVoter", "addLearner", "removeNode", "updateNode"];
+const kinds: readonly MemberChange["type"][] = [
+  "addVoter",
+  "addVoter",
+  "addLearner",
+  "removeNode",
+  "updateNode",
+];
 
 function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationChange {
   const step = (draw: number): MemberChange => ({
@@ -46,12 +59,18 @@ function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationCha
     nodeId: 1 + (draw % cluster.replicas.length),
   });
   if (a % 6 === 0) return { transition: "auto", changes: [] };
-  const transition = pick<Transition>(["auto", "auto", "implicit", "explicit"], a >> 8) as Transition;
+  const transition = pick<Transition>(
+    ["auto", "auto", "implicit", "explicit"],
+    a >> 8,
+  ) as Transition;
   const changes = Array.from({ length: 1 + (b % 3) }, (_, at) => step((a ^ (b << at)) >>> at));
-  const addsWitness = ({ type, nodeId }: MemberChange): boolean => type.startsWith("add") && cluster.at(nodeId).isWitness;
+  const addsWitness = ({ type, nodeId }: MemberChange): boolean =>
+    type.startsWith("add") && cluster.at(nodeId).isWitness;
   return {
     transition,
-    changes: changes.flatMap((one): MemberChange[] => (addsWitness(one) ? [{ ...one, type: "addWitness" }, one] : [one])),
+    changes: changes.flatMap((one): MemberChange[] =>
+      addsWitness(one) ? [{ ...one, type: "addWitness" }, one] : [one],
+    ),
   };
 }
 
@@ -96,7 +115,9 @@ const actions = {
     )?.start();
   },
   partition: (cluster, { a }) => {
-    cluster.cut = new Set(cluster.replicas.filter(({ id }) => ((a >> id) & 1) === 1).map(({ id }) => id));
+    cluster.cut = new Set(
+      cluster.replicas.filter(({ id }) => ((a >> id) & 1) === 1).map(({ id }) => id),
+    );
   },
   isolate: (cluster, action) => {
     cluster.cut = new Set([leading(cluster, action).id]);
@@ -155,7 +176,8 @@ const actions = {
     for (let part = 0; part < length; part++) {
       cluster.advance(1 / 8, () => false);
       cluster.settle(8);
-      for (const leader of cluster.leaders()) if (leader !== old) leader.propose([cluster.command()]);
+      for (const leader of cluster.leaders())
+        if (leader !== old) leader.propose([cluster.command()]);
       for (const leader of cluster.leaders()) leader.step();
       cluster.settle(4);
       old.read(true);
@@ -170,8 +192,29 @@ export type ActionName = keyof typeof actions;
 export type Weights = Readonly<Partial<Record<ActionName, number>>>;
 
 export const plainWeights: Weights = {
-  ...{ deliver: 44, lose: 3, duplicate: 3, write: 18, work: 10, fetch: 3, time: 12, propose: 8, read: 3, settle: 2, tickAll: 2 },
-  ...{ crash: 1, restart: 2, partition: 1, heal: 1, transfer: 0.5, campaign: 0.7, forget: 0.3, unreachable: 0.5 },
+  ...{
+    deliver: 44,
+    lose: 3,
+    duplicate: 3,
+    write: 18,
+    work: 10,
+    fetch: 3,
+    time: 12,
+    propose: 8,
+    read: 3,
+    settle: 2,
+    tickAll: 2,
+  },
+  ...{
+    crash: 1,
+    restart: 2,
+    partition: 1,
+    heal: 1,
+    transfer: 0.5,
+    campaign: 0.7,
+    forget: 0.3,
+    unreachable: 0.5,
+  },
 };
 
 /** A whole run: what it starts from, and what happens. */
@@ -191,7 +234,11 @@ export function drawActions(random: Seeded, weights: Weights, count: number): Ac
     }
     return "deliver";
   };
-  return Array.from({ length: count }, () => ({ name: draw(), a: random.uint32() >>> 1, b: random.uint32() >>> 1 }));
+  return Array.from({ length: count }, () => ({
+    name: draw(),
+    a: random.uint32() >>> 1,
+    b: random.uint32() >>> 1,
+  }));
 }
 
 /** Options that bring every limit within reach. */
@@ -220,7 +267,11 @@ export function drawOptions(random: Seeded, given: RaftCoreOptions): RaftCoreOpt
 }
 
 /** Clocks that differ by no more than the options allow. */
-export function drawClockRates(random: Seeded, nodes: number, { maxClockDrift = 0 }: RaftCoreOptions): number[] {
+export function drawClockRates(
+  random: Seeded,
+  nodes: number,
+  { maxClockDrift = 0 }: RaftCoreOptions,
+): number[] {
   const slowest = Math.sqrt(1 - maxClockDrift);
   return Array.from({ length: nodes }, () => random.pick([slowest, 1, 1 / slowest]));
 }
@@ -230,7 +281,10 @@ export function act(cluster: SimulatedCluster, action: Action): void {
 }
 
 /** @returns what went wrong, or null. */
-export function runSchedule({ setup, actions: list }: Schedule, onEnd?: (cluster: SimulatedCluster) => void): Violation | null {
+export function runSchedule(
+  { setup, actions: list }: Schedule,
+  onEnd?: (cluster: SimulatedCluster) => void,
+): Violation | null {
   try {
     const cluster = new SimulatedCluster(setup);
     for (const action of list) act(cluster, action);
@@ -239,6 +293,8 @@ export function runSchedule({ setup, actions: list }: Schedule, onEnd?: (cluster
     return null;
   } catch (error) {
     if (error instanceof Violation) return error;
-    return new Violation(`the test itself threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`);
+    return new Violation(
+      `the test itself threw: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`,
+    );
   }
 }

@@ -38,7 +38,8 @@ export class Seeded implements Random {
 
   fork(name: string): Seeded {
     let hash = this.#state;
-    for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
+    for (let at = 0; at < name.length; at++)
+      hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);
     return new Seeded(hash);
   }
 }

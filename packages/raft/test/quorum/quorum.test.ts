@@ -18,8 +18,11 @@ function someIds(random: Seeded, maxLength: number): number[] {
 
 /** By id; few distinct small indexes, so that ties are common, and some at the edge of the safe integers. */
 const someIndexes = (random: Seeded): number[] =>
-  Array.from({ length: 13 }, () => (random.chance(0.12) ? Number.MAX_SAFE_INTEGER - random.below(3) * 2 ** 31 : random.below(9)));
-const someVotes = (random: Seeded): (boolean | undefined)[] => Array.from({ length: 13 }, () => random.pick([true, false, undefined]));
+  Array.from({ length: 13 }, () =>
+    random.chance(0.12) ? Number.MAX_SAFE_INTEGER - random.below(3) * 2 ** 31 : random.below(9),
+  );
+const someVotes = (random: Seeded): (boolean | undefined)[] =>
+  Array.from({ length: 13 }, () => random.pick([true, false, undefined]));
 
 describe("majority", () => {
   it("commits everything and wins every vote without voters", () => {
@@ -57,14 +60,20 @@ describe("against the slow definition", () => {
   it("commits the same index in 50,000 cases", () => {
     const random = new Seeded(4);
     for (let left = 50_000; left > 0; left--) {
-      const [voters, outgoing, known] = [someIds(random, 9), someIds(random, 9), someIndexes(random)];
+      const [voters, outgoing, known] = [
+        someIds(random, 9),
+        someIds(random, 9),
+        someIndexes(random),
+      ];
       const matchIndexOf = (id: number): number => known[id] ?? 0;
       const joint = jointCommittedIndex(voters, outgoing, matchIndexOf);
       const isRight =
-        majorityCommittedIndex(voters, matchIndexOf) === slowCommittedIndex([voters], matchIndexOf) &&
+        majorityCommittedIndex(voters, matchIndexOf) ===
+          slowCommittedIndex([voters], matchIndexOf) &&
         joint === slowCommittedIndex([voters, outgoing], matchIndexOf) &&
         joint === jointCommittedIndex(outgoing, voters, matchIndexOf);
-      if (!isRight) expect.fail(`voters ${voters}, outgoing ${outgoing}, matches ${known}: ${joint}`);
+      if (!isRight)
+        expect.fail(`voters ${voters}, outgoing ${outgoing}, matches ${known}: ${joint}`);
     }
   });
 
@@ -85,10 +94,22 @@ describe("against the slow definition", () => {
   it("never lets an index sink when a match rises, in 5,000 cases", () => {
     const random = new Seeded(4);
     for (let left = 5_000; left > 0; left--) {
-      const [voters, outgoing, known, raised] = [someIds(random, 7), someIds(random, 7), someIndexes(random), 1 + random.below(12)];
+      const [voters, outgoing, known, raised] = [
+        someIds(random, 7),
+        someIds(random, 7),
+        someIndexes(random),
+        1 + random.below(12),
+      ];
       const before = jointCommittedIndex(voters, outgoing, (id) => known[id] ?? 0);
-      const after = jointCommittedIndex(voters, outgoing, (id) => (known[id] ?? 0) + (id === raised ? 1 : 0));
-      if (after < before) expect.fail(`voters ${voters}, outgoing ${outgoing}, matches ${known}, that of ${raised} rises: ${after}`);
+      const after = jointCommittedIndex(
+        voters,
+        outgoing,
+        (id) => (known[id] ?? 0) + (id === raised ? 1 : 0),
+      );
+      if (after < before)
+        expect.fail(
+          `voters ${voters}, outgoing ${outgoing}, matches ${known}, that of ${raised} rises: ${after}`,
+        );
     }
   });
 });

@@ -1,5 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type MatchIndexOf, unboundedIndex, type VoteOf, type VoteResult } from "../../src/quorum/index.js";
+import {
+  type MatchIndexOf,
+  unboundedIndex,
+  type VoteOf,
+  type VoteResult,
+} from "../../src/quorum/index.js";
 
 /** Whether more than half of each non-empty list has it: the definition, without any cleverness. */
 function isQuorum(halves: readonly (readonly NodeId[])[], hasIt: (id: NodeId) => boolean): boolean {
@@ -7,7 +12,10 @@ function isQuorum(halves: readonly (readonly NodeId[])[], hasIt: (id: NodeId) =>
 }
 
 /** Tries every index that anybody reported, highest first. */
-export function slowCommittedIndex(halves: readonly (readonly NodeId[])[], matchIndexOf: MatchIndexOf): number {
+export function slowCommittedIndex(
+  halves: readonly (readonly NodeId[])[],
+  matchIndexOf: MatchIndexOf,
+): number {
   const ids = [...new Set(halves.flat())];
   if (ids.length === 0) return unboundedIndex;
   const candidates = [...new Set([0, ...ids.map(matchIndexOf)])].sort((a, b) => b - a);

@@ -3,11 +3,18 @@ import { ByteWriter } from "../../src/wire/byte-writer.js";
 
 test("a frame keeps its bytes while others are written, whether its parts were copied, outgrew the first buffer or are referenced", () => {
   let filling = 0;
-  const frames = [[10], [10_000, 10_000, 5], [7, 20_000, 9], [10_000, 10_000, 20_000, 3], [100]].map((lengths) => {
+  const frames = [
+    [10],
+    [10_000, 10_000, 5],
+    [7, 20_000, 9],
+    [10_000, 10_000, 20_000, 3],
+    [100],
+  ].map((lengths) => {
     const parts = lengths.map((length) => new Uint8Array(length).fill(++filling));
     const writer = new ByteWriter();
     for (const part of parts) writer.bytes(part);
     return { parts, chunks: writer.finish() };
   });
-  for (const { parts, chunks } of frames) expect(Buffer.concat(chunks).equals(Buffer.concat(parts))).toBe(true);
+  for (const { parts, chunks } of frames)
+    expect(Buffer.concat(chunks).equals(Buffer.concat(parts))).toBe(true);
 });

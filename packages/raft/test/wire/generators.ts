@@ -7,7 +7,12 @@ const id = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
 const positive = fc.integer({ min: 1, max: 2 ** 52 });
 const envelope = { group: count, from: id, to: id, term: count };
 const data = fc.uint8Array({ maxLength: 40 });
-const kinds = ["command", "noop", "configuration", "founding"] as const satisfies readonly EntryKind[];
+const kinds = [
+  "command",
+  "noop",
+  "configuration",
+  "founding",
+] as const satisfies readonly EntryKind[];
 const refusals = [
   null,
   "notLeader",
@@ -33,7 +38,15 @@ const appendEntries = fc
       term += more;
       return { index: prevLogIndex + i + 1, term, kind, data: bytes };
     });
-    return { type: "AppendEntries", ...head, term: Math.max(1, term, head.term), prevLogIndex, prevLogTerm, entries, leaderCommit };
+    return {
+      type: "AppendEntries",
+      ...head,
+      term: Math.max(1, term, head.term),
+      prevLogIndex,
+      prevLogTerm,
+      entries,
+      leaderCommit,
+    };
   });
 
 const knownCommit = { commitIndex: count, commitTerm: count };
@@ -57,13 +70,24 @@ const ids = fc.uniqueArray(id, { maxLength: 5 });
 
 /** A sound configuration, joint or not: each id has one place, except that voters of both halves may be the same. */
 const configuration: fc.Arbitrary<Configuration> = fc
-  .record({ members: ids, learnerCount: fc.nat(2), joint: fc.constantFrom("no", "explicit", "auto"), demoted: fc.nat(1) })
+  .record({
+    members: ids,
+    learnerCount: fc.nat(2),
+    joint: fc.constantFrom("no", "explicit", "auto"),
+    demoted: fc.nat(1),
+  })
   .map(({ members, learnerCount, joint, demoted }): Configuration => {
     const ascending = (list: readonly number[]): number[] => [...list].sort((a, b) => a - b);
     const learners = members.slice(0, Math.max(0, Math.min(learnerCount, members.length - 2)));
     const voters = members.slice(learners.length);
     if (joint === "no" || voters.length < 2) {
-      return { voters: ascending(voters), votersOutgoing: [], learners: ascending(learners), learnersNext: [], autoLeave: false };
+      return {
+        voters: ascending(voters),
+        votersOutgoing: [],
+        learners: ascending(learners),
+        learnersNext: [],
+        autoLeave: false,
+      };
     }
     const leaving = voters.slice(0, demoted);
     return {
@@ -75,14 +99,16 @@ const configuration: fc.Arbitrary<Configuration> = fc
     };
   });
 
-const installSnapshot = fc.record({ head: fc.record(envelope), index: positive, snapshotTerm: positive, configuration }).map(
-  ({ head, index, snapshotTerm, configuration }): Message => ({
-    type: "InstallSnapshot",
-    ...head,
-    term: Math.max(head.term, 1),
-    snapshot: { index, term: Math.min(snapshotTerm, Math.max(head.term, 1)), configuration },
-  }),
-);
+const installSnapshot = fc
+  .record({ head: fc.record(envelope), index: positive, snapshotTerm: positive, configuration })
+  .map(
+    ({ head, index, snapshotTerm, configuration }): Message => ({
+      type: "InstallSnapshot",
+      ...head,
+      term: Math.max(head.term, 1),
+      snapshot: { index, term: Math.min(snapshotTerm, Math.max(head.term, 1)), configuration },
+    }),
+  );
 
 const prefix = fc.record({ bytes: count, sha256: fc.uint8Array({ minLength: 32, maxLength: 32 }) });
 
@@ -91,7 +117,10 @@ const readAnswers = fc
     head: fc.record({ ...envelope, requestId: count }),
     outcome: fc.oneof(
       fc.record({ index: positive, refusal: fc.constant(null) }),
-      fc.record({ index: fc.constant(0), refusal: fc.constantFrom("noLeader" as const, "tooManyReads" as const) }),
+      fc.record({
+        index: fc.constant(0),
+        refusal: fc.constantFrom("noLeader" as const, "tooManyReads" as const),
+      }),
     ),
   })
   .map(({ head, outcome }): Message => ({ type: "ReadIndexResponse", ...head, ...outcome }));
@@ -111,12 +140,33 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     installSnapshot,
     fc.tuple(installSnapshot, prefix).map(([offer, omitted]) => ({ ...offer, omitted })),
   ),
-  SnapshotKept: fc.record({ type: fc.constant("SnapshotKept" as const), ...envelope, index: count, prefix }),
+  SnapshotKept: fc.record({
+    type: fc.constant("SnapshotKept" as const),
+    ...envelope,
+    index: count,
+    prefix,
+  }),
   RequestVote: ballots,
   PreVote: ballots,
-  RequestVoteResponse: fc.record({ type: fc.constant("RequestVoteResponse" as const), ...envelope, ...knownCommit, granted: fc.boolean() }),
-  PreVoteResponse: fc.record({ type: fc.constant("PreVoteResponse" as const), ...envelope, ...knownCommit, granted: fc.boolean() }),
-  Heartbeat: fc.record({ type: fc.constant("Heartbeat" as const), ...envelope, term: positive, commitIndex: count, readRound: count }),
+  RequestVoteResponse: fc.record({
+    type: fc.constant("RequestVoteResponse" as const),
+    ...envelope,
+    ...knownCommit,
+    granted: fc.boolean(),
+  }),
+  PreVoteResponse: fc.record({
+    type: fc.constant("PreVoteResponse" as const),
+    ...envelope,
+    ...knownCommit,
+    granted: fc.boolean(),
+  }),
+  Heartbeat: fc.record({
+    type: fc.constant("Heartbeat" as const),
+    ...envelope,
+    term: positive,
+    commitIndex: count,
+    readRound: count,
+  }),
   HeartbeatResponse: fc.record(
     {
       type: fc.constant("HeartbeatResponse" as const),
@@ -126,10 +176,20 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     },
     { requiredKeys: ["type", "group", "from", "to", "term", "readRound"] },
   ),
-  ReadIndex: fc.record({ type: fc.constant("ReadIndex" as const), ...envelope, requestId: count, lease: fc.boolean() }),
+  ReadIndex: fc.record({
+    type: fc.constant("ReadIndex" as const),
+    ...envelope,
+    requestId: count,
+    lease: fc.boolean(),
+  }),
   ReadIndexResponse: readAnswers,
   TimeoutNow: fc.record({ type: fc.constant("TimeoutNow" as const), ...envelope }),
-  Quiesce: fc.record({ type: fc.constant("Quiesce" as const), ...envelope, term: positive, commitIndex: count }),
+  Quiesce: fc.record({
+    type: fc.constant("Quiesce" as const),
+    ...envelope,
+    term: positive,
+    commitIndex: count,
+  }),
   Wake: fc.record({ type: fc.constant("Wake" as const), ...envelope }),
   ForwardProposals: fc.record({
     type: fc.constant("ForwardProposals" as const),
@@ -150,4 +210,5 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
 
 export const message: fc.Arbitrary<Message> = fc.oneof(...Object.values(byType));
 
-export const join = (chunks: readonly Uint8Array[]): Uint8Array => new Uint8Array(Buffer.concat(chunks));
+export const join = (chunks: readonly Uint8Array[]): Uint8Array =>
+  new Uint8Array(Buffer.concat(chunks));

@@ -1,6 +1,11 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { decodeMessages, encodeConfiguration, encodeMessages, type Message } from "../../src/index.js";
+import {
+  decodeMessages,
+  encodeConfiguration,
+  encodeMessages,
+  type Message,
+} from "../../src/index.js";
 import { join, message } from "./generators.js";
 
 describe("message codec", () => {
@@ -20,10 +25,22 @@ describe("message codec", () => {
     const large = new Uint8Array(100_000);
     const entries = [{ index: 1, term: 1, kind: "command", data: large }] as const;
     const chunks = encodeMessages([
-      { type: "AppendEntries", group: 0, from: 1, to: 2, term: 1, prevLogIndex: 0, prevLogTerm: 0, entries, leaderCommit: 0 },
+      {
+        type: "AppendEntries",
+        group: 0,
+        from: 1,
+        to: 2,
+        term: 1,
+        prevLogIndex: 0,
+        prevLogTerm: 0,
+        entries,
+        leaderCommit: 0,
+      },
     ]);
     expect(chunks).toContain(large);
-    expect(decodeMessages(join(chunks))).toMatchObject([{ entries: [{ data: { length: 100_000 } }] }]);
+    expect(decodeMessages(join(chunks))).toMatchObject([
+      { entries: [{ data: { length: 100_000 } }] },
+    ]);
   });
 
   it("says what is wrong with a frame cut at any place, and never throws", () => {
@@ -43,11 +60,15 @@ describe("message codec", () => {
       { numRuns: 2000 },
     );
     fc.assert(
-      fc.property(message, fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }), (one, changes) => {
-        const frame = join(encodeMessages([one]));
-        for (const [at, value] of changes) frame[at % frame.length] = value;
-        decodeMessages(frame);
-      }),
+      fc.property(
+        message,
+        fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 5 }),
+        (one, changes) => {
+          const frame = join(encodeMessages([one]));
+          for (const [at, value] of changes) frame[at % frame.length] = value;
+          decodeMessages(frame);
+        },
+      ),
       { numRuns: 2000 },
     );
   });
@@ -58,8 +79,21 @@ describe("message codec", () => {
   });
 
   it("refuses a snapshot whose configuration is unsound or of another format", () => {
-    const configuration = { voters: [1, 2, 3], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-    const offer: Message = { type: "InstallSnapshot", group: 0, from: 1, to: 2, term: 4, snapshot: { index: 7, term: 3, configuration } };
+    const configuration = {
+      voters: [1, 2, 3],
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
+    const offer: Message = {
+      type: "InstallSnapshot",
+      group: 0,
+      from: 1,
+      to: 2,
+      term: 4,
+      snapshot: { index: 7, term: 3, configuration },
+    };
     const good = join(encodeMessages([offer]));
     const start = good.length - encodeConfiguration(configuration).length;
     const changed = (offset: number, value: number): readonly Message[] | string => {
@@ -78,7 +112,13 @@ describe("message codec", () => {
 
   it("refuses values that no honest peer sends", () => {
     const envelope = { group: 0, from: 1, to: 2, term: 4 } as const;
-    const configuration = { voters: [1], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+    const configuration = {
+      voters: [1],
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
     const impossible: Message[] = [
       { type: "TimeoutNow", ...envelope, from: 0 },
       { type: "PreVote", ...envelope, lastLogIndex: 9, lastLogTerm: 5 },
@@ -94,12 +134,28 @@ describe("message codec", () => {
         leaderCommit: 0,
       },
     ];
-    for (const one of impossible) expect(decodeMessages(join(encodeMessages([one])))).toBe(`A ${one.type} holds impossible values.`);
+    for (const one of impossible)
+      expect(decodeMessages(join(encodeMessages([one])))).toBe(
+        `A ${one.type} holds impossible values.`,
+      );
   });
 });
 
-it.each([[65_537], [40_000, 40_000]])("refuses a flood of empty commands, in one message or several: %d", (...counts) => {
-  const head = { type: "ForwardProposals", group: 0, from: 1, to: 2, term: 1, requestId: 1 } as const;
-  const messages = counts.map((count) => ({ ...head, commands: new Array<Uint8Array>(count).fill(new Uint8Array(0)) }));
-  expect(decodeMessages(join(encodeMessages(messages)))).toMatch(/more than 65536 commands/);
-});
+it.each([[65_537], [40_000, 40_000]])(
+  "refuses a flood of empty commands, in one message or several: %d",
+  (...counts) => {
+    const head = {
+      type: "ForwardProposals",
+      group: 0,
+      from: 1,
+      to: 2,
+      term: 1,
+      requestId: 1,
+    } as const;
+    const messages = counts.map((count) => ({
+      ...head,
+      commands: new Array<Uint8Array>(count).fill(new Uint8Array(0)),
+    }));
+    expect(decodeMessages(join(encodeMessages(messages)))).toMatch(/more than 65536 commands/);
+  },
+);

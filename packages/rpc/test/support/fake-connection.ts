@@ -1,4 +1,11 @@
-import type { Connection, ConnectionClose, ConnectionStats, PeerIdentity, Stream, StreamClose } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectionStats,
+  PeerIdentity,
+  Stream,
+  StreamClose,
+} from "@octopii/interfaces";
 import type { ManualTime } from "./manual-time.js";
 
 export interface FakeOptions {
@@ -9,7 +16,10 @@ export interface FakeOptions {
 }
 
 /** Two ends of a connection that delivers in order, one event at a time, never from inside a call. */
-export function createConnectionPair(time: ManualTime, options: FakeOptions = {}): readonly [FakeConnection, FakeConnection] {
+export function createConnectionPair(
+  time: ManualTime,
+  options: FakeOptions = {},
+): readonly [FakeConnection, FakeConnection] {
   const left = new FakeConnection(time, options, { name: "right", cluster: "test", nodeId: 2 });
   const right = new FakeConnection(time, options, { name: "left", cluster: "test", nodeId: 1 });
   left.other = right;

@@ -1,6 +1,17 @@
 import type { Logger } from "@octopii/interfaces";
-import { createRpc, type Rpc, type RpcClient, type RpcOptions, rpcProtocol } from "../../src/index.js";
-import { createConnectionPair, type FakeConnection, type FakeOptions, type FakeStream } from "./fake-connection.js";
+import {
+  createRpc,
+  type Rpc,
+  type RpcClient,
+  type RpcOptions,
+  rpcProtocol,
+} from "../../src/index.js";
+import {
+  createConnectionPair,
+  type FakeConnection,
+  type FakeOptions,
+  type FakeStream,
+} from "./fake-connection.js";
 import { ManualTime } from "./manual-time.js";
 
 export interface Harness {
@@ -37,8 +48,15 @@ export function createHarness(options: HarnessOptions = {}): Harness {
 }
 
 function collectLog(log: LogLine[]): Logger {
-  const at = (level: string) => (fields: Readonly<Record<string, unknown>>, message: string) => void log.push({ level, fields, message });
-  return { trace: at("trace"), debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+  const at = (level: string) => (fields: Readonly<Record<string, unknown>>, message: string) =>
+    void log.push({ level, fields, message });
+  return {
+    trace: at("trace"),
+    debug: at("debug"),
+    info: at("info"),
+    warn: at("warn"),
+    error: at("error"),
+  };
 }
 
 /** A raw stream of our protocol on which a test plays one of the two sides byte by byte. */

@@ -71,7 +71,9 @@ export class ManualTime implements Clock, Scheduler {
   }
 
   #nextTimer(end: number): PendingTimer | undefined {
-    return this.#timers.filter((timer) => !timer.cancelled && timer.due <= end).sort((a, b) => a.due - b.due)[0];
+    return this.#timers
+      .filter((timer) => !timer.cancelled && timer.due <= end)
+      .sort((a, b) => a.due - b.due)[0];
   }
 
   #runBatch(): boolean {

@@ -24,7 +24,9 @@ const numbers: Readonly<Record<LaneErrorCode, number>> = {
   OCTOPII_LANE_SOURCE_MISSING: 16,
 };
 
-const codes = new Map(Object.entries(numbers).map(([code, number]) => [number, code as LaneErrorCode]));
+const codes = new Map(
+  Object.entries(numbers).map(([code, number]) => [number, code as LaneErrorCode]),
+);
 
 /** What the other side is told of an error that ended a transfer here. What is no {@link LaneError} is somebody's own reason to cancel. */
 export function failureNumber(error: unknown): number {
@@ -46,10 +48,22 @@ const sentences: Partial<Record<LaneErrorCode, string>> = {
 };
 
 /** The error for a stream that the peer cut short with a number of ours, or that broke. */
-export function cutShort(peer: string, close: { readonly by: string; readonly code: number } | null, outcome: Outcome): LaneError {
-  const code = close !== null && (close.by === "reset" || close.by === "stopped") ? codes.get(close.code) : undefined;
+export function cutShort(
+  peer: string,
+  close: { readonly by: string; readonly code: number } | null,
+  outcome: Outcome,
+): LaneError {
+  const code =
+    close !== null && (close.by === "reset" || close.by === "stopped")
+      ? codes.get(close.code)
+      : undefined;
   const sentence = code === undefined ? undefined : sentences[code];
-  if (code !== undefined && sentence !== undefined) return new LaneError(code, `${peer} ${sentence}.`, { outcome });
+  if (code !== undefined && sentence !== undefined)
+    return new LaneError(code, `${peer} ${sentence}.`, { outcome });
   const how = close === null ? "it ended" : `${close.by}, code ${close.code}`;
-  return new LaneError("OCTOPII_LANE_DISCONNECTED", `The stream with ${peer} broke (${how}) before the transfer was over.`, { outcome });
+  return new LaneError(
+    "OCTOPII_LANE_DISCONNECTED",
+    `The stream with ${peer} broke (${how}) before the transfer was over.`,
+    { outcome },
+  );
 }

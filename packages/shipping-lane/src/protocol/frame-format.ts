@@ -6,7 +6,17 @@
 export const laneProtocol = "octopii/shipping-lane/1";
 
 /** The kinds of frames. Which side may send which, and when, is up to `OutgoingProtocol` and `IncomingProtocol`. */
-export const frameKinds = { offer: 1, accept: 2, chunk: 3, taken: 4, end: 5, done: 6, abort: 7, have: 8, copy: 9 } as const;
+export const frameKinds = {
+  offer: 1,
+  accept: 2,
+  chunk: 3,
+  taken: 4,
+  end: 5,
+  done: 6,
+  abort: 7,
+  have: 8,
+  copy: 9,
+} as const;
 
 /** More than any chunk with what stands before it; a frame that claims to be longer is refused before anything is allocated. */
 export const chunkBytesLimit = 4_194_304;

@@ -44,7 +44,10 @@ export interface Total {
 }
 
 /** A frame with room for `bytes` after its kind; `at` is where they begin. */
-function frame(kind: number, bytes: number): { readonly frame: Uint8Array; readonly view: DataView; readonly at: number } {
+function frame(
+  kind: number,
+  bytes: number,
+): { readonly frame: Uint8Array; readonly view: DataView; readonly at: number } {
   const whole = new Uint8Array(prefixBytes + 1 + bytes);
   const view = new DataView(whole.buffer);
   view.setUint32(0, 1 + bytes, true);
@@ -84,7 +87,8 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
   if (typeof texts === "string") return texts;
   const [name = "", ...fields] = texts;
   const metadata: [string, string][] = [];
-  for (let at = 0; at + 1 < fields.length; at += 2) metadata.push([fields[at] as string, fields[at + 1] as string]);
+  for (let at = 0; at + 1 < fields.length; at += 2)
+    metadata.push([fields[at] as string, fields[at + 1] as string]);
   return {
     features: view.getUint32(1, true),
     hash: view.getUint8(5),
@@ -122,17 +126,24 @@ export function encodeChunk(offset: number, data: Uint8Array): [Uint8Array, Uint
   view.setUint8(prefixBytes, frameKinds.chunk);
   view.setUint8(prefixBytes + 1, encodingPlain);
   view.setBigUint64(prefixBytes + 2, BigInt(offset), true);
-  view.setUint32(prefixBytes + 10, crc32(data, crc32(head.subarray(prefixBytes, prefixBytes + 10))), true);
+  view.setUint32(
+    prefixBytes + 10,
+    crc32(data, crc32(head.subarray(prefixBytes, prefixBytes + 10))),
+    true,
+  );
   return [head, data];
 }
 
 /** A chunk in a frame; a sentence if it makes no sense, null if its checksum does not fit. Its data is a view of the frame. */
-export function decodeChunk(bytes: Uint8Array): { readonly offset: bigint; readonly data: Uint8Array } | string | null {
+export function decodeChunk(
+  bytes: Uint8Array,
+): { readonly offset: bigint; readonly data: Uint8Array } | string | null {
   if (bytes.length <= chunkHeadBytes) return "a chunk is empty";
   const view = viewOf(bytes);
   const data = bytes.subarray(chunkHeadBytes);
   if (crc32(data, crc32(bytes.subarray(0, 10))) !== view.getUint32(10, true)) return null;
-  if (view.getUint8(1) !== encodingPlain) return `a chunk has the unknown encoding ${view.getUint8(1)}`;
+  if (view.getUint8(1) !== encodingPlain)
+    return `a chunk has the unknown encoding ${view.getUint8(1)}`;
   return { offset: view.getBigUint64(2, true), data };
 }
 
@@ -191,7 +202,11 @@ export function decodeAbort(bytes: Uint8Array): Abort | null {
   const view = viewOf(bytes);
   const sentence = printable(new TextDecoder().decode(bytes.subarray(4)));
   // What a later version may say instead of 0 is not sure to be a failure.
-  return { number: view.getUint16(1, true), outcome: view.getUint8(3) === 0 ? "failed" : "unknown", sentence };
+  return {
+    number: view.getUint16(1, true),
+    outcome: view.getUint8(3) === 0 ? "failed" : "unknown",
+    sentence,
+  };
 }
 
 function viewOf(bytes: Uint8Array): DataView {

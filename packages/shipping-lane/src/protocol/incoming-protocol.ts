@@ -1,7 +1,13 @@
 import { LaneError, type LaneErrorCode } from "../errors.js";
 import { nameProblem } from "../name.js";
 import { failureNumber } from "./failure-codes.js";
-import { chunkBytesLimit, featureResume, frameKinds, hashSha256, havesAheadLimit } from "./frame-format.js";
+import {
+  chunkBytesLimit,
+  featureResume,
+  frameKinds,
+  hashSha256,
+  havesAheadLimit,
+} from "./frame-format.js";
 import {
   decodeChunk,
   decodeCount,
@@ -60,18 +66,34 @@ export class IncomingProtocol {
 
   /** Takes the first frame. @throws `PROTOCOL`, `UNSUPPORTED`, `NAME_INVALID` */
   offer(frame: Uint8Array, isWindows: boolean): Offer {
-    if (frame[0] !== frameKinds.offer) throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer does not begin with its offer");
+    if (frame[0] !== frameKinds.offer)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer does not begin with its offer");
     const offer = decodeOffer(frame);
-    if (typeof offer === "string") throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer makes no sense: ${offer}`);
+    if (typeof offer === "string")
+      throw this.#error("OCTOPII_LANE_PROTOCOL", `the offer makes no sense: ${offer}`);
     const unknown = (offer.features & ~featureResume) >>> 0;
-    if (unknown !== 0) throw this.#error("OCTOPII_LANE_UNSUPPORTED", `it needs features that this version does not have (bits ${unknown})`);
+    if (unknown !== 0)
+      throw this.#error(
+        "OCTOPII_LANE_UNSUPPORTED",
+        `it needs features that this version does not have (bits ${unknown})`,
+      );
     if (offer.hash !== hashSha256)
-      throw this.#error("OCTOPII_LANE_UNSUPPORTED", `it is checked by a hash that is unknown here (${offer.hash})`);
+      throw this.#error(
+        "OCTOPII_LANE_UNSUPPORTED",
+        `it is checked by a hash that is unknown here (${offer.hash})`,
+      );
     if (offer.chunkBytes < 1 || offer.chunkBytes > chunkBytesLimit) {
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `chunks of ${offer.chunkBytes} bytes are not allowed`);
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `chunks of ${offer.chunkBytes} bytes are not allowed`,
+      );
     }
     const problem = nameProblem(offer.name, isWindows);
-    if (problem !== null) throw this.#error("OCTOPII_LANE_NAME_INVALID", `the name cannot be that of a file: ${problem}`);
+    if (problem !== null)
+      throw this.#error(
+        "OCTOPII_LANE_NAME_INVALID",
+        `the name cannot be that of a file: ${problem}`,
+      );
     this.#offer = offer;
     return offer;
   }
@@ -79,13 +101,16 @@ export class IncomingProtocol {
   /** @param keptBytes - how much an earlier attempt has left; whole chunks of it count. */
   accept(keptBytes: number): Uint8Array {
     const { features, size, chunkBytes } = this.#expectOffer();
-    if ((features & featureResume) !== 0) this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
+    if ((features & featureResume) !== 0)
+      this.#kept = keptBytes >= size ? size : keptBytes - (keptBytes % chunkBytes);
     return encodeCount("accept", this.#kept);
   }
 
   /** The kept chunk whose digest is to be told now; null if there is none, or the sender has to answer first. */
   dueHave(): Span | null {
-    const isDue = this.#told < this.#kept && this.#told - this.#received < havesAheadLimit * this.#expectOffer().chunkBytes;
+    const isDue =
+      this.#told < this.#kept &&
+      this.#told - this.#received < havesAheadLimit * this.#expectOffer().chunkBytes;
     return isDue ? this.#keptAt(this.#told) : null;
   }
 
@@ -98,22 +123,36 @@ export class IncomingProtocol {
   /** Takes a frame after the offer. @throws `CORRUPT`, `PROTOCOL` */
   arrival(frame: Uint8Array): Arrival {
     const offer = this.#expectOffer();
-    if (this.#end !== null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer goes on after its end");
+    if (this.#end !== null)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer goes on after its end");
     if (frame[0] === frameKinds.end) {
       this.#end = frame;
       return { type: "end" };
     }
     if (frame[0] === frameKinds.copy) return this.#copy(frame);
-    if (frame[0] !== frameKinds.chunk) throw this.#error("OCTOPII_LANE_PROTOCOL", `a frame makes no sense (kind ${frame[0] ?? "missing"})`);
+    if (frame[0] !== frameKinds.chunk)
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `a frame makes no sense (kind ${frame[0] ?? "missing"})`,
+      );
     const chunk = decodeChunk(frame);
-    if (chunk === null) throw this.#error("OCTOPII_LANE_CORRUPT", `the checksum of the chunk at byte ${this.#received} does not fit`);
+    if (chunk === null)
+      throw this.#error(
+        "OCTOPII_LANE_CORRUPT",
+        `the checksum of the chunk at byte ${this.#received} does not fit`,
+      );
     if (typeof chunk === "string") throw this.#error("OCTOPII_LANE_PROTOCOL", chunk);
     if (chunk.offset !== BigInt(this.#received)) {
-      throw this.#error("OCTOPII_LANE_PROTOCOL", `a chunk for byte ${chunk.offset} came where that for ${this.#received} was due`);
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `a chunk for byte ${chunk.offset} came where that for ${this.#received} was due`,
+      );
     }
     const { data } = chunk;
-    if (data.length > offer.chunkBytes) throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk is longer than the offer said");
-    if (data.length > offer.size - this.#received) throw this.#error("OCTOPII_LANE_PROTOCOL", "more came than was offered");
+    if (data.length > offer.chunkBytes)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk is longer than the offer said");
+    if (data.length > offer.size - this.#received)
+      throw this.#error("OCTOPII_LANE_PROTOCOL", "more came than was offered");
     this.#received += data.length;
     return { type: "chunk", data };
   }
@@ -127,7 +166,11 @@ export class IncomingProtocol {
   check(digest: Uint8Array): Total {
     const { size } = this.#expectOffer();
     if (this.#end === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the transfer has no end");
-    if (this.#received !== size) throw this.#error("OCTOPII_LANE_PROTOCOL", `${size} bytes were offered, and ${this.#received} came`);
+    if (this.#received !== size)
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `${size} bytes were offered, and ${this.#received} came`,
+      );
     const total: Total = { size, digest };
     const fits = totalFits(this.#end, total);
     if (fits === null) throw this.#error("OCTOPII_LANE_PROTOCOL", "the last frame makes no sense");
@@ -147,7 +190,10 @@ export class IncomingProtocol {
 
   #copy(frame: Uint8Array): Arrival {
     if (this.#received >= this.#told || decodeCount(frame) !== BigInt(this.#received)) {
-      throw this.#error("OCTOPII_LANE_PROTOCOL", "a chunk is to be copied that was not kept, or is not due");
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        "a chunk is to be copied that was not kept, or is not due",
+      );
     }
     const span = this.#keptAt(this.#received);
     this.#received += span.length;
@@ -165,14 +211,22 @@ export class IncomingProtocol {
   }
 
   #error(code: LaneErrorCode, what: string): LaneError {
-    return new LaneError(code, `What ${this.#peer} sent was not taken: ${what}.`, { details: { reason: what } });
+    return new LaneError(code, `What ${this.#peer} sent was not taken: ${what}.`, {
+      details: { reason: what },
+    });
   }
 }
 
 /** The frame that tells a sender why its transfer is not taken. What is no {@link LaneError} stays on this side. */
 export function abortFrame(error: unknown): Uint8Array {
   const { message, outcome, details } =
-    error instanceof LaneError ? error : { message: "the receiver cancelled it.", outcome: "failed" as const, details: {} };
+    error instanceof LaneError
+      ? error
+      : { message: "the receiver cancelled it.", outcome: "failed" as const, details: {} };
   const { reason } = details as { reason?: unknown };
-  return encodeAbort({ number: failureNumber(error), outcome, sentence: typeof reason === "string" ? `${reason}.` : message });
+  return encodeAbort({
+    number: failureNumber(error),
+    outcome,
+    sentence: typeof reason === "string" ? `${reason}.` : message,
+  });
 }

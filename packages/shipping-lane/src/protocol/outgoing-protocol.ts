@@ -85,7 +85,15 @@ export class OutgoingProtocol {
   offer({ id, name, chunkBytes, metadata }: Shipment): Uint8Array {
     const fields = encodeMetadata(metadata);
     const bytes = new TextEncoder().encode(checkName(name));
-    return encodeOffer({ id, name: bytes, fields, size: this.#size, chunkBytes, hash: hashSha256, features: featureResume });
+    return encodeOffer({
+      id,
+      name: bytes,
+      fields,
+      size: this.#size,
+      chunkBytes,
+      hash: hashSha256,
+      features: featureResume,
+    });
   }
 
   /** The frame for the next bytes, which are referenced. */
@@ -139,13 +147,24 @@ export class OutgoingProtocol {
       }
     }
     if (kind === frameKinds.done && this.#total !== null) return this.#done(frame, this.#total);
-    throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} sent a frame that makes no sense there (kind ${kind ?? "missing"}).`);
+    throw this.#error(
+      "OCTOPII_LANE_PROTOCOL",
+      `${this.#peer} sent a frame that makes no sense there (kind ${kind ?? "missing"}).`,
+    );
   }
 
   #done(frame: Uint8Array, total: Total): Answer {
     const fits = totalFits(frame, total);
-    if (fits === null) throw this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} ended the transfer with a frame that makes no sense.`);
-    if (!fits) throw this.#error("OCTOPII_LANE_CORRUPT", `${this.#peer} says that it published something else than was sent.`);
+    if (fits === null)
+      throw this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `${this.#peer} ended the transfer with a frame that makes no sense.`,
+      );
+    if (!fits)
+      throw this.#error(
+        "OCTOPII_LANE_CORRUPT",
+        `${this.#peer} says that it published something else than was sent.`,
+      );
     this.#state = "done";
     this.#taken = total.size;
     return { type: "done" };
@@ -153,9 +172,16 @@ export class OutgoingProtocol {
 
   #aborted(frame: Uint8Array): LaneError {
     const abort = decodeAbort(frame);
-    if (abort === null) return this.#error("OCTOPII_LANE_PROTOCOL", `${this.#peer} gave up with a frame that makes no sense.`);
+    if (abort === null)
+      return this.#error(
+        "OCTOPII_LANE_PROTOCOL",
+        `${this.#peer} gave up with a frame that makes no sense.`,
+      );
     const message = `${this.#peer} did not take the transfer: ${abort.sentence}`;
-    return new LaneError(failureCode(abort.number), message, { outcome: abort.outcome, details: { reason: abort.sentence } });
+    return new LaneError(failureCode(abort.number), message, {
+      outcome: abort.outcome,
+      details: { reason: abort.sentence },
+    });
   }
 
   #error(code: "OCTOPII_LANE_PROTOCOL" | "OCTOPII_LANE_CORRUPT", message: string): LaneError {

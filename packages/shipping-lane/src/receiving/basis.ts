@@ -23,7 +23,11 @@ export class Basis {
   }
 
   /** Null if it cannot be opened: the transfer does without it. */
-  static async open({ fileSystem }: LanePorts, partial: PartialFile, partials: Partials): Promise<Basis | null> {
+  static async open(
+    { fileSystem }: LanePorts,
+    partial: PartialFile,
+    partials: Partials,
+  ): Promise<Basis | null> {
     const file = await fileSystem.open(partial.path, { mode: "read" }).catch(() => null);
     if (file !== null) return new Basis(partial, file, partials);
     await partials.remove(partial.path);

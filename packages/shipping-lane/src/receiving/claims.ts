@@ -13,7 +13,10 @@ export interface Claimant {
 
 /** The final paths that somebody is receiving to: one transfer for each. */
 export class Claims {
-  readonly #held = new Map<string, { readonly holder: Claimant; readonly released: Promise<void> }>();
+  readonly #held = new Map<
+    string,
+    { readonly holder: Claimant; readonly released: Promise<void> }
+  >();
 
   /**
    * A sender that has crashed is back before its old connection is known to be dead, so its new transfer takes the place of the old one.
@@ -23,10 +26,20 @@ export class Claims {
     for (let held = this.#held.get(path); held !== undefined; held = this.#held.get(path)) {
       const { holder, released } = held;
       if (!holder.signal.aborted && !isReconnection(holder.connection, claimant.connection)) {
-        throw localError("OCTOPII_LANE_EXISTS", `${path} is being received already.`, "another transfer to the same name is under way");
+        throw localError(
+          "OCTOPII_LANE_EXISTS",
+          `${path} is being received already.`,
+          "another transfer to the same name is under way",
+        );
       }
       const reason = "its sender has offered it again on another connection";
-      holder.giveUp(localError("OCTOPII_LANE_DISCONNECTED", `A transfer to ${path} was given up: ${reason}.`, reason));
+      holder.giveUp(
+        localError(
+          "OCTOPII_LANE_DISCONNECTED",
+          `A transfer to ${path} was given up: ${reason}.`,
+          reason,
+        ),
+      );
       await released;
       claimant.signal.throwIfAborted();
     }
@@ -42,6 +55,7 @@ export class Claims {
   }
 }
 
-const isReconnection = (old: LaneConnection, next: LaneConnection): boolean => old !== next && isSamePeer(old.peer, next.peer);
+const isReconnection = (old: LaneConnection, next: LaneConnection): boolean =>
+  old !== next && isSamePeer(old.peer, next.peer);
 const isSamePeer = (one: PeerIdentity, other: PeerIdentity): boolean =>
   one.name === other.name && one.cluster === other.cluster && one.nodeId === other.nodeId;

@@ -11,7 +11,11 @@ import type { Target } from "./target.js";
 /** So much is written between two flushes: the last one, for which the sender waits, is then short. */
 const maxUnsyncedBytes = 8 * 1024 * 1024;
 /** Ends that say nothing against what has come, and that nobody chose for this transfer: its sender is likely to try again. */
-const interruptions: readonly LaneErrorCode[] = ["OCTOPII_LANE_DISCONNECTED", "OCTOPII_LANE_TIMEOUT", "OCTOPII_LANE_CLOSED"];
+const interruptions: readonly LaneErrorCode[] = [
+  "OCTOPII_LANE_DISCONNECTED",
+  "OCTOPII_LANE_TIMEOUT",
+  "OCTOPII_LANE_CLOSED",
+];
 
 /** What a {@link FileTarget} works with. */
 export interface FileTargetParts {
@@ -68,7 +72,8 @@ export class FileTarget implements Target {
   }
 
   async publish(): Promise<void> {
-    const { file, fileSystem, directories, temporary, path, basis, partials, expectFree, over } = this.#parts;
+    const { file, fileSystem, directories, temporary, path, basis, partials, expectFree, over } =
+      this.#parts;
     await this.#do("could not be flushed", async () => {
       await file.sync();
       await file.close();
@@ -102,7 +107,8 @@ export class FileTarget implements Target {
       logger.warn({ path: temporary, error }, "An unfinished file could not be closed.");
     }
     await basis?.close();
-    if (reason instanceof LaneError && interruptions.includes(reason.code)) await partials.keep(temporary, key);
+    if (reason instanceof LaneError && interruptions.includes(reason.code))
+      await partials.keep(temporary, key);
     else await this.#remove(reason);
     over();
   }

@@ -36,7 +36,19 @@ export class Inbox {
       await expectFree?.();
       const file = await fileSystem.open(temporary, { mode: "create" });
       const basis = partial === null ? null : await Basis.open(this.#ports, partial, partials);
-      return new FileTarget({ file, temporary, path, key, basis, partials, fileSystem, directories, logger, expectFree, over });
+      return new FileTarget({
+        file,
+        temporary,
+        path,
+        key,
+        basis,
+        partials,
+        fileSystem,
+        directories,
+        logger,
+        expectFree,
+        over,
+      });
     } catch (error) {
       partials.release(temporary);
       over();
@@ -46,11 +58,13 @@ export class Inbox {
 
   /** @throws {LaneError} `EXISTS` if something is there. */
   async #expectFree(path: string): Promise<void> {
-    const file = await this.#ports.fileSystem.open(path, { mode: "read" }).catch((error: unknown) => {
-      if (systemCode(error) === "ENOENT") return null;
-      if (systemCode(error) === "EISDIR") throw occupied(path);
-      throw storageFailed(path, "could not be looked for", error);
-    });
+    const file = await this.#ports.fileSystem
+      .open(path, { mode: "read" })
+      .catch((error: unknown) => {
+        if (systemCode(error) === "ENOENT") return null;
+        if (systemCode(error) === "EISDIR") throw occupied(path);
+        throw storageFailed(path, "could not be looked for", error);
+      });
     if (file === null) return;
     await file.close();
     throw occupied(path);

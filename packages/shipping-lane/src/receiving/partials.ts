@@ -46,7 +46,8 @@ export class Partials {
   /** What is kept under a key; null if nothing is. Never rejects. */
   async find(directory: string, key: string): Promise<PartialFile | null> {
     let kept = await this.#known.get(directory);
-    if (kept === undefined || kept.some((partial) => this.#isExpired(partial))) kept = await this.#sweep(directory);
+    if (kept === undefined || kept.some((partial) => this.#isExpired(partial)))
+      kept = await this.#sweep(directory);
     return kept.find((partial) => partial.key === key) ?? null;
   }
 
@@ -67,7 +68,10 @@ export class Partials {
     const { fileSystem, logger } = this.#ports;
     // Its age counts from now, however long the transfer has run.
     await fileSystem.rename(path, this.#newPath(directoryOf(path), key)).catch((error: unknown) => {
-      logger.debug({ path, error }, "An unfinished file could not be renamed; its age counts from its beginning.");
+      logger.debug(
+        { path, error },
+        "An unfinished file could not be renamed; its age counts from its beginning.",
+      );
     });
     this.release(path);
     await this.#sweep(directoryOf(path));
@@ -81,7 +85,10 @@ export class Partials {
       return true;
     } catch (error) {
       if (systemCode(error) === "ENOENT") return false;
-      this.#ports.logger.warn({ path, error }, "An unfinished file could not be removed; that is tried again later.");
+      this.#ports.logger.warn(
+        { path, error },
+        "An unfinished file could not be removed; that is tried again later.",
+      );
       this.#known.delete(directoryOf(path));
       return false;
     }
@@ -101,7 +108,10 @@ export class Partials {
       .catch((error: unknown) => {
         this.#known.delete(directory);
         // Whether a file can be received there, opening it will say.
-        this.#ports.logger.debug({ directory, error }, "A directory could not be searched for unfinished files.");
+        this.#ports.logger.debug(
+          { directory, error },
+          "A directory could not be searched for unfinished files.",
+        );
         return [];
       });
     if (this.#known.size >= maxDirectories) this.#known.clear();
@@ -114,18 +124,23 @@ export class Partials {
     // Two of one key: the shorter is a copy of the longer that was interrupted.
     const longest = new Map<string, PartialFile>();
     for (const path of paths) {
-      const partial = before.find((known) => known.path === path) ?? (await this.#examine(path).catch(() => null));
+      const partial =
+        before.find((known) => known.path === path) ??
+        (await this.#examine(path).catch(() => null));
       if (partial === null || this.#isExpired(partial)) continue;
       if (partial.size > (longest.get(partial.key)?.size ?? 0)) longest.set(partial.key, partial);
     }
     const kept = newestThatFit([...longest.values()], this.#config);
-    for (const path of paths) if (!kept.some((partial) => partial.path === path)) await this.remove(path);
+    for (const path of paths)
+      if (!kept.some((partial) => partial.path === path)) await this.remove(path);
     return kept;
   }
 
   async #list(directory: string): Promise<string[]> {
     const names = await this.#ports.fileSystem.readDirectory(directory);
-    return names.filter((name) => name.startsWith(temporaryPrefix) && !this.#inUse.has(name)).map((name) => `${directory}/${name}`);
+    return names
+      .filter((name) => name.startsWith(temporaryPrefix) && !this.#inUse.has(name))
+      .map((name) => `${directory}/${name}`);
   }
 
   /** Null if it is of another format. */
@@ -151,7 +166,10 @@ export class Partials {
   }
 }
 
-function newestThatFit(partials: PartialFile[], { maxPartialFiles, maxPartialBytes }: ShippingLaneConfig): PartialFile[] {
+function newestThatFit(
+  partials: PartialFile[],
+  { maxPartialFiles, maxPartialBytes }: ShippingLaneConfig,
+): PartialFile[] {
   const kept: PartialFile[] = [];
   let bytes = 0;
   for (const partial of partials.sort((one, other) => other.leftAt - one.leftAt)) {

@@ -12,7 +12,14 @@ import type { Offer } from "../protocol/frames.js";
 import { IncomingProtocol, type Span } from "../protocol/incoming-protocol.js";
 import { FrameStream } from "../stream/frame-stream.js";
 import { ProgressWatch } from "../stream/progress-watch.js";
-import type { IncomingOffer, OfferHandler, OnProgress, ReceiveOptions, SaveOptions, TransferResult } from "../transfer.js";
+import type {
+  IncomingOffer,
+  OfferHandler,
+  OnProgress,
+  ReceiveOptions,
+  SaveOptions,
+  TransferResult,
+} from "../transfer.js";
 import type { Inbox } from "./inbox.js";
 import { type MemoryBudget, MemoryTarget, type Target } from "./target.js";
 
@@ -51,8 +58,12 @@ export class Reception {
     const { peer, stream, ports, config } = parts;
     this.#startedAt = ports.clock.now();
     this.#protocol = new IncomingProtocol(peer.name);
-    this.#frames = new FrameStream(stream, offerBytesLimit, (close) => cutShort(peer.name, close, "failed"));
-    this.#watch = new ProgressWatch(ports, config.noProgressTimeoutMs, () => this.#giveUp(this.#stalled()));
+    this.#frames = new FrameStream(stream, offerBytesLimit, (close) =>
+      cutShort(peer.name, close, "failed"),
+    );
+    this.#watch = new ProgressWatch(ports, config.noProgressTimeoutMs, () =>
+      this.#giveUp(this.#stalled()),
+    );
     this.#frames.onMoved = () => this.#watch.moved();
     this.#frames.onClosed = (reason) => this.#giveUp(reason);
   }
@@ -73,7 +84,10 @@ export class Reception {
       await this.#transfer;
     } catch (error) {
       this.#giveUp(error);
-      ports.logger.warn({ peer: peer.name, error }, "A transfer that a peer began was not received.");
+      ports.logger.warn(
+        { peer: peer.name, error },
+        "A transfer that a peer began was not received.",
+      );
     } finally {
       unwatch();
       this.#watch.stop();
@@ -82,7 +96,11 @@ export class Reception {
 
   async #readOffer(): Promise<Offer> {
     const frame = await this.#frames.next();
-    if (frame === null) throw new LaneError("OCTOPII_LANE_PROTOCOL", `${this.#parts.peer.name} ended the stream before its offer.`);
+    if (frame === null)
+      throw new LaneError(
+        "OCTOPII_LANE_PROTOCOL",
+        `${this.#parts.peer.name} ended the stream before its offer.`,
+      );
     const offer = this.#protocol.offer(frame, this.#parts.isWindows);
     this.#frames.maxFrameBytes = chunkHeadBytes + Math.max(offer.chunkBytes, 64);
     return offer;
@@ -93,14 +111,21 @@ export class Reception {
     try {
       await handler(this.#offered(offer));
     } catch (error) {
-      ports.logger.warn({ peer: peer.name, name: offer.name, error }, "Whoever decides about transfers failed.");
+      ports.logger.warn(
+        { peer: peer.name, name: offer.name, error },
+        "Whoever decides about transfers failed.",
+      );
     }
     if (!this.#isDecided) this.#refuse("nobody here took it");
   }
 
   #offered(offer: Offer): IncomingOffer {
     const { config, inbox, budget, peer, connection } = this.#parts;
-    const claimant = { connection, signal: this.#over.signal, giveUp: (reason: unknown) => this.#giveUp(reason) };
+    const claimant = {
+      connection,
+      signal: this.#over.signal,
+      giveUp: (reason: unknown) => this.#giveUp(reason),
+    };
     return {
       id: hex(offer.id),
       name: offer.name,
@@ -117,7 +142,12 @@ export class Reception {
       toMemory: (options: ReceiveOptions = {}) =>
         this.#take(async () => {
           const open = async () => new MemoryTarget(offer.size, budget);
-          const { result, target } = await this.#receive(offer, options, config.maxMemoryBytes, open);
+          const { result, target } = await this.#receive(
+            offer,
+            options,
+            config.maxMemoryBytes,
+            open,
+          );
           return { ...result, data: target.data };
         }),
       refuse: (reason) => {
@@ -137,12 +167,19 @@ export class Reception {
   }
 
   #expectUndecided(): void {
-    if (this.#isDecided) throw new Error("This offer has been decided about already; each is, once.");
+    if (this.#isDecided)
+      throw new Error("This offer has been decided about already; each is, once.");
   }
 
   #refuse(reason: string): void {
     this.#isDecided = true;
-    this.#giveUp(localError("OCTOPII_LANE_REFUSED", `The transfer was refused: ${reason}`, reason.replace(/\.$/, "")));
+    this.#giveUp(
+      localError(
+        "OCTOPII_LANE_REFUSED",
+        `The transfer was refused: ${reason}`,
+        reason.replace(/\.$/, ""),
+      ),
+    );
   }
 
   async #receive<Kind extends Target>(
@@ -189,7 +226,8 @@ export class Reception {
       this.#frames.tryWrite(this.#protocol.taken(transferredBytes));
       onProgress({ transferredBytes, totalBytes: offer.size });
     }
-    if ((await this.#frames.next()) !== null) throw new LaneError("OCTOPII_LANE_PROTOCOL", "The transfer goes on after its end.");
+    if ((await this.#frames.next()) !== null)
+      throw new LaneError("OCTOPII_LANE_PROTOCOL", "The transfer goes on after its end.");
     return hash.digest();
   }
 
@@ -198,7 +236,10 @@ export class Reception {
     for (let span = this.#protocol.dueHave(); span !== null; span = this.#protocol.dueHave()) {
       const data = await readKept(target, span).catch(() => null);
       // What cannot be read is like nothing that the sender has, and is sent.
-      const digest = data === null ? new Uint8Array(digestBytes) : await digestOf(this.#parts.ports.hasher, data);
+      const digest =
+        data === null
+          ? new Uint8Array(digestBytes)
+          : await digestOf(this.#parts.ports.hasher, data);
       this.#over.signal.throwIfAborted();
       await this.#frames.write([this.#protocol.have(digest)]);
     }
@@ -228,7 +269,10 @@ export class Reception {
   async #nextFrame(): Promise<Uint8Array> {
     const frame = await this.#frames.next();
     if (frame !== null) return frame;
-    throw new LaneError("OCTOPII_LANE_PROTOCOL", `${this.#parts.peer.name} ended the stream within the transfer.`);
+    throw new LaneError(
+      "OCTOPII_LANE_PROTOCOL",
+      `${this.#parts.peer.name} ended the stream within the transfer.`,
+    );
   }
 
   /** Ends the transfer, whatever it waits for, and tells the sender why. Only the first time counts. */
@@ -259,7 +303,12 @@ function readKept({ basis }: Target, { offset, length }: Span): Promise<Uint8Arr
 
 function tooLarge({ name, size }: Offer, maxBytes: number): LaneError {
   const message = `'${name}' has ${size} bytes, and at most ${maxBytes} are received (maxBytes); raise the limit if that is wanted.`;
-  return localError("OCTOPII_LANE_TOO_LARGE", message, `it has ${size} bytes, and at most ${maxBytes} are received`, {
-    details: { size, maxBytes },
-  });
+  return localError(
+    "OCTOPII_LANE_TOO_LARGE",
+    message,
+    `it has ${size} bytes, and at most ${maxBytes} are received`,
+    {
+      details: { size, maxBytes },
+    },
+  );
 }

@@ -27,7 +27,11 @@ export class MemoryBudget {
   reserve(bytes: number): void {
     if (this.#bytes + bytes > this.#bytesMax) {
       const message = `${this.#bytes} bytes are being received into memory, and ${bytes} more would exceed ${this.#bytesMax} (maxMemoryTotalBytes).`;
-      throw localError("OCTOPII_LANE_BUSY", message, "no memory is free for it now; try again later");
+      throw localError(
+        "OCTOPII_LANE_BUSY",
+        message,
+        "no memory is free for it now; try again later",
+      );
     }
     this.#bytes += bytes;
   }
@@ -53,7 +57,11 @@ export class MemoryTarget implements Target {
       this.data = new Uint8Array(size);
     } catch (error) {
       budget.release(size);
-      throw new LaneError("OCTOPII_LANE_TOO_LARGE", `${size} bytes do not fit into this process's memory.`, { cause: error });
+      throw new LaneError(
+        "OCTOPII_LANE_TOO_LARGE",
+        `${size} bytes do not fit into this process's memory.`,
+        { cause: error },
+      );
     }
   }
 

@@ -37,7 +37,9 @@ export class Sender {
     const { peer, stream, shipment, ports } = parts;
     this.#startedAt = ports.clock.now();
     this.#protocol = new OutgoingProtocol(peer.name, shipment.size);
-    this.#frames = new FrameStream(stream, answerBytesLimit, (close) => cutShort(peer.name, close, this.#protocol.outcome));
+    this.#frames = new FrameStream(stream, answerBytesLimit, (close) =>
+      cutShort(peer.name, close, this.#protocol.outcome),
+    );
   }
 
   /** Sends all of it; resolves when the peer has published it. Once `signal` aborts, the peer is told, and it rejects with the reason. */
@@ -45,7 +47,9 @@ export class Sender {
     const { ports, noProgressTimeoutMs, shipment, peer } = this.#parts;
     const aborted = (): void => this.#giveUp(this.#ownReason(signal.reason));
     signal.addEventListener("abort", aborted, { once: true });
-    const watch = new ProgressWatch(ports, noProgressTimeoutMs, () => this.#giveUp(this.#stalled()));
+    const watch = new ProgressWatch(ports, noProgressTimeoutMs, () =>
+      this.#giveUp(this.#stalled()),
+    );
     this.#frames.onMoved = () => watch.moved();
     try {
       const digest = await this.#send();
@@ -164,7 +168,11 @@ export class Sender {
   /** Whoever closes the lane does not know how far each transfer is. A caller's own reason stays what it is. */
   #ownReason(reason: unknown): unknown {
     if (!(reason instanceof LaneError)) return reason;
-    return new LaneError(reason.code, reason.message, { outcome: this.#protocol.outcome, cause: reason.cause, details: reason.details });
+    return new LaneError(reason.code, reason.message, {
+      outcome: this.#protocol.outcome,
+      cause: reason.cause,
+      details: reason.details,
+    });
   }
 
   #stalled(): LaneError {

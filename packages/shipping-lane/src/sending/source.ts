@@ -24,11 +24,19 @@ export function memorySource(bytes: Uint8Array): Source {
 }
 
 /** A file. @throws {LaneError} `SOURCE_MISSING`, `SOURCE_FAILED` */
-export async function openFileSource(fileSystem: FileSystem, path: string, logger: Logger): Promise<Source> {
+export async function openFileSource(
+  fileSystem: FileSystem,
+  path: string,
+  logger: Logger,
+): Promise<Source> {
   const file = await fileSystem.open(path, { mode: "read" }).catch((error: unknown) => {
     const isMissing = systemCode(error) === "ENOENT";
     const what = isMissing ? "There is no file" : `Nothing can be read (${systemCode(error)})`;
-    throw new LaneError(`OCTOPII_LANE_SOURCE_${isMissing ? "MISSING" : "FAILED"}`, `${what} at ${path}; check the path.`, { cause: error });
+    throw new LaneError(
+      `OCTOPII_LANE_SOURCE_${isMissing ? "MISSING" : "FAILED"}`,
+      `${what} at ${path}; check the path.`,
+      { cause: error },
+    );
   });
   const source = new FileSource(file, path, logger);
   try {

@@ -26,7 +26,11 @@ export class FrameStream {
   #wakeWriter: (() => void) | null = null;
 
   /** @param closedBy - the error for whoever waits when the stream closes. */
-  constructor(stream: Stream, maxFrameBytes: number, closedBy: (close: StreamClose["error"]) => LaneError) {
+  constructor(
+    stream: Stream,
+    maxFrameBytes: number,
+    closedBy: (close: StreamClose["error"]) => LaneError,
+  ) {
     this.#stream = stream;
     this.#reader = new FrameReader(maxFrameBytes);
     this.#closedBy = closedBy;
@@ -66,7 +70,8 @@ export class FrameStream {
         if (frame !== null) return frame;
       } else if (this.#stream.ended) return null;
       else if (this.#closure !== null) throw this.#closure.reason;
-      else if (this.#stream.resetCode !== null) throw this.#closedBy({ by: "reset", code: this.#stream.resetCode });
+      else if (this.#stream.resetCode !== null)
+        throw this.#closedBy({ by: "reset", code: this.#stream.resetCode });
       else await this.#more();
     }
   }
@@ -134,7 +139,10 @@ export class FrameStream {
   #take(bytes: Uint8Array): Uint8Array | null {
     const step = this.#reader.take(bytes);
     if (step === null)
-      throw new LaneError("OCTOPII_LANE_PROTOCOL", `A frame is empty, or longer than ${this.#reader.maxFrameBytes} bytes.`);
+      throw new LaneError(
+        "OCTOPII_LANE_PROTOCOL",
+        `A frame is empty, or longer than ${this.#reader.maxFrameBytes} bytes.`,
+      );
     if (step.taken < bytes.length) this.#rest = bytes.subarray(step.taken);
     return step.frame;
   }

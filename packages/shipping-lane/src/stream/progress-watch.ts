@@ -9,7 +9,11 @@ export class ProgressWatch {
   #movedAt: number;
   #timer: Timer | null;
 
-  constructor(ports: { readonly clock: Clock; readonly scheduler: Scheduler }, timeoutMs: number, expired: () => void) {
+  constructor(
+    ports: { readonly clock: Clock; readonly scheduler: Scheduler },
+    timeoutMs: number,
+    expired: () => void,
+  ) {
     this.#clock = ports.clock;
     this.#scheduler = ports.scheduler;
     this.#timeoutMs = timeoutMs;

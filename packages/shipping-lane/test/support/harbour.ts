@@ -7,7 +7,11 @@ import { systemClock, systemScheduler } from "@octopii/system";
 import { createMemoryNetwork, createMemoryTransport, type MemoryNetwork } from "@octopii/testing";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { createShippingLane, type ShippingLane, type ShippingLaneOptions } from "../../src/index.js";
+import {
+  createShippingLane,
+  type ShippingLane,
+  type ShippingLaneOptions,
+} from "../../src/index.js";
 
 export type Kind = "memory" | "tcp" | "quic";
 
@@ -39,7 +43,12 @@ export class Harbour {
       harbour.accepted.push(connection);
       harbour.receiver.serve(connection);
     };
-    harbour.#address = (await transport.listen({ address: kind === "memory" ? "localhost:0" : "127.0.0.1:0", onConnection })).address;
+    harbour.#address = (
+      await transport.listen({
+        address: kind === "memory" ? "localhost:0" : "127.0.0.1:0",
+        onConnection,
+      })
+    ).address;
     return harbour;
   }
 
@@ -62,14 +71,23 @@ export class Harbour {
 
   async #make(nodeId: number): Promise<Transport> {
     const name = `peer-${nodeId}`;
-    if (this.kind === "memory") return createMemoryTransport(this.#network, { identity: { name, cluster: "harbour", nodeId } });
+    if (this.kind === "memory")
+      return createMemoryTransport(this.#network, {
+        identity: { name, cluster: "harbour", nodeId },
+      });
     authority ??= createAuthority({ cluster: "harbour" });
     const { certificate } = await authority;
-    const issued = await issueNodeCertificate(await authority, { cluster: "harbour", nodeId, name });
+    const issued = await issueNodeCertificate(await authority, {
+      cluster: "harbour",
+      nodeId,
+      name,
+    });
     const credentials = { ...issued, authorities: certificate };
     const options = { credentials, identify: identifyForCluster({ cluster: "harbour" }) };
     // Loopback carries datagrams of any size; with those of the default, most of the time went into sending and receiving each.
-    return this.kind === "tcp" ? createTcpTransport(options) : createQuicTransport({ ...options, udpPayloadBytes: 16_383 });
+    return this.kind === "tcp"
+      ? createTcpTransport(options)
+      : createQuicTransport({ ...options, udpPayloadBytes: 16_383 });
   }
 
   async close(): Promise<void> {

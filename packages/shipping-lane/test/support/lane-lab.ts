@@ -11,7 +11,12 @@ import {
   type SimulatedProcess,
   type World,
 } from "@octopii/testing";
-import { createShippingLane, type OfferHandler, type ShippingLane, type ShippingLaneOptions } from "../../src/index.js";
+import {
+  createShippingLane,
+  type OfferHandler,
+  type ShippingLane,
+  type ShippingLaneOptions,
+} from "../../src/index.js";
 
 /** What an unfinished file is called. */
 export const partialName: RegExp = /^\.octopii-lane-1-[0-9a-f]{32}-\d+-[0-9a-f]{24}$/;
@@ -53,24 +58,34 @@ function noting(warnings: string[]): Logger {
 export type Tamper = (bytes: Uint8Array, index: number, stream: Stream) => Uint8Array;
 
 /** A connection whose streams are tampered with on the way out. */
-export function tampered(connection: Connection, tamper: Tamper, isCut: () => boolean = () => false): Connection {
+export function tampered(
+  connection: Connection,
+  tamper: Tamper,
+  isCut: () => boolean = () => false,
+): Connection {
   return new Proxy(connection, {
     get: (target, property) => {
       if (property !== "openStream") {
         const value: unknown = Reflect.get(target, property, target);
         return typeof value === "function" ? value.bind(target) : value;
       }
-      return (protocol: string): Stream => tamperedStream(target.openStream(protocol), tamper, isCut);
+      return (protocol: string): Stream =>
+        tamperedStream(target.openStream(protocol), tamper, isCut);
     },
   });
 }
 
 /** @param isCut - whether the stream's end must not get through any more. */
-function tamperedStream(stream: Stream, tamper: Tamper, isCut: () => boolean = () => false): Stream {
+function tamperedStream(
+  stream: Stream,
+  tamper: Tamper,
+  isCut: () => boolean = () => false,
+): Stream {
   let index = 0;
   return new Proxy(stream, {
     get: (target, property) => {
-      if (property === "write") return (bytes: Uint8Array): boolean => target.write(tamper(bytes, index++, target));
+      if (property === "write")
+        return (bytes: Uint8Array): boolean => target.write(tamper(bytes, index++, target));
       if (property === "end" && isCut()) return (): void => undefined;
       const value: unknown = Reflect.get(target, property, target);
       return typeof value === "function" ? value.bind(target) : value;
@@ -102,7 +117,10 @@ export class LaneLab {
     this.receiver = this.lane(this.b);
   }
 
-  static async open(seed: number | string = 1, options: ShippingLaneOptions = {}): Promise<LaneLab> {
+  static async open(
+    seed: number | string = 1,
+    options: ShippingLaneOptions = {},
+  ): Promise<LaneLab> {
     const lab = new LaneLab(seed, options);
     await lab.wait(lab.a.fileSystem.makeDirectory("/out"));
     await lab.wait(lab.b.fileSystem.makeDirectory("/in"));
@@ -118,14 +136,18 @@ export class LaneLab {
 
   lane(process: SimulatedProcess): ShippingLane {
     const { fileSystem, clock, scheduler, random } = process;
-    return createShippingLane({ fileSystem, clock, scheduler, random, logger: noting(this.warnings) }, this.options);
+    return createShippingLane(
+      { fileSystem, clock, scheduler, random, logger: noting(this.warnings) },
+      this.options,
+    );
   }
 
   async listen(): Promise<void> {
     const onConnection = (connection: Connection): void => {
       this.accepted.push(connection);
       connection.onStream = (stream) => {
-        const seen = this.answerTamper === null ? stream : tamperedStream(stream, this.answerTamper);
+        const seen =
+          this.answerTamper === null ? stream : tamperedStream(stream, this.answerTamper);
         this.receiver.acceptStream(seen, connection);
       };
     };
@@ -191,18 +213,27 @@ export class Pair {
 
   constructor(options: ShippingLaneOptions = {}, limits: MemoryTransportLimits = {}) {
     this.#limits = limits;
-    const ports = { clock: this.time.clock, scheduler: this.time.scheduler, logger: noting(this.warnings) };
+    const ports = {
+      clock: this.time.clock,
+      scheduler: this.time.scheduler,
+      logger: noting(this.warnings),
+    };
     this.sender = createShippingLane(ports, options);
     this.receiver = createShippingLane(ports, options);
   }
 
-  static async open(options: ShippingLaneOptions = {}, limits: MemoryTransportLimits = {}): Promise<Pair> {
+  static async open(
+    options: ShippingLaneOptions = {},
+    limits: MemoryTransportLimits = {},
+  ): Promise<Pair> {
     const pair = new Pair(options, limits);
     const onConnection = (connection: Connection): void => {
       pair.accepted.push(connection);
       connection.onStream = (stream) => void pair.receiver.acceptStream(stream, connection);
     };
-    pair.#address = (await pair.#transport("receiver").listen({ address: "localhost:0", onConnection })).address;
+    pair.#address = (
+      await pair.#transport("receiver").listen({ address: "localhost:0", onConnection })
+    ).address;
     return pair;
   }
 
@@ -234,6 +265,9 @@ export class Pair {
   }
 
   #transport(name: string) {
-    return createMemoryTransport(this.#network, { identity: { name, cluster: "test", nodeId: null }, ...this.#limits });
+    return createMemoryTransport(this.#network, {
+      identity: { name, cluster: "test", nodeId: null },
+      ...this.#limits,
+    });
   }
 }

@@ -11,7 +11,12 @@ export const openLab = (options: ShippingLaneOptions = {}): Promise<LaneLab> =>
   LaneLab.open(1, { chunkBytes, noProgressTimeoutMs: 1_000, ...options });
 
 /** Begins a transfer of which the receiver gets so many chunks, or orders to copy one, and then nothing. */
-export async function sendOnly(lab: LaneLab, chunks: number, bytes: Uint8Array = whole, name = "x") {
+export async function sendOnly(
+  lab: LaneLab,
+  chunks: number,
+  bytes: Uint8Array = whole,
+  name = "x",
+) {
   const connection = await lab.connect();
   let passed = 0;
   const pass = (piece: Uint8Array, index: number): Uint8Array => {
@@ -27,20 +32,35 @@ export async function sendOnly(lab: LaneLab, chunks: number, bytes: Uint8Array =
 }
 
 /** As {@link sendOnly}, and then the connection is lost. */
-export async function interrupt(lab: LaneLab, chunks: number, bytes: Uint8Array = whole, name = "x"): Promise<void> {
+export async function interrupt(
+  lab: LaneLab,
+  chunks: number,
+  bytes: Uint8Array = whole,
+  name = "x",
+): Promise<void> {
   (await sendOnly(lab, chunks, bytes, name)).close(1, "cut");
   await lab.world.runFor(100);
 }
 
 /** Sends all of it, and sees that it is safe and that no more has travelled than the result says. @returns how many chunks were resumed. */
-export async function resume(lab: LaneLab, bytes: Uint8Array = whole, name = "x", from: SimulatedProcess = lab.a): Promise<number> {
+export async function resume(
+  lab: LaneLab,
+  bytes: Uint8Array = whole,
+  name = "x",
+  from: SimulatedProcess = lab.a,
+): Promise<number> {
   let travelled = 0;
   const counting = tampered(await lab.connect(from), (piece) => {
     travelled += piece.length;
     return piece;
   });
-  const { resumedBytes, checksum } = await lab.wait(lab.lane(from).sendBytes(counting, bytes, { name }));
-  expect([print(lab.disk.readDurable(`/in/${name}`)), `${bytes.length}:${checksum}`]).toEqual([print(bytes), print(bytes)]);
+  const { resumedBytes, checksum } = await lab.wait(
+    lab.lane(from).sendBytes(counting, bytes, { name }),
+  );
+  expect([print(lab.disk.readDurable(`/in/${name}`)), `${bytes.length}:${checksum}`]).toEqual([
+    print(bytes),
+    print(bytes),
+  ]);
   const framing = 100 + 18 * Math.ceil(bytes.length / chunkBytes);
   expect(travelled).toBeLessThan(bytes.length - resumedBytes + framing);
   return resumedBytes / chunkBytes;

@@ -134,7 +134,11 @@ export function readArguments(): Arguments {
     // A longer timer would fire at once.
     seedLimitMs: Math.min(2 ** 31 - 1, 1_000 * number("watchdog", 120, 1)),
     untilFailure: values["until-failure"] ?? false,
-    shrinkSeconds: number("shrink", values.seed !== undefined && values.report === undefined ? 0 : 60, 0),
+    shrinkSeconds: number(
+      "shrink",
+      values.seed !== undefined && values.report === undefined ? 0 : 60,
+      0,
+    ),
     json: values.json ?? null,
     report: values.report ?? null,
     seed: values.seed === undefined ? null : number("seed", 0, 0),
@@ -149,16 +153,30 @@ export function readArguments(): Arguments {
 }
 
 const forOneSeed: readonly string[] = ["plan", "trace", "view", "edn", "history"];
-const forManySeeds: readonly string[] = ["seeds", "start", "minutes", "workers", "repeat", "until-failure"];
+const forManySeeds: readonly string[] = [
+  "seeds",
+  "start",
+  "minutes",
+  "workers",
+  "repeat",
+  "until-failure",
+];
 
 /** What is found out at the end of a long run costs that run. @param given - the names of the options on the command line. */
-function check({ seed, profile, plan, json, trace, view, edn, history, report, shrinkSeconds }: Arguments, given: readonly string[]): void {
+function check(
+  { seed, profile, plan, json, trace, view, edn, history, report, shrinkSeconds }: Arguments,
+  given: readonly string[],
+): void {
   const idle = given.find((name) => (seed === null ? forOneSeed : forManySeeds).includes(name));
-  if (idle !== undefined) throw new RangeError(seed === null ? `--${idle} needs --seed` : `--${idle} does not go with --seed`);
+  if (idle !== undefined)
+    throw new RangeError(
+      seed === null ? `--${idle} needs --seed` : `--${idle} does not go with --seed`,
+    );
   if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
     throw new RangeError("--watchdog goes with --seed only for --shrink or --report");
   if (seed !== null) planOf({ seed, profile, plan });
-  for (const path of [json === standardOutput ? null : json, trace, view, edn, history]) if (path !== null) checkFile(path);
+  for (const path of [json === standardOutput ? null : json, trace, view, edn, history])
+    if (path !== null) checkFile(path);
   if (report !== null) checkDirectory(resolve(report));
 }
 
@@ -172,14 +190,17 @@ function checkFile(path: string): void {
 /** It is made when there is something to report. */
 function checkDirectory(path: string): void {
   if (!existsSync(path) && dirname(path) !== path) return checkDirectory(dirname(path));
-  if (!statSync(path).isDirectory()) throw new RangeError(`--report takes a directory, and ${path} is none`);
+  if (!statSync(path).isDirectory())
+    throw new RangeError(`--report takes a directory, and ${path} is none`);
   accessSync(path, constants.W_OK);
 }
 
 /** `parseArgs` knows no option whose value may be left out. */
 function completeJson(word: string, at: number, words: readonly string[]): string {
   const next = words[at + 1];
-  return word === "--json" && (next === undefined || /^-./.test(next)) ? `--json=${standardOutput}` : word;
+  return word === "--json" && (next === undefined || /^-./.test(next))
+    ? `--json=${standardOutput}`
+    : word;
 }
 
 function readPlan(json: string | undefined): Partial<ClusterPlan> {

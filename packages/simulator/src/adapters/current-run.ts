@@ -22,7 +22,10 @@ export function takeTurn(ears: RunEars): void {
 }
 
 /** Does a run, during which a rejection that nobody handles does not end the process. */
-export async function listening<Result>(ears: RunEars, run: () => Promise<Result>): Promise<Result> {
+export async function listening<Result>(
+  ears: RunEars,
+  run: () => Promise<Result>,
+): Promise<Result> {
   if (running.size === 0) process.on("unhandledRejection", report);
   running.add(ears);
   takeTurn(ears);

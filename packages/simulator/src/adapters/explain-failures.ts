@@ -25,7 +25,11 @@ interface Case {
 }
 
 /** Says of each failure by which code and configuration it came about and how to repeat it, and makes the first ones smaller. */
-export async function explainFailures(failures: readonly SeedFailure[], options: Arguments, program: URL): Promise<void> {
+export async function explainFailures(
+  failures: readonly SeedFailure[],
+  options: Arguments,
+  program: URL,
+): Promise<void> {
   if (failures.length === 0) return;
   const { profile, report } = options;
   const origin = originOf(program);
@@ -39,12 +43,16 @@ export async function explainFailures(failures: readonly SeedFailure[], options:
     say(`  code: ${describeOrigin(origin)}`);
     say(`  configuration: ${JSON.stringify(original.configuration)}`);
     say(`  replay: ${original.replay}`);
-    const shrunk = !isFromOutside && left-- > 0 ? await shrinkSeed(failure, original, options, program) : null;
+    const shrunk =
+      !isFromOutside && left-- > 0 ? await shrinkSeed(failure, original, options, program) : null;
     if (report === null) continue;
     mkdirSync(report, { recursive: true });
     // A seed may fail in both ways.
     const name = join(report, isFromOutside ? `seed-${seed}-${oracle}` : `seed-${seed}`);
-    writeFileSync(`${name}.json`, `${JSON.stringify({ seed, profile, oracle, ...origin, ...original, shrunk }, null, 2)}\n`);
+    writeFileSync(
+      `${name}.json`,
+      `${JSON.stringify({ seed, profile, oracle, ...origin, ...original, shrunk }, null, 2)}\n`,
+    );
     say(`  report: ${name}.json`);
     if (oracle !== "watchdog") await writeTrace(name, seed, shrunk ?? original, options, program);
   }
@@ -60,7 +68,12 @@ function caseOf(seed: number, profile: string, plan: Partial<ClusterPlan>, messa
   return { message, replay, plan, configuration: planOf({ seed, profile, plan }) };
 }
 
-async function shrinkSeed(failure: SeedFailure, original: Case, options: Arguments, program: URL): Promise<Case | null> {
+async function shrinkSeed(
+  failure: SeedFailure,
+  original: Case,
+  options: Arguments,
+  program: URL,
+): Promise<Case | null> {
   const { seed } = failure;
   const { profile, shrinkSeconds, seedLimitMs } = options;
   const end = performance.now() + shrinkSeconds * 1000;
@@ -77,12 +90,17 @@ async function shrinkSeed(failure: SeedFailure, original: Case, options: Argumen
     return null;
   };
   const limits = { attempts: maxAttempts, isOver: () => performance.now() > end };
-  const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(() => void thread.stop());
+  const shrunk = await shrink(original.configuration, failure, attempt, limits).finally(
+    () => void thread.stop(),
+  );
   const result = shrunk === null ? undefined : results.get(shrunk.plan);
   if (shrunk === null || !result?.failure) return null;
   // What was given stays, though the seed draws the same: left out, it might give way to the rest.
   const given = Object.entries(shrunk.plan).filter(([name]) => name in original.plan);
-  const named = { ...Object.fromEntries(given), ...differences(shrunk.plan, planOf({ seed, profile })) };
+  const named = {
+    ...Object.fromEntries(given),
+    ...differences(shrunk.plan, planOf({ seed, profile })),
+  };
   const plan = "tuning" in named ? { ...named, mixed: shrunk.plan.mixed } : named;
   const smallest = caseOf(seed, profile, plan, result.failure.message);
   say(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
@@ -92,13 +110,28 @@ async function shrinkSeed(failure: SeedFailure, original: Case, options: Argumen
 }
 
 function describe(result: ClusterRunResult): string {
-  const what = Object.entries({ ...result.faults, ...result.changes }).map(([kind, count]) => `${count} ${kind}`);
+  const what = Object.entries({ ...result.faults, ...result.changes }).map(
+    ([kind, count]) => `${count} ${kind}`,
+  );
   return `${sizeOf(result)}, ${what.length === 0 ? "no faults" : what.join(", ")}, ${result.events} events`;
 }
 
-async function writeTrace(name: string, seed: number, { plan }: Case, { profile, seedLimitMs }: Arguments, program: URL): Promise<void> {
+async function writeTrace(
+  name: string,
+  seed: number,
+  { plan }: Case,
+  { profile, seedLimitMs }: Arguments,
+  program: URL,
+): Promise<void> {
   const thread = new SeedThread(program, seedLimitMs);
-  const outcome = await thread.run({ seed, profile, plan, trace: `${name}.ndjson`, view: `${name}.html`, edn: `${name}.edn` });
+  const outcome = await thread.run({
+    seed,
+    profile,
+    plan,
+    trace: `${name}.ndjson`,
+    view: `${name}.html`,
+    edn: `${name}.edn`,
+  });
   say(typeof outcome === "string" ? `  no trace of it: ${outcome}` : `  page: ${name}.html`);
   await thread.stop();
 }

@@ -14,8 +14,11 @@ export interface Origin {
 export function originOf(program: URL): Origin {
   const root = new URL("../../", program);
   const path = new URL("package.json", root);
-  const manifest: { name?: string; version?: string } = existsSync(path) ? JSON.parse(readFileSync(path, "utf8")) : {};
-  if (manifest.name !== "@octopii/simulator") return { version: null, commit: null, node: process.version };
+  const manifest: { name?: string; version?: string } = existsSync(path)
+    ? JSON.parse(readFileSync(path, "utf8"))
+    : {};
+  if (manifest.name !== "@octopii/simulator")
+    return { version: null, commit: null, node: process.version };
   // The repository around an installed package is somebody else's.
   const commit = root.pathname.includes("/node_modules/") ? null : commitAt(root);
   return { version: manifest.version ?? null, commit, node: process.version };

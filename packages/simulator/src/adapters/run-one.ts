@@ -32,8 +32,11 @@ export async function runOne({
   let events: readonly HistoryEvent<StoreInput, StoreOutput>[] = [];
   const options: ClusterRunOptions = { seed, profile, plan, onHistory: (all) => (events = all) };
   const isTraced = trace !== null || view !== null;
-  const result = await runCluster(isTraced ? { ...options, onTrace: (record) => records.push(record) } : options);
-  if (trace !== null) writeFileSync(trace, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
+  const result = await runCluster(
+    isTraced ? { ...options, onTrace: (record) => records.push(record) } : options,
+  );
+  if (trace !== null)
+    writeFileSync(trace, records.map((record) => `${JSON.stringify(record)}\n`).join(""));
   if (view !== null) writeFileSync(view, renderPage({ result, records }));
   if (edn !== null) writeFileSync(edn, encodeEdn(toJepsen(events, storeJepsen)));
   if (history !== null) writeFileSync(history, encodeJson(toJepsen(events, storeJepsen)));

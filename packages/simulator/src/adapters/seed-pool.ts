@@ -28,11 +28,19 @@ export async function runPool(task: PoolTask, summary: SummaryBuilder): Promise<
     const isOver = next >= task.start + task.seeds || performance.now() - begun > task.timeLimitMs;
     return isOver || (task.untilFailure && summary.failed > 0) ? null : next++;
   };
-  await Promise.all(Array.from({ length: Math.min(task.workers, task.seeds) }, () => runWorker(take, task, summary)));
+  await Promise.all(
+    Array.from({ length: Math.min(task.workers, task.seeds) }, () =>
+      runWorker(take, task, summary),
+    ),
+  );
 }
 
 /** Keeps one thread busy; one that hangs or dies is replaced, and its seed counts as failed. */
-async function runWorker(take: () => number | null, task: PoolTask, summary: SummaryBuilder): Promise<void> {
+async function runWorker(
+  take: () => number | null,
+  task: PoolTask,
+  summary: SummaryBuilder,
+): Promise<void> {
   let thread: SeedThread | null = null;
   for (let seed = take(); seed !== null; seed = take()) {
     thread ??= new SeedThread(task.program, task.seedLimitMs);

@@ -18,7 +18,9 @@ const heapFlags = [
 const codeFlags = ["--retain-maps-for-n-gc=1000000", "--no-flush-bytecode"];
 
 /** Or the buffers of every ten runs cost a full collection. V8 complains of flags that it does not know, so only where this one was tried. */
-const bufferFlags = process.versions.node.startsWith("26.") ? ["--external-memory-accounted-in-global-limit"] : [];
+const bufferFlags = process.versions.node.startsWith("26.")
+  ? ["--external-memory-accounted-in-global-limit"]
+  : [];
 
 /** Thirty times what a run keeps alive: what grows without bound, in a run or from run to run, ends the thread, and its seed fails. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192, maxOldGenerationSizeMb: 1_024 };
@@ -38,14 +40,19 @@ export class SeedThread {
     for (const flag of [...heapFlags, ...codeFlags, ...bufferFlags]) setFlagsFromString(flag);
     this.#worker = new Worker(program, { resourceLimits });
     this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
-    this.#worker.on("error", (error: Error) => this.#finish(`the thread died: ${error.stack ?? error.message}`));
+    this.#worker.on("error", (error: Error) =>
+      this.#finish(`the thread died: ${error.stack ?? error.message}`),
+    );
     this.#worker.on("exit", (code) => this.#finish(`the thread ended with code ${code}`));
   }
 
   /** @returns a sentence instead of a result, if there was none. */
   run(task: SingleRun): Promise<ClusterRunResult | string> {
     return new Promise((resolve) => {
-      const watchdog = setTimeout(() => this.#finish(`no result after ${this.#limitMs / 1000} s`), this.#limitMs);
+      const watchdog = setTimeout(
+        () => this.#finish(`no result after ${this.#limitMs / 1000} s`),
+        this.#limitMs,
+      );
       this.#finish = (outcome) => {
         clearTimeout(watchdog);
         resolve(outcome);

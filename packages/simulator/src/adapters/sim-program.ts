@@ -25,8 +25,10 @@ async function main(): Promise<number> {
     error instanceof RangeError ? error : Promise.reject(error),
   );
   if (result instanceof RangeError) return refuse(result);
-  if (result.failure !== null) await explainFailures([{ seed, ...result.failure }], options, new URL(import.meta.url));
-  if (options.json !== null && options.json !== standardOutput) writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
+  if (result.failure !== null)
+    await explainFailures([{ seed, ...result.failure }], options, new URL(import.meta.url));
+  if (options.json !== null && options.json !== standardOutput)
+    writeFileSync(options.json, `${JSON.stringify(result, null, 2)}\n`);
   process.stdout.write(`${JSON.stringify(result)}\n`);
   return result.failure === null ? 0 : 1;
 }
@@ -35,7 +37,9 @@ async function main(): Promise<number> {
 function refuse(error: unknown): number {
   // Node's own messages run to several sentences.
   const [complaint = ""] = String(error instanceof Error ? error.message : error).split(". ");
-  process.stderr.write(`${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`);
+  process.stderr.write(
+    `${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`,
+  );
   return 2;
 }
 

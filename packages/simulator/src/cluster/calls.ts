@@ -1,4 +1,10 @@
-import { type CallOptions, isCoreError, isRejection, type QueryOptions, type Replicated } from "@octopii/core";
+import {
+  type CallOptions,
+  isCoreError,
+  isRejection,
+  type QueryOptions,
+  type Replicated,
+} from "@octopii/core";
 import type { World } from "@octopii/testing";
 import { chainHash } from "../oracles/entry-hash.js";
 
@@ -38,10 +44,18 @@ export class Calls implements Replicated {
   }
 
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array> {
-    return this.#timed(this.#cluster.query(request, options), options, options?.consistency !== "stale");
+    return this.#timed(
+      this.#cluster.query(request, options),
+      options,
+      options?.consistency !== "stale",
+    );
   }
 
-  async #timed(answer: Promise<Uint8Array>, options: CallOptions | undefined, isFresh: boolean): Promise<Uint8Array> {
+  async #timed(
+    answer: Promise<Uint8Array>,
+    options: CallOptions | undefined,
+    isFresh: boolean,
+  ): Promise<Uint8Array> {
     this.open++;
     this.openSince = (options?.timeoutMs ?? 0) > judgedTimeoutMs ? null : this.#world.now();
     try {
@@ -49,7 +63,11 @@ export class Calls implements Replicated {
       this.isFresh ||= isFresh;
       // Runs in which clients were told different things are different runs.
       if (data instanceof Uint8Array)
-        this.#world.note("clients", "client:answer", chainHash(0, { index: 0, term: 0, kind: "command", data }));
+        this.#world.note(
+          "clients",
+          "client:answer",
+          chainHash(0, { index: 0, term: 0, kind: "command", data }),
+        );
       return data;
     } finally {
       this.open--;
@@ -59,4 +77,5 @@ export class Calls implements Replicated {
 }
 
 /** Whether whoever failed says that nothing came of it, and nothing will. */
-export const isCertainFailure = (error: unknown): boolean => isCoreError(error) && error.outcome === "failed";
+export const isCertainFailure = (error: unknown): boolean =>
+  isCoreError(error) && error.outcome === "failed";

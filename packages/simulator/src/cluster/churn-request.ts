@@ -55,7 +55,8 @@ export class ChurnRequests {
   replace(old: number, { id, address }: Place): ChurnRequest {
     return this.#change(
       (node) => node.replaceMember(old, id, address),
-      (configuration) => configuration.voters.includes(id) && !membersOf(configuration).includes(old),
+      (configuration) =>
+        configuration.voters.includes(id) && !membersOf(configuration).includes(old),
     );
   }
 
@@ -79,14 +80,19 @@ export class ChurnRequests {
   snapshot(): ChurnRequest {
     return {
       ask: (node) => node.snapshot(),
-      isKept: (index) => typeof index === "number" && index > 0 && index <= this.#oracle.committedIndex,
+      isKept: (index) =>
+        typeof index === "number" && index > 0 && index <= this.#oracle.committedIndex,
     };
   }
 
   /** A change is done when it has taken effect somewhere; what came after it may have undone it since. */
-  #change(ask: (node: Node) => Promise<void>, isDone: (configuration: Configuration) => boolean): ChurnRequest {
+  #change(
+    ask: (node: Node) => Promise<void>,
+    isDone: (configuration: Configuration) => boolean,
+  ): ChurnRequest {
     const since = this.#oracle.configuration.index;
-    const isKept = (): boolean => this.#oracle.configurationsSince(since).some(({ configuration }) => isDone(configuration));
+    const isKept = (): boolean =>
+      this.#oracle.configurationsSince(since).some(({ configuration }) => isDone(configuration));
     return { ask, isKept };
   }
 }

@@ -67,7 +67,8 @@ export class Churn {
   }
 
   start(): void {
-    if (this.#learnersWanted > 0 || this.#plan.changes.length > 0 || this.#plan.repairs) this.#schedule();
+    if (this.#learnersWanted > 0 || this.#plan.changes.length > 0 || this.#plan.repairs)
+      this.#schedule();
   }
 
   /** Asks for nothing any more; what is under way comes to its end. */
@@ -80,10 +81,13 @@ export class Churn {
   }
 
   #schedule(): void {
-    this.#timer = this.#scheduler.setTimer(1 + this.#delays.exponential(this.#plan.meanMsBetweenChanges), () => {
-      this.#act();
-      this.#schedule();
-    });
+    this.#timer = this.#scheduler.setTimer(
+      1 + this.#delays.exponential(this.#plan.meanMsBetweenChanges),
+      () => {
+        this.#act();
+        this.#schedule();
+      },
+    );
   }
 
   #act(): void {
@@ -99,7 +103,10 @@ export class Churn {
     if (!isLearnerDue && this.#plan.changes.length === 0) return;
     const kind = isLearnerDue ? "learner" : this.#random.pick(this.#plan.changes);
     // Now and then somebody is asked who cannot do it.
-    const asked = isOfAnyone(kind) || this.#random.chance(1, 12) ? this.#random.pick(this.#fleet.members) : leader.member;
+    const asked =
+      isOfAnyone(kind) || this.#random.chance(1, 12)
+        ? this.#random.pick(this.#fleet.members)
+        : leader.member;
     const request = this.#draw(kind, leader.status);
     if (request === null || asked.node === null) return;
     if (isLearnerDue) this.#learnersWanted--;
@@ -108,7 +115,9 @@ export class Churn {
 
   /** Puts a new machine in the place of one whose log is lost. */
   #repair({ member, status }: { member: SimulatedMember; status: NodeStatus }): boolean {
-    const lost = this.#plan.repairs ? status.members.find(({ id }) => this.#atlas.damaged.has(id)) : undefined;
+    const lost = this.#plan.repairs
+      ? status.members.find(({ id }) => this.#atlas.damaged.has(id))
+      : undefined;
     if (lost === undefined || lost.id === member.id || this.#pending > 0) return false;
     const newcomer = this.#newcomer(status.members, false, this.#atlas.damaged.size);
     if (newcomer !== null) this.#ask("repair", this.#requests.replace(lost.id, newcomer), member);
@@ -130,7 +139,9 @@ export class Churn {
       case "demote":
         return voter && this.#requests.demote(voter.id);
       case "remove":
-        return this.#drawRemoval(isLone ? members.filter(({ membership }) => membership === "learner") : members);
+        return this.#drawRemoval(
+          isLone ? members.filter(({ membership }) => membership === "learner") : members,
+        );
       default:
         break;
     }
@@ -147,15 +158,22 @@ export class Churn {
   }
 
   /** A machine that may become a member: one that is there for nothing, a new one, or, if it is to vote, a learner. */
-  #newcomer(members: readonly MemberStatus[], orLearner: boolean, extra: number = 0): SimulatedMember | null {
+  #newcomer(
+    members: readonly MemberStatus[],
+    orLearner: boolean,
+    extra: number = 0,
+  ): SimulatedMember | null {
     const isMember = (id: number): boolean => members.some((member) => member.id === id);
-    const isLearner = (id: number): boolean => members.some((member) => member.id === id && member.membership === "learner");
+    const isLearner = (id: number): boolean =>
+      members.some((member) => member.id === id && member.membership === "learner");
     const usable = this.#fleet.members.filter(({ id }) =>
       isMember(id) ? orLearner && isLearner(id) : !this.#seenAt.has(id) && !this.#removed.has(id),
     );
     const hasSpare = this.#fleet.members.length < this.#plan.nodes + this.#plan.spares + extra;
     if (hasSpare && (usable.length === 0 || this.#random.chance(1, 2))) {
-      const known = members.flatMap(({ id, address }) => (address === null ? [] : [{ id, address }]));
+      const known = members.flatMap(({ id, address }) =>
+        address === null ? [] : [{ id, address }],
+      );
       return this.#fleet.join(known);
     }
     return usable.length === 0 ? null : this.#random.pick(usable);
@@ -177,7 +195,12 @@ export class Churn {
     };
     const patience = this.#scheduler.setTimer(patienceMs, () => {
       if (finish() && member.undisturbedSince(askedAt))
-        this.#onViolation(new OracleViolation("settle", `a ${kind} on ${member.host} did not settle, though the node ran all the while`));
+        this.#onViolation(
+          new OracleViolation(
+            "settle",
+            `a ${kind} on ${member.host} did not settle, though the node ran all the while`,
+          ),
+        );
     });
     request.ask(node).then(
       (answer) => {
@@ -185,16 +208,27 @@ export class Churn {
         this.#count(`${kind} done`);
         if (!request.isKept(answer))
           this.#onViolation(
-            new OracleViolation("operator", `${member.host} says that a ${kind} is done, and it is not (${String(answer)})`),
+            new OracleViolation(
+              "operator",
+              `${member.host} says that a ${kind} is done, and it is not (${String(answer)})`,
+            ),
           );
         // While another change is under way, what the leader names may be in effect, and not settled.
-        if (finish() && this.#pending === 0 && !(harmlessChanges as readonly string[]).includes(kind)) this.#learn(node.status());
+        if (
+          finish() &&
+          this.#pending === 0 &&
+          !(harmlessChanges as readonly string[]).includes(kind)
+        )
+          this.#learn(node.status());
       },
       (error: unknown) => {
         this.#world.note(member.host, "operator:fail", kind);
         if (!isCoreError(error))
           this.#onViolation(
-            new OracleViolation("operator", `a ${kind} on ${member.host} failed with an error that callers do not know: ${String(error)}`),
+            new OracleViolation(
+              "operator",
+              `a ${kind} on ${member.host} failed with an error that callers do not know: ${String(error)}`,
+            ),
           );
         finish();
       },
@@ -203,7 +237,8 @@ export class Churn {
 
   /** Whoever a leader names is a member, or was one. */
   #see({ members, appliedIndex }: NodeStatus): void {
-    for (const { id } of members) this.#seenAt.set(id, Math.max(appliedIndex, this.#seenAt.get(id) ?? 0));
+    for (const { id } of members)
+      this.#seenAt.set(id, Math.max(appliedIndex, this.#seenAt.get(id) ?? 0));
   }
 
   /**

@@ -65,7 +65,8 @@ export class Clients<Input, Output> {
   /** Starts the plan's clients, who together do the plan's operations. */
   start(): void {
     const { clients, remoteClients } = this.#parts.plan;
-    for (let number = 1; number <= clients; number++) this.#clients.push(this.#client(number, number <= remoteClients));
+    for (let number = 1; number <= clients; number++)
+      this.#clients.push(this.#client(number, number <= remoteClients));
     this.#work();
   }
 
@@ -95,8 +96,11 @@ export class Clients<Input, Output> {
     this.#newLeader = 0;
     // Where leaders are deposed faster than questions run out, whoever waits for the last operation would wait for ever.
     if (this.started >= this.#limit && !this.isDone) return;
-    const deposed = this.#parts.fleet.members.filter((member) => member.id !== id && member.node?.isLeader === true);
-    if (deposed.length > 0) this.#scheduler.nextTurn(() => this.#ask(deposed, `deposed by ${id} at ${event.index}`));
+    const deposed = this.#parts.fleet.members.filter(
+      (member) => member.id !== id && member.node?.isLeader === true,
+    );
+    if (deposed.length > 0)
+      this.#scheduler.nextTurn(() => this.#ask(deposed, `deposed by ${id} at ${event.index}`));
   }
 
   /** Closes the remote clients. */
@@ -106,11 +110,16 @@ export class Clients<Input, Output> {
 
   /** A client on a machine of its own, that knows where all members are. */
   connect(name: string, random: SeededRandom): Client {
-    const process = this.#parts.world.process(name, { identity: { name, cluster: "simulated", nodeId: null } });
+    const process = this.#parts.world.process(name, {
+      identity: { name, cluster: "simulated", nodeId: null },
+    });
     const addresses = random.shuffle(this.#parts.fleet.members.map(({ address }) => address));
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
-    const remote = createClient({ addresses, ...timing }, { transport, clock, scheduler, random: process.random });
+    const remote = createClient(
+      { addresses, ...timing },
+      { transport, clock, scheduler, random: process.random },
+    );
     this.#remotes.push(remote);
     return remote;
   }
@@ -122,14 +131,25 @@ export class Clients<Input, Output> {
     for (const input of workload.finalReads?.() ?? []) {
       this.#active++;
       this.asked++;
-      operations.run(operations.recorder.newProcess(), input, targetAmong(members, random), random, () => this.#active--);
+      operations.run(
+        operations.recorder.newProcess(),
+        input,
+        targetAmong(members, random),
+        random,
+        () => this.#active--,
+      );
     }
   }
 
   #client(number: number, isRemote: boolean): ClientState {
     const random = this.#parts.world.random.fork(`client ${number}`);
     const idle = [this.#parts.operations.recorder.newProcess()];
-    return { random, bursts: random.fork("bursts"), remote: isRemote ? this.#remote(number, random) : null, idle };
+    return {
+      random,
+      bursts: random.fork("bursts"),
+      remote: isRemote ? this.#remote(number, random) : null,
+      idle,
+    };
   }
 
   #remote(number: number, random: SeededRandom): Target {
@@ -156,7 +176,8 @@ export class Clients<Input, Output> {
         return;
       }
       // Where no node is up, operations would be used up in no time, and show nothing.
-      if (!this.#parts.fleet.members.some(({ isStarted }) => isStarted)) return this.#later(client, 1);
+      if (!this.#parts.fleet.members.some(({ isStarted }) => isStarted))
+        return this.#later(client, 1);
       // Bursts that pile up behind an election would make a history too tangled to judge.
       const room = Math.max(1, this.#parts.plan.maxBurst - this.#open);
       this.#burst(client, Math.min(wanted, room, this.#limit - this.started));
@@ -171,7 +192,8 @@ export class Clients<Input, Output> {
     let target = this.#healed === null ? client.remote : null;
     const ended = (): void => {
       this.#open--;
-      if (--left === 0) this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
+      if (--left === 0)
+        this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
     };
     this.#open += count;
     onOperation(this.started + count);
@@ -185,11 +207,17 @@ export class Clients<Input, Output> {
         continue;
       }
       target ??= targetAmong(this.#healed ?? this.#serving(random), random);
-      operations.run(client.idle.pop() ?? operations.recorder.newProcess(), input, target, random, ({ process, outcome }) => {
-        client.idle.push(process);
-        hasFailed ||= outcome === "failed" || outcome === "unknown";
-        ended();
-      });
+      operations.run(
+        client.idle.pop() ?? operations.recorder.newProcess(),
+        input,
+        target,
+        random,
+        ({ process, outcome }) => {
+          client.idle.push(process);
+          hasFailed ||= outcome === "failed" || outcome === "unknown";
+          ended();
+        },
+      );
     }
   }
 
@@ -198,7 +226,11 @@ export class Clients<Input, Output> {
     const alive = this.#parts.fleet.members.filter(({ node }) => node !== null);
     const serving = alive.filter(({ id, node }) => {
       const status = node?.status();
-      return status !== undefined && status.role !== "stopped" && status.members.some((member) => member.id === id);
+      return (
+        status !== undefined &&
+        status.role !== "stopped" &&
+        status.members.some((member) => member.id === id)
+      );
     });
     // One of them is mistaken, and must not be believed.
     const leading = serving.filter(({ node }) => node?.isLeader === true);
@@ -214,7 +246,12 @@ export const clientHostOf = (number: number): string => `c${number}`;
 export const targetOf = (cluster: Client): Target => ({ cluster, member: null, patienceMs });
 
 /** Asks one of `members` in its own process; null if there is none, or if it is dead. */
-export function targetAmong(members: readonly SimulatedMember[], random: SeededRandom): Target | null {
+export function targetAmong(
+  members: readonly SimulatedMember[],
+  random: SeededRandom,
+): Target | null {
   const member = members.length === 0 ? null : random.pick(members);
-  return member === null || member.node === null ? null : { cluster: member.node, member, patienceMs };
+  return member === null || member.node === null
+    ? null
+    : { cluster: member.node, member, patienceMs };
 }

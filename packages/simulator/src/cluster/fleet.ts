@@ -2,7 +2,13 @@ import type { Member, NodeStatus, StateMachine } from "@octopii/core";
 import type { SeededRandom, World } from "@octopii/testing";
 import { drawLimits } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
-import { addressOf, foundingMembers, type MemberObserver, type MemberSetup, SimulatedMember } from "./simulated-member.js";
+import {
+  addressOf,
+  foundingMembers,
+  type MemberObserver,
+  type MemberSetup,
+  SimulatedMember,
+} from "./simulated-member.js";
 
 /** What all machines of a fleet are made with. */
 export interface FleetParts {
@@ -31,7 +37,10 @@ export class Fleet {
   /** A new machine, with an empty disk, that waits to be added. @param known - whom it is told of. */
   join(known: readonly Member[]): SimulatedMember {
     const id = this.#members.length + 1;
-    const member = this.#make(id, { members: [...known, { id, address: addressOf(id) }], join: true });
+    const member = this.#make(id, {
+      members: [...known, { id, address: addressOf(id) }],
+      join: true,
+    });
     this.#members.push(member);
     member.start();
     return member;
@@ -46,8 +55,10 @@ export class Fleet {
   leader(): { member: SimulatedMember; status: NodeStatus } | null {
     let newest: { member: SimulatedMember; status: NodeStatus } | null = null;
     for (const member of this.#members) {
-      const status = member.process.state === "running" && member.isUp ? member.node?.status() : undefined;
-      if (status?.role === "leader" && status.term > (newest?.status.term ?? 0)) newest = { member, status };
+      const status =
+        member.process.state === "running" && member.isUp ? member.node?.status() : undefined;
+      if (status?.role === "leader" && status.term > (newest?.status.term ?? 0))
+        newest = { member, status };
     }
     return newest;
   }
@@ -59,9 +70,16 @@ export class Fleet {
     const own = plan.mixed ? drawLimits(random.fork("limits")) : {};
     const { electionTicks, leaseReads } = plan.tuning;
     // Leases rest on timeouts that are the same everywhere.
-    const isSlow = plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
+    const isSlow =
+      plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
     const timeouts = { electionDelayTicks, ...(isSlow && { electionTicks: 2 * electionTicks }) };
-    const member = new SimulatedMember(id, world, { ...plan.tuning, ...own, ...setup, ...timeouts }, stateMachine, observer);
+    const member = new SimulatedMember(
+      id,
+      world,
+      { ...plan.tuning, ...own, ...setup, ...timeouts },
+      stateMachine,
+      observer,
+    );
     member.skew(random, plan.maxClockSkew);
     return member;
   }

@@ -1,7 +1,17 @@
-import { type Consistency, isCoreError, isRejection, type Rejection, type Replicated } from "@octopii/core";
+import {
+  type Consistency,
+  isCoreError,
+  isRejection,
+  type Rejection,
+  type Replicated,
+} from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import { createHistoryRecorder, type HistoryEvent, type HistoryRecorder } from "../linearizability/index.js";
+import {
+  createHistoryRecorder,
+  type HistoryEvent,
+  type HistoryRecorder,
+} from "../linearizability/index.js";
 import { textOf } from "../linearizability/text-of.js";
 import { OracleViolation, stackOf } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
@@ -25,7 +35,9 @@ export interface OperationParts<Input, Output> {
   /** The same for what another oracle has thrown. */
   readonly record: (violation: OracleViolation) => void;
   /** Told of each call and each ending, where the run is traced. */
-  readonly onCall?: ((event: HistoryEvent<Input, Output>, target: Target | null) => void) | undefined;
+  readonly onCall?:
+    | ((event: HistoryEvent<Input, Output>, target: Target | null) => void)
+    | undefined;
 }
 
 /** Whom one operation is asked of. `member` is null for a client on a machine of its own. */
@@ -67,7 +79,13 @@ export class Operations<Input, Output> {
   }
 
   /** One operation, from its call to its answer or the end of the client's patience, whichever comes first. `target` is null if nobody is alive. */
-  run(process: number, input: Input, target: Target | null, random: SeededRandom, then: (ending: Ending) => void): void {
+  run(
+    process: number,
+    input: Input,
+    target: Target | null,
+    random: SeededRandom,
+    then: (ending: Ending) => void,
+  ): void {
     const { workload, world } = this.#parts;
     this.recorder.invoke(process, input);
     this.#tell(target);
@@ -94,7 +112,8 @@ export class Operations<Input, Output> {
       finish(() => this.#unknown(process, "no answer"));
     });
     // No answer comes from the dead, but one may be on its way in this very turn.
-    const mourn = (): void => void this.#scheduler.nextTurn(() => finish(() => this.#unknown(process, "its process died")));
+    const mourn = (): void =>
+      void this.#scheduler.nextTurn(() => finish(() => this.#unknown(process, "its process died")));
     target.member?.mourners.add(mourn);
     const consistency = this.#consistency(random);
     const call = async (): Promise<Output> => workload.call(calls, input, consistency);
@@ -113,7 +132,10 @@ export class Operations<Input, Output> {
     const hasWritten = this.#written > 0 || this.#parts.guard?.hasAccepted === true;
     if (this.acknowledged > 0 && (hasWritten || this.#proposing === 0)) return;
     const what = this.acknowledged === 0 ? "operation" : "write";
-    throw new OracleViolation("nothing acknowledged", `no ${what} ever succeeded, so this run shows nothing: ${this.#lastRefusal}`);
+    throw new OracleViolation(
+      "nothing acknowledged",
+      `no ${what} ever succeeded, so this run shows nothing: ${this.#lastRefusal}`,
+    );
   }
 
   /** Tells of what was recorded last. */
@@ -124,7 +146,8 @@ export class Operations<Input, Output> {
   /** Who refuses whatever it likes is linearizable, unless the model hears of it. @throws {OracleViolation} if there is one, and it has not. */
   checkRefusals(): void {
     if (this.#unjudged === null || this.#parts.workload.model === undefined) return;
-    const advice = "if that may be, give the workload an outputOfRefusal, so that its model can judge when";
+    const advice =
+      "if that may be, give the workload an outputOfRefusal, so that its model can judge when";
     throw new OracleViolation("refusal", `${this.#unjudged}; ${advice}`);
   }
 
@@ -146,7 +169,9 @@ export class Operations<Input, Output> {
       );
     if (calls.mayHaveHappened) return this.#unknown(process, String(error));
     if (isRejection(error)) return this.#rejected(process, input, error);
-    return isCertainFailure(error) ? this.#failed(process, input, String(error)) : this.#unknown(process, String(error));
+    return isCertainFailure(error)
+      ? this.#failed(process, input, String(error))
+      : this.#unknown(process, String(error));
   }
 
   /** A call on a node that ran all the while has a deadline, and settles by it, whatever happens elsewhere. */
@@ -160,7 +185,10 @@ export class Operations<Input, Output> {
     // What an operation asked for later than at its beginning is not late yet; a millisecond is for rounding.
     if (openSince === null || world.now() - openSince < patienceMs - 1) return;
     if (member?.undisturbedSince(openSince) ?? true)
-      violate("settle", `${show(input)} on ${member?.host ?? "a remote client"} did not settle, though the node ran all the while`);
+      violate(
+        "settle",
+        `${show(input)} on ${member?.host ?? "a remote client"} did not settle, though the node ran all the while`,
+      );
   }
 
   /** Whoever answers has applied all that anybody had committed when it was asked, whether this question's answer rests on that or not. */
@@ -168,7 +196,10 @@ export class Operations<Input, Output> {
     const appliedIndex = member?.node?.status().appliedIndex ?? committedIndex;
     if (appliedIndex >= committedIndex) return;
     const what = `${show(input)} was answered by ${member?.host} as of entry ${appliedIndex}`;
-    this.#parts.violate("freshness", `${what}, though ${committedIndex} had been committed before it was asked`);
+    this.#parts.violate(
+      "freshness",
+      `${what}, though ${committedIndex} had been committed before it was asked`,
+    );
   }
 
   #consistency(random: SeededRandom): Consistency {

@@ -49,7 +49,8 @@ export class ServiceProbe<Input, Output> {
     const random = this.#parts.world.random.fork(occasion);
     this.#remote ??= this.#parts.clients.connect("probe", random);
     this.#write(this.#demand("a write", members, random), random, () => {
-      for (const input of this.#parts.workload.finalReads?.() ?? []) this.#read(this.#demand(show(input), members, random), input, random);
+      for (const input of this.#parts.workload.finalReads?.() ?? [])
+        this.#read(this.#demand(show(input), members, random), input, random);
     });
   }
 
@@ -71,7 +72,8 @@ export class ServiceProbe<Input, Output> {
     const remote = this.#remote;
     const member = remote !== null && random.chance(1, 2) ? null : random.pick(members);
     const where = member === null ? "over the network" : `through ${member.host}`;
-    const target = (): Target | null => (member === null ? remote && targetOf(remote) : targetAmong([member], random));
+    const target = (): Target | null =>
+      member === null ? remote && targetOf(remote) : targetAmong([member], random);
     const demand = { what: `${what} ${where}`, target, why: "no answer" };
     this.#unserved.add(demand);
     return demand;
@@ -86,7 +88,8 @@ export class ServiceProbe<Input, Output> {
       const input = workload.next({ random: random.fork(`write ${number}`), number });
       this.#ask(demand, input, random, (ending) => {
         reads = isAnswer(ending) ? reads + 1 : 0;
-        if (!ending.hasWritten && reads < maxReads) return this.#later(reads > 0 ? 0 : retryMs, random, write);
+        if (!ending.hasWritten && reads < maxReads)
+          return this.#later(reads > 0 ? 0 : retryMs, random, write);
         this.#unserved.delete(demand);
         then();
       });

@@ -1,4 +1,11 @@
-import { type CallOptions, type Client, isCoreError, type QueryOptions, type Replicated, type Session } from "@octopii/core";
+import {
+  type CallOptions,
+  type Client,
+  isCoreError,
+  type QueryOptions,
+  type Replicated,
+  type Session,
+} from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 
 /** By when a command of a session has an answer: time for several sendings, the first of which gives up after a second. */
@@ -36,7 +43,11 @@ export class SessionClient implements Replicated {
   }
 
   /** One call in half of the time, or two in a quarter each: the second goes on with the doubt in which the first has left us. */
-  async #proposeIn(session: Session, command: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+  async #proposeIn(
+    session: Session,
+    command: Uint8Array,
+    options: CallOptions,
+  ): Promise<Uint8Array> {
     const timeoutMs = sessionTimeoutMs / 2;
     if (this.#random.chance(1, 2)) return session.propose(command, { ...options, timeoutMs });
     try {

@@ -52,10 +52,13 @@ export class Shipments {
   start(): void {
     const { meanMsBetweenShipments } = this.#parts.plan;
     if (meanMsBetweenShipments === 0) return;
-    this.#timer = this.#scheduler.setTimer(1 + this.#random.exponential(meanMsBetweenShipments), () => {
-      this.#send();
-      this.start();
-    });
+    this.#timer = this.#scheduler.setTimer(
+      1 + this.#random.exponential(meanMsBetweenShipments),
+      () => {
+        this.#send();
+        this.start();
+      },
+    );
   }
 
   /** Nothing is sent any more; what is on its way comes to its end. */
@@ -74,10 +77,12 @@ export class Shipments {
   async receive(id: number, offer: IncomingOffer): Promise<void> {
     const { fleet, violate } = this.#parts;
     const shipment = this.#shipments.get(offer.name);
-    if (shipment === undefined) return violate("shipment", `node ${id} was offered ${offer.name}, which nobody sent`);
+    if (shipment === undefined)
+      return violate("shipment", `node ${id} was offered ${offer.name}, which nobody sent`);
     if (isForMemory(shipment)) {
       const { data } = await offer.toMemory();
-      if (!isSame(data, shipment.content)) violate("shipment", `node ${id} received ${offer.name} as something else`);
+      if (!isSame(data, shipment.content))
+        violate("shipment", `node ${id} received ${offer.name} as something else`);
       return;
     }
     const fileSystem = fleet.find(id)?.process.fileSystem;
@@ -97,9 +102,16 @@ export class Shipments {
 
   #check(shipment: Shipment): void {
     const { receiver, outcome, name } = shipment;
-    const found = isForMemory(shipment) || this.#parts.isUntrusted(receiver) ? null : receiver.process.disk.readCached(pathOf(shipment));
+    const found =
+      isForMemory(shipment) || this.#parts.isUntrusted(receiver)
+        ? null
+        : receiver.process.disk.readCached(pathOf(shipment));
     if (found === null) return;
-    if (outcome === "failed") this.#parts.violate("shipment", `${receiver.host} has ${name}, which its sender was told had failed`);
+    if (outcome === "failed")
+      this.#parts.violate(
+        "shipment",
+        `${receiver.host} has ${name}, which its sender was told had failed`,
+      );
     this.#expectWhole(shipment, found);
   }
 
@@ -108,19 +120,28 @@ export class Shipments {
     const failed = [...this.#shipments.values()].filter(
       ({ outcome, sender, receiver }) => outcome === "failed" && sender.isUp && receiver.isUp,
     );
-    if (failed.length > 0 && this.#random.pick([true, false])) return this.#attempt(this.#random.pick(failed));
+    if (failed.length > 0 && this.#random.pick([true, false]))
+      return this.#attempt(this.#random.pick(failed));
     const able = this.#parts.fleet.members.filter(({ isUp }) => isUp);
     if (able.length < 2) return;
     const [sender, receiver] = this.#random.shuffle(able);
     if (sender === undefined || receiver === undefined || sender.node === null) return;
     // Now and then more than a connection takes at once, so that some wait for their turn.
-    for (let left = this.#random.chance(1, 8) ? 4 : 1; left > 0; left--) this.#sendNew(sender, receiver);
+    for (let left = this.#random.chance(1, 8) ? 4 : 1; left > 0; left--)
+      this.#sendNew(sender, receiver);
   }
 
   #sendNew(sender: SimulatedMember, receiver: SimulatedMember): void {
     const name = `shipment-${this.#shipments.size + 1}`;
     const content = this.#random.bytes(this.#random.pick(sizes));
-    const shipment: Shipment = { name, content, sender, receiver, startedAt: this.#parts.world.now(), outcome: "open" };
+    const shipment: Shipment = {
+      name,
+      content,
+      sender,
+      receiver,
+      startedAt: this.#parts.world.now(),
+      outcome: "open",
+    };
     this.#shipments.set(name, shipment);
     this.#attempt(shipment);
   }
@@ -147,15 +168,22 @@ export class Shipments {
     shipment.outcome = "done";
     this.delivered++;
     this.#parts.world.note(receiver.host, "shipment:done", name);
-    if (isForMemory(shipment) || this.#parts.isUntrusted(receiver) || this.#unsafe.has(receiver.id)) return;
+    if (isForMemory(shipment) || this.#parts.isUntrusted(receiver) || this.#unsafe.has(receiver.id))
+      return;
     const found = receiver.process.disk.readDurable(pathOf(shipment));
     if (found !== null) return this.#expectWhole(shipment, found);
-    this.#parts.violate("shipment", `${receiver.host} would lose ${name} with its power, though its sender was told that it is safe`);
+    this.#parts.violate(
+      "shipment",
+      `${receiver.host} would lose ${name} with its power, though its sender was told that it is safe`,
+    );
   }
 
   #expectWhole({ receiver, name, content }: Shipment, found: Uint8Array): void {
     if (isSame(found, content)) return;
-    this.#parts.violate("shipment", `${receiver.host} has ${found.length} bytes as ${name}, and they are not the ${content.length} sent`);
+    this.#parts.violate(
+      "shipment",
+      `${receiver.host} has ${found.length} bytes as ${name}, and they are not the ${content.length} sent`,
+    );
   }
 }
 

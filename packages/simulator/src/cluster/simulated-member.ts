@@ -29,7 +29,12 @@ const requestTimeoutMs = 1_000;
 /** By when a snapshot must have got on: longer, because some runs send them slowly. */
 const snapshotStallMs = 3_000;
 /** So small that what members send each other has many chunks, and waits for its turn. */
-const shippingLane = { chunkBytes: 2_048, noProgressTimeoutMs: 1_000, maxSendingPerConnection: 2, maxReceivingPerPeer: 3 };
+const shippingLane = {
+  chunkBytes: 2_048,
+  noProgressTimeoutMs: 1_000,
+  maxSendingPerConnection: 2,
+  maxReceivingPerPeer: 3,
+};
 
 /** Told what a member's node says, and when it cannot start. */
 export interface MemberObserver {
@@ -92,7 +97,13 @@ export class SimulatedMember {
   #twin: SimulatedProcess | null = null;
   #intruder: SimulatedProcess | null = null;
 
-  constructor(id: number, world: World, setup: MemberSetup, newStateMachine: () => StateMachine, observer: MemberObserver) {
+  constructor(
+    id: number,
+    world: World,
+    setup: MemberSetup,
+    newStateMachine: () => StateMachine,
+    observer: MemberObserver,
+  ) {
     this.id = id;
     this.host = hostOf(id);
     this.#world = world;
@@ -100,7 +111,9 @@ export class SimulatedMember {
     this.#observer = observer;
     this.#newStateMachine = newStateMachine;
     this.#stateMachine = newStateMachine();
-    this.#process = world.process(this.host, { identity: { name: this.host, cluster: clusterName, nodeId: id } });
+    this.#process = world.process(this.host, {
+      identity: { name: this.host, cluster: clusterName, nodeId: id },
+    });
   }
 
   get process(): SimulatedProcess {
@@ -128,7 +141,9 @@ export class SimulatedMember {
     const { disk } = this.#process;
     if (disk.silentFaults.struck.misdirect > 0) return null;
     const beginning = `0-${String(index).padStart(16, "0")}-`;
-    const name = disk.namesIn(snapshotDirectory).findLast((one) => one.startsWith(beginning) && one.endsWith(".snapshot"));
+    const name = disk
+      .namesIn(snapshotDirectory)
+      .findLast((one) => one.startsWith(beginning) && one.endsWith(".snapshot"));
     return name === undefined ? null : disk.readCached(`${snapshotDirectory}/${name}`);
   }
 
@@ -197,7 +212,8 @@ export class SimulatedMember {
 
   /** Starts a node in a fresh process, on what the disk holds; unless it is out of service, or its process lives. */
   start(): void {
-    if (this.outOfService !== null || (this.#node !== null && this.#process.state !== "dead")) return;
+    if (this.outOfService !== null || (this.#node !== null && this.#process.state !== "dead"))
+      return;
     this.disturb();
     if (this.#process.state === "dead") this.#process = this.#process.restart();
     const process = this.#process;
@@ -238,7 +254,10 @@ export class SimulatedMember {
    * Makes a node of this member's id that is not the member any more, or never was: the observer hears nothing of it.
    * @param host - its own machine, whose process must be dead; or a new one with an empty disk.
    */
-  impostor(host: string, onEvent: (event: NodeEvent) => void): { node: Node; process: SimulatedProcess } {
+  impostor(
+    host: string,
+    onEvent: (event: NodeEvent) => void,
+  ): { node: Node; process: SimulatedProcess } {
     if (host === this.host) {
       this.#process = this.#process.restart();
       this.#node = null;
@@ -251,7 +270,8 @@ export class SimulatedMember {
   /** Starts a second node of this name, on another machine that has this one's disk mounted. As {@link tryStart}. */
   duplicate(settled: (error: unknown) => void): void {
     const identity = { name: this.host, cluster: clusterName, nodeId: this.id };
-    const intruder = this.#twin?.restart() ?? this.#world.process(`${this.host}-twin`, { identity });
+    const intruder =
+      this.#twin?.restart() ?? this.#world.process(`${this.host}-twin`, { identity });
     this.#twin = intruder;
     this.#intruder = intruder;
     const files = intruder.mount(this.#process.disk);
@@ -260,7 +280,10 @@ export class SimulatedMember {
       this.#endIntruder();
       settled(error);
     };
-    const node = this.#make(intruder, { fileSystem: files, listenAddress: `${intruder.name}:7000` });
+    const node = this.#make(intruder, {
+      fileSystem: files,
+      listenAddress: `${intruder.name}:7000`,
+    });
     this.#watch(node, finish);
   }
 
@@ -299,13 +322,35 @@ export class SimulatedMember {
     const { stateMachine = this.#newStateMachine(), onEvent = () => undefined } = differing;
     const { clock, scheduler, random, transport } = process;
     const fileSystem = differing.fileSystem ?? process.fileSystem;
-    const timing = { requestTimeoutMs, snapshotStallMs, snapshotFlushMs: snapshotStallMs, shippingLane };
+    const timing = {
+      requestTimeoutMs,
+      snapshotStallMs,
+      snapshotFlushMs: snapshotStallMs,
+      shippingLane,
+    };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
     const listenAddress = differing.listenAddress ?? this.address;
     const { onMessage = this.#observer.onMessage } = differing;
     return createNode(
-      { ...timing, ...this.#setup, listenAddress, id: this.id, cluster: clusterName, directory: dataDirectory },
-      { stateMachine, clock, scheduler, random, fileSystem, transport, onEvent, onOffer, ...(onMessage && { onMessage }) },
+      {
+        ...timing,
+        ...this.#setup,
+        listenAddress,
+        id: this.id,
+        cluster: clusterName,
+        directory: dataDirectory,
+      },
+      {
+        stateMachine,
+        clock,
+        scheduler,
+        random,
+        fileSystem,
+        transport,
+        onEvent,
+        onOffer,
+        ...(onMessage && { onMessage }),
+      },
     );
   }
 }

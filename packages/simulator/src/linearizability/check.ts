@@ -14,7 +14,9 @@ export interface CheckCounts {
 }
 
 /** The first violating partition and why. */
-export interface Violation<State, Input, Output> extends CheckCounts, Evidence<State, Input, Output> {
+export interface Violation<State, Input, Output>
+  extends CheckCounts,
+    Evidence<State, Input, Output> {
   readonly verdict: "violation";
   /** The partition's name as the model gave it, such as a key; empty if the model has no partitions. */
   readonly partition: string;
@@ -67,7 +69,9 @@ export function checkLinearizability<State, Input, Output>(
     }
   }
   const counts = { operations: history.length, partitions: partitions.size, steps };
-  return unknownPartitions.length > 0 ? { verdict: "unknown", ...counts, unknownPartitions } : { verdict: "linearizable", ...counts };
+  return unknownPartitions.length > 0
+    ? { verdict: "unknown", ...counts, unknownPartitions }
+    : { verdict: "linearizable", ...counts };
 }
 
 /** {@link checkLinearizability} over events; the order of events, not their time, decides what precedes what. */

@@ -29,7 +29,11 @@ export class ConfigurationCache<State> {
   #words: Uint32Array;
 
   /** @param maxBytes - when that much is held, further configurations are not remembered: slower, but no less right. */
-  constructor(model: Pick<Model<State, never, never>, "equal" | "hash">, set: LinearizedSet, maxBytes: number) {
+  constructor(
+    model: Pick<Model<State, never, never>, "equal" | "hash">,
+    set: LinearizedSet,
+    maxBytes: number,
+  ) {
     this.#equal = model.equal?.bind(model) ?? Object.is;
     this.#hash = model.hash?.bind(model);
     this.#stride = set.words.length;
@@ -44,12 +48,20 @@ export class ConfigurationCache<State> {
 
   /** Remembers a configuration. @returns `false` if an earlier one covers it. */
   add(set: LinearizedSet, state: State): boolean {
-    const low = this.#hash === undefined ? set.hashLow : (set.hashLow ^ Math.imul(this.#hash(state), 0x9e3779b1)) >>> 0;
+    const low =
+      this.#hash === undefined
+        ? set.hashLow
+        : (set.hashLow ^ Math.imul(this.#hash(state), 0x9e3779b1)) >>> 0;
     const high = set.hashHigh;
     const mask = this.#buckets.length - 1;
-    for (let entry = this.#buckets[low & mask] as number; entry !== empty; entry = this.#chain[entry] as number) {
+    for (
+      let entry = this.#buckets[low & mask] as number;
+      entry !== empty;
+      entry = this.#chain[entry] as number
+    ) {
       this.comparisons += 1;
-      if (this.#low[entry] === low && this.#high[entry] === high && this.#covers(entry, set, state)) return false;
+      if (this.#low[entry] === low && this.#high[entry] === high && this.#covers(entry, set, state))
+        return false;
     }
     if (this.size < this.#maxEntries) this.#insert(low, high, set, state);
     return true;

@@ -31,14 +31,22 @@ function counted(total: number, shown: number, which: string): string {
   return total <= shown ? operations : `${operations}, the ${which} ${shown} shown`;
 }
 
-function describe<State, Input, Output>(model: Model<State, Input, Output>, operation: Operation<Input, Output>): string {
+function describe<State, Input, Output>(
+  model: Model<State, Input, Output>,
+  operation: Operation<Input, Output>,
+): string {
   const { client, input, output } = operation;
-  const what = model.describe?.(input, output) ?? `${textOf(input)} -> ${output === undefined ? "?" : textOf(output)}`;
+  const what =
+    model.describe?.(input, output) ??
+    `${textOf(input)} -> ${output === undefined ? "?" : textOf(output)}`;
   const until = operation.return === Infinity ? "never returned" : `returned ${operation.return}`;
   return `client ${client}: ${shorten(what)} (called ${operation.call}, ${until})`;
 }
 
-function describeState<State, Input, Output>(model: Model<State, Input, Output>, state: State): string {
+function describeState<State, Input, Output>(
+  model: Model<State, Input, Output>,
+  state: State,
+): string {
   return shorten(model.describeState?.(state) ?? textOf(state));
 }
 

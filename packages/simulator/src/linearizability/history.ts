@@ -25,14 +25,19 @@ export interface HistoryEvent<Input, Output> {
  * ended as `info`, or not at all, never returns. Calls and returns are indexes of events; the result is in order of call.
  * @throws {TypeError} if a process calls twice at once or completes what it did not call.
  */
-export function operationsOf<Input, Output>(events: readonly HistoryEvent<Input, Output>[]): Operation<Input, Output>[] {
+export function operationsOf<Input, Output>(
+  events: readonly HistoryEvent<Input, Output>[],
+): Operation<Input, Output>[] {
   const open = new Map<number, number>();
   const operations: (Operation<Input, Output> | undefined)[] = [];
   events.forEach((event, index) => {
     const { process: client, type, input } = event;
     const slot = open.get(client);
     if (type === "invoke") {
-      if (slot !== undefined) throw new TypeError(`Event ${index}: process ${client} calls while an operation of its own is under way.`);
+      if (slot !== undefined)
+        throw new TypeError(
+          `Event ${index}: process ${client} calls while an operation of its own is under way.`,
+        );
       open.set(client, operations.length);
       operations.push({ client, input, output: undefined, call: index, return: Infinity });
       return;
@@ -44,7 +49,9 @@ export function operationsOf<Input, Output>(events: readonly HistoryEvent<Input,
     if (type === "info") return;
     open.delete(client);
     operations[slot] =
-      type === "ok" ? { client, input: invoked.input, output: event.output, call: invoked.call, return: index } : undefined;
+      type === "ok"
+        ? { client, input: invoked.input, output: event.output, call: invoked.call, return: index }
+        : undefined;
   });
   return operations.filter((operation) => operation !== undefined);
 }

@@ -8,7 +8,10 @@ export interface JepsenCodec<Input, Output> {
   /** The function's name, written as a keyword, and its argument; for a model with keys `[key, argument]`. */
   invoke(input: Input): { readonly f: string; readonly value: JepsenValue };
   /** The value of a successful completion. `fail` for an answer that means "nothing was done", such as a refused cas. */
-  complete(input: Input, output: Output): { readonly type: "ok" | "fail"; readonly value: JepsenValue };
+  complete(
+    input: Input,
+    output: Output,
+  ): { readonly type: "ok" | "fail"; readonly value: JepsenValue };
 }
 
 /** One line of a Jepsen history. */
@@ -27,12 +30,22 @@ export interface JepsenEvent {
  * A recorded history in Jepsen's shape, for Knossos, Elle or Porcupine. Answers that the codec turns into `fail` lose the fact that
  * they were observed, as they do in Jepsen itself.
  */
-export function toJepsen<Input, Output>(events: readonly HistoryEvent<Input, Output>[], codec: JepsenCodec<Input, Output>): JepsenEvent[] {
+export function toJepsen<Input, Output>(
+  events: readonly HistoryEvent<Input, Output>[],
+  codec: JepsenCodec<Input, Output>,
+): JepsenEvent[] {
   return events.map((event, index) => {
     const { f, value } = codec.invoke(event.input);
     const head = { index, time: Math.round(event.time * 1e6), process: event.process };
-    if (event.type === "ok" && event.output !== undefined) return { ...head, f, ...codec.complete(event.input, event.output) };
-    return { ...head, type: event.type, f, value, ...(event.error === undefined ? {} : { error: event.error }) };
+    if (event.type === "ok" && event.output !== undefined)
+      return { ...head, f, ...codec.complete(event.input, event.output) };
+    return {
+      ...head,
+      type: event.type,
+      f,
+      value,
+      ...(event.error === undefined ? {} : { error: event.error }),
+    };
   });
 }
 
@@ -43,7 +56,9 @@ export function encodeEdn(history: readonly JepsenEvent[]): string {
 
 /** A history as one JSON array, one event a line, with the same names as the EDN. */
 export function encodeJson(history: readonly JepsenEvent[]): string {
-  return history.length === 0 ? "[]\n" : `[\n${history.map((event) => JSON.stringify(event)).join(",\n")}\n]\n`;
+  return history.length === 0
+    ? "[]\n"
+    : `[\n${history.map((event) => JSON.stringify(event)).join(",\n")}\n]\n`;
 }
 
 function ednEvent(event: JepsenEvent): string {
@@ -63,18 +78,26 @@ function ednKeyword(name: string): string {
 function ednValue(value: JepsenValue): string {
   if (value === null) return "nil";
   if (typeof value === "string") return ednString(value);
-  if (typeof value === "number" && !Number.isFinite(value)) return Number.isNaN(value) ? "##NaN" : value > 0 ? "##Inf" : "##-Inf";
+  if (typeof value === "number" && !Number.isFinite(value))
+    return Number.isNaN(value) ? "##NaN" : value > 0 ? "##Inf" : "##-Inf";
   if (typeof value === "object") return `[${value.map(ednValue).join(" ")}]`;
   return String(value);
 }
 
-const ednEscapes: Readonly<Record<string, string>> = { '"': '\\"', "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\t": "\\t" };
+const ednEscapes: Readonly<Record<string, string>> = {
+  '"': '\\"',
+  "\\": "\\\\",
+  "\n": "\\n",
+  "\r": "\\r",
+  "\t": "\\t",
+};
 
 function ednString(text: string): string {
   const escaped = text.replace(
     // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what must not stand bare in a line
     /["\\\u0000-\u001f\u007f-\u009f\u2028\u2029]/g,
-    (character) => ednEscapes[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+    (character) =>
+      ednEscapes[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
   );
   return `"${escaped}"`;
 }

@@ -56,7 +56,9 @@ export interface Model<State, Input, Output> {
    * stand in exactly one part. A history is linearizable if and only if all of its parts are (Herlihy and Wing 1990, §3.2).
    * Default: one part.
    */
-  partition?(history: readonly Operation<Input, Output>[]): ReadonlyMap<string, readonly Operation<Input, Output>[]>;
+  partition?(
+    history: readonly Operation<Input, Output>[],
+  ): ReadonlyMap<string, readonly Operation<Input, Output>[]>;
   /** How an operation reads in a report. Default: JSON. */
   describe?(input: Input, output: Output | undefined): string;
   /** How a state reads in a report. Default: JSON. */

@@ -23,16 +23,25 @@ export const linearizabilityDefaults: LinearizabilityConfig = {
 };
 
 /** Fills in defaults. @throws {RangeError} naming every option that is out of range. */
-export function resolveLinearizabilityOptions(options: LinearizabilityOptions = {}): LinearizabilityConfig {
+export function resolveLinearizabilityOptions(
+  options: LinearizabilityOptions = {},
+): LinearizabilityConfig {
   const config = {
-    maxStepsPerPartition: options.maxStepsPerPartition ?? linearizabilityDefaults.maxStepsPerPartition,
+    maxStepsPerPartition:
+      options.maxStepsPerPartition ?? linearizabilityDefaults.maxStepsPerPartition,
     maxCacheBytes: options.maxCacheBytes ?? linearizabilityDefaults.maxCacheBytes,
   };
   const problems: string[] = [];
   if (!Number.isSafeInteger(config.maxStepsPerPartition) || config.maxStepsPerPartition < 1) {
-    problems.push(`maxStepsPerPartition must be a positive integer, not ${config.maxStepsPerPartition}`);
+    problems.push(
+      `maxStepsPerPartition must be a positive integer, not ${config.maxStepsPerPartition}`,
+    );
   }
-  if (!Number.isSafeInteger(config.maxCacheBytes) || config.maxCacheBytes < 0 || config.maxCacheBytes > 2 ** 31) {
+  if (
+    !Number.isSafeInteger(config.maxCacheBytes) ||
+    config.maxCacheBytes < 0 ||
+    config.maxCacheBytes > 2 ** 31
+  ) {
     problems.push(`maxCacheBytes must be an integer from 0 to 2 GiB, not ${config.maxCacheBytes}`);
   }
   if (problems.length > 0) throw new RangeError(`Linearizability options: ${problems.join("; ")}.`);

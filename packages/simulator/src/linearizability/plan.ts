@@ -27,7 +27,9 @@ export function planSearch<State, Input, Output>(
 ): Plan<Input, Output> {
   const simplified = model.simplify?.(history) ?? history.map((operation) => operation.input);
   if (simplified.length !== history.length) {
-    throw new TypeError(`Model ${model.name} simplified ${history.length} operations to ${simplified.length} inputs; return one for each.`);
+    throw new TypeError(
+      `Model ${model.name} simplified ${history.length} operations to ${simplified.length} inputs; return one for each.`,
+    );
   }
   const returned: number[] = [];
   const lost: number[] = [];
@@ -40,20 +42,29 @@ export function planSearch<State, Input, Output>(
   const operations = slots.map((index) => history[index] as Operation<Input, Output>);
   const inputs = slots.map((index) => {
     const input = simplified[index];
-    if (input === undefined) throw new TypeError(`Model ${model.name} dropped an operation that returned; only unknown outcomes may be.`);
+    if (input === undefined)
+      throw new TypeError(
+        `Model ${model.name} dropped an operation that returned; only unknown outcomes may be.`,
+      );
     return input;
   });
   return {
     operations,
     inputs,
     required: returned.length,
-    readOnly: Uint8Array.from(inputs, (input, slot) => (slot < returned.length && model.isReadOnly?.(input) === true ? 1 : 0)),
+    readOnly: Uint8Array.from(inputs, (input, slot) =>
+      slot < returned.length && model.isReadOnly?.(input) === true ? 1 : 0,
+    ),
     overwrite: Uint8Array.from(inputs, (input) => (model.isOverwrite?.(input) === true ? 1 : 0)),
     twin: twinsOf(operations, inputs, returned.length),
   };
 }
 
-function twinsOf<Input, Output>(operations: readonly Operation<Input, Output>[], inputs: readonly Input[], required: number): Int32Array {
+function twinsOf<Input, Output>(
+  operations: readonly Operation<Input, Output>[],
+  inputs: readonly Input[],
+  required: number,
+): Int32Array {
   const twin = new Int32Array(inputs.length).fill(none);
   const latest = new Map<Input, number>();
   for (let slot = required; slot < inputs.length; slot += 1) {

@@ -9,7 +9,9 @@ export interface HistoryRecorderOptions {
 }
 
 /** Settings that a {@link HistoryRecorder} starts from; {@link HistoryRecorderOptions} gives the reasons. */
-export const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = { maxEvents: 1_000_000 };
+export const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = {
+  maxEvents: 1_000_000,
+};
 
 /**
  * Writes down what clients ask and are told, in the order in which one event loop sees it. Record an `invoke` before the request
@@ -39,7 +41,9 @@ export function createHistoryRecorder<Input, Output>(
 ): HistoryRecorder<Input, Output> {
   const maxEvents = options.maxEvents ?? historyRecorderDefaults.maxEvents;
   if (!Number.isSafeInteger(maxEvents) || maxEvents < 1) {
-    throw new RangeError(`History recorder: maxEvents must be a positive integer, not ${maxEvents}.`);
+    throw new RangeError(
+      `History recorder: maxEvents must be a positive integer, not ${maxEvents}.`,
+    );
   }
   return new EventRecorder(ports.clock, maxEvents);
 }
@@ -64,20 +68,41 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
 
   invoke(process: number, input: Input): void {
     if (!Number.isInteger(process) || process < 0 || process >= this.#processes) {
-      throw new TypeError(`Process ${process} is not one that newProcess() gave; take one from it.`);
+      throw new TypeError(
+        `Process ${process} is not one that newProcess() gave; take one from it.`,
+      );
     }
-    if (this.#retired.has(process)) throw new TypeError(`Process ${process} had an unknown outcome; continue with one from newProcess().`);
-    if (this.#pending.has(process)) throw new TypeError(`Process ${process} has an operation under way; complete that first.`);
+    if (this.#retired.has(process))
+      throw new TypeError(
+        `Process ${process} had an unknown outcome; continue with one from newProcess().`,
+      );
+    if (this.#pending.has(process))
+      throw new TypeError(`Process ${process} has an operation under way; complete that first.`);
     if (this.events.length >= this.#maxEvents) {
-      throw new RangeError(`The history holds ${this.#maxEvents} events, its maxEvents; check it and start another.`);
+      throw new RangeError(
+        `The history holds ${this.#maxEvents} events, its maxEvents; check it and start another.`,
+      );
     }
     this.#pending.set(process, { input });
-    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type: "invoke", input });
+    this.events.push({
+      index: this.events.length,
+      time: this.#clock.now(),
+      process,
+      type: "invoke",
+      input,
+    });
   }
 
   ok(process: number, output: Output): void {
     const input = this.#complete(process);
-    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type: "ok", input, output });
+    this.events.push({
+      index: this.events.length,
+      time: this.#clock.now(),
+      process,
+      type: "ok",
+      input,
+      output,
+    });
   }
 
   fail(process: number, error?: string): void {
@@ -91,7 +116,14 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
 
   #endWithoutOutput(process: number, type: "fail" | "info", error: string | undefined): void {
     const input = this.#complete(process);
-    this.events.push({ index: this.events.length, time: this.#clock.now(), process, type, input, ...(error !== undefined && { error }) });
+    this.events.push({
+      index: this.events.length,
+      time: this.#clock.now(),
+      process,
+      type,
+      input,
+      ...(error !== undefined && { error }),
+    });
   }
 
   operations(): Operation<Input, Output>[] {
@@ -100,7 +132,8 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
 
   #complete(process: number): Input {
     const pending = this.#pending.get(process);
-    if (pending === undefined) throw new TypeError(`Process ${process} has no operation under way to complete.`);
+    if (pending === undefined)
+      throw new TypeError(`Process ${process} has no operation under way to complete.`);
     this.#pending.delete(process);
     return pending.input;
   }

@@ -7,8 +7,16 @@ import { none, Timeline } from "./timeline.js";
 
 /** What a search of one partition came to. */
 export type SearchOutcome<State, Input, Output> =
-  | { readonly verdict: "linearizable"; readonly steps: number; readonly order: readonly Operation<Input, Output>[] }
-  | { readonly verdict: "violation"; readonly steps: number; readonly evidence: Evidence<State, Input, Output> }
+  | {
+      readonly verdict: "linearizable";
+      readonly steps: number;
+      readonly order: readonly Operation<Input, Output>[];
+    }
+  | {
+      readonly verdict: "violation";
+      readonly steps: number;
+      readonly evidence: Evidence<State, Input, Output>;
+    }
   | { readonly verdict: "unknown"; readonly steps: number };
 
 /** Bounds on the work and memory of one search. */
@@ -59,7 +67,11 @@ class Search<State, Input, Output> {
   #missing: number;
   #steps = 0;
 
-  constructor(model: Model<State, Input, Output>, history: readonly Operation<Input, Output>[], limits: SearchLimits) {
+  constructor(
+    model: Model<State, Input, Output>,
+    history: readonly Operation<Input, Output>[],
+    limits: SearchLimits,
+  ) {
     const plan = planSearch(model, history);
     const size = plan.operations.length;
     this.#model = model;
@@ -84,10 +96,18 @@ class Search<State, Input, Output> {
         from = this.#timeline.firstRequired();
         continue;
       }
-      if (!this.#undo()) return { verdict: "violation", steps: this.#work, evidence: this.#stuck.evidence(this.#model) };
+      if (!this.#undo())
+        return {
+          verdict: "violation",
+          steps: this.#work,
+          evidence: this.#stuck.evidence(this.#model),
+        };
       from = this.#resumePoint();
     }
-    const order = Array.from(this.#order.subarray(0, this.#depth), (index) => this.#plan.operations[index] as Operation<Input, Output>);
+    const order = Array.from(
+      this.#order.subarray(0, this.#depth),
+      (index) => this.#plan.operations[index] as Operation<Input, Output>,
+    );
     return { verdict: "linearizable", steps: this.#work, order };
   }
 
@@ -102,7 +122,13 @@ class Search<State, Input, Output> {
     let entry = from;
     while (entry !== none && timeline.operationOf(entry) < timeline.required) {
       if (timeline.isReturn(entry)) {
-        this.#stuck.note(timeline.operationOf(entry), timeline.rank(entry), this.#order, this.#depth, this.#state);
+        this.#stuck.note(
+          timeline.operationOf(entry),
+          timeline.rank(entry),
+          this.#order,
+          this.#depth,
+          this.#state,
+        );
         entry = timeline.firstOptional();
         break;
       }
@@ -117,7 +143,11 @@ class Search<State, Input, Output> {
     const timeline = this.#timeline;
     if (from === none) return deadEnd;
     const deadline = timeline.rank(timeline.firstReturn());
-    for (let entry = from; entry !== none && timeline.rank(entry) < deadline; entry = timeline.after(entry)) {
+    for (
+      let entry = from;
+      entry !== none && timeline.rank(entry) < deadline;
+      entry = timeline.after(entry)
+    ) {
       const attempt = this.#tryOptional(entry);
       if (attempt !== refused) return attempt;
     }
@@ -165,10 +195,16 @@ class Search<State, Input, Output> {
 
   #step(index: number, state: State): State | null {
     this.#steps += 1;
-    const next = this.#model.step(state, this.#plan.inputs[index] as Input, this.#plan.operations[index]?.output);
+    const next = this.#model.step(
+      state,
+      this.#plan.inputs[index] as Input,
+      this.#plan.operations[index]?.output,
+    );
     // A forgotten return, or `fits && next`, would let every answer pass.
     if ((next === undefined || next === false) && typeof next !== typeof this.#model.init())
-      throw new TypeError(`A step of the model "${this.#model.name}" gave ${String(next)}; for an impossible answer it must give null.`);
+      throw new TypeError(
+        `A step of the model "${this.#model.name}" gave ${String(next)}; for an impossible answer it must give null.`,
+      );
     return next;
   }
 

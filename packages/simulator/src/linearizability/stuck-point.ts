@@ -30,7 +30,10 @@ export class StuckPoint<State, Input, Output> {
   #order: Int32Array = new Int32Array(0);
   #states: State[] = [];
 
-  constructor(operations: readonly Operation<Input, Output>[], equal: (a: State, b: State) => boolean) {
+  constructor(
+    operations: readonly Operation<Input, Output>[],
+    equal: (a: State, b: State) => boolean,
+  ) {
     this.#operations = operations;
     this.#equal = equal;
   }
@@ -45,8 +48,14 @@ export class StuckPoint<State, Input, Output> {
       this.#states = [state];
     } else if (depth > this.#order.length) {
       this.#order = order.slice(0, depth);
-      this.#states = [state, ...this.#states.filter((known) => !this.#equal(known, state))].slice(0, maxStates);
-    } else if (this.#states.length < maxStates && !this.#states.some((known) => this.#equal(known, state))) {
+      this.#states = [state, ...this.#states.filter((known) => !this.#equal(known, state))].slice(
+        0,
+        maxStates,
+      );
+    } else if (
+      this.#states.length < maxStates &&
+      !this.#states.some((known) => this.#equal(known, state))
+    ) {
       this.#states.push(state);
     }
   }
@@ -54,19 +63,27 @@ export class StuckPoint<State, Input, Output> {
   evidence(model: Model<State, Input, Output>): Evidence<State, Input, Output> {
     const taken = new Set(this.#order);
     const stuckAt = this.#operations[this.#operation] as Operation<Input, Output>;
-    const longestPrefix = Array.from(this.#order, (index) => this.#operations[index] as Operation<Input, Output>);
+    const longestPrefix = Array.from(
+      this.#order,
+      (index) => this.#operations[index] as Operation<Input, Output>,
+    );
     const [searched, ...others] = this.#states as [State, ...State[]];
     return {
       stuckAt,
       longestPrefix,
       states: [replay(model, longestPrefix) ?? searched, ...others],
-      open: this.#operations.filter((operation, index) => !taken.has(index) && operation.call <= stuckAt.return),
+      open: this.#operations.filter(
+        (operation, index) => !taken.has(index) && operation.call <= stuckAt.return,
+      ),
     };
   }
 }
 
 /** The search used simplified inputs; a report shows what the operations themselves lead to. */
-function replay<State, Input, Output>(model: Model<State, Input, Output>, order: readonly Operation<Input, Output>[]): State | null {
+function replay<State, Input, Output>(
+  model: Model<State, Input, Output>,
+  order: readonly Operation<Input, Output>[],
+): State | null {
   let state: State | null = model.init();
   for (const { input, output } of order) {
     if (state === null) return null;

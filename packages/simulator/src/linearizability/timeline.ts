@@ -121,7 +121,10 @@ export class Timeline {
 }
 
 /** Calls before returns in one instant, so that operations which only touch count as concurrent. */
-function sortedEntries(operations: readonly Operation<unknown, unknown>[], required: number): Int32Array {
+function sortedEntries(
+  operations: readonly Operation<unknown, unknown>[],
+  required: number,
+): Int32Array {
   const size = operations.length;
   const times = new Float64Array(2 * size);
   operations.forEach((operation, index) => {

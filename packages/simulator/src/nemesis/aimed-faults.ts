@@ -14,20 +14,30 @@ const urgingMs = 5;
 const urgings = 60;
 
 /** Several mishaps, each at the worst moment after the one before: by chance they would hardly ever meet. */
-export const aimedFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = { lostAnswer, splitAtJoint, hastyRivals, staleTail };
+export const aimedFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
+  lostAnswer,
+  splitAtJoint,
+  hastyRivals,
+  staleTail,
+};
 
 /** Clients on machines of their own lose a connection when something is committed, a few times over: it has happened, and they cannot know. */
 function lostAnswer(context: FaultContext, { random, hits }: Strike): "armed" | false {
   const { world, plan } = context;
-  const hosts = Array.from({ length: Math.min(plan.clients, plan.remoteClients) }, (_, i) => clientHostOf(i + 1));
+  const hosts = Array.from({ length: Math.min(plan.clients, plan.remoteClients) }, (_, i) =>
+    clientHostOf(i + 1),
+  );
   const lose = (): void => {
     for (const host of hosts) {
       const process = world.process(host);
-      if (random.chance(1, 2) ? process.loseConnection(random) : process.resetStream(random)) hits();
+      if (random.chance(1, 2) ? process.loseConnection(random) : process.resetStream(random))
+        hits();
     }
   };
   for (let time = 0; time < 8 && hosts.length > 0; time++)
-    context.later(random.exponential(200), () => context.atNext("commit", () => context.later(0, lose)));
+    context.later(random.exponential(200), () =>
+      context.atNext("commit", () => context.later(0, lose)),
+    );
   return hosts.length > 0 && "armed";
 }
 
@@ -40,10 +50,13 @@ function splitAtJoint(context: FaultContext, { random, hits }: Strike): "armed" 
   const isArmed = context.atNext("joint", (first, event) => {
     if (event.type !== "configuration") return;
     const { voters, votersOutgoing } = event.configuration;
-    const [weakened, spared] = random.chance(1, 2) ? [voters, votersOutgoing] : [votersOutgoing, voters];
+    const [weakened, spared] = random.chance(1, 2)
+      ? [voters, votersOutgoing]
+      : [votersOutgoing, voters];
     context.impose(network.isolate(first.host, "in"), maxSuccessionMs);
     for (const { id, host } of context.fleet.members)
-      if (id !== first.id && weakened.includes(id) && !spared.includes(id)) context.impose(network.isolate(host), maxSuccessionMs);
+      if (id !== first.id && weakened.includes(id) && !spared.includes(id))
+        context.impose(network.isolate(host), maxSuccessionMs);
     hits(first);
   });
   return isArmed && "armed";
@@ -85,7 +98,11 @@ function staleTail(context: FaultContext, { hits }: Strike): boolean {
     context.atNext("installed", (member) => crash(member, 1));
   };
   const compact = (next: SimulatedMember): void =>
-    context.later(0, () => void tell(context, next, (node) => node.snapshot()).then(() => context.later(0, comeBack)));
+    context.later(
+      0,
+      () =>
+        void tell(context, next, (node) => node.snapshot()).then(() => context.later(0, comeBack)),
+    );
   context.impose(context.world.network.isolate(leader.host, "out"), unheardMs);
   context.later(unheardMs, () => {
     crash(leader, maxSuccessionMs);
@@ -96,10 +113,18 @@ function staleTail(context: FaultContext, { hits }: Strike): boolean {
 }
 
 /** Asks something of a node, if it runs. It may refuse. */
-async function tell(context: FaultContext, { node, process, host }: SimulatedMember, ask: (node: Node) => unknown): Promise<void> {
+async function tell(
+  context: FaultContext,
+  { node, process, host }: SimulatedMember,
+  ask: (node: Node) => unknown,
+): Promise<void> {
   try {
     if (node !== null && process.state === "running") await ask(node);
   } catch (error) {
-    if (!isCoreError(error)) context.violate("operator", `${host} failed with an error that callers do not know: ${stackOf(error)}`);
+    if (!isCoreError(error))
+      context.violate(
+        "operator",
+        `${host} failed with an error that callers do not know: ${stackOf(error)}`,
+      );
   }
 }

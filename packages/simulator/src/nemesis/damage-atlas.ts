@@ -24,7 +24,12 @@ export class DamageAtlas {
   /** Whether the others would suffice without this member. One that somebody is busy with is left alone: it may be watched for changes. */
   mayDamage(member: SimulatedMember): boolean {
     const most = Math.floor((this.#founders - 1) / 2);
-    return member.id <= this.#founders && member.outOfService === null && !this.has(member) && this.#damaged.size < most;
+    return (
+      member.id <= this.#founders &&
+      member.outOfService === null &&
+      !this.has(member) &&
+      this.#damaged.size < most
+    );
   }
 
   /** Counts a member out for good: it may run on for as long as it does, and what is started on its disk after that is on trial. */

@@ -36,21 +36,32 @@ export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> =
     // Where messages are faster than all disks, whatever leaves before it is written gets far.
     const members = strike.random.chance(1, 2) ? context.fleet.members : [strike.member];
     for (const member of members)
-      reconfigure(context, { ...strike, member }, { readLatency: slow, writeLatency: slow, syncLatency: slow, metadataLatency: slow });
+      reconfigure(
+        context,
+        { ...strike, member },
+        { readLatency: slow, writeLatency: slow, syncLatency: slow, metadataLatency: slow },
+      );
     return true;
   },
   ioError: (_context, strike) => fail(strike, strike.random.pick(failing), "EIO"),
   // What it covered is dropped, and the next one succeeds. Durable writes are syncs too.
-  failedSync: (_context, strike) => fail(strike, strike.random.pick(["sync", "write"] as const), "EIO"),
+  failedSync: (_context, strike) =>
+    fail(strike, strike.random.pick(["sync", "write"] as const), "EIO"),
   // The first sectors are there, and then the disk is full.
   shortWrite: (_context, strike) => fail(strike, "write", "ENOSPC"),
-  diskFull: (context, strike) => limit(context, strike, { capacityBytes: strike.random.pick([0, 100_000]) }),
-  tooManyFiles: (context, strike) => limit(context, strike, { maxOpenFiles: strike.random.pick([1, 3]) }),
+  diskFull: (context, strike) =>
+    limit(context, strike, { capacityBytes: strike.random.pick([0, 100_000]) }),
+  tooManyFiles: (context, strike) =>
+    limit(context, strike, { maxOpenFiles: strike.random.pick([1, 3]) }),
   rotOnRead: (_context, { member, random, hits }) => {
     // While a node starts, a bad last commit cannot be told from one that was torn: that much is not promised.
     if (member.process.state !== "running" || !member.isStarted) return false;
     member.diskTrouble++;
-    member.process.disk.failSilently("rotOnRead", { path: dataDirectory, skip: random.below(3), onStrike: hits });
+    member.process.disk.failSilently("rotOnRead", {
+      path: dataDirectory,
+      skip: random.below(3),
+      onStrike: hits,
+    });
     return "armed";
   },
 };
@@ -60,14 +71,21 @@ export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], Fau
   rotAtRest: (context, strike) => {
     const { member, random } = strike;
     const { disk } = member.process;
-    const isThere = (path: string): boolean => path.startsWith(dataDirectory) && disk.readCached(path) !== null;
-    const files = [...disk.durableImage()].filter(([path, bytes]) => bytes.length > 0 && isThere(path));
+    const isThere = (path: string): boolean =>
+      path.startsWith(dataDirectory) && disk.readCached(path) !== null;
+    const files = [...disk.durableImage()].filter(
+      ([path, bytes]) => bytes.length > 0 && isThere(path),
+    );
     if (files.length === 0 || !context.atlas.mayDamage(member)) return false;
     context.atlas.damage(member);
     const [path, bytes] = random.pick(files);
     // A segment is filled with zeros far ahead of what it holds.
     const used = bytes.findLastIndex((byte) => byte !== 0) + 1;
-    disk.flipByte(path, random.below(used > 0 && random.chance(7, 8) ? used : bytes.length), 1 << random.below(8));
+    disk.flipByte(
+      path,
+      random.below(used > 0 && random.chance(7, 8) ? used : bytes.length),
+      1 << random.below(8),
+    );
     restartOnDamage(context, strike);
     return true;
   },
@@ -79,7 +97,11 @@ export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], Fau
       strike.hits();
       restartOnDamage(context, strike);
     };
-    member.process.disk.failSilently("misdirect", { path: dataDirectory, skip: random.below(5), onStrike });
+    member.process.disk.failSilently("misdirect", {
+      path: dataDirectory,
+      skip: random.below(5),
+      onStrike,
+    });
     return "armed";
   },
   wipedDisk: (context, { member, durationMs }) => {
@@ -94,7 +116,12 @@ export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], Fau
 
 function fail({ member, random, hits }: Strike, operation: DiskOperation, code: string): "armed" {
   member.diskTrouble++;
-  member.process.disk.failNext(operation, { code, skip: random.pick([0, 0, 1, 5]), times: random.pick([1, 1, 3]), onStrike: hits });
+  member.process.disk.failNext(operation, {
+    code,
+    skip: random.pick([0, 0, 1, 5]),
+    times: random.pick([1, 1, 3]),
+    onStrike: hits,
+  });
   return "armed";
 }
 
@@ -109,7 +136,12 @@ function limit(context: FaultContext, strike: Strike, options: DiskOptions): "ar
   return "armed";
 }
 
-function reconfigure(context: FaultContext, { member, durationMs }: Strike, options: DiskOptions, then?: () => void): void {
+function reconfigure(
+  context: FaultContext,
+  { member, durationMs }: Strike,
+  options: DiskOptions,
+  then?: () => void,
+): void {
   const { disk } = member.process;
   member.diskConditions.add(options);
   disk.configure(options);

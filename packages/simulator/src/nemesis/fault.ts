@@ -51,4 +51,5 @@ export interface Strike {
 export type FaultAction = (context: FaultContext, strike: Strike) => boolean | "armed";
 
 /** How long a process or a disk stands still: now and then for longer than anybody waits, which is five seconds for a peer's greeting. */
-export const standstillMs = ({ random, durationMs }: Strike): number => (random.chance(1, 12) ? random.between(5_500, 8_000) : durationMs);
+export const standstillMs = ({ random, durationMs }: Strike): number =>
+  random.chance(1, 12) ? random.between(5_500, 8_000) : durationMs;

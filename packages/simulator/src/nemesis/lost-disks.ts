@@ -12,20 +12,32 @@ const misfits: readonly string[] = [logMissing, "OCTOPII_RAFT_STORAGE_INCONSISTE
 /** An operator waits so long for a node to close. */
 const closingMs = 200;
 
-const failedWith = (error: unknown): Verdict => ({ wrong: `failed with ${String(error)} (${causeCodes(error).join(", ")})` });
+const failedWith = (error: unknown): Verdict => ({
+  wrong: `failed with ${String(error)} (${causeCodes(error).join(", ")})`,
+});
 
 /** A founder begins anew under its old id: nobody who has met it lets it take part, and a leader among them makes it stop. */
-export function onEmptyDisk({ fleet, atlas }: FaultContext, member: SimulatedMember, isDouble: boolean): Trial {
+export function onEmptyDisk(
+  { fleet, atlas }: FaultContext,
+  member: SimulatedMember,
+  isDouble: boolean,
+): Trial {
   return {
     member,
     isDouble,
     what: "an empty disk",
-    peers: () => fleet.members.filter((other) => !atlas.has(other) && other.outOfService === null && hasMet(other, member)),
+    peers: () =>
+      fleet.members.filter(
+        (other) => !atlas.has(other) && other.outOfService === null && hasMet(other, member),
+      ),
     isOwed: (peers) => {
       const leader = fleet.leader();
       if (leader === null) return true;
       return (
-        peers.includes(leader.member) && leader.status.members.some(({ id, membership }) => id === member.id && membership === "voter")
+        peers.includes(leader.member) &&
+        leader.status.members.some(
+          ({ id, membership }) => id === member.id && membership === "voter",
+        )
       );
     },
     prepare: () => {
@@ -43,7 +55,9 @@ export function onEmptyDisk({ fleet, atlas }: FaultContext, member: SimulatedMem
 function hasMet(one: SimulatedMember, other: SimulatedMember): boolean {
   const file = one.process.disk.readDurable(identityPath);
   if (file === null) return false;
-  const { peers } = JSON.parse(new TextDecoder().decode(file)) as { peers: [id: number, disk: number][] };
+  const { peers } = JSON.parse(new TextDecoder().decode(file)) as {
+    peers: [id: number, disk: number][];
+  };
   return peers.some(([id]) => id === other.id);
 }
 
@@ -63,9 +77,13 @@ export function onBackup(member: SimulatedMember, backup: DiskImage): Trial {
  * A member runs on for a while on a disk that is damaged, and is closed or loses its power. Then it must refuse to start, and leave a corrupt log
  * as it is; or have lost nothing. That holds of a log that was closed: in another, a bad last flush passes for a torn one.
  */
-export function restartOnDamage(context: FaultContext, { member, random, durationMs }: Strike): void {
+export function restartOnDamage(
+  context: FaultContext,
+  { member, random, durationMs }: Strike,
+): void {
   const { disk } = member.process;
-  const log = (): DiskImage => new Map([...disk.durableImage()].filter(([path]) => path.startsWith(`${logDirectory}/`)));
+  const log = (): DiskImage =>
+    new Map([...disk.durableImage()].filter(([path]) => path.startsWith(`${logDirectory}/`)));
   let before: DiskImage = new Map();
   let applied = 0;
   context.later(durationMs, () => {
@@ -83,13 +101,18 @@ export function restartOnDamage(context: FaultContext, { member, random, duratio
     },
     started: (node) => {
       const { lastIndex } = node.status();
-      if (lastIndex < applied) return { wrong: `started with a log that ends at ${lastIndex}, and had applied ${applied}` };
+      if (lastIndex < applied)
+        return {
+          wrong: `started with a log that ends at ${lastIndex}, and had applied ${applied}`,
+        };
       return { mark: "a node started in spite of damage" };
     },
     failed: (error) => {
       const codes = causeCodes(error);
-      if (!isExcused(member, error) && !codes.some((code) => misfits.includes(code))) return failedWith(error);
-      if (codes[0] === "OCTOPII_WALRUS_CORRUPT" && !isSameImage(log(), before)) return { wrong: "refused its log and changed it" };
+      if (!isExcused(member, error) && !codes.some((code) => misfits.includes(code)))
+        return failedWith(error);
+      if (codes[0] === "OCTOPII_WALRUS_CORRUPT" && !isSameImage(log(), before))
+        return { wrong: "refused its log and changed it" };
       return { mark: "a node refused a damaged disk" };
     },
   };

@@ -36,7 +36,13 @@ export class Nemesis {
   readonly #context: FaultContext;
   readonly #networkFaults = new Set<NetworkFault>();
   readonly #undoing = new Set<() => void>();
-  readonly #waiting: Record<Moment, Ambush[]> = { commit: [], election: [], restore: [], installed: [], joint: [] };
+  readonly #waiting: Record<Moment, Ambush[]> = {
+    commit: [],
+    election: [],
+    restore: [],
+    installed: [],
+    joint: [],
+  };
   /** The operation that the first stroke does not wait beyond. */
   readonly #firstBy: number;
   #timer: Timer | null = null;
@@ -68,7 +74,13 @@ export class Nemesis {
 
   /** Clients begin their operation `number`. However few there are, the first stroke comes before half of them are over. */
   keepUpWith(number: number): void {
-    if (this.struck === 0 && number >= this.#firstBy && !this.#isStopped && this.#plan.faults.length > 0) this.#strike();
+    if (
+      this.struck === 0 &&
+      number >= this.#firstBy &&
+      !this.#isStopped &&
+      this.#plan.faults.length > 0
+    )
+      this.#strike();
   }
 
   /** Strikes no more, undoes what waits to be undone, and heals disks and links. Who is dead stays dead. */
@@ -78,7 +90,11 @@ export class Nemesis {
     for (const waiting of Object.values(this.#waiting)) waiting.length = 0;
     for (const fault of this.#networkFaults) fault.heal();
     this.#world.network.heal();
-    this.#world.network.configure({ lossPerMillion: 0, duplicatePerMillion: 0, maxPacketBytes: Number.MAX_SAFE_INTEGER });
+    this.#world.network.configure({
+      lossPerMillion: 0,
+      duplicatePerMillion: 0,
+      maxPacketBytes: Number.MAX_SAFE_INTEGER,
+    });
     while (this.#undoing.size > 0) for (const undo of this.#undoing) undo();
     for (const { process } of this.#fleet.members) {
       process.disk.faults.clear();
@@ -101,9 +117,11 @@ export class Nemesis {
   observe(id: number, event: NodeEvent): void {
     if (event.type === "commit") this.#fire("commit", id, event);
     else if (event.type === "role" && event.role === "leader") this.#fire("election", id, event);
-    else if (event.type === "snapshot" && event.phase === "restored") this.#fire("restore", id, event);
+    else if (event.type === "snapshot" && event.phase === "restored")
+      this.#fire("restore", id, event);
     else if (event.type === "restored") this.#fire("installed", id, event);
-    else if (event.type === "configuration" && event.configuration.votersOutgoing.length > 0) this.#fire("joint", id, event);
+    else if (event.type === "configuration" && event.configuration.votersOutgoing.length > 0)
+      this.#fire("joint", id, event);
   }
 
   #fire(moment: Moment, id: number, event: NodeEvent): void {
@@ -146,7 +164,13 @@ export class Nemesis {
     return hasHit;
   }
 
-  #count(counts: Record<string, number>, what: string, kind: FaultKind, member: SimulatedMember, number: number): void {
+  #count(
+    counts: Record<string, number>,
+    what: string,
+    kind: FaultKind,
+    member: SimulatedMember,
+    number: number,
+  ): void {
     counts[kind] = (counts[kind] ?? 0) + 1;
     this.#world.note(member.host, `${what}:${kind}`, number);
   }

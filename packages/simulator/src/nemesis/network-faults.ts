@@ -10,19 +10,32 @@ const maxLateLeaderMs = 1_000;
 
 /** Partitions of all shapes, and links that misbehave. */
 export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  halves: (context, strike) => shape(context, strike, (hosts) => context.world.network.splitInHalves(hosts, strike.random)),
-  isolate: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host), durationMs),
-  deaf: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host, "in"), durationMs),
-  mute: (context, { member, durationMs }) => among(context, () => context.world.network.isolate(member.host, "out"), durationMs),
+  halves: (context, strike) =>
+    shape(context, strike, (hosts) => context.world.network.splitInHalves(hosts, strike.random)),
+  isolate: (context, { member, durationMs }) =>
+    among(context, () => context.world.network.isolate(member.host), durationMs),
+  deaf: (context, { member, durationMs }) =>
+    among(context, () => context.world.network.isolate(member.host, "in"), durationMs),
+  mute: (context, { member, durationMs }) =>
+    among(context, () => context.world.network.isolate(member.host, "out"), durationMs),
   // Among fewer machines, these shapes part nobody.
-  bridge: (context, strike) => context.fleet.members.length >= 3 && shape(context, strike, (hosts) => context.world.network.bridge(hosts)),
-  chain: (context, strike) => context.fleet.members.length >= 3 && shape(context, strike, (hosts) => context.world.network.chain(hosts)),
+  bridge: (context, strike) =>
+    context.fleet.members.length >= 3 &&
+    shape(context, strike, (hosts) => context.world.network.bridge(hosts)),
+  chain: (context, strike) =>
+    context.fleet.members.length >= 3 &&
+    shape(context, strike, (hosts) => context.world.network.chain(hosts)),
   majorityRing: (context, strike) =>
-    context.fleet.members.length >= 4 && shape(context, strike, (hosts) => context.world.network.majorityRing(hosts)),
+    context.fleet.members.length >= 4 &&
+    shape(context, strike, (hosts) => context.world.network.majorityRing(hosts)),
   clog: (context, { member, random, durationMs }) =>
     among(
       context,
-      (hosts) => context.world.network.clog(member.host, random.pick(hosts.filter((host) => host !== member.host))),
+      (hosts) =>
+        context.world.network.clog(
+          member.host,
+          random.pick(hosts.filter((host) => host !== member.host)),
+        ),
       durationMs,
     ),
   swizzleClog,
@@ -50,7 +63,8 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
     });
     return "armed";
   },
-  resetStream: (_context, { member, random }) => member.process.resetStream(random, random.below(16)),
+  resetStream: (_context, { member, random }) =>
+    member.process.resetStream(random, random.below(16)),
   halfOpen: (_context, { member, random }) => member.process.loseConnection(random),
 };
 
@@ -71,8 +85,11 @@ function shape(context: FaultContext, { random, durationMs }: Strike, impose: Im
   for (let number = 1; number <= Math.min(plan.clients, plan.remoteClients); number++) {
     if (random.chance(1, 2)) continue;
     const beside = random.pick(fleet.members).host;
-    const beyond = fleet.members.map(({ host }) => host).filter((host) => !world.network.reachable(beside, host));
-    if (beyond.length > 0) context.impose(world.network.partition([clientHostOf(number)], beyond), durationMs);
+    const beyond = fleet.members
+      .map(({ host }) => host)
+      .filter((host) => !world.network.reachable(beside, host));
+    if (beyond.length > 0)
+      context.impose(world.network.partition([clientHostOf(number)], beyond), durationMs);
   }
   return true;
 }
@@ -100,7 +117,9 @@ function lateLeader(context: FaultContext, { random, hits }: Strike): boolean {
   context.world.scheduler().setTimer(random.pick([0, random.between(1, 100)]), () => {
     for (const { host } of others) clog(leader.host, host);
   });
-  context.atNext("election", () => context.atNext("commit", () => context.undo(random.exponential(1), free)));
+  context.atNext("election", () =>
+    context.atNext("commit", () => context.undo(random.exponential(1), free)),
+  );
   hits(leader);
   return true;
 }
@@ -111,6 +130,7 @@ function swizzleClog(context: FaultContext, { random, durationMs }: Strike): boo
   const hosts = context.fleet.members.map(({ host }) => host);
   const chosen = random.shuffle([...hosts]).slice(0, random.between(1, hosts.length));
   for (const host of chosen)
-    for (const other of hosts) if (other !== host) context.impose(network.clog(other, host), random.exponential(durationMs));
+    for (const other of hosts)
+      if (other !== host) context.impose(network.clog(other, host), random.exponential(durationMs));
   return hosts.length > 1;
 }

@@ -28,15 +28,25 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
   },
   lostSegment: (context, { member, random }) => {
     const image = takeOut(context, member);
-    const segments = [...(image?.keys() ?? [])].filter((path) => path.startsWith(logDirectory) && /\d+\.\w+$/.test(path)).sort();
+    const segments = [...(image?.keys() ?? [])]
+      .filter((path) => path.startsWith(logDirectory) && /\d+\.\w+$/.test(path))
+      .sort();
     // The first may be gone because nothing in it counts any more, and that there was a last one nobody can tell.
-    if (image === null || segments.length < 3 || !member.hasTakenPart) return giveBack(member, image);
+    if (image === null || segments.length < 3 || !member.hasTakenPart)
+      return giveBack(member, image);
     const lost = random.pick(segments.slice(1, -1));
     const rest = [...image].filter(([path]) => path !== lost);
-    return refuse(context, { member, disk: new Map(rest), back: image, what: `a log without ${lost}`, codes: ["OCTOPII_WALRUS_CORRUPT"] });
+    return refuse(context, {
+      member,
+      disk: new Map(rest),
+      back: image,
+      what: `a log without ${lost}`,
+      codes: ["OCTOPII_WALRUS_CORRUPT"],
+    });
   },
   duplicateNode: (context, { member, random }) => {
-    if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted) return false;
+    if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted)
+      return false;
     // Whoever joins with an empty disk may be taken for a newcomer, and rightly; a founder never is.
     if (member.id <= context.plan.nodes && context.plan.nodes > 1 && random.chance(1, 2)) {
       context.trials.schedule(onEmptyDisk(context, member, true), 0);
@@ -46,7 +56,10 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
       if (causeCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExcused(member, error)) return;
       // The first one may have given the directory up by itself meanwhile.
       if (member.hasFailed || !member.isStarted) return;
-      context.violate("operator", `a second node ${member.id} on one disk ${error === null ? "started" : `failed with ${String(error)}`}`);
+      context.violate(
+        "operator",
+        `a second node ${member.id} on one disk ${error === null ? "started" : `failed with ${String(error)}`}`,
+      );
     });
     return true;
   },
@@ -67,7 +80,9 @@ function staleBackup(context: FaultContext, { member, durationMs, hits }: Strike
 
 /** Two machines are down, and each gets the other's disk. */
 function swappedDisks(context: FaultContext, { member, random }: Strike): boolean {
-  const others = context.fleet.members.filter((other) => other !== member && other.outOfService === null);
+  const others = context.fleet.members.filter(
+    (other) => other !== member && other.outOfService === null,
+  );
   if (others.length === 0 || member.outOfService !== null) return false;
   const pair = [member, random.pick(others)] as const;
   const images = pair.map((one) => takeOut(context, one));
@@ -75,8 +90,20 @@ function swappedDisks(context: FaultContext, { member, random }: Strike): boolea
   if (!first?.has(identityPath) || !second?.has(identityPath))
     return pair.map((one, at) => giveBack(one, images[at] ?? null)).includes(true);
   const codes = ["OCTOPII_CORE_DIRECTORY_FOREIGN"];
-  refuse(context, { member: pair[0], disk: second, back: first, what: "another node's disk", codes });
-  return refuse(context, { member: pair[1], disk: first, back: second, what: "another node's disk", codes });
+  refuse(context, {
+    member: pair[0],
+    disk: second,
+    back: first,
+    what: "another node's disk",
+    codes,
+  });
+  return refuse(context, {
+    member: pair[1],
+    disk: first,
+    back: second,
+    what: "another node's disk",
+    codes,
+  });
 }
 
 interface Refusal {
@@ -118,7 +145,10 @@ function expectRefusal(
     const found = causeCodes(error);
     if (error === null) context.violate("operator", `node ${id} started on ${what}`);
     else if (!isDiskTrouble(member, found) && !codes.some((code) => found.includes(code)))
-      context.violate("operator", `node ${id} refused ${what} with ${String(error)}, where ${codes.join(" or ")} says it`);
+      context.violate(
+        "operator",
+        `node ${id} refused ${what} with ${String(error)}, where ${codes.join(" or ")} says it`,
+      );
     else if (!isSameImage(member.process.disk.durableImage(), disk))
       context.violate("operator", `node ${id} refused ${what} and changed it`);
     // The node's own words come to their end before its process does.

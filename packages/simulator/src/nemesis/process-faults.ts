@@ -1,22 +1,34 @@
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { processFaults as kinds } from "../plan/kinds.js";
-import { type FaultAction, type FaultContext, type Moment, type Strike, standstillMs } from "./fault.js";
+import {
+  type FaultAction,
+  type FaultContext,
+  type Moment,
+  type Strike,
+  standstillMs,
+} from "./fault.js";
 
 /** After a process died, its next life begins so much later at least, on average, in milliseconds. */
 const restartMs = 20;
 
 /** Crashes, restarts and pauses. */
 export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  power: (context, strike) => takeDown(context, strike, [strike.member], (victim) => victim.crash()),
+  power: (context, strike) =>
+    takeDown(context, strike, [strike.member], (victim) => victim.crash()),
   kill: (context, strike) => takeDown(context, strike, [strike.member], (victim) => victim.kill()),
   close,
   pause,
-  blackout: (context, strike) => takeDown(context, strike, context.fleet.members, (victim) => victim.crash()),
+  blackout: (context, strike) =>
+    takeDown(context, strike, context.fleet.members, (victim) => victim.crash()),
   // What was promised a moment ago must be on the disks already: nothing that was not synced survives.
-  powerAtCommit: (context, strike) => powerAt("commit", context, strike, () => context.fleet.members),
+  powerAtCommit: (context, strike) =>
+    powerAt("commit", context, strike, () => context.fleet.members),
   powerAtElection: (context, strike) => {
-    const isSpared = (victim: SimulatedMember): boolean => strike.random.chance(1, 3) && victim !== strike.member;
-    return powerAt("election", context, strike, () => context.fleet.members.filter((member) => !isSpared(member)));
+    const isSpared = (victim: SimulatedMember): boolean =>
+      strike.random.chance(1, 3) && victim !== strike.member;
+    return powerAt("election", context, strike, () =>
+      context.fleet.members.filter((member) => !isSpared(member)),
+    );
   },
   powerAtRestore: (context, strike) => powerAt("restore", context, strike, (member) => [member]),
   crashLoop,
@@ -30,7 +42,8 @@ function powerAt(
   victimsOf: (member: SimulatedMember) => readonly SimulatedMember[],
 ): "armed" | false {
   const isArmed = context.atNext(moment, (member) => {
-    if (takeDown(context, strike, victimsOf(member), (victim) => victim.crash("lose"))) strike.hits(member);
+    if (takeDown(context, strike, victimsOf(member), (victim) => victim.crash("lose")))
+      strike.hits(member);
   });
   return isArmed && "armed";
 }
@@ -42,8 +55,11 @@ function takeDown(
   how: (victim: SimulatedMember) => void,
 ): boolean {
   // A machine whose process is dead has a page cache to lose all the same.
-  for (const member of members) if (member.process.state === "dead" && member.outOfService === null) how(member);
-  const victims = members.filter(({ process, outOfService }) => process.state !== "dead" && outOfService !== "held");
+  for (const member of members)
+    if (member.process.state === "dead" && member.outOfService === null) how(member);
+  const victims = members.filter(
+    ({ process, outOfService }) => process.state !== "dead" && outOfService !== "held",
+  );
   for (const victim of victims) {
     how(victim);
     context.revive(victim, strike.durationMs + strike.random.exponential(restartMs));

@@ -83,7 +83,11 @@ export class Trials {
       else if (isTakingPart(event)) judge({ wrong: `took part in the cluster (${event.type})` });
     });
     node.start().then(() => judge(trial.started(node)), failed);
-    return { end, isOver: () => !this.open.has(trial) || process.state === "dead" || trial.isOwed?.(peers) === false };
+    return {
+      end,
+      isOver: () =>
+        !this.open.has(trial) || process.state === "dead" || trial.isOwed?.(peers) === false,
+    };
   }
 
   /** @returns whether there is a verdict. */
@@ -91,7 +95,11 @@ export class Trials {
     if (verdict === null || process.state === "dead") return false;
     this.open.delete(trial);
     if ("mark" in verdict) this.#mark(verdict.mark);
-    else this.#context().violate("lost disk", `node ${trial.member.id}, on ${trial.what}, ${verdict.wrong}`);
+    else
+      this.#context().violate(
+        "lost disk",
+        `node ${trial.member.id}, on ${trial.what}, ${verdict.wrong}`,
+      );
     return true;
   }
 
@@ -99,10 +107,15 @@ export class Trials {
   #strangers(host: string, peers: readonly SimulatedMember[]): string[] {
     const { nodes, spares } = this.#context().plan;
     const machines = Array.from({ length: 2 * nodes + spares }, (_, at) => hostOf(at + 1));
-    return [...machines, ...this.#doubles].filter((other) => other !== host && !peers.some((peer) => peer.host === other));
+    return [...machines, ...this.#doubles].filter(
+      (other) => other !== host && !peers.some((peer) => peer.host === other),
+    );
   }
 }
 
 function isTakingPart(event: NodeEvent): boolean {
-  return event.type === "append" || ((event.type === "role" || event.type === "leader") && event.leaderId !== 0);
+  return (
+    event.type === "append" ||
+    ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
+  );
 }

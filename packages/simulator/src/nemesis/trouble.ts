@@ -44,7 +44,10 @@ export function isExcused(member: SimulatedMember, error: unknown): boolean {
   const maySeeDamage = rotOnRead + misdirect > 0 || member.outOfService === "damaged";
   if (!maySeeDamage) return false;
   // A write that went elsewhere leaves its file too short.
-  return codes.some((code) => damageCodes.includes(code)) || (misdirect > 0 && codes.includes("OCTOPII_WALRUS_IO_FAILED"));
+  return (
+    codes.some((code) => damageCodes.includes(code)) ||
+    (misdirect > 0 && codes.includes("OCTOPII_WALRUS_IO_FAILED"))
+  );
 }
 
 /** Whether two disks hold the same files, to the byte. */

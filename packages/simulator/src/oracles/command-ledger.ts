@@ -54,13 +54,19 @@ export class CommandLedger {
   answered(command: string, result: string): Index {
     const index = this.#tallyOf(command).unanswered.get(result)?.pop();
     if (index !== undefined) return index;
-    throw new OracleViolation("acknowledged write", `${cut(command)} was answered with ${cut(result)} more often than apply returned that`);
+    throw new OracleViolation(
+      "acknowledged write",
+      `${cut(command)} was answered with ${cut(result)} more often than apply returned that`,
+    );
   }
 
   #checkCount(oracle: string, command: string): void {
     const { applied, possible } = this.#tallyOf(command);
     if (applied <= possible) return;
-    throw new OracleViolation(oracle, `${cut(command)} was applied at ${applied} entries, for ${possible} proposals that did not fail`);
+    throw new OracleViolation(
+      oracle,
+      `${cut(command)} was applied at ${applied} entries, for ${possible} proposals that did not fail`,
+    );
   }
 
   #tallyOf(command: string): Tally {
@@ -71,6 +77,8 @@ export class CommandLedger {
 }
 
 /** Bytes as they are now, in quotes: equal only for equal bytes, and readable where they are text. */
-export const textOf = (bytes: Uint8Array): string => JSON.stringify(Buffer.from(bytes).toString("latin1"));
+export const textOf = (bytes: Uint8Array): string =>
+  JSON.stringify(Buffer.from(bytes).toString("latin1"));
 
-const cut = (text: string): string => (text.length > maxShown ? `${text.slice(0, maxShown)}…` : text);
+const cut = (text: string): string =>
+  text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;

@@ -70,8 +70,17 @@ export function isSame(a: Configuration, b: Configuration): boolean {
   return show(a) === show(b);
 }
 
-export function show({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Configuration): string {
-  const outgoing = votersOutgoing.length === 0 ? "" : ` and ${votersOutgoing.join(" ")}${autoLeave ? " (to be left)" : ""}`;
+export function show({
+  voters,
+  votersOutgoing,
+  learners,
+  learnersNext,
+  autoLeave,
+}: Configuration): string {
+  const outgoing =
+    votersOutgoing.length === 0
+      ? ""
+      : ` and ${votersOutgoing.join(" ")}${autoLeave ? " (to be left)" : ""}`;
   const watching = learners.length === 0 ? "" : `, learners ${learners.join(" ")}`;
   const later = learnersNext.length === 0 ? "" : `, learners later ${learnersNext.join(" ")}`;
   return `[voters ${voters.join(" ")}${outgoing}${watching}${later}]`;
@@ -81,12 +90,18 @@ export function show({ voters, votersOutgoing, learners, learnersNext, autoLeave
 function stepProblem(before: Configuration, after: Configuration): string | null {
   if (before.votersOutgoing.length > 0) {
     if (after.votersOutgoing.length > 0) return "it was joint already";
-    return isEqual(before.voters, after.voters) ? null : "a joint configuration is left for its incoming voters";
+    return isEqual(before.voters, after.voters)
+      ? null
+      : "a joint configuration is left for its incoming voters";
   }
   if (after.votersOutgoing.length > 0) {
-    return isEqual(before.voters, after.votersOutgoing) ? null : "the outgoing half is to be the voters of before";
+    return isEqual(before.voters, after.votersOutgoing)
+      ? null
+      : "the outgoing half is to be the voters of before";
   }
-  const changed = [...before.voters, ...after.voters].filter((id) => !before.voters.includes(id) || !after.voters.includes(id));
+  const changed = [...before.voters, ...after.voters].filter(
+    (id) => !before.voters.includes(id) || !after.voters.includes(id),
+  );
   return changed.length <= 1 ? null : "more than one voter changed in one step";
 }
 

@@ -12,7 +12,12 @@ export interface DiskWitness {
 
 const recordVersion = 1;
 /** What stands for a kind in a record. Written down here once more, so that the code under test is not asked about itself. */
-const kindBytes: Readonly<Record<EntryKind, number>> = { command: 0, noop: 1, configuration: 2, founding: 3 };
+const kindBytes: Readonly<Record<EntryKind, number>> = {
+  command: 0,
+  noop: 1,
+  configuration: 2,
+  founding: 3,
+};
 
 /** An entry as it stands in a log. */
 export function entryRecord({ kind, term, data }: Entry): Uint8Array {
@@ -35,5 +40,6 @@ export function voteRecord(term: Term, candidate: NodeId): Uint8Array {
 
 /** Little-endian, over zeros. Without a `DataView`, which would give each of these small arrays a buffer of its own. */
 export function writeNumber(bytes: Uint8Array, from: number, value: number): void {
-  for (let at = from, rest = value; rest > 0; at++, rest = Math.floor(rest / 256)) bytes[at] = rest % 256;
+  for (let at = from, rest = value; rest > 0; at++, rest = Math.floor(rest / 256))
+    bytes[at] = rest % 256;
 }

@@ -46,10 +46,16 @@ export class DurablePromises {
       const held = this.#replicas.get(voter)?.log;
       if (held === undefined) return false;
       // The disk of whoever never had the entry need not be searched for it.
-      return held.base >= index || (held.termAt(index) === term && this.#witness.holds(voter, record, index));
+      return (
+        held.base >= index ||
+        (held.termAt(index) === term && this.#witness.holds(voter, record, index))
+      );
     };
     if (isQuorum(taken.configuration, holds)) return;
-    throw new OracleViolation("durable before promised", `node ${id} committed entry ${index}, which is not on the disks of a quorum yet`);
+    throw new OracleViolation(
+      "durable before promised",
+      `node ${id} committed entry ${index}, which is not on the disks of a quorum yet`,
+    );
   }
 
   /** A state is never ahead of the log on its own disk: a snapshot of it would belong to no log after a power failure. */
@@ -58,14 +64,21 @@ export class DurablePromises {
     // A snapshot may have taken the place of the log while this was being applied.
     if (entry?.index !== index || entry.term !== term || replica.log.base >= index) return;
     if (this.#witness.holds(replica.id, entryRecord(entry), index)) return;
-    throw new OracleViolation("durable before applied", `node ${replica.id} applied entry ${index}, which is not on its own disk yet`);
+    throw new OracleViolation(
+      "durable before applied",
+      `node ${replica.id} applied entry ${index}, which is not on its own disk yet`,
+    );
   }
 
   /** `leader` has won its election. @param votes - for whom each has voted in it. */
-  elected({ id, currentTerm: term, taken }: ObservedReplica, votes: ReadonlyMap<NodeId, NodeId>): void {
+  elected(
+    { id, currentTerm: term, taken }: ObservedReplica,
+    votes: ReadonlyMap<NodeId, NodeId>,
+  ): void {
     const record = voteRecord(term, id);
     // Who is in a later term by now need not have kept an old vote.
-    const holds = (voter: NodeId): boolean => (this.#replicas.get(voter)?.currentTerm ?? 0) > term || this.#witness.holds(voter, record);
+    const holds = (voter: NodeId): boolean =>
+      (this.#replicas.get(voter)?.currentTerm ?? 0) > term || this.#witness.holds(voter, record);
     if (isQuorum(taken.configuration, (voter) => votes.get(voter) === id && holds(voter))) return;
     throw new OracleViolation(
       "durable before promised",

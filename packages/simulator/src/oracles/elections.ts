@@ -38,13 +38,17 @@ export class Elections {
   /** The latest term that `node` has led; 0 for none. */
   latestTermLedBy(node: NodeId): Term {
     let latest = 0;
-    for (const [term, { leader }] of this.#elections) if (leader === node && term > latest) latest = term;
+    for (const [term, { leader }] of this.#elections)
+      if (leader === node && term > latest) latest = term;
     return latest;
   }
 
   role(replica: ObservedReplica, role: Role, term: Term, leaderId: NodeId): void {
     if (term < replica.currentTerm)
-      throw new OracleViolation("term", `node ${replica.id} went back from term ${replica.currentTerm} to ${term}`);
+      throw new OracleViolation(
+        "term",
+        `node ${replica.id} went back from term ${replica.currentTerm} to ${term}`,
+      );
     if (term > replica.currentTerm) replica.votedFor = 0;
     replica.role = role;
     replica.currentTerm = term;
@@ -66,10 +70,14 @@ export class Elections {
       );
   }
 
-  ballot(replica: ObservedReplica, { ballot, granted, term, candidate, lastLogIndex, lastLogTerm }: VoteEvent): void {
+  ballot(
+    replica: ObservedReplica,
+    { ballot, granted, term, candidate, lastLogIndex, lastLogTerm }: VoteEvent,
+  ): void {
     if (!granted) return;
     const { id, log } = replica;
-    const isUpToDate = lastLogTerm > log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex >= log.lastIndex);
+    const isUpToDate =
+      lastLogTerm > log.lastTerm || (lastLogTerm === log.lastTerm && lastLogIndex >= log.lastIndex);
     if (!isUpToDate)
       throw new OracleViolation(
         "vote",
@@ -81,9 +89,15 @@ export class Elections {
   /** `voter` is in `term` at least, and voted for `candidate`. */
   #vote(voter: ObservedReplica, term: Term, candidate: NodeId): void {
     if (term < voter.currentTerm)
-      throw new OracleViolation("term", `node ${voter.id} voted in term ${term} after term ${voter.currentTerm}`);
+      throw new OracleViolation(
+        "term",
+        `node ${voter.id} voted in term ${term} after term ${voter.currentTerm}`,
+      );
     if (term === voter.currentTerm && voter.votedFor !== 0 && voter.votedFor !== candidate)
-      throw new OracleViolation("vote", `node ${voter.id} voted for ${voter.votedFor} and ${candidate} in term ${term}`);
+      throw new OracleViolation(
+        "vote",
+        `node ${voter.id} voted for ${voter.votedFor} and ${candidate} in term ${term}`,
+      );
     voter.currentTerm = term;
     voter.votedFor = candidate;
     this.#electionOf(term).votes.set(voter.id, candidate);
@@ -95,14 +109,20 @@ export class Elections {
     const { configuration } = replica.taken;
     const election = this.#electionOf(term);
     if (election.leader !== 0 && election.leader !== id)
-      throw new OracleViolation("election safety", `nodes ${election.leader} and ${id} both lead term ${term}`);
+      throw new OracleViolation(
+        "election safety",
+        `nodes ${election.leader} and ${id} both lead term ${term}`,
+      );
     election.leader = id;
     election.configuration = configuration;
     this.#checkQuorum(term, election);
     // What later terms have committed says nothing of this one: a candidate that was paused may win its old election long after.
     const index = this.#history.committedBefore(term);
     if (!log.holds(index, this.#history.committedHash(index) as number))
-      throw new OracleViolation("leader completeness", `node ${id} leads term ${term} without the committed entry ${index}`);
+      throw new OracleViolation(
+        "leader completeness",
+        `node ${id} leads term ${term} without the committed entry ${index}`,
+      );
   }
 
   /** `replica` follows `leader`. */
@@ -121,17 +141,24 @@ export class Elections {
   wokeUp(before: ObservedReplica, currentTerm: Term, votedFor: NodeId): void {
     const { id } = before;
     if (currentTerm < before.currentTerm && this.leaderOf(before.currentTerm) === id)
-      throw new OracleViolation("term", `node ${id} led term ${before.currentTerm} and woke up in term ${currentTerm}`);
+      throw new OracleViolation(
+        "term",
+        `node ${id} led term ${before.currentTerm} and woke up in term ${currentTerm}`,
+      );
     for (let term = currentTerm; term <= before.currentTerm; term++) {
       const election = this.#elections.get(term);
-      if (election === undefined || (term === currentTerm && election.votes.get(id) === votedFor)) continue;
+      if (election === undefined || (term === currentTerm && election.votes.get(id) === votedFor))
+        continue;
       if (election.votes.delete(id) && election.leader !== 0) this.#checkQuorum(term, election);
     }
   }
 
   #checkQuorum(term: Term, { votes, leader, configuration }: Election): void {
-    if (configuration === null || isQuorum(configuration, (voter) => votes.get(voter) === leader)) return;
-    const given = [...votes].filter(([, candidate]) => candidate === leader).map(([voter]) => voter);
+    if (configuration === null || isQuorum(configuration, (voter) => votes.get(voter) === leader))
+      return;
+    const given = [...votes]
+      .filter(([, candidate]) => candidate === leader)
+      .map(([voter]) => voter);
     const what = `the votes of ${given.join(", ")} are no quorum of ${show(configuration)}`;
     throw new OracleViolation("election quorum", `node ${leader} leads term ${term}, but ${what}`);
   }

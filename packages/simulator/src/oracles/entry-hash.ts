@@ -23,7 +23,12 @@ export function hashBytes(data: Uint8Array): number {
 
 /** Zeros stand for what lies behind the end. */
 function wordAt(data: Uint8Array, at: number): number {
-  return (data[at] ?? 0) | ((data[at + 1] ?? 0) << 8) | ((data[at + 2] ?? 0) << 16) | ((data[at + 3] ?? 0) << 24);
+  return (
+    (data[at] ?? 0) |
+    ((data[at + 1] ?? 0) << 8) |
+    ((data[at + 2] ?? 0) << 16) |
+    ((data[at + 3] ?? 0) << 24)
+  );
 }
 
 function mix(hash: number, word: number): number {

@@ -91,9 +91,15 @@ export class GroupHistory {
   checkApplied(node: NodeId, entry: Entry): void {
     const { index } = entry;
     if (this.#committed[index] === undefined)
-      throw new OracleViolation("apply", `node ${node} applied entry ${index} before anybody committed it`);
+      throw new OracleViolation(
+        "apply",
+        `node ${node} applied entry ${index} before anybody committed it`,
+      );
     if (chainHash(this.#committed[index - 1] as number, entry) !== this.#committed[index])
-      throw new OracleViolation("state-machine safety", `node ${node} applied another entry ${index} than was committed there`);
+      throw new OracleViolation(
+        "state-machine safety",
+        `node ${node} applied another entry ${index} than was committed there`,
+      );
   }
 
   /** Checks that the log of `node` may begin after this entry: it was committed. */
@@ -111,7 +117,10 @@ export class GroupHistory {
   checkSnapshot(node: NodeId, { index, term, configuration }: SnapshotMetadata): LogBase {
     const hash = this.hashOf(index, term);
     if (hash === undefined || hash !== this.#committed[index])
-      throw new OracleViolation("snapshot", `node ${node} has a snapshot of entry ${index} of term ${term}, which was never committed`);
+      throw new OracleViolation(
+        "snapshot",
+        `node ${node} has a snapshot of entry ${index} of term ${term}, which was never committed`,
+      );
     const expected = this.configurations.at(index).configuration;
     if (!isSame(configuration, expected))
       throw new OracleViolation(

@@ -5,8 +5,13 @@ import type { Configuration } from "@octopii/raft";
  * Whether those of whom `has` is true decide for the whole group: a majority of its voters, and while it is joint a majority of each half
  * (Raft §6). Not taken from the code under test.
  */
-export function isQuorum({ voters, votersOutgoing }: Configuration, has: (id: NodeId) => boolean): boolean {
-  return isMajority(voters, has) && (votersOutgoing.length === 0 || isMajority(votersOutgoing, has));
+export function isQuorum(
+  { voters, votersOutgoing }: Configuration,
+  has: (id: NodeId) => boolean,
+): boolean {
+  return (
+    isMajority(voters, has) && (votersOutgoing.length === 0 || isMajority(votersOutgoing, has))
+  );
 }
 
 function isMajority(voters: readonly NodeId[], has: (id: NodeId) => boolean): boolean {

@@ -17,7 +17,12 @@ import { wakeUp } from "./wake-up.js";
 type Of<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 
 /** What honest replicas never say to each other, however late. */
-const impossibleDrops: readonly string[] = ["notForUs", "malformed", "contradictsCommitted", "secondLeader"];
+const impossibleDrops: readonly string[] = [
+  "notForUs",
+  "malformed",
+  "contradictsCommitted",
+  "secondLeader",
+];
 
 /**
  * Watches what all replicas of one group say of themselves, and fails at the first event that breaks a promise of Raft (figure 3 of
@@ -103,7 +108,8 @@ export class RaftOracle {
       return;
     }
     const replica = this.#replicas.get(node);
-    if (replica === undefined) throw new OracleViolation("log", `node ${node} spoke before it was restored`);
+    if (replica === undefined)
+      throw new OracleViolation("log", `node ${node} spoke before it was restored`);
     this.#dispatch(replica, event);
   }
 
@@ -128,7 +134,8 @@ export class RaftOracle {
         return this.#log.truncate(replica, event.index);
       case "role":
         this.#elections.role(replica, event.role, event.term, event.leaderId);
-        if (event.role === "leader") this.#promises?.elected(replica, this.#elections.votesIn(event.term));
+        if (event.role === "leader")
+          this.#promises?.elected(replica, this.#elections.votesIn(event.term));
         return;
       case "leader":
         return this.#elections.followed(replica, event.term, event.leaderId);

@@ -42,19 +42,32 @@ export class SentPromises {
     const told = this.#told.get(id);
     if (told === undefined || currentTerm > told.term) return;
     if (currentTerm < told.term)
-      throw new OracleViolation("term", `node ${id} told of term ${told.term} and woke up in term ${currentTerm}`);
+      throw new OracleViolation(
+        "term",
+        `node ${id} told of term ${told.term} and woke up in term ${currentTerm}`,
+      );
     if (told.votedFor !== 0 && votedFor !== told.votedFor)
-      throw new OracleViolation("vote", `node ${id} woke up without the vote that it sent for node ${told.votedFor} in term ${told.term}`);
+      throw new OracleViolation(
+        "vote",
+        `node ${id} woke up without the vote that it sent for node ${told.votedFor} in term ${told.term}`,
+      );
   }
 
   #tell({ id, currentTerm }: ObservedReplica, term: Term, votedFor: NodeId): void {
     const told = this.#told.get(id);
-    const isNews = told === undefined || term > told.term || (term === told.term && votedFor !== 0 && votedFor !== told.votedFor);
+    const isNews =
+      told === undefined ||
+      term > told.term ||
+      (term === told.term && votedFor !== 0 && votedFor !== told.votedFor);
     if (!isNews) return;
     this.#told.set(id, { term, votedFor });
     // Of hard states that wait for one write, only the last is written.
-    if (votedFor === 0 || currentTerm > term || this.#witness.holds(id, voteRecord(term, votedFor))) return;
-    throw new OracleViolation("durable before promised", `node ${id} sent its vote in term ${term}, which is not on its disk yet`);
+    if (votedFor === 0 || currentTerm > term || this.#witness.holds(id, voteRecord(term, votedFor)))
+      return;
+    throw new OracleViolation(
+      "durable before promised",
+      `node ${id} sent its vote in term ${term}, which is not on its disk yet`,
+    );
   }
 
   #acknowledge(replica: ObservedReplica, term: Term, index: Index): void {
@@ -62,9 +75,13 @@ export class SentPromises {
     const untold = this.#untold.get(replica);
     const entry = untold?.get(index);
     // A later leader's entries may have taken its place while the answer waited, or a snapshot, be it its own, at any time.
-    if (entry === undefined || currentTerm > term || Math.max(log.base, snapshotIndex) >= index) return;
+    if (entry === undefined || currentTerm > term || Math.max(log.base, snapshotIndex) >= index)
+      return;
     untold?.delete(index);
     if (this.#witness.holds(id, entryRecord(entry), index)) return;
-    throw new OracleViolation("durable before promised", `node ${id} acknowledged entry ${index}, which is not on its disk yet`);
+    throw new OracleViolation(
+      "durable before promised",
+      `node ${id} acknowledged entry ${index}, which is not on its disk yet`,
+    );
   }
 }

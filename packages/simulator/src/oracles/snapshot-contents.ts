@@ -20,7 +20,10 @@ export class SnapshotContents {
     const known = this.#checksums.get(index);
     if (known === undefined) this.#remember(index, { node, checksum });
     else if (known.checksum !== checksum)
-      throw new OracleViolation("equal snapshots", `the snapshots of entry ${index} that nodes ${known.node} and ${node} hold differ`);
+      throw new OracleViolation(
+        "equal snapshots",
+        `the snapshots of entry ${index} that nodes ${known.node} and ${node} hold differ`,
+      );
   }
 
   #remember(index: Index, known: { readonly node: NodeId; readonly checksum: string }): void {

@@ -20,7 +20,10 @@ export class SnapshotRules {
     const base = this.#history.checkSnapshot(id, snapshot);
     if (phase === "available") {
       if (index > appliedIndex)
-        throw new OracleViolation("snapshot", `node ${id} took a snapshot of ${index} when it had applied ${appliedIndex}`);
+        throw new OracleViolation(
+          "snapshot",
+          `node ${id} took a snapshot of ${index} when it had applied ${appliedIndex}`,
+        );
       replica.snapshotIndex = Math.max(replica.snapshotIndex, index);
     }
     if (phase !== "restoring") return;

@@ -19,7 +19,10 @@ export class StateDigests {
     const known = this.#stateAt.get(index);
     if (known === undefined) this.#remember(index, state);
     else if (known !== state)
-      throw new OracleViolation("equal state", `node ${node} applied entry ${index}, and holds another state than others after it`);
+      throw new OracleViolation(
+        "equal state",
+        `node ${node} applied entry ${index}, and holds another state than others after it`,
+      );
   }
 
   /** `node` took the state of a snapshot of `index`. */
@@ -40,6 +43,7 @@ export class StateDigests {
   #remember(index: Index, state: string): void {
     if (index <= this.#latest - remembered) return;
     this.#stateAt.set(index, state);
-    for (; this.#latest < index; this.#latest++) this.#stateAt.delete(this.#latest + 1 - remembered);
+    for (; this.#latest < index; this.#latest++)
+      this.#stateAt.delete(this.#latest + 1 - remembered);
   }
 }

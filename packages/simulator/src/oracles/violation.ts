@@ -11,4 +11,5 @@ export class OracleViolation extends Error {
 }
 
 /** Where an error came from, as far as it knows. */
-export const stackOf = (error: unknown): string => (error instanceof Error && error.stack !== undefined ? error.stack : String(error));
+export const stackOf = (error: unknown): string =>
+  error instanceof Error && error.stack !== undefined ? error.stack : String(error);

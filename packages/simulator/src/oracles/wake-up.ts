@@ -34,13 +34,20 @@ export function wakeUp(
     appliedIndex: 0,
     snapshotIndex: 0,
     // Whoever joined later knows of nobody until it has applied the founding.
-    taken: founding.configuration.voters.includes(id) ? founding : { index: 0, configuration: nobody },
+    taken: founding.configuration.voters.includes(id)
+      ? founding
+      : { index: 0, configuration: nobody },
   };
 }
 
 const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 
-function readLog(id: NodeId, lastIndex: Index, runs: readonly TermRun[], history: GroupHistory): ObservedLog {
+function readLog(
+  id: NodeId,
+  lastIndex: Index,
+  runs: readonly TermRun[],
+  history: GroupHistory,
+): ObservedLog {
   const { firstIndex: compactedIndex, term: compactedTerm } = runs[0] as TermRun;
   const log = new ObservedLog(history.baseAt(id, compactedIndex, compactedTerm));
   for (let index = compactedIndex + 1, run = 0; index <= lastIndex; index++) {
@@ -48,7 +55,10 @@ function readLog(id: NodeId, lastIndex: Index, runs: readonly TermRun[], history
     const { term } = runs[run] as TermRun;
     const hash = history.hashOf(index, term);
     if (hash === undefined)
-      throw new OracleViolation("phantom", `node ${id} woke up with entry ${index} of term ${term}, which nobody ever appended`);
+      throw new OracleViolation(
+        "phantom",
+        `node ${id} woke up with entry ${index} of term ${term}, which nobody ever appended`,
+      );
     if (!history.follows(hash, log.hashAt(index - 1) as number))
       throw new OracleViolation(
         "phantom",
@@ -60,17 +70,31 @@ function readLog(id: NodeId, lastIndex: Index, runs: readonly TermRun[], history
 }
 
 /** What was committed is still held by a quorum of those with whom it was committed: otherwise somebody promised what was not on its disk. */
-function checkKept(id: NodeId, log: ObservedLog, replicas: ReadonlyMap<NodeId, ObservedReplica>, history: GroupHistory): void {
+function checkKept(
+  id: NodeId,
+  log: ObservedLog,
+  replicas: ReadonlyMap<NodeId, ObservedReplica>,
+  history: GroupHistory,
+): void {
   const commit = history.newestCommit;
   if (commit === null) return;
   const { index, configuration } = commit;
   const hash = history.committedHash(index) as number;
-  const holds = (voter: NodeId): boolean => (voter === id ? log : replicas.get(voter)?.log)?.holds(index, hash) ?? false;
+  const holds = (voter: NodeId): boolean =>
+    (voter === id ? log : replicas.get(voter)?.log)?.holds(index, hash) ?? false;
   if (holds(id) || isQuorum(configuration, holds)) return;
-  throw new OracleViolation("durability", `node ${id} woke up without entry ${index}, which was committed with its help`);
+  throw new OracleViolation(
+    "durability",
+    `node ${id} woke up without entry ${index}, which was committed with its help`,
+  );
 }
 
-function checkCommitIndex(id: NodeId, { commitIndex }: HardState, log: ObservedLog, history: GroupHistory): void {
+function checkCommitIndex(
+  id: NodeId,
+  { commitIndex }: HardState,
+  log: ObservedLog,
+  history: GroupHistory,
+): void {
   if (commitIndex === 0) return;
   const hash = history.committedHash(commitIndex);
   if (hash === undefined || !log.holds(commitIndex, hash))

@@ -60,7 +60,10 @@ export class WriteLedger {
     if (mark === null) return;
     const index = this.#indexOf.get(mark);
     if (index !== undefined && index !== at)
-      throw new OracleViolation("exactly once", `the write ${mark} was applied at ${index} and again at ${at}, there by node ${member}`);
+      throw new OracleViolation(
+        "exactly once",
+        `the write ${mark} was applied at ${index} and again at ${at}, there by node ${member}`,
+      );
     this.#indexOf.set(mark, at);
     if (index === undefined) this.#checkFailed(mark);
     this.#members.get(member)?.marks.add(mark);
@@ -91,11 +94,18 @@ export class WriteLedger {
   #checkFailed(mark: string): void {
     const index = this.#indexOf.get(mark);
     if (index === undefined || !this.#failed.has(mark)) return;
-    throw new OracleViolation("failed write", `the client of the write ${mark} was told that it failed, and it was applied at ${index}`);
+    throw new OracleViolation(
+      "failed write",
+      `the client of the write ${mark} was told that it failed, and it was applied at ${index}`,
+    );
   }
 
   #has(writes: MemberWrites | undefined, mark: string): boolean {
     const index = this.#indexOf.get(mark);
-    return index !== undefined && writes !== undefined && (index <= writes.snapshotIndex || writes.marks.has(mark));
+    return (
+      index !== undefined &&
+      writes !== undefined &&
+      (index <= writes.snapshotIndex || writes.marks.has(mark))
+    );
   }
 }

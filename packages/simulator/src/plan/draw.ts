@@ -21,11 +21,17 @@ const everything: Kept = { faults: null, changes: null, operations: null };
  * Draws a plan. Everything comes from its own numbers, so overriding one value leaves the others as they were.
  * @param given - takes the place of what was drawn. @throws {RangeError} if it makes no sense.
  */
-export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterPlan> = {}): ClusterPlan {
+export function drawPlan(
+  seed: number,
+  profile: Profile,
+  given: Partial<ClusterPlan> = {},
+): ClusterPlan {
   const random = createRandom(`${seed}/plan`);
   const of = (name: string): SeededRandom => random.fork(name);
   const membership = of("membership");
-  const learners = profile.changes.includes("learner") ? membership.pick([0, 0, 1, 2]) : membership.pick([0, 0, 0, 1]);
+  const learners = profile.changes.includes("learner")
+    ? membership.pick([0, 0, 1, 2])
+    : membership.pick([0, 0, 0, 1]);
   const clients = of("clients").between(2, 6);
   const keys = of("keys").between(1, 5);
   // Members that lose their logs rule changes of membership out, so most seeds go without.
@@ -61,7 +67,10 @@ export function drawPlan(seed: number, profile: Profile, given: Partial<ClusterP
     keep: everything,
     ...drawTuning(of("tuning")),
   };
-  return settlePlan({ ...plan, ...profile.fixed, tuning: { ...plan.tuning, ...profile.tuning } }, given);
+  return settlePlan(
+    { ...plan, ...profile.fixed, tuning: { ...plan.tuning, ...profile.tuning } },
+    given,
+  );
 }
 
 /** Mostly few: two short runs, each with dice of its own, find more than one that is twice as long. */
@@ -82,7 +91,10 @@ function drawTuning(random: SeededRandom): { maxClockSkew: number; tuning: NodeT
     tailEntries: random.pick([0, 2, 50]),
     snapshotBytesPerSecond: random.pick([0, 2_000, 64 * 1024 * 1024]),
   };
-  return { maxClockSkew: leaseReads ? leaseSkew(maxClockDrift) : random.pick([0, 1_000, 200_000]), tuning };
+  return {
+    maxClockSkew: leaseReads ? leaseSkew(maxClockDrift) : random.pick([0, 1_000, 200_000]),
+    tuning,
+  };
 }
 
 /** Limits that nodes of one cluster may differ in. */

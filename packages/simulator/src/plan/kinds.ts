@@ -34,13 +34,28 @@ export const networkFaults = [
 export const clockFaults = ["skew", "wallStep", "suspend"] as const;
 
 /** What disks may do that they own up to; whoever is hit stops, and runs on once it is started again. */
-export const diskFaults = ["slowDisk", "latency", "ioError", "failedSync", "shortWrite", "diskFull", "tooManyFiles", "rotOnRead"] as const;
+export const diskFaults = [
+  "slowDisk",
+  "latency",
+  "ioError",
+  "failedSync",
+  "shortWrite",
+  "diskFull",
+  "tooManyFiles",
+  "rotOnRead",
+] as const;
 
 /** What disks may do that costs a member its log for good. The atlas keeps such members to a minority. */
 export const damagingFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as const;
 
 /** What an operator may do wrong; the nodes must refuse. */
-export const operatorFaults = ["staleBackup", "swappedDisks", "lostLog", "lostSegment", "duplicateNode"] as const;
+export const operatorFaults = [
+  "staleBackup",
+  "swappedDisks",
+  "lostLog",
+  "lostSegment",
+  "duplicateNode",
+] as const;
 
 /** Several mishaps, timed to meet. */
 export const aimedFaults = ["lostAnswer", "splitAtJoint", "hastyRivals", "staleTail"] as const;
@@ -68,18 +83,36 @@ export const faultKinds: readonly FaultKind[] = [
 /** What an operator may ask for that leaves the voters as they are. */
 export const harmlessChanges = ["transfer", "campaign", "snapshot"] as const;
 
-export type ChangeKind = "learner" | "voter" | "demote" | "remove" | "replace" | (typeof harmlessChanges)[number];
+export type ChangeKind =
+  | "learner"
+  | "voter"
+  | "demote"
+  | "remove"
+  | "replace"
+  | (typeof harmlessChanges)[number];
 
 /** What an operator may ask for while a run goes on. */
-export const changeKinds: readonly ChangeKind[] = ["learner", "voter", "demote", "remove", "replace", ...harmlessChanges];
+export const changeKinds: readonly ChangeKind[] = [
+  "learner",
+  "voter",
+  "demote",
+  "remove",
+  "replace",
+  ...harmlessChanges,
+];
 
 /** Whether a fault costs a member its log: then the others must suffice, and so nobody changes the voters besides. */
-export const isDamaging = (kind: FaultKind): boolean => (damagingFaults as readonly string[]).includes(kind) || kind === "staleBackup";
+export const isDamaging = (kind: FaultKind): boolean =>
+  (damagingFaults as readonly string[]).includes(kind) || kind === "staleBackup";
 
 /** Whether a change is one of the membership. */
-export const touchesVoters = (kind: ChangeKind): boolean => !(harmlessChanges as readonly string[]).includes(kind);
+export const touchesVoters = (kind: ChangeKind): boolean =>
+  !(harmlessChanges as readonly string[]).includes(kind);
 
 /** Those of `changes` that may come beside `faults`: where disks are lost for good, the voters are left alone, for the atlas counts on them. */
-export function changesBeside(faults: readonly FaultKind[], changes: readonly ChangeKind[]): ChangeKind[] {
+export function changesBeside(
+  faults: readonly FaultKind[],
+  changes: readonly ChangeKind[],
+): ChangeKind[] {
   return changes.filter((kind) => !touchesVoters(kind) || !faults.some(isDamaging));
 }

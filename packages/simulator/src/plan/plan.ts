@@ -33,7 +33,8 @@ export interface Kept {
 }
 
 /** Whether what has this number is done. */
-export const isKept = (numbers: readonly number[] | null, number: number): boolean => numbers?.includes(number) ?? true;
+export const isKept = (numbers: readonly number[] | null, number: number): boolean =>
+  numbers?.includes(number) ?? true;
 
 /** All that is decided before a run begins: plain data, so that a run can be written down, changed and repeated. */
 export interface ClusterPlan {
@@ -79,4 +80,8 @@ export interface ClusterPlan {
 }
 
 /** Without what goes wrong all the time, between the faults. */
-export const faultless: Partial<ClusterPlan> = { lossPerMillion: 0, duplicatePerMillion: 0, maxClockSkew: 0 };
+export const faultless: Partial<ClusterPlan> = {
+  lossPerMillion: 0,
+  duplicatePerMillion: 0,
+  maxClockSkew: 0,
+};

@@ -40,7 +40,8 @@ const everything: Profile = {
   marksFromSeeds: Number.POSITIVE_INFINITY,
 };
 
-const without = (...left: readonly FaultKind[]): FaultKind[] => faultKinds.filter((kind) => !left.includes(kind));
+const without = (...left: readonly FaultKind[]): FaultKind[] =>
+  faultKinds.filter((kind) => !left.includes(kind));
 
 /** Every profile, by name. */
 export const profiles: Readonly<Record<string, Profile>> = {
@@ -117,7 +118,12 @@ export const profiles: Readonly<Record<string, Profile>> = {
     sizes: [3],
     faults: ["lateLeader", "deaf", "clog", "bridge", "kill", "hastyRivals"],
     tuning: { leaseReads: true, maxClockDrift: 0.02 },
-    fixed: { maxClockSkew: 0, meanMsBetweenFaults: 200, changes: ["transfer", "campaign"], meanMsBetweenChanges: 100 },
+    fixed: {
+      maxClockSkew: 0,
+      meanMsBetweenFaults: 200,
+      changes: ["transfer", "campaign"],
+      meanMsBetweenChanges: 100,
+    },
   },
   aimed: {
     ...everything,
@@ -169,5 +175,7 @@ export const profiles: Readonly<Record<string, Profile>> = {
 export function profileOf(name: string): Profile {
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
   if (profile !== undefined) return profile;
-  throw new RangeError(`there is no profile ${name}: choose one of ${Object.keys(profiles).join(", ")}`);
+  throw new RangeError(
+    `there is no profile ${name}: choose one of ${Object.keys(profiles).join(", ")}`,
+  );
 }

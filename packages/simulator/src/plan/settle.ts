@@ -1,4 +1,12 @@
-import { type ChangeKind, changeKinds, changesBeside, type FaultKind, faultKinds, isDamaging, touchesVoters } from "./kinds.js";
+import {
+  type ChangeKind,
+  changeKinds,
+  changesBeside,
+  type FaultKind,
+  faultKinds,
+  isDamaging,
+  touchesVoters,
+} from "./kinds.js";
 import { type ClusterPlan, faultless, type Kept, type NodeTuning } from "./plan.js";
 
 /** A founder for each of at most so many lanes; more tell nothing new. */
@@ -7,7 +15,8 @@ const maxNodes = 9;
 const maxDrift = 0.5;
 
 /** How far a clock may be off, in parts per million, so that two differ by no more than leases allow for: (1 - d)(1 + d/2) < 1 - d/2. */
-export const leaseSkew = (maxClockDrift: number): number => Math.round((maxClockDrift / 2) * 1_000_000);
+export const leaseSkew = (maxClockDrift: number): number =>
+  Math.round((maxClockDrift / 2) * 1_000_000);
 
 /**
  * Puts what was given in the place of what was drawn, single options of the tuning included. Where the two contradict each other, what was drawn
@@ -16,8 +25,14 @@ export const leaseSkew = (maxClockDrift: number): number => Math.round((maxClock
 export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): ClusterPlan {
   const problems = valueProblems(given);
   if (problems.length === 0) problems.push(...contradictions(given));
-  if (problems.length > 0) throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
-  const plan = { ...drawn, ...givingWay(drawn, given), ...(namesLimits(given) && { mixed: false }), ...defined(given) };
+  if (problems.length > 0)
+    throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
+  const plan = {
+    ...drawn,
+    ...givingWay(drawn, given),
+    ...(namesLimits(given) && { mixed: false }),
+    ...defined(given),
+  };
   const { spares, learners, faults, changes } = plan;
   return {
     ...plan,
@@ -29,9 +44,14 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
 }
 
 /** Who asks for no faults gets none in the background either; who asks for changes of the voters gets no faults that rule them out. */
-function givingWay(drawn: ClusterPlan, { faults, changes = [] }: Partial<ClusterPlan>): Partial<ClusterPlan> {
+function givingWay(
+  drawn: ClusterPlan,
+  { faults, changes = [] }: Partial<ClusterPlan>,
+): Partial<ClusterPlan> {
   if (faults?.length === 0) return faultless;
-  return changes.some(touchesVoters) ? { faults: drawn.faults.filter((kind) => !isDamaging(kind)) } : {};
+  return changes.some(touchesVoters)
+    ? { faults: drawn.faults.filter((kind) => !isDamaging(kind)) }
+    : {};
 }
 
 /** What differs from node to node where options are `mixed`. */
@@ -45,25 +65,38 @@ const mixedNames: readonly (keyof NodeTuning)[] = [
   "electionTicks",
 ];
 
-const namesLimits = ({ tuning }: Partial<ClusterPlan>): boolean => mixedNames.some((name) => tuning?.[name] !== undefined);
+const namesLimits = ({ tuning }: Partial<ClusterPlan>): boolean =>
+  mixedNames.some((name) => tuning?.[name] !== undefined);
 
 /** Ticks and clocks that go with each other. */
-function settleClocks(maxClockSkew: number, drawn: NodeTuning, given: Partial<ClusterPlan>): Pick<ClusterPlan, "maxClockSkew" | "tuning"> {
+function settleClocks(
+  maxClockSkew: number,
+  drawn: NodeTuning,
+  given: Partial<ClusterPlan>,
+): Pick<ClusterPlan, "maxClockSkew" | "tuning"> {
   const own = defined(given.tuning ?? {});
   // No machine sleeps beside leases, so they give way where nothing else could strike.
   const onlySleeps = given.faults?.length === 1 && given.faults[0] === "suspend";
-  const tuning = { ...drawn, ...settlePace(drawn, own), ...(onlySleeps && { leaseReads: false }), ...own };
+  const tuning = {
+    ...drawn,
+    ...settlePace(drawn, own),
+    ...(onlySleeps && { leaseReads: false }),
+    ...own,
+  };
   const allowed = leaseSkew(tuning.maxClockDrift ?? 0);
   if (tuning.leaseReads !== true || maxClockSkew <= allowed) return { maxClockSkew, tuning };
   if (given.maxClockSkew === undefined) return { maxClockSkew: allowed, tuning };
-  if (own.leaseReads === undefined) return { maxClockSkew, tuning: { ...tuning, leaseReads: false } };
+  if (own.leaseReads === undefined)
+    return { maxClockSkew, tuning: { ...tuning, leaseReads: false } };
   return { maxClockSkew, tuning: { ...tuning, maxClockDrift: (2 * maxClockSkew) / 1_000_000 } };
 }
 
 /** A leader must be heard more than once before somebody else campaigns. */
 function settlePace(drawn: NodeTuning, { electionTicks, heartbeatTicks }: NodeTuning): NodeTuning {
   if (electionTicks !== undefined) return { heartbeatTicks: 1 };
-  return heartbeatTicks === undefined ? {} : { electionTicks: Math.max(drawn.electionTicks ?? 0, 2 * heartbeatTicks) };
+  return heartbeatTicks === undefined
+    ? {}
+    : { electionTicks: Math.max(drawn.electionTicks ?? 0, 2 * heartbeatTicks) };
 }
 
 /** What cannot be true together. */
@@ -77,8 +110,11 @@ function contradictions({
 }: Partial<ClusterPlan>): string[] {
   const problems: string[] = [];
   if (changesBeside(faults, changes).length < changes.length)
-    problems.push("where disks are lost for good, the voters must stay: leave out faults that damage a log, or changes of the membership");
-  if (learners > (spares ?? learners)) problems.push(`${learners} learners need as many spares, not ${spares}`);
+    problems.push(
+      "where disks are lost for good, the voters must stay: leave out faults that damage a log, or changes of the membership",
+    );
+  if (learners > (spares ?? learners))
+    problems.push(`${learners} learners need as many spares, not ${spares}`);
   const { leaseReads, maxClockDrift = maxDrift } = tuning;
   if (leaseReads === true && maxClockSkew > leaseSkew(maxClockDrift))
     problems.push(
@@ -96,10 +132,15 @@ const whole =
     Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most
       ? null
       : `a whole number from ${least}${most === Number.MAX_SAFE_INTEGER ? "" : ` to ${most}`}`;
-const amount: Rule = (value) => (typeof value === "number" && value >= 0 && value < Number.POSITIVE_INFINITY ? null : "a number from 0");
+const amount: Rule = (value) =>
+  typeof value === "number" && value >= 0 && value < Number.POSITIVE_INFINITY
+    ? null
+    : "a number from 0";
 const flag: Rule = (value) => (typeof value === "boolean" ? null : "true or false");
 const numbers: Rule = (value) =>
-  Array.isArray(value) && value.length > 0 && value.every((one) => whole(0)(one) === null) ? null : "a list of whole numbers from 0";
+  Array.isArray(value) && value.length > 0 && value.every((one) => whole(0)(one) === null)
+    ? null
+    : "a list of whole numbers from 0";
 const object: Rule = (value) => (typeof value === "object" && value !== null ? null : "an object");
 const list: Rule = (value) => (Array.isArray(value) ? null : "a list");
 
@@ -152,7 +193,11 @@ const tuningNames: Readonly<Record<keyof NodeTuning, true>> = {
   snapshotBytesPerSecond: true,
 };
 
-const keptNames: Readonly<Record<keyof Kept, true>> = { faults: true, changes: true, operations: true };
+const keptNames: Readonly<Record<keyof Kept, true>> = {
+  faults: true,
+  changes: true,
+  operations: true,
+};
 
 function valueProblems(given: Partial<ClusterPlan>): string[] {
   const problems = unknownNames(given, rules, "a plan");
@@ -160,21 +205,33 @@ function valueProblems(given: Partial<ClusterPlan>): string[] {
     const wanted = Object.hasOwn(rules, name) ? rules[name as keyof ClusterPlan](value) : null;
     if (wanted !== null) problems.push(`${name} must be ${wanted}, not ${String(value)}`);
   }
-  for (const kind of listed(given.faults)) if (!faultKinds.includes(kind as FaultKind)) problems.push(`there is no fault ${kind}`);
-  for (const kind of listed(given.changes)) if (!changeKinds.includes(kind as ChangeKind)) problems.push(`there is no change ${kind}`);
+  for (const kind of listed(given.faults))
+    if (!faultKinds.includes(kind as FaultKind)) problems.push(`there is no fault ${kind}`);
+  for (const kind of listed(given.changes))
+    if (!changeKinds.includes(kind as ChangeKind)) problems.push(`there is no change ${kind}`);
   for (const [name, kept] of Object.entries(given.keep ?? {}))
-    if (kept !== null && !Array.isArray(kept)) problems.push(`keep.${name} must be a list, or null for all, not ${String(kept)}`);
-  return [...problems, ...unknownNames(given.tuning, tuningNames, "the tuning"), ...unknownNames(given.keep, keptNames, "keep")];
+    if (kept !== null && !Array.isArray(kept))
+      problems.push(`keep.${name} must be a list, or null for all, not ${String(kept)}`);
+  return [
+    ...problems,
+    ...unknownNames(given.tuning, tuningNames, "the tuning"),
+    ...unknownNames(given.keep, keptNames, "keep"),
+  ];
 }
 
 /** A sentence for each name in `given` that `known` has not. */
 export function unknownNames(given: object | undefined, known: object, where: string): string[] {
-  return Object.keys(given ?? {}).flatMap((name) => (Object.hasOwn(known, name) ? [] : [`there is no ${name} in ${where}`]));
+  return Object.keys(given ?? {}).flatMap((name) =>
+    Object.hasOwn(known, name) ? [] : [`there is no ${name} in ${where}`],
+  );
 }
 
-const listed = <Item>(list: readonly Item[] | undefined): readonly Item[] => (Array.isArray(list) ? list : []);
+const listed = <Item>(list: readonly Item[] | undefined): readonly Item[] =>
+  Array.isArray(list) ? list : [];
 
 /** Without what is there only by name. */
 function defined<Values extends object>(values: Values): Partial<Values> {
-  return Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined)) as Partial<Values>;
+  return Object.fromEntries(
+    Object.entries(values).filter(([, value]) => value !== undefined),
+  ) as Partial<Values>;
 }

@@ -103,7 +103,8 @@ export class Aftermath {
     const isVoid = (): boolean => oracle.configuration !== configuration;
     const release = core.seclude();
     for (const member of core.members) this.#heal(member);
-    const [served, leaders] = core.bridge === null ? [core.members, core.members] : [[core.bridge], fleet.members];
+    const [served, leaders] =
+      core.bridge === null ? [core.members, core.members] : [[core.bridge], fleet.members];
     const members = (): readonly SimulatedMember[] => {
       for (const member of core.members) bringBack(member);
       return served;
@@ -133,7 +134,11 @@ export class Aftermath {
     const { nemesis, until } = this.#parts;
     for (const trial of [...nemesis.trials.open]) {
       const { isOver, end } = nemesis.trials.hear(trial);
-      await until(`the start or the refusal of node ${trial.member.id} on ${trial.what}`, isOver, this.#limitMs);
+      await until(
+        `the start or the refusal of node ${trial.member.id} on ${trial.what}`,
+        isOver,
+        this.#limitMs,
+      );
       end();
     }
   }
@@ -144,7 +149,11 @@ export class Aftermath {
     // Who has lost a part of its log unawares may lead as well as anybody.
     await this.#converge("convergence", members, fleet.members);
     clients.finish(members());
-    await until("the rest of the workload", () => clients.isDone, this.#limitMs + plan.operations * operationLimitMs);
+    await until(
+      "the rest of the workload",
+      () => clients.isDone,
+      this.#limitMs + plan.operations * operationLimitMs,
+    );
     await this.#serve("service", members());
     await this.#converge("convergence", members, fleet.members);
     this.#checkEqualStates(members());
@@ -173,7 +182,8 @@ export class Aftermath {
       if (world.events < nextLook) return false;
       nextLook = world.events + eventsBetweenLooks;
       const those = members();
-      for (const member of those) checkHandles(member, maxOpenFiles + member.process.disk.fileCount);
+      for (const member of those)
+        checkHandles(member, maxOpenFiles + member.process.disk.fileCount);
       return hasConverged(those, leaders, oracle);
     };
     return until(what, isReached, this.#limitMs);
@@ -193,7 +203,10 @@ export class Aftermath {
   #checkEqualStates(members: readonly SimulatedMember[]): void {
     const { digest } = this.#parts;
     if (digest === null) return;
-    const [first, ...others] = members.map(({ id, stateMachine }) => ({ id, content: digest(stateMachine) }));
+    const [first, ...others] = members.map(({ id, stateMachine }) => ({
+      id,
+      content: digest(stateMachine),
+    }));
     for (const other of others) {
       if (other.content !== first?.content)
         throw new OracleViolation(
@@ -206,11 +219,14 @@ export class Aftermath {
   /** Whatever was queued while things went wrong has been dealt with. */
   async #checkQueues(): Promise<void> {
     const { world, until } = this.#parts;
-    const crowded = (): [string, number] | undefined => [...world.pendingByProcess()].find(([, count]) => count > maxPending);
+    const crowded = (): [string, number] | undefined =>
+      [...world.pendingByProcess()].find(([, count]) => count > maxPending);
     const drainedAt = world.now() + drainMs;
-    if (crowded() !== undefined) await until("rest", () => world.now() >= drainedAt || crowded() === undefined, 2 * drainMs);
+    if (crowded() !== undefined)
+      await until("rest", () => world.now() >= drainedAt || crowded() === undefined, 2 * drainMs);
     const [name, count] = crowded() ?? [];
-    if (name !== undefined) throw new OracleViolation("queues", `${name} is at rest, and ${count} things are due there`);
+    if (name !== undefined)
+      throw new OracleViolation("queues", `${name} is at rest, and ${count} things are due there`);
   }
 
   /** Whoever runs can be closed, whatever it is busy with, and leaves no file open. */
@@ -230,7 +246,11 @@ export class Aftermath {
         },
         (error: unknown) => {
           if (isExcused(member, error)) open.delete(member);
-          else violation = new OracleViolation("close", `node ${id} could not close: ${String(error)}`);
+          else
+            violation = new OracleViolation(
+              "close",
+              `node ${id} could not close: ${String(error)}`,
+            );
         },
       );
     }
@@ -238,7 +258,8 @@ export class Aftermath {
       areClientsOpen = false;
     });
     // Whoever was about to leave anyway ends its process when it is closed, and nobody hears the rest.
-    const isOver = (): boolean => !areClientsOpen && [...open].every(({ process }) => process.state === "dead");
+    const isOver = (): boolean =>
+      !areClientsOpen && [...open].every(({ process }) => process.state === "dead");
     await until("the end of every node", () => isOver() || violation !== null, closeLimitMs);
     if (violation !== null) throw violation;
     for (const member of fleet.members) {
@@ -258,7 +279,11 @@ export class Aftermath {
       const stored = await this.#read(world, member);
       const isDamaged = nemesis.atlas.has(member);
       if (isDamaged) marks.sometimes("a damaged log was read");
-      if (stored === null && !isDamaged) throw new OracleViolation("stored log", `the log of node ${member.id} says that it is damaged`);
+      if (stored === null && !isDamaged)
+        throw new OracleViolation(
+          "stored log",
+          `the log of node ${member.id} says that it is damaged`,
+        );
       if (stored === null) continue;
       // Who was killed may have died before it wrote what it had just appended.
       const isComplete = this.#closed.has(member) && !isDamaged;
@@ -268,19 +293,28 @@ export class Aftermath {
     if (sound.length === 0) return;
     const random = world.random.fork("rot");
     const { member, stored } = random.pick(sound);
-    await world.runUntilSettled(probeRot(world, member, stored, random), { withinMs: closeLimitMs });
+    await world.runUntilSettled(probeRot(world, member, stored, random), {
+      withinMs: closeLimitMs,
+    });
   }
 
   async #read(world: World, member: SimulatedMember): ReturnType<typeof readStoredLog> {
     try {
       return await world.runUntilSettled(readStoredLog(world, member), { withinMs: closeLimitMs });
     } catch (error) {
-      throw new OracleViolation("stored log", `the log of node ${member.id} cannot be read: ${String(error)}`);
+      throw new OracleViolation(
+        "stored log",
+        `the log of node ${member.id} cannot be read: ${String(error)}`,
+      );
     }
   }
 }
 
 function checkHandles({ id, process }: SimulatedMember, most: number): void {
   const { openFiles } = process.disk;
-  if (openFiles > most) throw new OracleViolation("handles", `node ${id} has ${openFiles} files open, where ${most} would do`);
+  if (openFiles > most)
+    throw new OracleViolation(
+      "handles",
+      `node ${id} has ${openFiles} files open, where ${most} would do`,
+    );
 }

@@ -82,25 +82,50 @@ class ClusterRun<Input, Output> {
   readonly #shipments: Shipments;
   readonly #narrator: Narrator<Input, Output> | null;
   readonly #ears: RunEars = {
-    stray: (reason) => this.#record(new OracleViolation("unhandled rejection", `seed ${this.#options.seed}: ${stackOf(reason)}`)),
+    stray: (reason) =>
+      this.#record(
+        new OracleViolation(
+          "unhandled rejection",
+          `seed ${this.#options.seed}: ${stackOf(reason)}`,
+        ),
+      ),
     sometimes: (name) => this.#marks.sometimes(name),
   };
   #violation: OracleViolation | null = null;
 
-  constructor(options: ClusterRunOptions, plan: ClusterPlan, service: SimulatedService<Input, Output>) {
+  constructor(
+    options: ClusterRunOptions,
+    plan: ClusterPlan,
+    service: SimulatedService<Input, Output>,
+  ) {
     this.#options = options;
     this.#plan = plan;
     this.#service = service;
-    const narrator = options.onTrace === undefined ? null : new Narrator(options.onTrace, () => this.#world.now(), service.workload);
+    const narrator =
+      options.onTrace === undefined
+        ? null
+        : new Narrator(options.onTrace, () => this.#world.now(), service.workload);
     this.#narrator = narrator;
-    const world = makeWorld(narrator === null ? options : { ...options, onTrace: narrator.hear }, plan);
+    const world = makeWorld(
+      narrator === null ? options : { ...options, onTrace: narrator.hear },
+      plan,
+    );
     const { workload } = service;
     const voters = foundingMembers(plan.nodes).map(({ id }) => id);
-    const founding = { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
-    const oracle = new RaftOracle(founding, { holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index) });
+    const founding = {
+      voters,
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    };
+    const oracle = new RaftOracle(founding, {
+      holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
+    });
     const record = (violation: OracleViolation): void => this.#record(violation);
     const { ledger, guard } = bookkeepers(service, record);
-    const violate = (what: string, message: string): void => record(new OracleViolation(what, message));
+    const violate = (what: string, message: string): void =>
+      record(new OracleViolation(what, message));
     const observer = watchMembers({
       world,
       oracle,
@@ -121,10 +146,26 @@ class ClusterRun<Input, Output> {
     this.#ledger = ledger;
     this.#guard = guard;
     const tapped = narrator === null ? observer : { ...observer, onMessage: narrator.message };
-    this.#fleet = new Fleet({ world, plan, stateMachine: () => service.stateMachine(), observer: tapped });
-    this.#nemesis = new Nemesis(world, this.#fleet, plan, violate, (name) => this.#marks.sometimes(name));
-    if (narrator !== null) this.#nemesis.onStrike = (kind, host, durationMs) => narrator.tell(host, `strike:${kind}`, durationMs);
-    this.#churn = new Churn({ world, fleet: this.#fleet, plan, oracle, atlas: this.#nemesis.atlas, onViolation: record });
+    this.#fleet = new Fleet({
+      world,
+      plan,
+      stateMachine: () => service.stateMachine(),
+      observer: tapped,
+    });
+    this.#nemesis = new Nemesis(world, this.#fleet, plan, violate, (name) =>
+      this.#marks.sometimes(name),
+    );
+    if (narrator !== null)
+      this.#nemesis.onStrike = (kind, host, durationMs) =>
+        narrator.tell(host, `strike:${kind}`, durationMs);
+    this.#churn = new Churn({
+      world,
+      fleet: this.#fleet,
+      plan,
+      oracle,
+      atlas: this.#nemesis.atlas,
+      onViolation: record,
+    });
     const committedIndex = (): number => oracle.committedIndex;
     const onCall = narrator?.call;
     this.#operations = new Operations({
@@ -140,7 +181,14 @@ class ClusterRun<Input, Output> {
       onCall,
     });
     const onOperation = (number: number): void => this.#nemesis.keepUpWith(number);
-    this.#clients = new Clients({ world, fleet: this.#fleet, plan, workload, operations: this.#operations, onOperation });
+    this.#clients = new Clients({
+      world,
+      fleet: this.#fleet,
+      plan,
+      workload,
+      operations: this.#operations,
+      onOperation,
+    });
     const isUntrusted = (member: SimulatedMember): boolean => this.#isNoWitness(member);
     this.#shipments = new Shipments({ world, fleet: this.#fleet, plan, isUntrusted, violate });
   }
@@ -168,7 +216,9 @@ class ClusterRun<Input, Output> {
       // The nodes know best what they can be told.
       if (isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID"))
         throw new RangeError(`This cannot be simulated: ${error.message}`, { cause: error });
-      this.#record(error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)));
+      this.#record(
+        error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)),
+      );
     }
   }
 
@@ -180,8 +230,12 @@ class ClusterRun<Input, Output> {
     this.#clients.start();
     this.#shipments.start();
     const limitMs = Math.max(faultLimitMs, this.#plan.operations * faultLimitMsPerOperation);
-    const limitEvents = Math.max(faultLimitEvents, this.#plan.operations * faultLimitEventsPerOperation);
-    const isSpent = (): boolean => this.#world.now() > limitMs || (this.#world.events > limitEvents && this.#nemesis.struck > 0);
+    const limitEvents = Math.max(
+      faultLimitEvents,
+      this.#plan.operations * faultLimitEventsPerOperation,
+    );
+    const isSpent = (): boolean =>
+      this.#world.now() > limitMs || (this.#world.events > limitEvents && this.#nemesis.struck > 0);
     await this.#until("workload", () => this.#clients.isDone || isSpent(), 2 * limitMs);
     this.#clients.stop();
     this.#churn.stop();
@@ -191,7 +245,11 @@ class ClusterRun<Input, Output> {
 
   #isOnDisk(id: number, bytes: Uint8Array, index?: number): boolean {
     const member = this.#fleet.find(id);
-    return member === undefined || this.#isNoWitness(member) || holdsRecord(member.process.disk, bytes, index);
+    return (
+      member === undefined ||
+      this.#isNoWitness(member) ||
+      holdsRecord(member.process.disk, bytes, index)
+    );
   }
 
   /** A disk that somebody is busy with, or that has lost its log for good, says nothing. */
@@ -209,7 +267,12 @@ class ClusterRun<Input, Output> {
       oracle: this.#oracle,
       nemesis: this.#nemesis,
       clients: this.#clients,
-      probe: new ServiceProbe({ world, workload, operations: this.#operations, clients: this.#clients }),
+      probe: new ServiceProbe({
+        world,
+        workload,
+        operations: this.#operations,
+        clients: this.#clients,
+      }),
       shipments: this.#shipments,
       ledger: this.#ledger,
       marks: this.#marks,
@@ -219,7 +282,11 @@ class ClusterRun<Input, Output> {
   }
 
   /** Waits for `goal`, but not longer than for the first violation. */
-  async #until(what: string | (() => string), goal: () => boolean, withinMs: number): Promise<void> {
+  async #until(
+    what: string | (() => string),
+    goal: () => boolean,
+    withinMs: number,
+  ): Promise<void> {
     const isOver = (): boolean => {
       takeTurn(this.#ears);
       this.#guard?.checkIdle();
@@ -235,7 +302,10 @@ class ClusterRun<Input, Output> {
       const { index, configuration } = this.#oracle.configuration;
       const group = `committed ${this.#oracle.committedIndex}, ${show(configuration)} since ${index}`;
       const missing = typeof what === "string" ? what : what();
-      throw new OracleViolation("liveness", `${missing} did not come about: ${String(error)} (${group}; ${members})`);
+      throw new OracleViolation(
+        "liveness",
+        `${missing} did not come about: ${String(error)} (${group}; ${members})`,
+      );
     }
     if (this.#violation !== null) throw this.#violation;
   }
@@ -245,13 +315,19 @@ class ClusterRun<Input, Output> {
     if (model === undefined) return;
     const result = checkLinearizability(model, this.#operations.recorder.operations());
     if (result.verdict === "violation") {
-      this.#narrator?.tell("world", "culprit", "the answer that nothing explains", { index: result.stuckAt.return });
+      this.#narrator?.tell("world", "culprit", "the answer that nothing explains", {
+        index: result.stuckAt.return,
+      });
       throw new OracleViolation("linearizability", result.explanation);
     }
     // A history too tangled to judge is no success: it would hide what it cannot see.
     if (result.verdict !== "unknown") return;
-    const advice = "ask for fewer operations, or have the model's simplify give unknown outcomes that are as good as each other one input";
-    throw new OracleViolation("undecided", `${result.unknownPartitions.join(", ") || "the history"} is too tangled to judge; ${advice}`);
+    const advice =
+      "ask for fewer operations, or have the model's simplify give unknown outcomes that are as good as each other one input";
+    throw new OracleViolation(
+      "undecided",
+      `${result.unknownPartitions.join(", ") || "the history"} is too tangled to judge; ${advice}`,
+    );
   }
 
   #markPlan(): void {
@@ -272,7 +348,10 @@ class ClusterRun<Input, Output> {
   #result(): ClusterRunResult {
     const violation = this.#violation;
     const { seed, profile = defaultProfile } = this.#options;
-    const machines = { machines: this.#fleet.members.length, configurations: this.#oracle.configurationChanges };
+    const machines = {
+      machines: this.#fleet.members.length,
+      configurations: this.#oracle.configurationChanges,
+    };
     return {
       seed,
       profile,
@@ -284,7 +363,11 @@ class ClusterRun<Input, Output> {
       armed: this.#nemesis.armed,
       changes: this.#churn.counts,
       reached: { ...this.#marks.counts, ...machines },
-      last: { faults: this.#nemesis.struck, changes: this.#churn.acts, operations: this.#clients.started },
+      last: {
+        faults: this.#nemesis.struck,
+        changes: this.#churn.acts,
+        operations: this.#clients.started,
+      },
       failure: violation === null ? null : { oracle: violation.oracle, message: violation.message },
       events: this.#world.events,
       virtualMs: Math.round(this.#world.now()),
@@ -298,9 +381,17 @@ function bookkeepers<Input, Output>(
   { workload, isGuarded = false }: SimulatedService<Input, Output>,
   record: (violation: OracleViolation) => void,
 ): { ledger: WriteLedger; guard: ServiceGuard | undefined } {
-  const markOfEntry = (index: number): string | null => (workload.markOfCommand === undefined ? `entry ${index}` : null);
-  const ledger = new WriteLedger((command, index) => workload.markOfCommand?.(command) ?? markOfEntry(index));
-  return { ledger, guard: isGuarded ? new ServiceGuard(record, (index) => ledger.acknowledged(markOfEntry(index))) : undefined };
+  const markOfEntry = (index: number): string | null =>
+    workload.markOfCommand === undefined ? `entry ${index}` : null;
+  const ledger = new WriteLedger(
+    (command, index) => workload.markOfCommand?.(command) ?? markOfEntry(index),
+  );
+  return {
+    ledger,
+    guard: isGuarded
+      ? new ServiceGuard(record, (index) => ledger.acknowledged(markOfEntry(index)))
+      : undefined,
+  };
 }
 
 function makeWorld({ seed, onTrace }: ClusterRunOptions, plan: ClusterPlan): World {

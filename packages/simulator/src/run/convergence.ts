@@ -26,26 +26,39 @@ export function bringBack(member: SimulatedMember): void {
  * Whether `members` know that the last configuration is the last, that is, hold all that was committed and nothing else, and one of
  * `leaders` leads, by all accounts.
  */
-export function hasConverged(members: readonly SimulatedMember[], leaders: readonly SimulatedMember[], oracle: RaftOracle): boolean {
+export function hasConverged(
+  members: readonly SimulatedMember[],
+  leaders: readonly SimulatedMember[],
+  oracle: RaftOracle,
+): boolean {
   const { configuration } = oracle.configuration;
   if (configuration.votersOutgoing.length > 0) return false;
   const committed = oracle.committedIndex;
   for (const member of members) {
     const status = member.isUp ? member.node?.status() : undefined;
-    if (status === undefined || status.appliedIndex < committed || status.lastIndex > committed) return false;
+    if (status === undefined || status.appliedIndex < committed || status.lastIndex > committed)
+      return false;
     if (!isIn(status, configuration)) return false;
   }
-  return leaders.some(({ node, isUp, process }) => isUp && process.state === "running" && node?.status().role === "leader");
+  return leaders.some(
+    ({ node, isUp, process }) =>
+      isUp && process.state === "running" && node?.status().role === "leader",
+  );
 }
 
 function isIn({ members }: NodeStatus, { voters, learners }: Configuration): boolean {
   const ids = (membership: MemberStatus["membership"]): number[] =>
     members.filter((member) => member.membership === membership).map(({ id }) => id);
   const { length } = members;
-  return length === voters.length + learners.length && isEqual(ids("voter"), voters) && isEqual(ids("learner"), learners);
+  return (
+    length === voters.length + learners.length &&
+    isEqual(ids("voter"), voters) &&
+    isEqual(ids("learner"), learners)
+  );
 }
 
-const isEqual = (a: readonly number[], b: readonly number[]): boolean => a.length === b.length && a.every((id, at) => id === b[at]);
+const isEqual = (a: readonly number[], b: readonly number[]): boolean =>
+  a.length === b.length && a.every((id, at) => id === b[at]);
 
 /** What a member says of itself, in a few words. */
 export function describeMember({ host, node, hasFailed, outOfService }: SimulatedMember): string {
@@ -53,6 +66,8 @@ export function describeMember({ host, node, hasFailed, outOfService }: Simulate
   if (node === null) return `${host} dead${service}`;
   if (hasFailed) return `${host} failed${service}`;
   const { role, term, leaderId, lastIndex, commitIndex, appliedIndex, members } = node.status();
-  const group = members.map(({ id, membership }) => (membership === "voter" ? String(id) : `${id} ${membership}`)).join(" ");
+  const group = members
+    .map(({ id, membership }) => (membership === "voter" ? String(id) : `${id} ${membership}`))
+    .join(" ");
   return `${host} ${role} of ${leaderId} in ${term}, holds ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}, knows [${group}]${service}`;
 }

@@ -24,15 +24,28 @@ type Absence = "dead" | "paused" | "isolate" | "deaf" | "mute";
  * Draws a core: a quorum of the voters, and sometimes more. All others stay as the faults have left them at this moment, dead, paused or cut
  * off; who is well is broken too. Source: VOPR's liveness phase. Null where there is nobody to keep out.
  */
-export function drawCore(world: World, fleet: Fleet, oracle: RaftOracle, random: SeededRandom): Core | null {
+export function drawCore(
+  world: World,
+  fleet: Fleet,
+  oracle: RaftOracle,
+  random: SeededRandom,
+): Core | null {
   const { voters, learners, votersOutgoing } = oracle.configuration.configuration;
   const sound = (ids: readonly number[]): SimulatedMember[] =>
-    ids.flatMap((id) => fleet.find(id) ?? []).filter(({ outOfService }) => outOfService !== "damaged");
+    ids
+      .flatMap((id) => fleet.find(id) ?? [])
+      .filter(({ outOfService }) => outOfService !== "damaged");
   const quorum = Math.floor(voters.length / 2) + 1;
   const candidates = random.shuffle(sound(voters));
   if (votersOutgoing.length > 0 || candidates.length < quorum) return null;
-  const chosen = candidates.slice(0, random.chance(2, 3) ? quorum : Math.max(quorum, voters.length - 1));
-  const members = [...chosen, ...sound(learners).filter(() => chosen.length < voters.length && random.chance(1, 2))];
+  const chosen = candidates.slice(
+    0,
+    random.chance(2, 3) ? quorum : Math.max(quorum, voters.length - 1),
+  );
+  const members = [
+    ...chosen,
+    ...sound(learners).filter(() => chosen.length < voters.length && random.chance(1, 2)),
+  ];
   const others = fleet.members.filter((member) => !members.includes(member));
   if (others.length === 0) return null;
   const isMinimal = chosen.length === quorum;
@@ -43,7 +56,10 @@ export function drawCore(world: World, fleet: Fleet, oracle: RaftOracle, random:
     return { members, isMinimal, bridge, seclude: () => part(world, near, others) };
   }
   const hows: Absence[] = ["dead", "isolate", "deaf", "mute", "paused"];
-  const absences = others.map((member) => ({ member, how: absenceOf(world, member, members) ?? random.pick(hows) }));
+  const absences = others.map((member) => ({
+    member,
+    how: absenceOf(world, member, members) ?? random.pick(hows),
+  }));
   const seclude = (): (() => void) => {
     const releases = absences.map(({ member, how }) => keepOut(world, member, how));
     return () => {
@@ -60,10 +76,16 @@ function part({ network }: World, ...sides: readonly (readonly SimulatedMember[]
 }
 
 /** What keeps a member from the core already; null for nothing. */
-function absenceOf({ network }: World, { isUp, process, host }: SimulatedMember, core: readonly SimulatedMember[]): Absence | null {
+function absenceOf(
+  { network }: World,
+  { isUp, process, host }: SimulatedMember,
+  core: readonly SimulatedMember[],
+): Absence | null {
   if (!isUp) return "dead";
   if (process.state === "paused") return "paused";
-  return core.every((one) => network.reachable(host, one.host) && network.reachable(one.host, host)) ? null : "isolate";
+  return core.every((one) => network.reachable(host, one.host) && network.reachable(one.host, host))
+    ? null
+    : "isolate";
 }
 
 /** @returns what lets it in again. */
@@ -85,6 +107,9 @@ export function keepOut(world: World, member: SimulatedMember, how: Absence): ()
       member.disturb();
     };
   }
-  const fault = world.network.isolate(member.host, how === "deaf" ? "in" : how === "mute" ? "out" : "both");
+  const fault = world.network.isolate(
+    member.host,
+    how === "deaf" ? "in" : how === "mute" ? "out" : "both",
+  );
   return () => fault.heal();
 }

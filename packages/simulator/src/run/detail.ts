@@ -16,12 +16,16 @@ export function detailOf(event: NodeEvent): string | null {
     case "append": {
       const first = event.entries[0];
       const last = event.entries[event.entries.length - 1];
-      return first === undefined || last === undefined ? null : `${first.index} to ${last.index} of term ${last.term}`;
+      return first === undefined || last === undefined
+        ? null
+        : `${first.index} to ${last.index} of term ${last.term}`;
     }
     case "truncate":
       return `from ${event.index}: term ${event.existingTerm} gives way to ${event.newTerm}`;
     case "applied":
-      return event.entries.length === 0 ? null : `to ${event.entries[event.entries.length - 1]?.index ?? 0}`;
+      return event.entries.length === 0
+        ? null
+        : `to ${event.entries[event.entries.length - 1]?.index ?? 0}`;
     case "restored":
       return `state of ${event.snapshot.index}`;
     case "appendRejected":

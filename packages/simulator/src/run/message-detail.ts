@@ -1,14 +1,17 @@
 import type { AppendEntries, Message } from "@octopii/raft";
 
 /** A message in a few words; what stands before the first comma is enough for a label. */
-export const messageDetail = (message: Message): string => `${wordsOf(message)}, term ${message.term}`;
+export const messageDetail = (message: Message): string =>
+  `${wordsOf(message)}, term ${message.term}`;
 
 function wordsOf(message: Message): string {
   switch (message.type) {
     case "AppendEntries":
       return `append ${rangeOf(message)}, after ${message.prevLogIndex} of term ${message.prevLogTerm}, commit ${message.leaderCommit}`;
     case "AppendEntriesResponse":
-      return message.rejected ? `refuses ${message.index}, try ${message.hintIndex}` : `has ${message.index}`;
+      return message.rejected
+        ? `refuses ${message.index}, try ${message.hintIndex}`
+        : `has ${message.index}`;
     case "Heartbeat":
       return `heartbeat, commit ${message.commitIndex}, round ${message.readRound}`;
     case "HeartbeatResponse":

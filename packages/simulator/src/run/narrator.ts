@@ -24,7 +24,11 @@ export class Narrator<Input, Output> {
   /** The last packet that has reached a client's machine. */
   #arrival: TraceRecord | null = null;
 
-  constructor(sink: (record: RunRecord) => void, now: () => number, { model }: Workload<Input, Output>) {
+  constructor(
+    sink: (record: RunRecord) => void,
+    now: () => number,
+    { model }: Workload<Input, Output>,
+  ) {
     this.#sink = sink;
     this.#now = now;
     this.#model = model;
@@ -37,27 +41,46 @@ export class Narrator<Input, Output> {
   };
 
   readonly message = (direction: "sent" | "received", message: Message): void => {
-    const [node, peer] = direction === "sent" ? [message.from, message.to] : [message.to, message.from];
-    this.tell(`n${node}`, `${direction}:${message.type}`, messageDetail(message), { peer: `n${peer}` });
+    const [node, peer] =
+      direction === "sent" ? [message.from, message.to] : [message.to, message.from];
+    this.tell(`n${node}`, `${direction}:${message.type}`, messageDetail(message), {
+      peer: `n${peer}`,
+    });
   };
 
   /** A client has called, or was answered. */
   readonly call = (event: HistoryEvent<Input, Output>, target: Target | null): void => {
     const { process, type, index } = event;
     // A remote client chooses by itself whom it asks: an answer is from whoever sent the packet that has just come.
-    const sender = type === "ok" && this.#arrival?.time === this.#now() ? String(this.#arrival.detail) : undefined;
+    const sender =
+      type === "ok" && this.#arrival?.time === this.#now()
+        ? String(this.#arrival.detail)
+        : undefined;
     const peer = target?.member?.host ?? sender;
-    this.tell(`client${process}`, `call:${type}`, this.#describe(event), { index, ...(peer !== undefined && { peer }) });
+    this.tell(`client${process}`, `call:${type}`, this.#describe(event), {
+      index,
+      ...(peer !== undefined && { peer }),
+    });
   };
 
-  tell(node: string, kind: string, detail: string | number, more: Pick<RunRecord, "peer" | "index"> = {}): void {
+  tell(
+    node: string,
+    kind: string,
+    detail: string | number,
+    more: Pick<RunRecord, "peer" | "index"> = {},
+  ): void {
     this.#sink({ time: this.#now(), node, kind, detail, ...more });
   }
 
   #describe({ type, input, output, error }: HistoryEvent<Input, Output>): string {
     try {
-      const whole = this.#model?.describe?.(input, output) ?? `${show(input)} -> ${type === "ok" ? show(output) : "?"}`;
-      const what = whole.length > maxTold ? `${whole.slice(0, maxTold / 2)}…${whole.slice(-maxTold / 2)}` : whole;
+      const whole =
+        this.#model?.describe?.(input, output) ??
+        `${show(input)} -> ${type === "ok" ? show(output) : "?"}`;
+      const what =
+        whole.length > maxTold
+          ? `${whole.slice(0, maxTold / 2)}…${whole.slice(-maxTold / 2)}`
+          : whole;
       return error === undefined ? what : `${what} (${error})`;
     } catch (thrown) {
       // Thrown on, it would make a run that is traced differ from one that is not.

@@ -16,14 +16,20 @@ const endBytes = 64;
  * the process died, so that all that is flipped was once durable and followed by something durable.
  * @param log - what the log holds.
  */
-export async function probeRot(world: World, member: SimulatedMember, log: StoredLog, random: SeededRandom): Promise<void> {
+export async function probeRot(
+  world: World,
+  member: SimulatedMember,
+  log: StoredLog,
+  random: SeededRandom,
+): Promise<void> {
   const { disk } = member.process;
   const before = disk.durableImage();
   if (random.chance(1, 2)) await appendSomething(world, member);
   const whole = disk.durableImage();
   const places = placesIn(before, whole);
   for (let flip = 0; flip < flips && places.length > 0; flip++) {
-    const { path, bytes } = flip === 0 ? places.reduce((a, b) => (a.path > b.path ? a : b)) : random.pick(places);
+    const { path, bytes } =
+      flip === 0 ? places.reduce((a, b) => (a.path > b.path ? a : b)) : random.pick(places);
     const offset = bytes - 1 - random.below(flip === 0 ? Math.min(bytes, endBytes) : bytes);
     disk.flipByte(path, offset, 1 << random.below(8));
     const found = await readStoredLog(world, member);
@@ -31,7 +37,10 @@ export async function probeRot(world: World, member: SimulatedMember, log: Store
     if (found === null) continue;
     const [held, holds] = [outline(log), outline(found)];
     if (held === holds) continue;
-    throw new OracleViolation("rot", `a bit was flipped at ${offset} of ${path} of ${member.host}, and its log of ${held} holds ${holds}`);
+    throw new OracleViolation(
+      "rot",
+      `a bit was flipped at ${offset} of ${path} of ${member.host}, and its log of ${held} holds ${holds}`,
+    );
   }
   disk.restore(before);
 }
@@ -41,9 +50,18 @@ const outline = ({ compactedIndex, lastIndex, hardState, entries }: StoredLog): 
   `${compactedIndex + 1} to ${lastIndex} (hash ${entries.reduce((hash, entry) => chainHash(hash, entry), 0)}) with ${JSON.stringify(hardState)}`;
 
 /** Segments, as far as they were there before: what came after may pass for a torn write. */
-function placesIn(before: DiskImage, whole: DiskImage): { readonly path: string; readonly bytes: number }[] {
+function placesIn(
+  before: DiskImage,
+  whole: DiskImage,
+): { readonly path: string; readonly bytes: number }[] {
   return [...before]
-    .filter(([path, bytes]) => path.startsWith(`${logDirectory}/`) && path.endsWith(".wal") && bytes.length > 0 && whole.has(path))
+    .filter(
+      ([path, bytes]) =>
+        path.startsWith(`${logDirectory}/`) &&
+        path.endsWith(".wal") &&
+        bytes.length > 0 &&
+        whole.has(path),
+    )
     .map(([path, bytes]) => ({ path, bytes: bytes.length }));
 }
 
@@ -57,7 +75,10 @@ async function appendSomething(world: World, member: SimulatedMember): Promise<v
     await walrus.append("probe", new Uint8Array([1]));
   } catch (error) {
     if (!isWalrusError(error)) throw error;
-    throw new OracleViolation("stored log", `the log of ${member.host} cannot be opened after its close: ${error.message}`);
+    throw new OracleViolation(
+      "stored log",
+      `the log of ${member.host} cannot be opened after its close: ${error.message}`,
+    );
   } finally {
     process.kill();
   }

@@ -21,12 +21,19 @@ export interface StoredLog {
  * Reads what the files of a member hold, on a machine of its own that has the disk mounted. The member's process must be dead.
  * @returns null if the log says itself that it is damaged. @throws whatever else is wrong with it.
  */
-export async function readStoredLog(world: World, member: SimulatedMember): Promise<StoredLog | null> {
+export async function readStoredLog(
+  world: World,
+  member: SimulatedMember,
+): Promise<StoredLog | null> {
   const process = readerOf(world, member);
   try {
     return await readLog(process, member);
   } catch (error) {
-    if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") || isWalrusError(error, "OCTOPII_WALRUS_UNSUPPORTED_VERSION")) return null;
+    if (
+      isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") ||
+      isWalrusError(error, "OCTOPII_WALRUS_UNSUPPORTED_VERSION")
+    )
+      return null;
     if (error instanceof UnreadableRecordError) return null;
     throw error;
   } finally {
@@ -58,7 +65,10 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   const entries: Entry[] = [];
   for (let from = compactedIndex + 1; from <= lastIndex; ) {
     const read = await storage.read(group, from, lastIndex, maxReadBytes);
-    if (read.length === 0) throw new Error(`the log says that it ends at ${lastIndex}, and gives nothing from ${from} on`);
+    if (read.length === 0)
+      throw new Error(
+        `the log says that it ends at ${lastIndex}, and gives nothing from ${from} on`,
+      );
     entries.push(...read);
     from += read.length;
   }

@@ -48,14 +48,22 @@ export function watchMembers(parts: WatchParts): MemberObserver {
     try {
       look();
     } catch (error) {
-      record(error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)));
+      record(
+        error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)),
+      );
     }
   };
   /** A node is gone, of itself: is its disk to blame? */
   const gone = (id: number, error: unknown, mark: string, what: string): void => {
-    parts.onTrace?.({ time: parts.world.now(), node: `n${id}`, kind: "member:stopped", detail: describe(error) });
+    parts.onTrace?.({
+      time: parts.world.now(),
+      node: `n${id}`,
+      kind: "member:stopped",
+      detail: describe(error),
+    });
     const member = fleet().find(id);
-    if (member === undefined || !isExcused(member, error)) return record(new OracleViolation(what, `node ${id}: ${describe(error)}`));
+    if (member === undefined || !isExcused(member, error))
+      return record(new OracleViolation(what, `node ${id}: ${describe(error)}`));
     marks.sometimes(mark);
     nemesis().attend(member);
   };
@@ -67,20 +75,32 @@ export function watchMembers(parts: WatchParts): MemberObserver {
         stateOf(id, (state) => digests.applied(id, index, state));
       }),
     event: (id, event) => {
-      if (event.type === "stopped") return gone(id, event.error, "a node stopped for its disk", "stop");
+      if (event.type === "stopped")
+        return gone(id, event.error, "a node stopped for its disk", "stop");
       if (event.type === "halted")
-        return record(new OracleViolation("stop", `node ${id} halted at entry ${event.index}: ${describe(event.error)}`));
+        return record(
+          new OracleViolation(
+            "stop",
+            `node ${id} halted at entry ${event.index}: ${describe(event.error)}`,
+          ),
+        );
       judge(() => {
         oracle.observe(id, event);
         marks.observe(event);
         tellLedger(ledger, id, event);
-        if (event.type === "restored") stateOf(id, (state) => digests.restored(id, event.snapshot.index, state));
-        if (event.type === "snapshot" && parts.comparesSnapshots && (event.phase === "available" || event.phase === "restored")) {
+        if (event.type === "restored")
+          stateOf(id, (state) => digests.restored(id, event.snapshot.index, state));
+        if (
+          event.type === "snapshot" &&
+          parts.comparesSnapshots &&
+          (event.phase === "available" || event.phase === "restored")
+        ) {
           const { index } = event.snapshot;
           const content = fleet().find(id)?.snapshotOf(index) ?? null;
           if (content !== null) snapshots.written(id, index, content);
         }
-        if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry))) marks.sometimes("commands sent again");
+        if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
+          marks.sometimes("commands sent again");
       });
       note(parts, id, event);
       nemesis().observe(id, event);
@@ -115,7 +135,8 @@ function note({ world, onTrace }: WatchParts, id: number, event: NodeEvent): voi
   if (event.type === "role") world.note(node, `raft:${event.role}`, event.term);
   else if (event.type === "commit" || event.type === "configuration" || event.type === "compact")
     world.note(node, `raft:${event.type}`, event.index);
-  else if (event.type === "snapshot") world.note(node, `raft:snapshot-${event.phase}`, event.snapshot.index);
+  else if (event.type === "snapshot")
+    world.note(node, `raft:snapshot-${event.phase}`, event.snapshot.index);
   else if (onTrace !== null) {
     const detail = detailOf(event);
     if (detail !== null) onTrace({ time: world.now(), node, kind: `node:${event.type}`, detail });
@@ -124,5 +145,7 @@ function note({ world, onTrace }: WatchParts, id: number, event: NodeEvent): voi
 
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return error.cause === undefined ? String(error) : `${String(error)} — because: ${describe(error.cause)}`;
+  return error.cause === undefined
+    ? String(error)
+    : `${String(error)} — because: ${describe(error.cause)}`;
 }

@@ -27,7 +27,12 @@ export interface Shrunk {
  * left out. Whatever breaks the same promise is kept. Source: ddmin, Zeller and Hildebrandt 2002.
  * @returns null if the original does not fail again.
  */
-export async function shrink(original: ClusterPlan, failure: RunFailure, attempt: Attempt, limits: ShrinkLimits): Promise<Shrunk | null> {
+export async function shrink(
+  original: ClusterPlan,
+  failure: RunFailure,
+  attempt: Attempt,
+  limits: ShrinkLimits,
+): Promise<Shrunk | null> {
   const trial = await attempt(original);
   if (trial === null || trial.failure?.oracle !== failure.oracle) return null;
   const search = new Search({ plan: original, trial, attempts: 1 }, attempt, limits);
@@ -74,7 +79,8 @@ class Search {
   }
 
   async halveOperations(): Promise<void> {
-    for (let operations = this.best.plan.operations >> 1; operations > 0; operations >>= 1) if (!(await this.#try({ operations }))) return;
+    for (let operations = this.best.plan.operations >> 1; operations > 0; operations >>= 1)
+      if (!(await this.#try({ operations }))) return;
   }
 
   async simplify(): Promise<void> {
@@ -84,7 +90,8 @@ class Search {
   /** Leaves single ones out, first in large groups, from the end. */
   async leaveOut(which: keyof Kept): Promise<void> {
     const { plan, trial } = this.best;
-    let kept: readonly number[] = plan.keep[which] ?? Array.from({ length: trial.last[which] }, (_, i) => i + 1);
+    let kept: readonly number[] =
+      plan.keep[which] ?? Array.from({ length: trial.last[which] }, (_, i) => i + 1);
     for (let size = kept.length; size >= 1; size = Math.floor(size / 2)) {
       for (let end = kept.length; end > 0; end -= size) {
         if (this.#isOver()) return;

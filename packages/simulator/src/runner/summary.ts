@@ -68,8 +68,10 @@ export class SummaryBuilder {
     if (result.failure !== null) this.#failures.push({ seed: result.seed, ...result.failure });
     // Each hash is turned by its seed's place, so that the sum does not depend on the order but does on who had which.
     const place = (result.seed - this.#start) * 2 + 1;
-    this.#hashLow = (this.#hashLow + Math.imul(Number.parseInt(result.hash.slice(8), 16), place)) >>> 0;
-    this.#hashHigh = (this.#hashHigh + Math.imul(Number.parseInt(result.hash.slice(0, 8), 16), place)) >>> 0;
+    this.#hashLow =
+      (this.#hashLow + Math.imul(Number.parseInt(result.hash.slice(8), 16), place)) >>> 0;
+    this.#hashHigh =
+      (this.#hashHigh + Math.imul(Number.parseInt(result.hash.slice(0, 8), 16), place)) >>> 0;
   }
 
   /** A seed that gave no result at all: it hung, or its process died. */
@@ -97,9 +99,14 @@ export class SummaryBuilder {
       faults: this.#faults,
       changes: this.#changes,
       reached: this.#reached,
-      missing: missingMarks({ reached: this.#reached, faults: this.#faults, changes: this.#changes }),
+      missing: missingMarks({
+        reached: this.#reached,
+        faults: this.#faults,
+        changes: this.#changes,
+      }),
       failures,
-      hash: this.#hashHigh.toString(16).padStart(8, "0") + this.#hashLow.toString(16).padStart(8, "0"),
+      hash:
+        this.#hashHigh.toString(16).padStart(8, "0") + this.#hashLow.toString(16).padStart(8, "0"),
     };
   }
 }

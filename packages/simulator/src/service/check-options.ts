@@ -34,17 +34,23 @@ const modelShape: Shape = { init: "function", step: "function" };
 export function checkOptions(options: unknown): void {
   const given = isObject(options) ? options : {};
   const { seed, workload } = given;
-  const problems = [...unknownNames(given, optionsShape, "the options"), ...misfits(given, optionsShape, "")];
-  if (!Number.isSafeInteger(seed)) problems.push(`seed must be a whole number, not ${String(seed)}`);
+  const problems = [
+    ...unknownNames(given, optionsShape, "the options"),
+    ...misfits(given, optionsShape, ""),
+  ];
+  if (!Number.isSafeInteger(seed))
+    problems.push(`seed must be a whole number, not ${String(seed)}`);
   if (isObject(workload)) {
     const { model, markOfInput, markOfCommand } = workload;
     problems.push(...misfits(workload, workloadShape, "workload."));
-    if (Object.getPrototypeOf(workload) === Object.prototype) problems.push(...unknownNames(workload, workloadShape, "the workload"));
+    if (Object.getPrototypeOf(workload) === Object.prototype)
+      problems.push(...unknownNames(workload, workloadShape, "the workload"));
     if (isObject(model)) problems.push(...misfits(model, modelShape, "workload.model."));
     if ((markOfInput === undefined) !== (markOfCommand === undefined))
       problems.push("a workload needs both markOfInput and markOfCommand, or neither");
   }
-  if (problems.length > 0) throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
+  if (problems.length > 0)
+    throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
 }
 
 function misfits(given: Record<string, unknown>, shape: Shape, prefix: string): string[] {
@@ -56,4 +62,5 @@ function misfits(given: Record<string, unknown>, shape: Shape, prefix: string): 
   });
 }
 
-const isObject = (value: unknown): value is Record<string, unknown> => typeof value === "object" && value !== null;
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === "object" && value !== null;

@@ -14,7 +14,10 @@ type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 /** `machine` with another `apply`. It is left as it is: it may be frozen, or have private fields. */
 export function withApply(machine: StateMachine, apply: StateMachine["apply"]): StateMachine {
   const methods = ["query", "backPressure", "snapshot", "restore", "compact", "reset"] as const;
-  return { ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])), apply } as StateMachine;
+  return {
+    ...Object.fromEntries(methods.map((name) => [name, machine[name]?.bind(machine)])),
+    apply,
+  } as StateMachine;
 }
 
 /** Does what `machine` does, before a witness: nodes survive much of what a state machine throws, and pass on no stacks. */
@@ -22,12 +25,19 @@ export function guardedMachine(machine: StateMachine, witness: MachineWitness): 
   const guard = new Guard(witness);
   const { snapshot, restore, backPressure, compact, reset } = machine;
   return {
-    apply: (command, context) => guard.apply(context.index, textOf(command), () => machine.apply(command, context)),
+    apply: (command, context) =>
+      guard.apply(context.index, textOf(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
-    ...(restore && { restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)) }),
-    ...(backPressure && { backPressure: () => guard.call("backPressure", () => backPressure.call(machine)) }),
-    ...(compact && { compact: (index) => guard.call("compact", () => compact.call(machine, index)) }),
+    ...(restore && {
+      restore: (chunks) => guard.restore(chunks, (watched) => restore.call(machine, watched)),
+    }),
+    ...(backPressure && {
+      backPressure: () => guard.call("backPressure", () => backPressure.call(machine)),
+    }),
+    ...(compact && {
+      compact: (index) => guard.call("compact", () => compact.call(machine, index)),
+    }),
     ...(reset && { reset: () => guard.call("reset", () => reset.call(machine)) }),
   };
 }
@@ -57,7 +67,8 @@ class Guard {
       this.#witness.applied(index, command, textOf(result), false);
       return result;
     } catch (error) {
-      if (isRejection(error)) this.#witness.applied(index, command, `a refusal (${error.message})`, true);
+      if (isRejection(error))
+        this.#witness.applied(index, command, `a refusal (${error.message})`, true);
       throw error;
     }
   }
@@ -66,7 +77,9 @@ class Guard {
   snapshot(take: () => Chunks): AsyncIterable<Uint8Array> {
     const iterator = this.call("snapshot", () => {
       const chunks = take();
-      return Symbol.asyncIterator in chunks ? chunks[Symbol.asyncIterator]() : chunks[Symbol.iterator]();
+      return Symbol.asyncIterator in chunks
+        ? chunks[Symbol.asyncIterator]()
+        : chunks[Symbol.iterator]();
     });
     const next = async (): Promise<IteratorResult<Uint8Array>> => {
       const step = await iterator.next();
@@ -80,7 +93,10 @@ class Guard {
   }
 
   /** While it waits for a chunk it is not busy; and where they cannot be read, it is not to blame. */
-  async restore(chunks: AsyncIterable<Uint8Array>, work: (chunks: AsyncIterable<Uint8Array>) => Promise<void>): Promise<void> {
+  async restore(
+    chunks: AsyncIterable<Uint8Array>,
+    work: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
+  ): Promise<void> {
     const iterator = cutUp(chunks);
     const call = { method: "restore", reads: 0, isOver: false, isExcused: false };
     const tell = (): void => this.#witness.busy(call, call.reads === 0 && !call.isOver);
@@ -125,11 +141,16 @@ class Guard {
 async function* cutUp(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
   for await (const chunk of chunks) {
     const middle = 1 + (chunk.length >> 1);
-    yield* [chunk.subarray(0, 1), chunk.subarray(1, middle), chunk.subarray(middle)].filter(({ length }) => length > 0);
+    yield* [chunk.subarray(0, 1), chunk.subarray(1, middle), chunk.subarray(middle)].filter(
+      ({ length }) => length > 0,
+    );
   }
 }
 
-function iterable(next: () => Promise<IteratorResult<Uint8Array>>, end: () => unknown): AsyncIterable<Uint8Array> {
+function iterable(
+  next: () => Promise<IteratorResult<Uint8Array>>,
+  end: () => unknown,
+): AsyncIterable<Uint8Array> {
   const leave = async (): Promise<IteratorResult<Uint8Array>> => {
     await end();
     return { done: true, value: undefined };

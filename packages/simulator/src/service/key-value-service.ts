@@ -1,4 +1,11 @@
-import { type Consistency, type KeyValueClient, type KeyValueStore, keyValueClient, keyValueStore, type Replicated } from "@octopii/core";
+import {
+  type Consistency,
+  type KeyValueClient,
+  type KeyValueStore,
+  keyValueClient,
+  keyValueStore,
+  type Replicated,
+} from "@octopii/core";
 import { type StoreInput, type StoreOutput, storeModel } from "../linearizability/index.js";
 import { hashBytes } from "../oracles/entry-hash.js";
 import type { SimulatedService, Workload } from "./service.js";
@@ -14,7 +21,10 @@ export interface KeyValueSizes {
 }
 
 /** The key-value store that comes with core, and clients that read, write and delete a few keys, each value written once. */
-export function keyValueService({ keys, valueBytes }: KeyValueSizes): SimulatedService<StoreInput, StoreOutput> {
+export function keyValueService({
+  keys,
+  valueBytes,
+}: KeyValueSizes): SimulatedService<StoreInput, StoreOutput> {
   const names = Array.from({ length: keys }, (_, i) => `key ${i}`);
   const padding = "-".repeat(valueBytes);
   return {
@@ -59,7 +69,11 @@ function tailOf(bytes: Uint8Array): string {
   return tail;
 }
 
-async function call(cluster: Replicated, input: StoreInput, consistency: Consistency): Promise<StoreOutput> {
+async function call(
+  cluster: Replicated,
+  input: StoreInput,
+  consistency: Consistency,
+): Promise<StoreOutput> {
   const kv: KeyValueClient = keyValueClient(cluster);
   switch (input.kind) {
     case "put":

@@ -26,8 +26,14 @@ export class ServiceGuard {
         this.hasAccepted ||= !isRefusal;
         this.#judge(() => this.#commands.applied(id, index, command, result));
       },
-      threw: (method, error) => this.#record(new OracleViolation("state machine", `${method} failed on node ${id}: ${stackOf(error)}`)),
-      busy: (call, isBusy) => void (isBusy ? this.#busy.set(call, `${call.method} on node ${id}`) : this.#busy.delete(call)),
+      threw: (method, error) =>
+        this.#record(
+          new OracleViolation("state machine", `${method} failed on node ${id}: ${stackOf(error)}`),
+        ),
+      busy: (call, isBusy) =>
+        void (isBusy
+          ? this.#busy.set(call, `${call.method} on node ${id}`)
+          : this.#busy.delete(call)),
     });
   }
 
@@ -42,7 +48,8 @@ export class ServiceGuard {
           this.#judge(() => this.#acknowledged(this.#commands.answered(command, textOf(result))));
           return result;
         } catch (error) {
-          if (!isRejection(error) && isCertainFailure(error)) this.#judge(() => this.#commands.failed(command));
+          if (!isRejection(error) && isCertainFailure(error))
+            this.#judge(() => this.#commands.failed(command));
           throw error;
         }
       },
@@ -53,8 +60,14 @@ export class ServiceGuard {
   checkIdle(): void {
     if (this.#busy.size === 0) return;
     const [call] = this.#busy.values();
-    const what = "waits for something outside of the simulation, such as a timer, a file, a stream of Node.js or zlib";
-    this.#record(new OracleViolation("real time", `${call} ${what}, while virtual time runs on; give it a synchronous stand-in here`));
+    const what =
+      "waits for something outside of the simulation, such as a timer, a file, a stream of Node.js or zlib";
+    this.#record(
+      new OracleViolation(
+        "real time",
+        `${call} ${what}, while virtual time runs on; give it a synchronous stand-in here`,
+      ),
+    );
   }
 
   #judge(look: () => void): void {

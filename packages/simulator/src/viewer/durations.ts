@@ -40,8 +40,10 @@ export function periodsOf(records: readonly RunRecord[], end: number): Period[] 
     const name = kind.slice(kind.indexOf(":") + 1);
     if (kind === "net:fault") periods.push([time, end, String(detail)]);
     else if (kind === "net:heal") close(String(detail), time);
-    else if (kind === "disk:stall") periods.push([time, Math.min(end, time + Number(detail)), `slowDisk ${node}`]);
-    else if (timed.test(kind) && detail !== 0) periods.push([time, Math.min(calm, time + Number(detail)), `${name} ${node}`]);
+    else if (kind === "disk:stall")
+      periods.push([time, Math.min(end, time + Number(detail)), `slowDisk ${node}`]);
+    else if (timed.test(kind) && detail !== 0)
+      periods.push([time, Math.min(calm, time + Number(detail)), `${name} ${node}`]);
     else if (standing.test(kind)) {
       close(name, time);
       if (detail !== 0) periods.push([time, calm, name]);

@@ -21,11 +21,14 @@ export interface Lanes {
 }
 
 /** Every fault is recorded with a node that was drawn for it; these take no notice of which. */
-const ofAll = /^fault:(halves|bridge|chain|majorityRing|swizzleClog|lateLeader|loss|duplication|blackout)$/;
+const ofAll =
+  /^fault:(halves|bridge|chain|majorityRing|swizzleClog|lateLeader|loss|duplication|blackout)$/;
 
 /** Makes lanes of a trace. */
 export function lanesOf(records: readonly RunRecord[]): Lanes {
-  const nodes = [...new Set(records.map(({ node }) => node))].filter((node) => /^n\d+$/.test(node)).sort(byNumber);
+  const nodes = [...new Set(records.map(({ node }) => node))]
+    .filter((node) => /^n\d+$/.test(node))
+    .sort(byNumber);
   const end = records.reduce((latest, { time }) => Math.max(latest, time), 0);
   const listed = records.filter(({ kind }) => groupOf(kind) !== null);
   const culprit = placeViolation(listed, records.find(({ kind }) => kind === "culprit")?.index);
@@ -36,12 +39,20 @@ export function lanesOf(records: readonly RunRecord[]): Lanes {
     events: listed.map((record, at) => {
       const { time, node, kind } = record;
       const group = audit >= 0 && at >= audit && kind !== "violation" ? "audit" : groupOf(kind);
-      return [time, ofAll.test(kind) ? "world" : node, kind, wordsOf(record, arrivals.get(record)), group ?? "other"];
+      return [
+        time,
+        ofAll.test(kind) ? "world" : node,
+        kind,
+        wordsOf(record, arrivals.get(record)),
+        group ?? "other",
+      ];
     }),
     spans: nodes.flatMap((node, lane) => spansOf(records, node, lane, end)),
     messages: listed.flatMap((record, at) => {
       const { kind, peer = "", detail } = record;
-      return kind.startsWith("sent:") ? [[at, peer, arrivals.get(record) ?? null, String(detail).replace(/,.*/, "")] as const] : [];
+      return kind.startsWith("sent:")
+        ? [[at, peer, arrivals.get(record) ?? null, String(detail).replace(/,.*/, "")] as const]
+        : [];
     }),
     calls: callsOf(listed),
     periods: periodsOf(records, end),
@@ -63,7 +74,10 @@ function placeViolation(listed: RunRecord[], index: number | undefined): number 
   return culprit;
 }
 
-function wordsOf({ time, kind, detail, peer, index }: RunRecord, arrival: number | undefined): string | number {
+function wordsOf(
+  { time, kind, detail, peer, index }: RunRecord,
+  arrival: number | undefined,
+): string | number {
   if (kind.startsWith("sent:"))
     return `→ ${peer} ${detail} (${arrival === undefined ? "never arrived" : `${(arrival - time).toFixed(1)} ms`})`;
   if (kind.startsWith("call:"))
@@ -77,13 +91,19 @@ function callsOf(listed: readonly RunRecord[]): Lanes["calls"] {
   for (const [at, { node, kind, detail, peer = "" }] of listed.entries()) {
     if (kind === "call:invoke") open.set(node, { place: calls.length, called: at });
     const call = kind.startsWith("call:") ? open.get(node) : undefined;
-    if (call !== undefined) calls[call.place] = [call.called, at === call.called ? -1 : at, peer, String(detail)];
+    if (call !== undefined)
+      calls[call.place] = [call.called, at === call.called ? -1 : at, peer, String(detail)];
   }
   return calls;
 }
 
 /** From one change of role, or of life, to the next. */
-function spansOf(records: readonly RunRecord[], node: string, lane: number, end: number): Lanes["spans"][number][] {
+function spansOf(
+  records: readonly RunRecord[],
+  node: string,
+  lane: number,
+  end: number,
+): Lanes["spans"][number][] {
   const spans: Lanes["spans"][number][] = [];
   let [since, role, term] = [0, "down", 0];
   let roleBeforePause = role;
@@ -93,14 +113,16 @@ function spansOf(records: readonly RunRecord[], node: string, lane: number, end:
   };
   for (const { time, node: of, kind, detail } of records) {
     if (of !== node) continue;
-    if (kind === "process:crash" || kind === "process:kill" || kind === "member:stopped") next(time, "down", term);
+    if (kind === "process:crash" || kind === "process:kill" || kind === "member:stopped")
+      next(time, "down", term);
     else if (kind === "process:pause") {
       roleBeforePause = role;
       next(time, "paused", term);
     } else if (kind === "process:resume") next(time, roleBeforePause, term);
     else if (kind === "process:start") next(time, "follower", term);
     else if (kind === "node:restore") term = Number(/\d+/.exec(String(detail))?.[0] ?? term);
-    else if (/^raft:(follower|preCandidate|candidate|leader)$/.test(kind)) next(time, kind.slice("raft:".length), Number(detail));
+    else if (/^raft:(follower|preCandidate|candidate|leader)$/.test(kind))
+      next(time, kind.slice("raft:".length), Number(detail));
   }
   next(end, "", 0);
   return spans;

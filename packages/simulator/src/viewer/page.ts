@@ -21,7 +21,9 @@ export function renderPage({ result, records }: PageContent): string {
   const title = `seed ${seed} of ${profile}: ${sizeOf(result)}`;
   const [verdict = "", ...reasons] = (failure?.message ?? "every promise was kept").split("\n");
   const why =
-    reasons.length === 0 ? "" : `<details id="why" open><summary>why</summary><pre>${escapeHtml(reasons.join("\n"))}</pre></details>`;
+    reasons.length === 0
+      ? ""
+      : `<details id="why" open><summary>why</summary><pre>${escapeHtml(reasons.join("\n"))}</pre></details>`;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -53,9 +55,15 @@ export function renderPage({ result, records }: PageContent): string {
 `;
 }
 
-const entities: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
+const entities: Readonly<Record<string, string>> = {
+  "&": "&amp;",
+  "<": "&lt;",
+  ">": "&gt;",
+  '"': "&quot;",
+};
 
-const escapeHtml = (text: string): string => text.replace(/[&<>"]/g, (character) => entities[character] ?? character);
+const escapeHtml = (text: string): string =>
+  text.replace(/[&<>"]/g, (character) => entities[character] ?? character);
 
 /** JSON that cannot end the script element that it stands in. */
 const escapeJson = (value: unknown): string => JSON.stringify(value).replace(/</g, "\\u003c");

@@ -26,7 +26,11 @@ function read(...words: string[]): Arguments {
 async function explained(failures: SeedFailure[], ...words: string[]): Promise<string> {
   const said: string[] = [];
   vi.spyOn(process.stderr, "write").mockImplementation((text) => said.push(String(text)) > 0);
-  await explainFailures(failures, read(...words), new URL("./failing-program.mjs", import.meta.url));
+  await explainFailures(
+    failures,
+    read(...words),
+    new URL("./failing-program.mjs", import.meta.url),
+  );
   return said.join("");
 }
 
@@ -38,8 +42,12 @@ it("refuses options that would do nothing, and plans that make no sense, and lea
   expect(() => read("--plan", "{}")).toThrow("--plan needs --seed");
   expect(() => read("--seed", "1", "--workers", "2")).toThrow("--workers does not go with --seed");
   expect(() => read("--seed", "1", "--plan", '{"nodes":0}', ...view)).toThrow("nodes must be");
-  expect(() => read("--seed", "1", "--plan", '{"keep":{"faults":3}}')).toThrow("keep.faults must be");
-  expect(() => read("--seed", "1", "--report", import.meta.filename, ...view)).toThrow("--report takes a directory");
+  expect(() => read("--seed", "1", "--plan", '{"keep":{"faults":3}}')).toThrow(
+    "keep.faults must be",
+  );
+  expect(() => read("--seed", "1", "--report", import.meta.filename, ...view)).toThrow(
+    "--report takes a directory",
+  );
   expect(readdirSync(directory)).toEqual([]);
 });
 
@@ -56,13 +64,29 @@ it("names code and configuration of each failure, and a command that can be past
 
 it("repeats in a shrunk run's command what was given, even if the seed draws the same", async () => {
   const { flushMs } = planOf({ seed: 1 });
-  const said = await explained([failure], "--seed", "1", "--plan", JSON.stringify({ nodes: 5, flushMs }), "--shrink", "60");
+  const said = await explained(
+    [failure],
+    "--seed",
+    "1",
+    "--plan",
+    JSON.stringify({ nodes: 5, flushMs }),
+    "--shrink",
+    "60",
+  );
   expect(said).toMatch(new RegExp(`it says: .*\\n {2}replay: .*"flushMs":${flushMs}`));
 });
 
 it("reports each message with the plan that gives it, and each way in which a seed has failed", async () => {
   const differing = { seed: 1, oracle: "determinism", message: "two hashes" };
-  const said = await explained([failure, differing], "--seed", "1", "--plan", '{"nodes":5}', "--report", directory);
+  const said = await explained(
+    [failure, differing],
+    "--seed",
+    "1",
+    "--plan",
+    '{"nodes":5}',
+    "--report",
+    directory,
+  );
   expect(said).toContain("shrunk: 3 nodes (1 founder), 8 operations (7 acknowledged)");
   expect(readdirSync(directory).sort()).toEqual(["seed-1-determinism.json", "seed-1.json"]);
   expect(JSON.parse(readFileSync(join(directory, "seed-1.json"), "utf8"))).toMatchObject({

@@ -3,6 +3,14 @@ import { parentPort } from "node:worker_threads";
 
 parentPort.on("message", ({ plan: { nodes } }) => {
   const failure = { oracle: "vote", message: `vote: among ${nodes}` };
-  const counts = { nodes, operations: 8, acknowledged: 7, events: 9, faults: {}, changes: {}, reached: { machines: 3 } };
+  const counts = {
+    nodes,
+    operations: 8,
+    acknowledged: 7,
+    events: 9,
+    faults: {},
+    changes: {},
+    reached: { machines: 3 },
+  };
   parentPort.postMessage({ ...counts, failure, last: { faults: 0, changes: 0, operations: 1 } });
 });

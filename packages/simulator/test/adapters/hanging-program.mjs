@@ -4,7 +4,16 @@ import { isMainThread, parentPort } from "node:worker_threads";
 /** Never gives its thread back, and leaves the processor to others. */
 const hang = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 
-const canned = { profile: "swarm", nodes: 3, operations: 1, acknowledged: 1, faults: {}, armed: {}, changes: {}, reached: {} };
+const canned = {
+  profile: "swarm",
+  nodes: 3,
+  operations: 1,
+  acknowledged: 1,
+  faults: {},
+  armed: {},
+  changes: {},
+  reached: {},
+};
 const resultOf = (seed) => ({
   ...canned,
   seed,

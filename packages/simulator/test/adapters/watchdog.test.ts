@@ -49,6 +49,11 @@ it("ends a run in which seeds hang: in a thread, in another process, and while a
     ]),
   );
   expect(said.join("")).toContain("no trace of it: no result after 3 s");
-  const reportOf = (name: string): unknown => JSON.parse(readFileSync(join(directory, "report", `${name}.json`), "utf8"));
-  expect(reportOf("seed-2-watchdog")).toMatchObject({ seed: 2, configuration: { nodes: expect.any(Number) }, shrunk: null });
+  const reportOf = (name: string): unknown =>
+    JSON.parse(readFileSync(join(directory, "report", `${name}.json`), "utf8"));
+  expect(reportOf("seed-2-watchdog")).toMatchObject({
+    seed: 2,
+    configuration: { nodes: expect.any(Number) },
+    shrunk: null,
+  });
 });

@@ -7,13 +7,17 @@ import type { OracleViolation } from "../../src/oracles/violation.js";
 import { WriteLedger } from "../../src/oracles/write-ledger.js";
 
 const nothing = new Uint8Array();
-const refusal = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Nobody is there.", { outcome: "failed" });
+const refusal = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Nobody is there.", {
+  outcome: "failed",
+});
 
 /** A cluster with one answer for commands, and another for questions, each after so many milliseconds. */
 const world = createSimulation({ seed: 1 });
 const later = (answer: Error | null, delayMs: number): Promise<Uint8Array> =>
   new Promise((resolve, reject) => {
-    world.scheduler().setTimer(delayMs, () => (answer === null ? resolve(nothing) : reject(answer)));
+    world
+      .scheduler()
+      .setTimer(delayMs, () => (answer === null ? resolve(nothing) : reject(answer)));
   });
 const cluster = (write: Error | null, read: Error | null, delayMs = 1): Replicated => ({
   propose: () => later(write, delayMs),
@@ -50,9 +54,15 @@ async function run(target: Replicated, call?: () => Promise<string>): Promise<En
   });
   let ending: Ending | null = null;
   const random = world.random.fork("operation");
-  operations.run(operations.recorder.newProcess(), "both", { cluster: target, member: null, patienceMs: 100 }, random, (end) => {
-    ending = end;
-  });
+  operations.run(
+    operations.recorder.newProcess(),
+    "both",
+    { cluster: target, member: null, patienceMs: 100 },
+    random,
+    (end) => {
+      ending = end;
+    },
+  );
   await world.runUntil(() => ending !== null, { withinMs: 1_000 });
   if (ending === null) throw new Error("no ending");
   return ending;
@@ -72,8 +82,13 @@ it("does not call an operation failed of which one half was done", async () => {
 });
 
 it("blames a call that does not settle, but not an operation of several that takes long", async () => {
-  expect(await run(cluster(null, null, 70))).toMatchObject({ outcome: "unknown", why: "no answer" });
+  expect(await run(cluster(null, null, 70))).toMatchObject({
+    outcome: "unknown",
+    why: "no answer",
+  });
   expect(violations).toEqual([]);
   expect(await run(cluster(null, null, 101))).toMatchObject({ outcome: "unknown" });
-  expect(violations).toEqual([expect.stringMatching(/^settle: "both" on a remote client did not settle/)]);
+  expect(violations).toEqual([
+    expect.stringMatching(/^settle: "both" on a remote client did not settle/),
+  ]);
 });

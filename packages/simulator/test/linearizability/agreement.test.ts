@@ -26,28 +26,50 @@ function smallShape(random: Seeded): Shape {
 }
 
 /** Makes most histories doubtful: gives operations the answers of others, turns time round, or lets spans touch. */
-function disturb<Input extends { kind: string }, Output>(random: Seeded, history: Operation<Input, Output>[]): Operation<Input, Output>[] {
+function disturb<Input extends { kind: string }, Output>(
+  random: Seeded,
+  history: Operation<Input, Output>[],
+): Operation<Input, Output>[] {
   let disturbed = history;
   if (random.chance(50)) {
     disturbed = disturbed.map((each) => {
-      const others = history.filter((other) => other.input.kind === each.input.kind && other.output !== undefined);
-      return each.output !== undefined && random.chance(50) ? { ...each, output: random.pick(others).output } : each;
+      const others = history.filter(
+        (other) => other.input.kind === each.input.kind && other.output !== undefined,
+      );
+      return each.output !== undefined && random.chance(50)
+        ? { ...each, output: random.pick(others).output }
+        : each;
     });
   }
   if (random.chance(25)) {
-    const end = Math.max(...disturbed.map((each) => (each.return === Infinity ? each.call : each.return)));
+    const end = Math.max(
+      ...disturbed.map((each) => (each.return === Infinity ? each.call : each.return)),
+    );
     disturbed = disturbed.map((each) =>
-      each.return === Infinity ? { ...each, call: end - each.call } : { ...each, call: end - each.return, return: end - each.call },
+      each.return === Infinity
+        ? { ...each, call: end - each.call }
+        : { ...each, call: end - each.return, return: end - each.call },
     );
   }
   if (random.chance(25))
-    disturbed = disturbed.map((each) => ({ ...each, call: Math.floor(each.call / 4), return: Math.floor(each.return / 4) }));
+    disturbed = disturbed.map((each) => ({
+      ...each,
+      call: Math.floor(each.call / 4),
+      return: Math.floor(each.return / 4),
+    }));
   return disturbed;
 }
 
 /** The model without its hints, so that the plain search is compared as well. */
-function withoutHints<State, Input, Output>(model: Model<State, Input, Output>): Model<State, Input, Output> {
-  return { name: model.name, init: model.init, step: model.step, equal: (a, b) => model.equal?.(a, b) ?? Object.is(a, b) };
+function withoutHints<State, Input, Output>(
+  model: Model<State, Input, Output>,
+): Model<State, Input, Output> {
+  return {
+    name: model.name,
+    init: model.init,
+    step: model.step,
+    equal: (a, b) => model.equal?.(a, b) ?? Object.is(a, b),
+  };
 }
 
 function compare<State, Input extends { kind: string }, Output>(
@@ -61,7 +83,8 @@ function compare<State, Input extends { kind: string }, Output>(
     const expected = bruteForce(model, history) ? "linearizable" : "violation";
     const context = `seed ${seed}: ${JSON.stringify(history)}`;
     expect(checkLinearizability(model, history).verdict, context).toBe(expected);
-    if (model.partition === undefined) expect(checkLinearizability(withoutHints(model), history).verdict, context).toBe(expected);
+    if (model.partition === undefined)
+      expect(checkLinearizability(withoutHints(model), history).verdict, context).toBe(expected);
     counts[expected] += 1;
   }
   return counts;
@@ -79,11 +102,19 @@ describe("agreement with trying every order", () => {
   });
 
   it("on histories of a map with append", () => {
-    expectBoth(compare(appendMapModel(), (random) => appendHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]]))));
+    expectBoth(
+      compare(appendMapModel(), (random) =>
+        appendHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]])),
+      ),
+    );
   });
 
   it("on histories of a store", () => {
-    expectBoth(compare(storeModel(), (random) => storeHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]]))));
+    expectBoth(
+      compare(storeModel(), (random) =>
+        storeHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]])),
+      ),
+    );
   });
 
   it("on answers drawn at random", () => {
@@ -96,12 +127,24 @@ describe("agreement with trying every order", () => {
         const known = end !== Infinity;
         switch (random.below(3)) {
           case 0:
-            return { ...base, input: { kind: "read" }, output: known ? { kind: "read", value } : undefined };
+            return {
+              ...base,
+              input: { kind: "read" },
+              output: known ? { kind: "read", value } : undefined,
+            };
           case 1:
-            return { ...base, input: { kind: "write", value }, output: known ? { kind: "write" } : undefined };
+            return {
+              ...base,
+              input: { kind: "write", value },
+              output: known ? { kind: "write" } : undefined,
+            };
           default: {
             const input = { kind: "cas", expected: random.below(2), value } as const;
-            return { ...base, input, output: known ? { kind: "cas", swapped: random.chance(50) } : undefined };
+            return {
+              ...base,
+              input,
+              output: known ? { kind: "cas", swapped: random.chance(50) } : undefined,
+            };
           }
         }
       });

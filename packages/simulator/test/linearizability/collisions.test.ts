@@ -72,10 +72,20 @@ describe("a set of operations", () => {
 it("a model whose states all hash alike gets the same verdicts", () => {
   for (let seed = 1; seed <= 300; seed += 1) {
     const random = seeded(seed);
-    const history = registerHistory(random, { operations: 6, clients: 3, unknownPercent: 30, values: 2 }).map((operation) =>
-      operation.output?.kind === "read" && random.chance(20) ? { ...operation, output: { kind: "read", value: 1 } as const } : operation,
+    const history = registerHistory(random, {
+      operations: 6,
+      clients: 3,
+      unknownPercent: 30,
+      values: 2,
+    }).map((operation) =>
+      operation.output?.kind === "read" && random.chance(20)
+        ? { ...operation, output: { kind: "read", value: 1 } as const }
+        : operation,
     );
     const expected = bruteForce(registerModel(), history) ? "linearizable" : "violation";
-    expect(checkLinearizability({ ...registerModel(), hash: () => 0 }, history).verdict, `seed ${seed}`).toBe(expected);
+    expect(
+      checkLinearizability({ ...registerModel(), hash: () => 0 }, history).verdict,
+      `seed ${seed}`,
+    ).toBe(expected);
   }
 });

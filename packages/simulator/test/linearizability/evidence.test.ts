@@ -13,18 +13,25 @@ import { registerHistory } from "./workloads.js";
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
 /** The history as it stood just before (or just after) the return at `time`; later answers stay known, as the report says. */
-function cut(history: readonly RegisterOperation[], time: number, inclusive: boolean): RegisterOperation[] {
+function cut(
+  history: readonly RegisterOperation[],
+  time: number,
+  inclusive: boolean,
+): RegisterOperation[] {
   return history
     .filter((operation) => operation.call < time)
     .map((operation) =>
-      operation.return < time || (inclusive && operation.return === time) ? operation : { ...operation, return: Infinity },
+      operation.return < time || (inclusive && operation.return === time)
+        ? operation
+        : { ...operation, return: Infinity },
     );
 }
 
 function replay(order: readonly RegisterOperation[]) {
   const model = registerModel();
   return order.reduce<ReturnType<typeof model.init> | null>(
-    (state, operation) => (state === null ? null : model.step(state, operation.input, operation.output)),
+    (state, operation) =>
+      state === null ? null : model.step(state, operation.input, operation.output),
     model.init(),
   );
 }
@@ -34,7 +41,12 @@ describe("the evidence of a violation", () => {
     let violations = 0;
     for (let seed = 1; seed <= 1_500; seed += 1) {
       const random = seeded(seed);
-      const history = registerHistory(random, { operations: 6, clients: 3, unknownPercent: 20, values: 3 }).map((operation) =>
+      const history = registerHistory(random, {
+        operations: 6,
+        clients: 3,
+        unknownPercent: 20,
+        values: 3,
+      }).map((operation) =>
         operation.output?.kind === "read" && random.chance(30)
           ? { ...operation, output: { kind: "read", value: random.below(3) } as const }
           : operation,
@@ -56,9 +68,27 @@ describe("the evidence of a violation", () => {
 
   it("reads as a story", () => {
     const result = checkLinearizability(registerModel(), [
-      { client: 1, input: { kind: "write", value: 1 }, output: { kind: "write" }, call: 0, return: 1 },
-      { client: 2, input: { kind: "write", value: 2 }, output: undefined, call: 2, return: Infinity },
-      { client: 3, input: { kind: "read" }, output: { kind: "read", value: 5 }, call: 3, return: 4 },
+      {
+        client: 1,
+        input: { kind: "write", value: 1 },
+        output: { kind: "write" },
+        call: 0,
+        return: 1,
+      },
+      {
+        client: 2,
+        input: { kind: "write", value: 2 },
+        output: undefined,
+        call: 2,
+        return: Infinity,
+      },
+      {
+        client: 3,
+        input: { kind: "read" },
+        output: { kind: "read", value: 5 },
+        call: 3,
+        return: 4,
+      },
     ]);
     expect(result.verdict === "violation" && result.explanation.split("\n")).toEqual([
       "Not linearizable (register): no order of the operations explains client 3: read -> 5 (called 3, returned 4).",
@@ -84,7 +114,13 @@ describe("the evidence of a violation", () => {
     }));
     const result = checkLinearizability(registerModel(), [
       ...history,
-      { client: 100, input: { kind: "read" }, output: { kind: "read", value: long }, call: 300, return: 301 },
+      {
+        client: 100,
+        input: { kind: "read" },
+        output: { kind: "read", value: long },
+        call: 300,
+        return: 301,
+      },
     ]);
     expect(result.verdict === "violation" && result.explanation.length).toBeLessThan(6_000);
     expect(result.verdict === "violation" && result.longestPrefix).toHaveLength(100);

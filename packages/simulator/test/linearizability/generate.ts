@@ -23,24 +23,41 @@ interface Client<Input, Output> {
 }
 
 /** Runs clients that interleave at random: each calls, takes effect at one moment, and returns. Every event has its own time. */
-export function generate<Input, Output>(workload: Workload<Input, Output>): Operation<Input, Output>[] {
+export function generate<Input, Output>(
+  workload: Workload<Input, Output>,
+): Operation<Input, Output>[] {
   const { random, operations, clients, unknownPercent } = workload;
   const history: Operation<Input, Output>[] = [];
-  const slots: (Client<Input, Output> | undefined)[] = Array.from({ length: clients }, () => undefined);
+  const slots: (Client<Input, Output> | undefined)[] = Array.from(
+    { length: clients },
+    () => undefined,
+  );
   let processes = clients;
   const names = slots.map((_, slot) => slot);
-  for (let time = 0; history.length < operations || slots.some((slot) => slot !== undefined); time += 1) {
+  for (
+    let time = 0;
+    history.length < operations || slots.some((slot) => slot !== undefined);
+    time += 1
+  ) {
     const slot = random.below(clients);
     const client = slots[slot];
     if (client === undefined) {
       if (history.length === operations) continue;
       const input = workload.input(history.length);
-      const fate = !random.chance(unknownPercent) ? "returns" : random.chance(50) ? "lost-after-effect" : "lost-before-effect";
+      const fate = !random.chance(unknownPercent)
+        ? "returns"
+        : random.chance(50)
+          ? "lost-after-effect"
+          : "lost-before-effect";
       const process = names[slot] ?? 0;
       slots[slot] = { process, index: history.length, input, output: undefined, fate };
       history.push({ client: process, input, output: undefined, call: time, return: Infinity });
     } else if (client.fate === "returns" && client.output !== undefined) {
-      history[client.index] = { ...(history[client.index] as Operation<Input, Output>), output: client.output, return: time };
+      history[client.index] = {
+        ...(history[client.index] as Operation<Input, Output>),
+        output: client.output,
+        return: time,
+      };
       slots[slot] = undefined;
     } else if (client.fate === "returns") {
       client.output = workload.apply(client.input);

@@ -1,5 +1,10 @@
 import { describe, expect, it } from "vitest";
-import { checkLinearizability, type Operation, registerModel, storeModel } from "../../src/linearizability/index.js";
+import {
+  checkLinearizability,
+  type Operation,
+  registerModel,
+  storeModel,
+} from "../../src/linearizability/index.js";
 import { seeded } from "./seeded.js";
 import { registerHistory, storeHistory } from "./workloads.js";
 
@@ -12,18 +17,24 @@ type Keyed = { kind: string; value?: unknown; key?: string };
 function readsToSwap<Input extends Keyed, Output extends Keyed>(
   history: readonly Operation<Input, Output>[],
 ): readonly [Operation<Input, Output>, Operation<Input, Output>] | undefined {
-  const isRead = (operation: Operation<Input, Output>) => operation.output !== undefined && "value" in operation.output;
+  const isRead = (operation: Operation<Input, Output>) =>
+    operation.output !== undefined && "value" in operation.output;
   for (const earlier of history.filter(isRead)) {
     for (const later of history.filter(isRead)) {
-      const source = history.find((each) => each.input.value === later.output?.value && each.input.kind !== "get");
-      if (later.input.key !== earlier.input.key || later.output?.value === earlier.output?.value) continue;
+      const source = history.find(
+        (each) => each.input.value === later.output?.value && each.input.kind !== "get",
+      );
+      if (later.input.key !== earlier.input.key || later.output?.value === earlier.output?.value)
+        continue;
       if (source !== undefined && source.call > earlier.return) return [earlier, later];
     }
   }
   return undefined;
 }
 
-function swap<Input extends Keyed, Output extends Keyed>(history: readonly Operation<Input, Output>[]): Operation<Input, Output>[] {
+function swap<Input extends Keyed, Output extends Keyed>(
+  history: readonly Operation<Input, Output>[],
+): Operation<Input, Output>[] {
   const pair = readsToSwap(history);
   if (pair === undefined) throw new RangeError("the history has no reads to exchange");
   const [earlier, later] = pair;

@@ -5,7 +5,8 @@ import { checkLinearizability, type Model } from "../../src/index.js";
 const balances: Model<Map<string, bigint>, string, bigint> = {
   name: "balances",
   init: () => new Map([["ann", 1n]]),
-  step: (state, name, output) => (output === undefined || output === state.get(name) ? state : null),
+  step: (state, name, output) =>
+    output === undefined || output === state.get(name) ? state : null,
 };
 const history = [{ client: 1, input: "ann", output: 2n, call: 0, return: 1 }];
 
@@ -13,17 +14,27 @@ it("refuses a model whose states it cannot compare", () => {
   expect(() => checkLinearizability(balances, history)).toThrow(/needs an equal/);
 });
 
-it.each([undefined, false])("refuses a model that says no by %s, which would pass for a state", (no) => {
-  const model = { ...balances, equal: isDeepStrictEqual, step: () => no as never };
-  expect(() => checkLinearizability(model, history)).toThrow(/gave .*; .* null/);
-});
+it.each([undefined, false])(
+  "refuses a model that says no by %s, which would pass for a state",
+  (no) => {
+    const model = { ...balances, equal: isDeepStrictEqual, step: () => no as never };
+    expect(() => checkLinearizability(model, history)).toThrow(/gave .*; .* null/);
+  },
+);
 
 it("takes false for a state where the first one is a boolean", () => {
-  const lamp: Model<boolean, string, bigint> = { name: "lamp", init: () => true, step: (isOn) => !isOn };
+  const lamp: Model<boolean, string, bigint> = {
+    name: "lamp",
+    init: () => true,
+    step: (isOn) => !isOn,
+  };
   expect(checkLinearizability(lamp, history).verdict).toBe("linearizable");
 });
 
 it("explains a violation in values that JSON has no form for", () => {
   const result = checkLinearizability({ ...balances, equal: isDeepStrictEqual }, history);
-  expect(result).toMatchObject({ verdict: "violation", explanation: expect.stringContaining('[["ann","1n"]]') });
+  expect(result).toMatchObject({
+    verdict: "violation",
+    explanation: expect.stringContaining('[["ann","1n"]]'),
+  });
 });

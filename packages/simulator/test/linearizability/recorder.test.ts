@@ -24,7 +24,10 @@ function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: nu
       return time;
     },
   };
-  return createHistoryRecorder<Input, Output>({ clock }, maxEvents === undefined ? {} : { maxEvents });
+  return createHistoryRecorder<Input, Output>(
+    { clock },
+    maxEvents === undefined ? {} : { maxEvents },
+  );
 }
 
 const write = (value: number) => ({ kind: "write", value }) as const;
@@ -54,7 +57,9 @@ describe("a history recorder", () => {
   });
 
   it("orders events of one instant as they were recorded", () => {
-    const history = createHistoryRecorder<RegisterInput, RegisterOutput>({ clock: { now: () => 7 } });
+    const history = createHistoryRecorder<RegisterInput, RegisterOutput>({
+      clock: { now: () => 7 },
+    });
     const process = history.newProcess();
     history.invoke(process, write(1));
     history.ok(process, { kind: "write" });
@@ -72,7 +77,9 @@ describe("a history recorder", () => {
     expect(() => history.invoke(process, read)).toThrow(/under way/);
     history.info(process);
     expect(() => history.invoke(process, read)).toThrow(/newProcess/);
-    expect(() => history.ok(process, { kind: "read", value: null })).toThrow(/no operation under way/);
+    expect(() => history.ok(process, { kind: "read", value: null })).toThrow(
+      /no operation under way/,
+    );
     expect(history.events).toHaveLength(2);
   });
 
@@ -89,9 +96,19 @@ describe("a history recorder", () => {
 
 describe("operations of events", () => {
   it("refuses a process that calls twice, or again after an unknown outcome, or answers unasked", () => {
-    const event = (type: "invoke" | "ok" | "info", index: number) => ({ index, time: index, process: 4, type, input: read });
-    expect(() => operationsOf([event("invoke", 0), event("invoke", 1)])).toThrow(/Event 1: process 4/);
-    expect(() => operationsOf([event("invoke", 0), event("info", 1), event("invoke", 2)])).toThrow(/Event 2: process 4/);
+    const event = (type: "invoke" | "ok" | "info", index: number) => ({
+      index,
+      time: index,
+      process: 4,
+      type,
+      input: read,
+    });
+    expect(() => operationsOf([event("invoke", 0), event("invoke", 1)])).toThrow(
+      /Event 1: process 4/,
+    );
+    expect(() => operationsOf([event("invoke", 0), event("info", 1), event("invoke", 2)])).toThrow(
+      /Event 2: process 4/,
+    );
     expect(() => operationsOf([event("ok", 0)])).toThrow(/Event 0: process 4/);
   });
 });
@@ -152,19 +169,42 @@ describe("an exported history", () => {
 
   it("is JSON with the same names, an event a line", () => {
     const events = [
-      { index: 0, time: 1, process: 0, type: "invoke", input: { kind: "append", key: "k", value: "v" } },
-      { index: 1, time: 2, process: 0, type: "info", input: { kind: "append", key: "k", value: "v" }, error: "gone" },
+      {
+        index: 0,
+        time: 1,
+        process: 0,
+        type: "invoke",
+        input: { kind: "append", key: "k", value: "v" },
+      },
+      {
+        index: 1,
+        time: 2,
+        process: 0,
+        type: "info",
+        input: { kind: "append", key: "k", value: "v" },
+        error: "gone",
+      },
     ] as const;
     const text = encodeJson(toJepsen(events, appendMapJepsen));
     expect(text.split("\n")).toHaveLength(5);
     expect(JSON.parse(text)).toEqual([
       { index: 0, time: 1_000_000, process: 0, type: "invoke", f: "append", value: ["k", "v"] },
-      { index: 1, time: 2_000_000, process: 0, type: "info", f: "append", value: ["k", "v"], error: "gone" },
+      {
+        index: 1,
+        time: 2_000_000,
+        process: 0,
+        type: "info",
+        f: "append",
+        value: ["k", "v"],
+        error: "gone",
+      },
     ]);
     expect(JSON.parse(encodeJson([]))).toEqual([]);
   });
 
   it("refuses a function name that would not be a keyword", () => {
-    expect(() => encodeEdn([{ index: 0, time: 0, process: 0, type: "invoke", f: "a b", value: null }])).toThrow(/keyword/);
+    expect(() =>
+      encodeEdn([{ index: 0, time: 0, process: 0, type: "invoke", f: "a b", value: null }]),
+    ).toThrow(/keyword/);
   });
 });

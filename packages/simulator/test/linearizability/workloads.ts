@@ -19,9 +19,13 @@ export interface Shape {
   readonly values?: number;
 }
 
-export function registerHistory(random: Seeded, shape: Shape): Operation<RegisterInput, RegisterOutput>[] {
+export function registerHistory(
+  random: Seeded,
+  shape: Shape,
+): Operation<RegisterInput, RegisterOutput>[] {
   let current: Scalar = null;
-  const value = (serial: number): number => (shape.values === undefined ? serial : random.below(shape.values));
+  const value = (serial: number): number =>
+    shape.values === undefined ? serial : random.below(shape.values);
   return generate<RegisterInput, RegisterOutput>({
     ...shape,
     random,
@@ -29,7 +33,11 @@ export function registerHistory(random: Seeded, shape: Shape): Operation<Registe
       const draw = random.below(10);
       if (draw < 4) return { kind: "read" };
       if (draw < 8) return { kind: "write", value: value(serial) };
-      return { kind: "cas", expected: random.chance(50) ? current : value(serial), value: value(serial) };
+      return {
+        kind: "cas",
+        expected: random.chance(50) ? current : value(serial),
+        value: value(serial),
+      };
     },
     apply: (input) => {
       if (input.kind === "read") return { kind: "read", value: current };
@@ -40,7 +48,11 @@ export function registerHistory(random: Seeded, shape: Shape): Operation<Registe
   });
 }
 
-export function appendHistory(random: Seeded, shape: Shape, keys: readonly string[]): Operation<AppendMapInput, AppendMapOutput>[] {
+export function appendHistory(
+  random: Seeded,
+  shape: Shape,
+  keys: readonly string[],
+): Operation<AppendMapInput, AppendMapOutput>[] {
   const data = new Map<string, string>();
   return generate<AppendMapInput, AppendMapOutput>({
     ...shape,
@@ -48,7 +60,9 @@ export function appendHistory(random: Seeded, shape: Shape, keys: readonly strin
     input: (serial) => {
       const key = random.pick(keys);
       const value = `${shape.values === undefined ? serial : random.below(shape.values)};`;
-      return random.chance(40) ? { kind: "get", key } : { kind: random.chance(20) ? "put" : "append", key, value };
+      return random.chance(40)
+        ? { kind: "get", key }
+        : { kind: random.chance(20) ? "put" : "append", key, value };
     },
     apply: (input) => {
       const before = data.get(input.key) ?? "";
@@ -59,7 +73,11 @@ export function appendHistory(random: Seeded, shape: Shape, keys: readonly strin
   });
 }
 
-export function storeHistory(random: Seeded, shape: Shape, keys: readonly string[]): Operation<StoreInput, StoreOutput>[] {
+export function storeHistory(
+  random: Seeded,
+  shape: Shape,
+  keys: readonly string[],
+): Operation<StoreInput, StoreOutput>[] {
   const data = new Map<string, string | null>();
   const current = (key: string): string | null => data.get(key) ?? null;
   return generate<StoreInput, StoreOutput>({
@@ -81,7 +99,9 @@ export function storeHistory(random: Seeded, shape: Shape, keys: readonly string
       const swapped = input.kind !== "compare-and-set" || input.expected === before;
       if (swapped) data.set(input.key, input.kind === "delete" ? null : input.value);
       if (input.kind === "put") return { kind: "put" };
-      return input.kind === "delete" ? { kind: "delete", existed: before !== null } : { kind: "compare-and-set", swapped };
+      return input.kind === "delete"
+        ? { kind: "delete", existed: before !== null }
+        : { kind: "compare-and-set", swapped };
     },
   });
 }

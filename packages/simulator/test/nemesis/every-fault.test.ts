@@ -1,5 +1,11 @@
 import { describe, expect, it } from "vitest";
-import { type ClusterPlan, type FaultKind, faultKinds, planOf, runCluster } from "../../src/index.js";
+import {
+  type ClusterPlan,
+  type FaultKind,
+  faultKinds,
+  planOf,
+  runCluster,
+} from "../../src/index.js";
 
 /** A quiet cluster of three, with small segments and values that fill them. */
 const quiet: Partial<ClusterPlan> = {
@@ -53,29 +59,59 @@ describe("a cluster keeps its promises under", () => {
 });
 
 it("counts no fault whose moment never came", { timeout: 60_000 }, async () => {
-  const plan = { ...quiet, faults: ["powerAtRestore" as const], tuning: { ...tuning, snapshotEntries: 0 } };
-  expect(await runCluster({ seed: 1, plan })).toMatchObject({ faults: {}, armed: { powerAtRestore: 2 }, failure: null });
+  const plan = {
+    ...quiet,
+    faults: ["powerAtRestore" as const],
+    tuning: { ...tuning, snapshotEntries: 0 },
+  };
+  expect(await runCluster({ seed: 1, plan })).toMatchObject({
+    faults: {},
+    armed: { powerAtRestore: 2 },
+    failure: null,
+  });
 });
 
 it("counts no ring in which everybody is everybody's neighbour", { timeout: 60_000 }, async () => {
-  const { faults } = await runCluster({ seed: 1, plan: { ...quiet, operations, learners: 0, faults: ["majorityRing"] } });
+  const { faults } = await runCluster({
+    seed: 1,
+    plan: { ...quiet, operations, learners: 0, faults: ["majorityRing"] },
+  });
   expect(faults).toEqual({});
 });
 
-it("loses no more disks for good than a minority of the founders can", { timeout: 60_000 }, async () => {
+it("loses no more disks for good than a minority of the founders can", {
+  timeout: 60_000,
+}, async () => {
   const faults: FaultKind[] = ["wipedDisk", "rotAtRest", "misdirectedWrite"];
-  const { faults: counts, failure } = await runCluster({ seed: 5, plan: { ...quiet, nodes: 5, faults, repairs: false } });
+  const { faults: counts, failure } = await runCluster({
+    seed: 5,
+    plan: { ...quiet, nodes: 5, faults, repairs: false },
+  });
   expect(failure).toBeNull();
   expect(Object.values(counts).reduce((sum, count) => sum + count, 0)).toBe(2);
   const alone = await runCluster({ seed: 5, plan: { ...quiet, nodes: 1, faults, operations: 20 } });
   expect(alone).toMatchObject({ faults: {}, failure: null });
 });
 
-it("does not blame a node for a snapshot that its disk has put elsewhere", { timeout: 60_000 }, async () => {
-  const often = { operations: 30, valueBytes: 10, meanMsBetweenFaults: 30, tuning: { ...tuning, snapshotEntries: 2 } };
+it("does not blame a node for a snapshot that its disk has put elsewhere", {
+  timeout: 60_000,
+}, async () => {
+  const often = {
+    operations: 30,
+    valueBytes: 10,
+    meanMsBetweenFaults: 30,
+    tuning: { ...tuning, snapshotEntries: 2 },
+  };
   // Several of these struck a snapshot's end, when this was written.
   for (let seed = 223; seed <= 240; seed++) {
-    const plan = { ...quiet, ...often, clients: 2, remoteClients: 0, maxClockSkew: 0, repairs: false };
+    const plan = {
+      ...quiet,
+      ...often,
+      clients: 2,
+      remoteClients: 0,
+      maxClockSkew: 0,
+      repairs: false,
+    };
     const { failure } = await runCluster({ seed, plan: { ...plan, faults: ["misdirectedWrite"] } });
     expect(failure).toBeNull();
   }
@@ -90,7 +126,10 @@ it.each([
 ] as const)("starts a node after %s, and %s", { timeout: 120_000 }, async (kind, mark) => {
   let count = 0;
   for (let seed = 1; seed <= 10 && count === 0; seed++) {
-    const { reached, failure } = await runCluster({ seed, plan: { ...quiet, operations, faults: [kind], repairs: false } });
+    const { reached, failure } = await runCluster({
+      seed,
+      plan: { ...quiet, operations, faults: [kind], repairs: false },
+    });
     expect(failure).toBeNull();
     count = reached[mark] ?? 0;
   }

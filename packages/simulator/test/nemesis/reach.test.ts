@@ -6,25 +6,43 @@ import type { FaultContext, Strike } from "../../src/nemesis/fault.js";
 
 async function traceOf(seed: number, given: Partial<ClusterPlan>): Promise<TraceRecord[]> {
   const trace: TraceRecord[] = [];
-  const plan = { nodes: 3, learners: 0, clients: 2, operations: 40, valueBytes: 0, changes: [], meanMsBetweenFaults: 100, ...given };
-  expect((await runCluster({ seed, plan, onTrace: (record) => trace.push(record) })).failure).toBeNull();
+  const plan = {
+    nodes: 3,
+    learners: 0,
+    clients: 2,
+    operations: 40,
+    valueBytes: 0,
+    changes: [],
+    meanMsBetweenFaults: 100,
+    ...given,
+  };
+  expect(
+    (await runCluster({ seed, plan, onTrace: (record) => trace.push(record) })).failure,
+  ).toBeNull();
   return trace;
 }
 
 it("parts clients from members", { timeout: 60_000 }, async () => {
   const trace = await traceOf(1, { faults: ["halves", "chain"], remoteClients: 2 });
-  expect(trace.some(({ node, kind, detail }) => kind === "net:fault" && node === "world" && /^partition c\d/.test(String(detail)))).toBe(
-    true,
-  );
+  expect(
+    trace.some(
+      ({ node, kind, detail }) =>
+        kind === "net:fault" && node === "world" && /^partition c\d/.test(String(detail)),
+    ),
+  ).toBe(true);
 });
 
 it("pauses a process past every timeout now and then", { timeout: 60_000 }, async () => {
   let longestMs = 0;
   for (let seed = 1; seed <= 10 && longestMs < 5_000; seed++) {
     const since = new Map<string, number>();
-    for (const { node, kind, time } of await traceOf(seed, { faults: ["pause"], coreFirst: false })) {
+    for (const { node, kind, time } of await traceOf(seed, {
+      faults: ["pause"],
+      coreFirst: false,
+    })) {
       if (kind === "process:pause") since.set(node, time);
-      if (kind === "process:resume") longestMs = Math.max(longestMs, time - (since.get(node) ?? time));
+      if (kind === "process:resume")
+        longestMs = Math.max(longestMs, time - (since.get(node) ?? time));
     }
   }
   expect(longestMs).toBeGreaterThan(5_000);
@@ -34,10 +52,18 @@ it("leaves a disk full when another of its faults ends", async () => {
   const world = createSimulation({ seed: 1 });
   const process = world.process("n1");
   const endings: (() => void)[] = [];
-  const context = { plan: planOf({ seed: 1 }), undo: (_ms: number, work: () => void) => endings.push(work) } as unknown as FaultContext;
-  const strike = { member: { process, diskConditions: new Set() }, random: world.random, hits: () => undefined } as unknown as Strike;
+  const context = {
+    plan: planOf({ seed: 1 }),
+    undo: (_ms: number, work: () => void) => endings.push(work),
+  } as unknown as FaultContext;
+  const strike = {
+    member: { process, diskConditions: new Set() },
+    random: world.random,
+    hits: () => undefined,
+  } as unknown as Strike;
   const file = await world.runUntilSettled(process.fileSystem.open("/file", { mode: "create" }));
-  const write = (): Promise<unknown> => world.runUntilSettled(file.write([new Uint8Array(200_000)], 0));
+  const write = (): Promise<unknown> =>
+    world.runUntilSettled(file.write([new Uint8Array(200_000)], 0));
   diskFaults.tooManyFiles(context, strike);
   diskFaults.diskFull(context, strike);
   endings[0]?.();
@@ -51,5 +77,7 @@ it("names the leader for a fault that is aimed at it", { timeout: 60_000 }, asyn
   const strokes = trace.filter(({ kind }) => kind === "fault:hastyRivals");
   expect(strokes.length).toBeGreaterThan(2);
   for (const { time, node } of strokes)
-    expect(trace.find((record) => record.time === time && record.kind === "net:fault")?.detail).toContain(`isolate ${node}`);
+    expect(
+      trace.find((record) => record.time === time && record.kind === "net:fault")?.detail,
+    ).toContain(`isolate ${node}`);
 });

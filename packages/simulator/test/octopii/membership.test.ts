@@ -4,7 +4,11 @@ import { testScenarios } from "./scenario.js";
 describe("as Octopii's simulated clusters whose members change", () => {
   const plan = { spares: 4, meanMsBetweenChanges: 150 } as const;
   testScenarios({
-    "learners that are added and promoted": { seeds: 50, operations: 1_000, plan: { ...plan, learners: 2, changes: ["learner", "voter"] } },
+    "learners that are added and promoted": {
+      seeds: 50,
+      operations: 1_000,
+      plan: { ...plan, learners: 2, changes: ["learner", "voter"] },
+    },
     "members that are removed and replaced": {
       seeds: 50,
       operations: 1_000,
@@ -13,7 +17,11 @@ describe("as Octopii's simulated clusters whose members change", () => {
     "while machines crash": {
       seeds: 50,
       operations: 1_000,
-      plan: { ...plan, changes: ["learner", "voter", "remove", "transfer"], faults: ["power", "isolate"] },
+      plan: {
+        ...plan,
+        changes: ["learner", "voter", "remove", "transfer"],
+        faults: ["power", "isolate"],
+      },
     },
   });
 });

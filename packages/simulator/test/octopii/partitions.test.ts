@@ -8,7 +8,11 @@ describe("as Octopii's simulated clusters on a broken network", () => {
       operations: 1_000,
       plan: { nodes: 5, faults: ["halves", "bridge", "chain", "majorityRing"] },
     },
-    "leaders that are cut off": { seeds: 50, operations: 1_000, plan: { faults: ["isolate", "deaf", "mute"] } },
+    "leaders that are cut off": {
+      seeds: 50,
+      operations: 1_000,
+      plan: { faults: ["isolate", "deaf", "mute"] },
+    },
     "links that flap": {
       seeds: 50,
       operations: 1_000,
@@ -17,7 +21,10 @@ describe("as Octopii's simulated clusters on a broken network", () => {
     "all of it, with failing disks": {
       seeds: 50,
       operations: 1_000,
-      plan: { nodes: 5, faults: ["halves", "isolate", "clog", "loss", "duplication", "ioError", "shortWrite"] },
+      plan: {
+        nodes: 5,
+        faults: ["halves", "isolate", "clog", "loss", "duplication", "ioError", "shortWrite"],
+      },
     },
   });
 });

@@ -45,13 +45,19 @@ export function testScenarios(scenarios: Readonly<Record<string, Scenario>>): vo
   describe.each(Object.entries(scenarios))("%s", (_name, scenario) => {
     const plan = { ...quiet, ...scenario.plan };
     const isEventful = plan.faults?.length !== 0 || plan.changes?.length !== 0;
-    const operations = isLong ? scenario.operations : Math.min(scenario.operations, shortOperations);
+    const operations = isLong
+      ? scenario.operations
+      : Math.min(scenario.operations, shortOperations);
     const seeds = Array.from({ length: isLong ? scenario.seeds : 1 }, (_, i) => i + 1);
     let came = 0;
 
     it.each(seeds)("seed %i", { timeout: 600_000 }, async (seed) => {
       // A short run may end before what it is about has come about: then others follow, far from the long run's seeds.
-      for (let next = seed; next === seed || (!isLong && isEventful && came === 0 && next < seed + 20_000); next += 1_000) {
+      for (
+        let next = seed;
+        next === seed || (!isLong && isEventful && came === 0 && next < seed + 20_000);
+        next += 1_000
+      ) {
         const result = await runCluster({ seed: next, plan: { ...plan, operations } });
         expect(result).toMatchObject({ seed: next, failure: null });
         expect(result.operations).toBeGreaterThanOrEqual(operations);

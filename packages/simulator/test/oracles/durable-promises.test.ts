@@ -30,7 +30,9 @@ describe("durable before promised", () => {
   it("is broken by votes that are counted before they are written, the candidate's own among them", () => {
     for (const late of [[1], [2]]) {
       const { group } = groupWith(new Set([...late, 3]));
-      expect(() => group.elect(1, 1, [2])).toThrow(/durable before promised: node 1 leads term 1 by votes/);
+      expect(() => group.elect(1, 1, [2])).toThrow(
+        /durable before promised: node 1 leads term 1 by votes/,
+      );
     }
   });
 
@@ -51,12 +53,19 @@ describe("durable before promised", () => {
     await prepareWalrus();
     const world = createSimulation({ seed: 1 });
     const { fileSystem, scheduler, random, disk } = world.process("n1");
-    const wal = await world.runUntilSettled(openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random }));
+    const wal = await world.runUntilSettled(
+      openWalrus({ directory: logDirectory }, { fileSystem, scheduler, random }),
+    );
     const same = Buffer.from("the same");
-    await world.runUntilSettled(wal.appendBatch([{ topic: "t", append: Array.from({ length: 300 }, () => same) }]));
-    for (let index = 1; index <= 301; index++) expect(holdsRecord(disk, same, index)).toBe(index <= 300);
+    await world.runUntilSettled(
+      wal.appendBatch([{ topic: "t", append: Array.from({ length: 300 }, () => same) }]),
+    );
+    for (let index = 1; index <= 301; index++)
+      expect(holdsRecord(disk, same, index)).toBe(index <= 300);
 
-    const oracle = new RaftOracle(configurationOf([1, 2, 3]), { holds: (_id, _bytes, index) => index !== 2 });
+    const oracle = new RaftOracle(configurationOf([1, 2, 3]), {
+      holds: (_id, _bytes, index) => index !== 2,
+    });
     const group = new Group([1, 2, 3], [1, 2, 3], oracle);
     group.elect(1, 1, [2]);
     for (const id of [1, 2]) group.append(id, entry(1, 1, "a"), entry(2, 1, "a"));
@@ -87,9 +96,17 @@ describe("a promise that no quorum needs", () => {
   it("must not be of an entry that is not on the disk", () => {
     const { group } = groupWith(new Set([3]));
     group.append(3, ...group.run(2));
-    const answer = { ...envelope, type: "AppendEntriesResponse", index: 2, hintIndex: 0, hintTerm: 0 } as const;
+    const answer = {
+      ...envelope,
+      type: "AppendEntriesResponse",
+      index: 2,
+      hintIndex: 0,
+      hintTerm: 0,
+    } as const;
     group.oracle.sent({ ...answer, rejected: true });
-    expect(() => group.oracle.sent({ ...answer, rejected: false })).toThrow(/node 3 acknowledged entry 2/);
+    expect(() => group.oracle.sent({ ...answer, rejected: false })).toThrow(
+      /node 3 acknowledged entry 2/,
+    );
   });
 
   it("may be of an entry that its own snapshot holds by now (leaders, seed 52482)", () => {
@@ -98,8 +115,19 @@ describe("a promise that no quorum needs", () => {
     group.append(3, ...entries);
     group.commit(3, 2);
     group.apply(3, ...entries);
-    group.snapshot(3, "available", { index: 2, term: 1, configuration: configurationOf([1, 2, 3]) });
-    const answer = { ...envelope, type: "AppendEntriesResponse", rejected: false, index: 2, hintIndex: 0, hintTerm: 0 } as const;
+    group.snapshot(3, "available", {
+      index: 2,
+      term: 1,
+      configuration: configurationOf([1, 2, 3]),
+    });
+    const answer = {
+      ...envelope,
+      type: "AppendEntriesResponse",
+      rejected: false,
+      index: 2,
+      hintIndex: 0,
+      hintTerm: 0,
+    } as const;
     expect(() => group.oracle.sent(answer)).not.toThrow();
   });
 
@@ -107,8 +135,12 @@ describe("a promise that no quorum needs", () => {
     const { group } = groupWith(new Set());
     group.oracle.sent(vote);
     group.wake(3, { currentTerm: 1, votedFor: 1, commitIndex: 0 });
-    expect(() => group.wake(3, { currentTerm: 1, votedFor: 0, commitIndex: 0 })).toThrow(/without the vote that it sent/);
-    expect(() => group.wake(3, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(/told of term 1 and woke up in term 0/);
+    expect(() => group.wake(3, { currentTerm: 1, votedFor: 0, commitIndex: 0 })).toThrow(
+      /without the vote that it sent/,
+    );
+    expect(() => group.wake(3, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(
+      /told of term 1 and woke up in term 0/,
+    );
   });
 });
 
@@ -118,7 +150,9 @@ describe("durable before applied", () => {
     const entries = group.run(8);
     group.append(3, ...entries);
     group.commit(3, 8);
-    expect(() => group.apply(3, ...entries)).toThrow(/durable before applied: node 3 applied entry 8/);
+    expect(() => group.apply(3, ...entries)).toThrow(
+      /durable before applied: node 3 applied entry 8/,
+    );
   });
 
   it("asks no entry of a log that a snapshot has replaced meanwhile", () => {
@@ -126,7 +160,11 @@ describe("durable before applied", () => {
     const entries = group.run(9).slice(0, 8);
     group.append(3, ...entries);
     group.commit(3, 8);
-    group.snapshot(3, "restoring", { index: 9, term: 1, configuration: configurationOf([1, 2, 3]) });
+    group.snapshot(3, "restoring", {
+      index: 9,
+      term: 1,
+      configuration: configurationOf([1, 2, 3]),
+    });
     expect(() => group.apply(3, ...entries)).not.toThrow();
   });
 });

@@ -8,7 +8,13 @@ export function configurationOf(
   votersOutgoing: readonly number[] = [],
   learners: readonly number[] = [],
 ): Configuration {
-  return { voters, votersOutgoing, learners, learnersNext: [], autoLeave: votersOutgoing.length > 0 };
+  return {
+    voters,
+    votersOutgoing,
+    learners,
+    learnersNext: [],
+    autoLeave: votersOutgoing.length > 0,
+  };
 }
 
 export const entry = (index: number, term: number, text = ""): Entry => ({
@@ -23,7 +29,11 @@ export class Group {
   readonly oracle: RaftOracle;
 
   /** @param ids - who starts, with an empty log. */
-  constructor(voters: readonly number[] = [1, 2, 3], ids: readonly number[] = voters, oracle = new RaftOracle(configurationOf(voters))) {
+  constructor(
+    voters: readonly number[] = [1, 2, 3],
+    ids: readonly number[] = voters,
+    oracle = new RaftOracle(configurationOf(voters)),
+  ) {
     this.oracle = oracle;
     for (const id of ids) this.wake(id, { currentTerm: 0, votedFor: 0, commitIndex: 0 });
   }
@@ -46,11 +56,26 @@ export class Group {
   }
 
   vote(voter: number, term: number, candidate: number, lastLogIndex = 0, lastLogTerm = 0): void {
-    this.tell(voter, { type: "vote", ballot: "vote", granted: true, term, candidate, lastLogIndex, lastLogTerm, votedFor: 0 });
+    this.tell(voter, {
+      type: "vote",
+      ballot: "vote",
+      granted: true,
+      term,
+      candidate,
+      lastLogIndex,
+      lastLogTerm,
+      votedFor: 0,
+    });
   }
 
   /** `id` stands and wins, by its own vote and those of `voters`. */
-  elect(id: number, term: number, voters: readonly number[], lastLogIndex = 0, lastLogTerm = 0): void {
+  elect(
+    id: number,
+    term: number,
+    voters: readonly number[],
+    lastLogIndex = 0,
+    lastLogTerm = 0,
+  ): void {
     this.stand(id, term);
     for (const voter of voters) this.vote(voter, term, id, lastLogIndex, lastLogTerm);
     this.tell(id, { type: "role", role: "leader", term, leaderId: id });
@@ -76,7 +101,11 @@ export class Group {
     this.tell(id, { type: "configuration", index, configuration });
   }
 
-  snapshot(id: number, phase: "available" | "restoring" | "restored" | "fastForwarded", snapshot: SnapshotMetadata): void {
+  snapshot(
+    id: number,
+    phase: "available" | "restoring" | "restored" | "fastForwarded",
+    snapshot: SnapshotMetadata,
+  ): void {
     this.tell(id, { type: "snapshot", phase, snapshot });
   }
 

@@ -32,9 +32,13 @@ describe("the Raft oracle on membership", () => {
     const group = new Group();
     group.run(3);
     expect(() => group.configure(1, 1, configurationOf([1]))).toThrow(/more than one voter/);
-    expect(() => group.configure(1, 1, configurationOf([1, 4, 5], [1, 2]))).toThrow(/outgoing half/);
+    expect(() => group.configure(1, 1, configurationOf([1, 4, 5], [1, 2]))).toThrow(
+      /outgoing half/,
+    );
     group.configure(1, 1, configurationOf([1, 4, 5], [1, 2, 3]));
-    expect(() => group.configure(1, 2, configurationOf([1, 4, 6], [1, 2, 3]))).toThrow(/joint already/);
+    expect(() => group.configure(1, 2, configurationOf([1, 4, 6], [1, 2, 3]))).toThrow(
+      /joint already/,
+    );
     expect(() => group.configure(1, 2, configurationOf([1, 4]))).toThrow(/incoming voters/);
     group.configure(1, 2, configurationOf([1, 4, 5]));
   });
@@ -68,14 +72,17 @@ describe("the Raft oracle on membership", () => {
     group.stand(3, 2);
     group.commit(3, 3);
     expect(() => group.stand(3, 3)).toThrow(/knows that the change at 3 is committed/);
-    expect(() => group.tell(3, { type: "campaign", kind: "timeout", ballot: "preVote", term: 2 })).toThrow(
-      /campaigns in the configuration of 0/,
-    );
+    expect(() =>
+      group.tell(3, { type: "campaign", kind: "timeout", ballot: "preVote", term: 2 }),
+    ).toThrow(/campaigns in the configuration of 0/);
   });
 
   it("knows what was in effect, and since when", () => {
     const group = grown();
-    expect(group.oracle.configuration).toEqual({ index: 3, configuration: configurationOf([1, 2, 3, 4]) });
+    expect(group.oracle.configuration).toEqual({
+      index: 3,
+      configuration: configurationOf([1, 2, 3, 4]),
+    });
     expect(group.oracle.configurationsSince(0).map(({ index }) => index)).toEqual([0, 3]);
     expect(group.oracle.configurationsSince(7).map(({ index }) => index)).toEqual([3]);
   });

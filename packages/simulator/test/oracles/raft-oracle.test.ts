@@ -21,9 +21,13 @@ describe("the Raft oracle", () => {
     group.elect(1, 1, [2]);
     group.stand(3, 1);
     expect(() => group.vote(2, 1, 3)).toThrow(/vote/);
-    expect(() => group.tell(3, { type: "role", role: "leader", term: 1, leaderId: 3 })).toThrow(/election safety/);
+    expect(() => group.tell(3, { type: "role", role: "leader", term: 1, leaderId: 3 })).toThrow(
+      /election safety/,
+    );
     expect(() => new Group().elect(1, 1, [])).toThrow(/no quorum/);
-    expect(() => new Group().tell(3, { type: "leader", term: 1, leaderId: 2 })).toThrow(/has not won/);
+    expect(() => new Group().tell(3, { type: "leader", term: 1, leaderId: 2 })).toThrow(
+      /has not won/,
+    );
   });
 
   it("does not take pre-votes and refusals for votes", () => {
@@ -55,11 +59,15 @@ describe("the Raft oracle", () => {
   it("sees a vote that an election rested on, and that the disk has not kept", () => {
     const forgetful = new Group();
     forgetful.elect(1, 1, [2]);
-    expect(() => forgetful.wake(2, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(/no quorum/);
+    expect(() => forgetful.wake(2, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(
+      /no quorum/,
+    );
     const spare = new Group();
     spare.elect(1, 1, [2, 3]);
     spare.wake(2, { currentTerm: 0, votedFor: 0, commitIndex: 0 });
-    expect(() => spare.wake(1, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(/woke up in term 0/);
+    expect(() => spare.wake(1, { currentTerm: 0, votedFor: 0, commitIndex: 0 })).toThrow(
+      /woke up in term 0/,
+    );
   });
 
   it("sees different entries of one index and term, what stood before them, and entries that no leader made", () => {
@@ -84,7 +92,9 @@ describe("the Raft oracle", () => {
     // It has node 2 believe that it holds the entry.
     group.stand(3, 3);
     group.vote(2, 3, 3, 1, 2);
-    expect(() => group.tell(3, { type: "role", role: "leader", term: 3, leaderId: 3 })).toThrow(/leader completeness/);
+    expect(() => group.tell(3, { type: "role", role: "leader", term: 3, leaderId: 3 })).toThrow(
+      /leader completeness/,
+    );
   });
 
   it("sees a committed entry removed, by its own commit index or another's", () => {
@@ -92,7 +102,14 @@ describe("the Raft oracle", () => {
     group.elect(1, 1, [2]);
     for (const id of [1, 2]) group.append(id, entry(1, 1, "a"));
     group.commit(1, 1);
-    const truncate = { type: "truncate", index: 1, existingTerm: 1, newTerm: 2, durableIndex: 1, lastIndex: 1 } as const;
+    const truncate = {
+      type: "truncate",
+      index: 1,
+      existingTerm: 1,
+      newTerm: 2,
+      durableIndex: 1,
+      lastIndex: 1,
+    } as const;
     expect(() => group.tell(1, truncate)).toThrow(/had committed/);
     expect(() => group.tell(2, truncate)).toThrow(/the cluster has committed/);
   });
@@ -108,7 +125,14 @@ describe("the Raft oracle", () => {
     for (const id of [1, 4]) group.append(id, first);
     for (const id of [2, 1, 4]) group.append(id, entry(2, 3));
     group.commit(2, 2);
-    const truncate = { type: "truncate", index: 1, existingTerm: 1, newTerm: 2, durableIndex: 1, lastIndex: 1 } as const;
+    const truncate = {
+      type: "truncate",
+      index: 1,
+      existingTerm: 1,
+      newTerm: 2,
+      durableIndex: 1,
+      lastIndex: 1,
+    } as const;
     // What node 3 sent in its term comes late.
     group.tell(5, { type: "role", role: "follower", term: 2, leaderId: 3 });
     group.tell(5, truncate);
@@ -148,24 +172,42 @@ describe("the Raft oracle", () => {
     group.append(2, entry(1, 2), entry(2, 2));
     const state = { currentTerm: 2, votedFor: 2, commitIndex: 0 };
     group.wake(3, state, [0, 2, 2]);
-    expect(() => group.wake(3, state, [0, 1, 2])).toThrow(/phantom: .* entry 2 of term 2 behind another/);
+    expect(() => group.wake(3, state, [0, 1, 2])).toThrow(
+      /phantom: .* entry 2 of term 2 behind another/,
+    );
   });
 
   it("sees a log that wakes up with what nobody wrote, without what the group counts on, or with a commit index out of nowhere", () => {
     const group = new Group();
-    expect(() => group.wake(1, { currentTerm: 1, votedFor: 0, commitIndex: 0 }, [0, 1])).toThrow(/phantom/);
+    expect(() => group.wake(1, { currentTerm: 1, votedFor: 0, commitIndex: 0 }, [0, 1])).toThrow(
+      /phantom/,
+    );
     group.run(2);
-    expect(() => group.wake(1, { currentTerm: 1, votedFor: 1, commitIndex: 3 }, [0, 1, 1])).toThrow(/commit index 3/);
+    expect(() => group.wake(1, { currentTerm: 1, votedFor: 1, commitIndex: 3 }, [0, 1, 1])).toThrow(
+      /commit index 3/,
+    );
     // Three hold it: one may lose it, and nobody is the worse for it.
     group.append(3, entry(1, 1, "e1"), entry(2, 1, "e2"));
     group.wake(2, { currentTerm: 1, votedFor: 1, commitIndex: 0 }, [0, 1]);
-    expect(() => group.wake(3, { currentTerm: 1, votedFor: 0, commitIndex: 0 })).toThrow(/woke up without entry 2/);
+    expect(() => group.wake(3, { currentTerm: 1, votedFor: 0, commitIndex: 0 })).toThrow(
+      /woke up without entry 2/,
+    );
   });
 
   it("sees messages that no honest node sends, and lets those be that merely come late", () => {
     const group = new Group();
-    const message = { type: "Heartbeat", group: 0, from: 1, to: 2, term: 1, commitIndex: 9, readRound: 0 } as const;
+    const message = {
+      type: "Heartbeat",
+      group: 0,
+      from: 1,
+      to: 2,
+      term: 1,
+      commitIndex: 9,
+      readRound: 0,
+    } as const;
     group.tell(2, { type: "drop", message, reason: "staleTerm" });
-    expect(() => group.tell(2, { type: "drop", message, reason: "malformed" })).toThrow(/no honest node sends/);
+    expect(() => group.tell(2, { type: "drop", message, reason: "malformed" })).toThrow(
+      /no honest node sends/,
+    );
   });
 });

@@ -8,7 +8,9 @@ it("snapshots of one entry must be equal, whoever made them", () => {
   contents.written(1, 10, file(1));
   contents.written(2, 10, file(1));
   contents.written(2, 20, file(2));
-  expect(() => contents.written(3, 10, file(2))).toThrow("the snapshots of entry 10 that nodes 1 and 3 hold differ");
+  expect(() => contents.written(3, 10, file(2))).toThrow(
+    "the snapshots of entry 10 that nodes 1 and 3 hold differ",
+  );
 });
 
 it("snapshots are remembered for a while, not for ever", () => {

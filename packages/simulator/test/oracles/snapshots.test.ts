@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { configurationOf, entry, Group } from "./group.js";
 
-const of = (index: number, term = 1, configuration = configurationOf([1, 2, 3])) => ({ index, term, configuration });
+const of = (index: number, term = 1, configuration = configurationOf([1, 2, 3])) => ({
+  index,
+  term,
+  configuration,
+});
 
 describe("the Raft oracle on snapshots", () => {
   it("is content with one that is taken, sent, and taken over", () => {
@@ -27,7 +31,9 @@ describe("the Raft oracle on snapshots", () => {
     expect(() => group.snapshot(3, "restoring", of(4))).toThrow(/never committed/);
     expect(() => group.snapshot(3, "restoring", of(3, 2))).toThrow(/never committed/);
     expect(() => group.snapshot(3, "restoring", of(3))).toThrow(/others were in/);
-    expect(() => group.snapshot(1, "available", of(1, 1, configurationOf([1, 2])))).toThrow(/others were in/);
+    expect(() => group.snapshot(1, "available", of(1, 1, configurationOf([1, 2])))).toThrow(
+      /others were in/,
+    );
   });
 
   it("sees one that is ahead of what was applied", () => {
@@ -82,6 +88,8 @@ describe("the Raft oracle on snapshots", () => {
     group.run(4);
     group.snapshot(3, "restoring", of(4));
     group.wake(1, { currentTerm: 1, votedFor: 1, commitIndex: 2 }, [0, 1, 1]);
-    expect(() => group.wake(2, { currentTerm: 1, votedFor: 1, commitIndex: 2 }, [0, 1, 1])).toThrow(/woke up without entry 4/);
+    expect(() => group.wake(2, { currentTerm: 1, votedFor: 1, commitIndex: 2 }, [0, 1, 1])).toThrow(
+      /woke up without entry 4/,
+    );
   });
 });

@@ -16,13 +16,17 @@ function told(): StateDigests {
 describe("equal states", () => {
   it("are what everybody holds after the same entry", () => {
     told().applied(2, 2, "ab");
-    expect(() => told().applied(2, 2, "b")).toThrow(/node 2 applied entry 2, and holds another state/);
+    expect(() => told().applied(2, 2, "b")).toThrow(
+      /node 2 applied entry 2, and holds another state/,
+    );
   });
 
   it("are what a snapshot stands for, though its last entry was for no state machine", () => {
     told().restored(2, 4, "ab");
     told().restored(2, 5, "abc");
-    expect(() => told().restored(2, 4, "abc")).toThrow(/node 2 took the state of a snapshot of entry 4/);
+    expect(() => told().restored(2, 4, "abc")).toThrow(
+      /node 2 took the state of a snapshot of entry 4/,
+    );
   });
 
   it("are remembered for a while, not for ever", () => {

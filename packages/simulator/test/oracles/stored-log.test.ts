@@ -24,9 +24,9 @@ describe("what the files of a node hold", () => {
     const { oracle } = written();
     const other = [entry(1, 1, "a"), entry(2, 1, "x"), entry(3, 1, "c")];
     for (const isComplete of [true, false])
-      expect(() => oracle.checkStored(1, { compactedIndex: 0, lastIndex: 3, entries: other }, isComplete)).toThrow(
-        /entry 2 that nobody wrote/,
-      );
+      expect(() =>
+        oracle.checkStored(1, { compactedIndex: 0, lastIndex: 3, entries: other }, isComplete),
+      ).toThrow(/entry 2 that nobody wrote/);
   });
 
   it("is of no interest where nobody was heard of", () => {

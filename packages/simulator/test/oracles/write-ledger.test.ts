@@ -4,7 +4,8 @@ import { entry } from "./group.js";
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
-const markOf = (command: Uint8Array): string | null => /v\d+$/.exec(decoder.decode(command))?.[0] ?? null;
+const markOf = (command: Uint8Array): string | null =>
+  /v\d+$/.exec(decoder.decode(command))?.[0] ?? null;
 
 /** Members 1 and 2 began; member 1 has applied two writes. */
 function written(...acknowledged: readonly string[]): WriteLedger {
@@ -47,7 +48,9 @@ describe("a write", () => {
   it("is applied once", () => {
     const writes = written();
     writes.applied(2, encoder.encode("key 0v1"), 1);
-    expect(() => writes.applied(2, encoder.encode("key 0v1"), 3)).toThrow(/at 1 and again at 3, there by node 2/);
+    expect(() => writes.applied(2, encoder.encode("key 0v1"), 3)).toThrow(
+      /at 1 and again at 3, there by node 2/,
+    );
   });
 
   it("that failed for certain is nowhere, whether its client or its replica speaks first", () => {
@@ -55,12 +58,19 @@ describe("a write", () => {
     const writes = written();
     writes.failed("v3");
     writes.failed(null);
-    expect(() => writes.applied(1, encoder.encode("key 0v3"), 3)).toThrow(/v3 was told that it failed/);
+    expect(() => writes.applied(1, encoder.encode("key 0v3"), 3)).toThrow(
+      /v3 was told that it failed/,
+    );
   });
 
   it("may stand in the log more than once: that is a repetition, seen by whoever applies it", () => {
     const writes = written();
-    expect([3, 5, 3, 5].map((index) => writes.isRepetition(entry(index, 1, "key 0v7")))).toEqual([false, true, false, true]);
+    expect([3, 5, 3, 5].map((index) => writes.isRepetition(entry(index, 1, "key 0v7")))).toEqual([
+      false,
+      true,
+      false,
+      true,
+    ]);
     expect(writes.isRepetition(entry(6, 1, "no write"))).toBe(false);
   });
 });

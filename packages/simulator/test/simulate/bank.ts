@@ -53,7 +53,11 @@ const model: Model<number, BankInput, number> = {
 export const bankWorkload: Workload<BankInput, number> = {
   next: ({ random, number }) => (random.chance(1, 2) ? "balance" : { deposit: number }),
   call: async (cluster: Replicated, input, consistency) =>
-    decode(input === "balance" ? await cluster.query(new Uint8Array(), { consistency }) : await cluster.propose(encode(input.deposit))),
+    decode(
+      input === "balance"
+        ? await cluster.query(new Uint8Array(), { consistency })
+        : await cluster.propose(encode(input.deposit)),
+    ),
   model,
   finalReads: () => ["balance"],
 };
@@ -64,7 +68,8 @@ function encode(amount: number): Uint8Array {
   return bytes;
 }
 
-const decode = (bytes: Uint8Array): number => new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
+const decode = (bytes: Uint8Array): number =>
+  new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
 
 /** Clients of a bank that must refuse these deposits, and no others. */
 export function refusable(isRefused: (amount: number) => boolean): Workload<BankInput, number> {

@@ -19,7 +19,10 @@ const refusing = (isRefused: (input: BankInput) => boolean): typeof options => (
   workload: {
     ...bankWorkload,
     call: async (cluster, input, consistency) => {
-      if (isRefused(input)) throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Come back tomorrow.", { outcome: "failed" });
+      if (isRefused(input))
+        throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Come back tomorrow.", {
+          outcome: "failed",
+        });
       return bankWorkload.call(cluster, input, consistency);
     },
   },
@@ -45,9 +48,15 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
       if (input === "balance") throw new TypeError("cannot read the balance");
       return 0;
     };
-    const { failure, seed } = await simulate({ ...options, seed: 3, workload: { ...bankWorkload, call } });
+    const { failure, seed } = await simulate({
+      ...options,
+      seed: 3,
+      workload: { ...bankWorkload, call },
+    });
     expect(failure?.oracle).toBe("error");
-    expect(failure?.message).toMatch(/^error: seed 3: .*"balance".*TypeError: cannot read the balance\n +at .*service\.test\.ts/);
+    expect(failure?.message).toMatch(
+      /^error: seed 3: .*"balance".*TypeError: cannot read the balance\n +at .*service\.test\.ts/,
+    );
     expect(seed).toBe(3);
   });
 
@@ -75,7 +84,10 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
   });
 
   it("is not suspected of who only reads", async () => {
-    const { failure, acknowledged } = await simulate({ ...options, workload: { ...bankWorkload, next: (): BankInput => "balance" } });
+    const { failure, acknowledged } = await simulate({
+      ...options,
+      workload: { ...bankWorkload, next: (): BankInput => "balance" },
+    });
     expect(failure).toBeNull();
     expect(acknowledged).toBeGreaterThan(options.operations ?? 0);
   });
@@ -90,13 +102,20 @@ describe("an answer", () => {
       }
     }
     const moody = { ...options, stateMachine: () => new Moody() };
-    expect((await simulate(moody)).failure?.message).toMatch(/^refusal: .*No funds.*outputOfRefusal/);
-    expect((await simulate({ ...moody, workload: refusable(() => false) })).failure?.oracle).toBe("linearizability");
+    expect((await simulate(moody)).failure?.message).toMatch(
+      /^refusal: .*No funds.*outputOfRefusal/,
+    );
+    expect((await simulate({ ...moody, workload: refusable(() => false) })).failure?.oracle).toBe(
+      "linearizability",
+    );
   });
 
   it("may be stale if it was asked for so", async () => {
-    const call: typeof bankWorkload.call = (cluster, input) => bankWorkload.call(cluster, input, "stale");
+    const call: typeof bankWorkload.call = (cluster, input) =>
+      bankWorkload.call(cluster, input, "stale");
     const plan = { remoteClients: 0, clients: 6, meanDelayMs: 5, operations: 100 };
-    expect((await simulate({ ...options, plan, workload: { next: bankWorkload.next, call } })).failure).toBeNull();
+    expect(
+      (await simulate({ ...options, plan, workload: { next: bankWorkload.next, call } })).failure,
+    ).toBeNull();
   });
 });

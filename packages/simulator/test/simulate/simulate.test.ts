@@ -30,12 +30,15 @@ const marks = {
 /** Takes no odd amounts. */
 class PickyAccount extends Account {
   override apply(command: Uint8Array): Uint8Array {
-    if (Number(marks.markOfCommand(command)) % 2 === 1) throw new Rejection("No odd amounts, please.");
+    if (Number(marks.markOfCommand(command)) % 2 === 1)
+      throw new Rejection("No odd amounts, please.");
     return super.apply(command);
   }
 }
 
-async function firstFailure(options: SimulateOptions<BankInput, number>): Promise<ClusterRunResult> {
+async function firstFailure(
+  options: SimulateOptions<BankInput, number>,
+): Promise<ClusterRunResult> {
   for (let seed = 1; ; seed++) {
     const result = await simulate({ ...options, seed });
     if (result.failure !== null) return result;
@@ -43,7 +46,9 @@ async function firstFailure(options: SimulateOptions<BankInput, number>): Promis
 }
 
 describe("a user's state machine", () => {
-  it("keeps its promises in a simulated cluster when it is sound", { timeout: 60_000 }, async () => {
+  it("keeps its promises in a simulated cluster when it is sound", {
+    timeout: 60_000,
+  }, async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const result = await simulate(bank(seed, () => new Account()));
       expect(result).toMatchObject({ seed, nodes: 3, failure: null });
@@ -54,7 +59,9 @@ describe("a user's state machine", () => {
   it("is found out when its snapshots lose a cent", { timeout: 60_000 }, async () => {
     const broken: string[] = [];
     for (let seed = 1; seed <= 5; seed++) {
-      const { failure } = await simulate(bank(seed, () => new Account((balance) => balance - 0.01)));
+      const { failure } = await simulate(
+        bank(seed, () => new Account((balance) => balance - 0.01)),
+      );
       if (failure !== null) broken.push(failure.oracle);
     }
     expect(broken.length).toBeGreaterThan(0);
@@ -70,12 +77,17 @@ describe("a user's state machine", () => {
     const options = bank(1, () => new Forgetful());
     const failed = await firstFailure(options);
     const { result, page } = await explain({ ...options, seed: failed.seed }, failed, 30);
-    expect(result).toMatchObject({ seed: failed.seed, failure: { oracle: failed.failure?.oracle } });
+    expect(result).toMatchObject({
+      seed: failed.seed,
+      failure: { oracle: failed.failure?.oracle },
+    });
     expect(result.plan.operations).toBeLessThan(failed.plan.operations);
     expect(page).toContain("Not linearizable");
   });
 
-  it("may refuse commands: to its clients that is an answer, and no write that failed", { timeout: 60_000 }, async () => {
+  it("may refuse commands: to its clients that is an answer, and no write that failed", {
+    timeout: 60_000,
+  }, async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const result = await simulate({
         ...bank(seed, () => new PickyAccount()),
@@ -86,13 +98,22 @@ describe("a user's state machine", () => {
   });
 
   it("is simulated only as far as that makes sense", async () => {
-    const options = { ...bank(1, () => new Account()), nodes: 0, operations: -1, faults: ["flood" as never] };
-    await expect(simulate(options)).rejects.toThrow(/nodes must be .* operations must be .* there is no fault flood/);
+    const options = {
+      ...bank(1, () => new Account()),
+      nodes: 0,
+      operations: -1,
+      faults: ["flood" as never],
+    };
+    await expect(simulate(options)).rejects.toThrow(
+      /nodes must be .* operations must be .* there is no fault flood/,
+    );
   });
 
   it("keeps its voters where disks are lost for good", async () => {
     const { changes: _, ...options } = bank(29, () => new Account());
-    await expect(simulate({ ...options, faults: ["wipedDisk"], changes: ["voter"] })).rejects.toThrow("the voters must stay");
+    await expect(
+      simulate({ ...options, faults: ["wipedDisk"], changes: ["voter"] }),
+    ).rejects.toThrow("the voters must stay");
     expect(await simulate({ ...options, faults: ["wipedDisk"] })).toMatchObject({ failure: null });
   });
 });

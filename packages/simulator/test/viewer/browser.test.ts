@@ -2,7 +2,10 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { explain, type SimulateOptions, simulate } from "../../src/index.js";
 import { chromium, visit } from "./chromium.js";
 
-if (chromium === undefined) process.stderr.write("The page is not tried in a browser: there is no Chromium or Chrome on the PATH.\n");
+if (chromium === undefined)
+  process.stderr.write(
+    "The page is not tried in a browser: there is no Chromium or Chrome on the PATH.\n",
+  );
 
 /** A counter whose tenth answer is wrong. */
 const options: SimulateOptions<"add", number> = {
@@ -14,7 +17,10 @@ const options: SimulateOptions<"add", number> = {
   plan: { clients: 1, remoteClients: 0, lossPerMillion: 0 },
   stateMachine: () => {
     let count = 0;
-    return { apply: () => Uint8Array.of(++count === 10 ? 99 : count), query: () => Uint8Array.of(count) };
+    return {
+      apply: () => Uint8Array.of(++count === 10 ? 99 : count),
+      query: () => Uint8Array.of(count),
+    };
   },
   workload: {
     next: () => "add",
@@ -22,7 +28,8 @@ const options: SimulateOptions<"add", number> = {
     model: {
       name: "counter",
       init: () => 0,
-      step: (state: number, _, output) => (output === undefined || output === state + 1 ? state + 1 : null),
+      step: (state: number, _, output) =>
+        output === undefined || output === state + 1 ? state + 1 : null,
     },
   },
 };

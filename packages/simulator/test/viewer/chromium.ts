@@ -6,13 +6,24 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 
 /** The browser of this machine, if it has one. A snap cannot read our temporary files, and Ubuntu has a script of that name that is no browser. */
-export const chromium: string | undefined = ["chromium", "google-chrome", "chromium-browser"].find((name) => {
-  const { status, stdout } = spawnSync(name, ["--version"], { encoding: "utf8", timeout: 60_000 });
-  return status === 0 && !stdout.includes("snap");
-});
+export const chromium: string | undefined = ["chromium", "google-chrome", "chromium-browser"].find(
+  (name) => {
+    const { status, stdout } = spawnSync(name, ["--version"], {
+      encoding: "utf8",
+      timeout: 60_000,
+    });
+    return status === 0 && !stdout.includes("snap");
+  },
+);
 
 /** It calls nobody. As root it does not start with its sandbox. */
-const quiet = ["--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync", "--disable-quic"];
+const quiet = [
+  "--no-first-run",
+  "--disable-background-networking",
+  "--disable-component-update",
+  "--disable-sync",
+  "--disable-quic",
+];
 const asRoot = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
 
 /** Runs before the page's own script: keeps what is thrown, and what is written on the canvas. */
@@ -39,11 +50,17 @@ export async function visit<Seen>(page: string, body: string): Promise<Seen> {
       `--user-data-dir=${directory}`,
       "--dump-dom",
     ];
-    const { stdout } = await promisify(execFile)(chromium ?? "chromium", [...flags, pathToFileURL(file).href], {
-      timeout: 120_000,
-      maxBuffer: 2 ** 26,
-    });
-    const { errors, seen } = JSON.parse(decodeURIComponent(/data-seen="([^"]*)"/.exec(stdout)?.[1] ?? ""));
+    const { stdout } = await promisify(execFile)(
+      chromium ?? "chromium",
+      [...flags, pathToFileURL(file).href],
+      {
+        timeout: 120_000,
+        maxBuffer: 2 ** 26,
+      },
+    );
+    const { errors, seen } = JSON.parse(
+      decodeURIComponent(/data-seen="([^"]*)"/.exec(stdout)?.[1] ?? ""),
+    );
     if (errors.length > 0) throw new Error(errors.join("\n"));
     return seen;
   } finally {

@@ -23,7 +23,13 @@ it("shows each node's roles from its start to its death", () => {
     [0, 9, 10, "down", 1],
   ]);
   expect(messages).toEqual([[3, "n10", 6, "vote?"]]);
-  expect(events[events.length - 1]).toEqual([10, "world", "violation", "commit: lost", "violation"]);
+  expect(events[events.length - 1]).toEqual([
+    10,
+    "world",
+    "violation",
+    "commit: lost",
+    "violation",
+  ]);
   expect(end).toBe(10);
 });
 
@@ -40,12 +46,32 @@ it("shows a leader that was paused as the leader that it still takes itself for"
     "raft:candidate",
   ];
   const { spans } = lanesOf(kinds.map((kind, time) => at(time, kind)));
-  expect(spans.map(([, , , role]) => role)).toEqual(["follower", "leader", "paused", "leader", "paused", "down", "follower"]);
+  expect(spans.map(([, , , role]) => role)).toEqual([
+    "follower",
+    "leader",
+    "paused",
+    "leader",
+    "paused",
+    "down",
+    "follower",
+  ]);
 });
 
 it("tells which of several equal messages never arrived", () => {
-  const sent = (time: number): RunRecord => ({ time, node: "n1", kind: "sent:Heartbeat", detail: "heartbeat", peer: "n2" });
-  const received = (time: number): RunRecord => ({ time, node: "n2", kind: "received:Heartbeat", detail: "heartbeat", peer: "n1" });
+  const sent = (time: number): RunRecord => ({
+    time,
+    node: "n1",
+    kind: "sent:Heartbeat",
+    detail: "heartbeat",
+    peer: "n2",
+  });
+  const received = (time: number): RunRecord => ({
+    time,
+    node: "n2",
+    kind: "received:Heartbeat",
+    detail: "heartbeat",
+    peer: "n1",
+  });
   const { messages } = lanesOf([sent(1), sent(2), sent(3), received(4), received(5), sent(6)]);
   expect(messages.map(([, , arrival]) => arrival)).toEqual([null, 4, 5, null]);
 });
@@ -61,7 +87,9 @@ it("shows how long faults last, and what is lost to them", () => {
     ["aftermath", ""],
     ["net:lost", "n2"],
   ];
-  const { periods, events } = lanesOf(story.map(([kind, detail], time) => ({ time, node: "n1", kind, detail })));
+  const { periods, events } = lanesOf(
+    story.map(([kind, detail], time) => ({ time, node: "n1", kind, detail })),
+  );
   expect(periods).toEqual([
     [0, 2, "clog n1>n2"],
     [1, 7, "clog n1>n2"],
@@ -73,7 +101,11 @@ it("shows how long faults last, and what is lost to them", () => {
 
 it("makes one page that nothing in it can break out of", async () => {
   const records: TraceRecord[] = [];
-  const options = { seed: 3, plan: { operations: 20, faults: [], changes: [] }, onTrace: (record: TraceRecord) => records.push(record) };
+  const options = {
+    seed: 3,
+    plan: { operations: 20, faults: [], changes: [] },
+    onTrace: (record: TraceRecord) => records.push(record),
+  };
   const result = await runCluster(options);
   records.push({ time: 1, node: "n1", kind: "client:fail", detail: "</script><b>" });
   const failure = { oracle: "x", message: "<b>bold</b>" };

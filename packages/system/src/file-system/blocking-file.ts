@@ -1,6 +1,23 @@
-import { closeSync, fdatasyncSync, fstatSync, ftruncateSync, openSync, readSync, writeSync, writevSync } from "node:fs";
+import {
+  closeSync,
+  fdatasyncSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readSync,
+  writeSync,
+  writevSync,
+} from "node:fs";
 import type { File, OpenOptions } from "@octopii/interfaces";
-import { accessFlags, checkPosition, durableFlags, firstPart, flushesByFlag, remainder, stalled } from "./node-file.js";
+import {
+  accessFlags,
+  checkPosition,
+  durableFlags,
+  firstPart,
+  flushesByFlag,
+  remainder,
+  stalled,
+} from "./node-file.js";
 
 /**
  * Opens a file whose operations block the thread until they are done, and then resolve at once: no hand-over to the thread pool and back,
@@ -8,7 +25,11 @@ import { accessFlags, checkPosition, durableFlags, firstPart, flushesByFlag, rem
  */
 export async function openBlockingFile(path: string, options: OpenOptions): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
-  const descriptor = openSync(path, accessFlags[options.mode] | (durable ? durableFlags : 0), 0o644);
+  const descriptor = openSync(
+    path,
+    accessFlags[options.mode] | (durable ? durableFlags : 0),
+    0o644,
+  );
   return new BlockingFile(path, descriptor, durable && !flushesByFlag);
 }
 
@@ -48,7 +69,13 @@ class BlockingFile implements File {
     checkPosition(position);
     let filled = 0;
     while (filled < buffer.length) {
-      const count = readSync(this.#descriptor, buffer, filled, buffer.length - filled, position + filled);
+      const count = readSync(
+        this.#descriptor,
+        buffer,
+        filled,
+        buffer.length - filled,
+        position + filled,
+      );
       if (count === 0) break;
       filled += count;
     }

@@ -2,7 +2,14 @@ import { randomUUID } from "node:crypto";
 import { constants } from "node:fs";
 import { copyFile, link, readdir, realpath, rename, unlink } from "node:fs/promises";
 import type { FileLock } from "@octopii/interfaces";
-import { ignoreMissing, locked, newOwner, type Owner, readOwner, writeOwner } from "./lock-owner.js";
+import {
+  ignoreMissing,
+  locked,
+  newOwner,
+  type Owner,
+  readOwner,
+  writeOwner,
+} from "./lock-owner.js";
 import { isAlive } from "./process-identity.js";
 import { errnoCode } from "./settle.js";
 
@@ -50,11 +57,18 @@ async function findPlace(directory: string): Promise<Place> {
   while (remains.length <= maxRemains) {
     const owner = await readOwner(directory, path);
     if (owner === null) return { remains, path };
-    if (isAlive(owner)) throw locked(directory, `${nameOf(owner)}; stop it first, or give each log a directory of its own`);
+    if (isAlive(owner))
+      throw locked(
+        directory,
+        `${nameOf(owner)}; stop it first, or give each log a directory of its own`,
+      );
     remains.push({ path, nonce: owner.nonce });
     path = `${directory}/lock.takeover.${owner.nonce}`;
   }
-  throw locked(directory, "too many dead owners; remove its files lock and lock.* once you are sure that no process uses the directory");
+  throw locked(
+    directory,
+    "too many dead owners; remove its files lock and lock.* once you are sure that no process uses the directory",
+  );
 }
 
 /** Whether all that was found in a claim's way is still there. */
@@ -66,7 +80,13 @@ async function isUnchanged(directory: string, remains: readonly Remains[]): Prom
 }
 
 /** How file systems say that they have no hard links. */
-const noLinkCodes: ReadonlySet<string | undefined> = new Set(["EPERM", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"]);
+const noLinkCodes: ReadonlySet<string | undefined> = new Set([
+  "EPERM",
+  "ENOTSUP",
+  "EOPNOTSUPP",
+  "ENOSYS",
+  "EMLINK",
+]);
 
 /**
  * Makes `to` a whole copy of `from`; false if something is there. Without hard links a reader may see it before it is whole, and then
@@ -120,7 +140,8 @@ async function sweep(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (!name.startsWith("lock.")) continue;
     const owner = await readOwner(directory, `${directory}/${name}`).catch(() => null);
-    if (owner !== null && !isAlive(owner)) await unlink(`${directory}/${name}`).catch(ignoreMissing);
+    if (owner !== null && !isAlive(owner))
+      await unlink(`${directory}/${name}`).catch(ignoreMissing);
   }
 }
 
@@ -141,7 +162,11 @@ class DirectoryLock implements FileLock {
 
   confirm(): Promise<void> {
     if (this.#released !== null) {
-      return Promise.reject(Object.assign(new Error(`EBADF: the lock of ${this.#directory} was released`), { code: "EBADF" }));
+      return Promise.reject(
+        Object.assign(new Error(`EBADF: the lock of ${this.#directory} was released`), {
+          code: "EBADF",
+        }),
+      );
     }
     this.#confirmed ??= this.#confirm();
     return this.#confirmed;
@@ -154,7 +179,11 @@ class DirectoryLock implements FileLock {
 
   /** Puts the claim in the place of the dead ones until no more than `count` are left. */
   async replaceRemains(count: number): Promise<void> {
-    for (let dead = this.#remains.at(-1); dead !== undefined && this.#remains.length > count; dead = this.#remains.at(-1)) {
+    for (
+      let dead = this.#remains.at(-1);
+      dead !== undefined && this.#remains.length > count;
+      dead = this.#remains.at(-1)
+    ) {
       await rename(this.#path, dead.path);
       this.#path = dead.path;
       this.#remains.pop();

@@ -30,7 +30,15 @@ function isOwner(value: unknown): value is Owner {
   const { version, pid, nonce, bootId, startTime, thread } = value as Record<string, unknown>;
   const text = (field: unknown): boolean => field === null || typeof field === "string";
   const named = typeof nonce === "string" && /^[0-9a-f-]{1,64}$/.test(nonce);
-  return version === 1 && Number.isSafeInteger(pid) && (pid as number) > 0 && named && text(bootId) && text(startTime) && isThread(thread);
+  return (
+    version === 1 &&
+    Number.isSafeInteger(pid) &&
+    (pid as number) > 0 &&
+    named &&
+    text(bootId) &&
+    text(startTime) &&
+    isThread(thread)
+  );
 }
 
 function isThread(value: unknown): boolean {
@@ -55,7 +63,10 @@ export async function readOwner(directory: string, path: string): Promise<Owner 
   } catch {
     // Falls through: what cannot be read cannot be judged.
   }
-  throw locked(directory, `an owner that ${path} does not name; remove that file once you are sure that no process uses the directory`);
+  throw locked(
+    directory,
+    `an owner that ${path} does not name; remove that file once you are sure that no process uses the directory`,
+  );
 }
 
 /** Writes a claim to a new file, and its bytes to stable storage: a lock file that a power cut emptied could not be judged. */

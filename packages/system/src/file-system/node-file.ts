@@ -1,4 +1,15 @@
-import { close, constants, fdatasync, fstat, ftruncate, open, read, type Stats, write, writev } from "node:fs";
+import {
+  close,
+  constants,
+  fdatasync,
+  fstat,
+  ftruncate,
+  open,
+  read,
+  type Stats,
+  write,
+  writev,
+} from "node:fs";
 import type { File, OpenOptions } from "@octopii/interfaces";
 import { settleValue, settleVoid } from "./settle.js";
 
@@ -54,14 +65,17 @@ export function remainder(buffers: readonly Uint8Array[], written: number): Uint
 
 /** A short count with nothing written and no error would loop for ever; no system that we know does it, so it is an error. */
 export function stalled(path: string): NodeJS.ErrnoException {
-  const error: NodeJS.ErrnoException = new Error(`EIO: a write to ${path} took no bytes; check the disk and its free space`);
+  const error: NodeJS.ErrnoException = new Error(
+    `EIO: a write to ${path} took no bytes; check the disk and its free space`,
+  );
   error.code = "EIO";
   return error;
 }
 
 /** Node.js takes a position that is no whole number for none at all, and writes wherever the descriptor stands: over what is there. */
 export function checkPosition(position: number): void {
-  if (!Number.isSafeInteger(position) || position < 0) throw new RangeError(`A file has no offset ${position}; give a whole number.`);
+  if (!Number.isSafeInteger(position) || position < 0)
+    throw new RangeError(`A file has no offset ${position}; give a whole number.`);
 }
 
 class NodeFile implements File {
@@ -94,7 +108,12 @@ class NodeFile implements File {
     return true;
   }
 
-  #writeFrom(buffers: readonly Uint8Array[], position: number, resolve: () => void, reject: (error: Error) => void): void {
+  #writeFrom(
+    buffers: readonly Uint8Array[],
+    position: number,
+    resolve: () => void,
+    reject: (error: Error) => void,
+  ): void {
     const part = firstPart(buffers);
     let wanted = 0;
     for (const buffer of part) wanted += buffer.length;
@@ -115,11 +134,18 @@ class NodeFile implements File {
       if (this.#refuse(reject)) return;
       checkPosition(position);
       const readFrom = (filled: number): void => {
-        read(this.#descriptor, buffer, filled, buffer.length - filled, position + filled, (error, count) => {
-          if (error !== null) reject(error);
-          else if (count === 0 || filled + count === buffer.length) resolve(filled + count);
-          else readFrom(filled + count);
-        });
+        read(
+          this.#descriptor,
+          buffer,
+          filled,
+          buffer.length - filled,
+          position + filled,
+          (error, count) => {
+            if (error !== null) reject(error);
+            else if (count === 0 || filled + count === buffer.length) resolve(filled + count);
+            else readFrom(filled + count);
+          },
+        );
       };
       readFrom(0);
     });

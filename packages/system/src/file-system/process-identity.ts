@@ -72,7 +72,12 @@ function bootId(): string | null {
 
 /** The identity of this process and thread. */
 export function ownIdentity(): ProcessIdentity {
-  return { pid: process.pid, bootId: bootId(), startTime: startTimeOf(process.pid), thread: ownThread() };
+  return {
+    pid: process.pid,
+    bootId: bootId(),
+    startTime: startTimeOf(process.pid),
+    thread: ownThread(),
+  };
 }
 
 /** Whether the thread that `identity` was taken from still runs. When in doubt it does: taking a live owner's lock costs data. */
@@ -93,5 +98,7 @@ export function isAlive(identity: ProcessIdentity): boolean {
   if (thread === null) return true;
   const threadStart = threadStartTime(identity.pid, thread.id);
   // To read may fail for want of a descriptor; to ask whether it is there takes none.
-  return threadStart === null ? existsSync(`/proc/${identity.pid}/task/${thread.id}`) : threadStart === thread.startTime;
+  return threadStart === null
+    ? existsSync(`/proc/${identity.pid}/task/${thread.id}`)
+    : threadStart === thread.startTime;
 }

@@ -1,5 +1,7 @@
 /** Turns one of node:fs's callback calls without a result into a promise. */
-export function settleVoid(call: (done: (error: NodeJS.ErrnoException | null) => void) => void): Promise<void> {
+export function settleVoid(
+  call: (done: (error: NodeJS.ErrnoException | null) => void) => void,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     call((error) => {
       if (error === null || error === undefined) resolve();
@@ -9,7 +11,9 @@ export function settleVoid(call: (done: (error: NodeJS.ErrnoException | null) =>
 }
 
 /** Turns one of node:fs's callback calls with a result into a promise. */
-export function settleValue<T>(call: (done: (error: NodeJS.ErrnoException | null, value: T) => void) => void): Promise<T> {
+export function settleValue<T>(
+  call: (done: (error: NodeJS.ErrnoException | null, value: T) => void) => void,
+): Promise<T> {
   return new Promise((resolve, reject) => {
     call((error, value) => {
       if (error === null || error === undefined) resolve(value);
@@ -20,5 +24,10 @@ export function settleValue<T>(call: (done: (error: NodeJS.ErrnoException | null
 
 /** The operating system's code of a failure, or undefined if it has none. */
 export function errnoCode(error: unknown): string | undefined {
-  return typeof error === "object" && error !== null && "code" in error && typeof error.code === "string" ? error.code : undefined;
+  return typeof error === "object" &&
+    error !== null &&
+    "code" in error &&
+    typeof error.code === "string"
+    ? error.code
+    : undefined;
 }

@@ -7,7 +7,9 @@ function compile(): (() => void) | null {
   try {
     // The flag stays on: V8 may drop the compiled form of an idle function and parse it again later.
     setFlagsFromString("--allow-natives-syntax");
-    const candidate: unknown = runInThisContext("(function drainMicrotasks() { %PerformMicrotaskCheckpoint(); })");
+    const candidate: unknown = runInThisContext(
+      "(function drainMicrotasks() { %PerformMicrotaskCheckpoint(); })",
+    );
     return typeof candidate === "function" ? (candidate as () => void) : null;
   } catch {
     return null;

@@ -38,12 +38,17 @@ export class DirectoryJournal {
   perform(operation: Operation): void {
     for (const change of operation) set(change.directory.cached, change);
     this.#pending.push(operation);
-    if (this.#pending.length > maxPending) this.#commit(new Set(this.#pending.slice(0, maxPending / 2)));
+    if (this.#pending.length > maxPending)
+      this.#commit(new Set(this.#pending.slice(0, maxPending / 2)));
   }
 
   /** The operations that `directory` has pending now; a flush that starts now covers those. */
   pendingIn(directory: DirectoryNode): ReadonlySet<Operation> {
-    return new Set(this.#pending.filter((operation) => operation.some((change) => change.directory === directory)));
+    return new Set(
+      this.#pending.filter((operation) =>
+        operation.some((change) => change.directory === directory),
+      ),
+    );
   }
 
   /** Puts `operations` on the disk, and with them what must come before: earlier operations on the same names. */
@@ -51,7 +56,8 @@ export class DirectoryJournal {
     const needed = new Set<string>();
     const chosen = new Set<Operation>();
     for (const operation of this.#pending.toReversed()) {
-      if (!operations.has(operation) && !operation.some((change) => needed.has(key(change)))) continue;
+      if (!operations.has(operation) && !operation.some((change) => needed.has(key(change))))
+        continue;
       chosen.add(operation);
       for (const change of operation) needed.add(key(change));
     }
@@ -62,7 +68,8 @@ export class DirectoryJournal {
   failFlush(operations: ReadonlySet<Operation>): void {
     const dropped = new Set<string>();
     this.#pending = this.#pending.filter((operation) => {
-      const drop = operations.has(operation) || operation.some((change) => dropped.has(key(change)));
+      const drop =
+        operations.has(operation) || operation.some((change) => dropped.has(key(change)));
       if (drop) for (const change of operation) dropped.add(key(change));
       return !drop;
     });
@@ -72,12 +79,14 @@ export class DirectoryJournal {
   losePower(mode: SurvivalMode, random: SeededRandom): void {
     const pending = this.#pending;
     if (mode === "keep") this.#commit(new Set(pending));
-    else if (mode === "prefix") this.#commit(new Set(pending.slice(0, random.below(pending.length + 1))));
+    else if (mode === "prefix")
+      this.#commit(new Set(pending.slice(0, random.below(pending.length + 1))));
     else if (mode === "subset") {
       const lost = new Set<string>();
       const kept = new Set<Operation>();
       for (const operation of pending) {
-        if (random.chance(1, 2) && !operation.some((change) => lost.has(key(change)))) kept.add(operation);
+        if (random.chance(1, 2) && !operation.some((change) => lost.has(key(change))))
+          kept.add(operation);
         else for (const change of operation) lost.add(key(change));
       }
       this.#commit(kept);

@@ -10,5 +10,11 @@ export interface DiskAccess {
    * Runs an operation on the disk. Gives a promise that settles as an event of the process, and never after its death.
    * @param strike - what a planned fault does before the operation rejects with its code.
    */
-  run<T>(operation: DiskOperation, path: string, execute: () => T, durable?: boolean, strike?: () => void): Promise<T>;
+  run<T>(
+    operation: DiskOperation,
+    path: string,
+    execute: () => T,
+    durable?: boolean,
+    strike?: () => void,
+  ): Promise<T>;
 }

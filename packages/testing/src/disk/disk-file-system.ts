@@ -32,7 +32,9 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
   }
 
   readDirectory(path: string): Promise<string[]> {
-    return this.run("readDirectory", path, () => [...this.disk.namespace.directory(path, "scandir").cached.keys()].sort());
+    return this.run("readDirectory", path, () =>
+      [...this.disk.namespace.directory(path, "scandir").cached.keys()].sort(),
+    );
   }
 
   rename(from: string, to: string): Promise<void> {
@@ -70,7 +72,8 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     return this.run("lock", path, () => {
       const directory = this.disk.namespace.directory(path, "lock");
       const owner = this.disk.locks.get(directory);
-      if (owner !== undefined) throw systemError("ELOCKED", "lock", path, `process ${owner.pid} (${owner.name}) holds it`);
+      if (owner !== undefined)
+        throw systemError("ELOCKED", "lock", path, `process ${owner.pid} (${owner.name}) holds it`);
       return new DiskLock(this, directory, path, this.#lifetime);
     });
   }
@@ -79,7 +82,13 @@ export class DiskFileSystem implements FileSystem, DiskAccess {
     if (this.#lifetime.alive) this.disk.countHandle(this.#lifetime, -1);
   }
 
-  run<T>(operation: DiskOperation, path: string, execute: () => T, durable = false, strike?: () => void): Promise<T> {
+  run<T>(
+    operation: DiskOperation,
+    path: string,
+    execute: () => T,
+    durable = false,
+    strike?: () => void,
+  ): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       if (!this.#lifetime.alive) return;
       this.disk.submit(operation, path, durable, this.#lifetime, () => {

@@ -28,7 +28,13 @@ export class DiskFile implements File {
   readonly #durableWrites: boolean;
   #open = true;
 
-  constructor(access: DiskAccess, node: FileNode, path: string, writable: boolean, durableWrites: boolean) {
+  constructor(
+    access: DiskAccess,
+    node: FileNode,
+    path: string,
+    writable: boolean,
+    durableWrites: boolean,
+  ) {
     this.#access = access;
     this.#node = node;
     this.#path = path;
@@ -43,15 +49,25 @@ export class DiskFile implements File {
     const execute = (): void => {
       if (bytes.length === 0) return;
       this.#reserve(position + bytes.length, "write");
-      const reached = this.#access.disk.silentFaults.positionFor(this.#path, position, this.#node.cached.size);
+      const reached = this.#access.disk.silentFaults.positionFor(
+        this.#path,
+        position,
+        this.#node.cached.size,
+      );
       if (this.#durableWrites && this.#access.disk.flushes) this.#node.writeThrough(reached, bytes);
       else this.#node.change({ kind: "write", position: reached, bytes });
     };
     const strike = (): void => {
       this.#node.failWrite(position, bytes, failures);
-      if (this.#durableWrites) this.#node.failFlush(this.#node.version, failures.chance(1, 2), failures);
+      if (this.#durableWrites)
+        this.#node.failFlush(this.#node.version, failures.chance(1, 2), failures);
     };
-    return this.#run("write", execute, { position, durable: this.#durableWrites, writes: true, strike });
+    return this.#run("write", execute, {
+      position,
+      durable: this.#durableWrites,
+      writes: true,
+      strike,
+    });
   }
 
   read(buffer: Uint8Array, position: number): Promise<number> {
@@ -111,7 +127,8 @@ export class DiskFile implements File {
   /** Sizes change in the page cache first, so a full disk shows at once. */
   #reserve(end: number, syscall: string): void {
     const growth = end - this.#node.cached.size;
-    if (growth > 0 && !this.#access.disk.reserve(growth)) throw systemError("ENOSPC", syscall, this.#path);
+    if (growth > 0 && !this.#access.disk.reserve(growth))
+      throw systemError("ENOSPC", syscall, this.#path);
   }
 
   /** An ordered journal that commits a change has committed all earlier ones of the file, so flushing takes a prefix. */

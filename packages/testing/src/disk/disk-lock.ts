@@ -31,7 +31,8 @@ export class DiskLock implements FileLock {
   }
 
   confirm(): Promise<void> {
-    if (this.#released !== null) return Promise.reject(systemError("EBADF", "lock", this.#path, "the lock was released"));
+    if (this.#released !== null)
+      return Promise.reject(systemError("EBADF", "lock", this.#path, "the lock was released"));
     this.#confirmed ??= this.#access.run("lock", this.#path, () => {
       if (this.#file === null) this.#writeFile();
     });
@@ -49,7 +50,9 @@ export class DiskLock implements FileLock {
       const { disk } = this.#access;
       disk.locks.delete(this.#directory);
       if (this.#file === null || this.#directory.cached.get(lockFileName) !== this.#file) return;
-      disk.namespace.journal.perform([{ directory: this.#directory, name: lockFileName, entry: null }]);
+      disk.namespace.journal.perform([
+        { directory: this.#directory, name: lockFileName, entry: null },
+      ]);
     });
   }
 

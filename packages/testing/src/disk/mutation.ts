@@ -25,7 +25,12 @@ export function endSector(position: number, length: number): number {
 }
 
 /** Writes that part of a change which lies in one sector, without growing the file's size beyond what it needs. */
-export function applySector(target: SparseBytes, position: number, bytes: Uint8Array, sector: number): void {
+export function applySector(
+  target: SparseBytes,
+  position: number,
+  bytes: Uint8Array,
+  sector: number,
+): void {
   const from = Math.max(position, sector * sectorBytes);
   const to = Math.min(position + bytes.length, (sector + 1) * sectorBytes);
   if (from < to) target.write(bytes.subarray(from - position, to - position), from);

@@ -48,7 +48,10 @@ export class Namespace {
   }
 
   /** The directory that holds `path`, and the last name in it. */
-  parent(path: string, syscall: string): { readonly directory: DirectoryNode; readonly name: string } {
+  parent(
+    path: string,
+    syscall: string,
+  ): { readonly directory: DirectoryNode; readonly name: string } {
     const parts = splitPath(path);
     const name = parts.at(-1);
     if (name === undefined) throw systemError("EISDIR", syscall, path);
@@ -61,7 +64,8 @@ export class Namespace {
   walk(parts: readonly string[], view: View): Entry | null {
     let entry: Entry = this.#root;
     for (const part of parts) {
-      const next: Entry | undefined = entry instanceof DirectoryNode ? entry[view].get(part) : undefined;
+      const next: Entry | undefined =
+        entry instanceof DirectoryNode ? entry[view].get(part) : undefined;
       if (next === undefined) return null;
       entry = next;
     }
@@ -133,11 +137,17 @@ export class Namespace {
   /** The sizes of all files that processes see, together. */
   usedBytes(directory: DirectoryNode = this.#root): number {
     let bytes = 0;
-    for (const entry of directory.cached.values()) bytes += entry instanceof FileNode ? entry.cached.size : this.usedBytes(entry);
+    for (const entry of directory.cached.values())
+      bytes += entry instanceof FileNode ? entry.cached.size : this.usedBytes(entry);
     return bytes;
   }
 
-  #reset(directory: DirectoryNode, mode: SurvivalMode, random: SeededRandom, seen: Set<Entry>): void {
+  #reset(
+    directory: DirectoryNode,
+    mode: SurvivalMode,
+    random: SeededRandom,
+    seen: Set<Entry>,
+  ): void {
     directory.cached = new Map(directory.durable);
     for (const name of [...directory.durable.keys()].sort()) {
       const entry = directory.durable.get(name);
@@ -150,17 +160,20 @@ export class Namespace {
 
   #checkDirectoryRename(from: string, to: string, replaced: Entry | undefined): void {
     if (replaced instanceof FileNode) throw systemError("ENOTDIR", "rename", to);
-    if (replaced !== undefined && replaced.cached.size > 0) throw systemError("ENOTEMPTY", "rename", to);
+    if (replaced !== undefined && replaced.cached.size > 0)
+      throw systemError("ENOTEMPTY", "rename", to);
     const source = splitPath(from);
     const target = splitPath(to);
-    if (source.every((part, index) => target[index] === part)) throw systemError("EINVAL", "rename", from);
+    if (source.every((part, index) => target[index] === part))
+      throw systemError("EINVAL", "rename", from);
   }
 
   /** A path through a file fails in another way than one that leads nowhere. */
   #explainMissing(path: string, syscall: string): void {
     const parts = splitPath(path);
     for (let length = 1; length < parts.length; length += 1) {
-      if (this.walk(parts.slice(0, length), "cached") instanceof FileNode) throw systemError("ENOTDIR", syscall, path);
+      if (this.walk(parts.slice(0, length), "cached") instanceof FileNode)
+        throw systemError("ENOTDIR", syscall, path);
     }
   }
 }

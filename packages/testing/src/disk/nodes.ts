@@ -52,7 +52,8 @@ export class FileNode {
       if (older.kind !== "write") continue;
       const from = Math.max(position, older.position);
       const to = Math.min(position + bytes.length, older.position + older.bytes.length);
-      if (from < to) older.bytes.set(bytes.subarray(from - position, to - position), from - older.position);
+      if (from < to)
+        older.bytes.set(bytes.subarray(from - position, to - position), from - older.position);
     }
   }
 
@@ -66,7 +67,12 @@ export class FileNode {
    * page cache goes on to show the lost changes (`keepCache`), or what the disk has.
    */
   failFlush(version: number, keepCache: boolean, random: SeededRandom): void {
-    settleFile(this.durable, this.#take(version), random.pick(["lose", "prefix", "subset"] as const), random);
+    settleFile(
+      this.durable,
+      this.#take(version),
+      random.pick(["lose", "prefix", "subset"] as const),
+      random,
+    );
     if (keepCache) return;
     this.cached = this.durable.clone();
     for (const mutation of this.#pending) applyMutation(this.cached, mutation);
@@ -102,7 +108,8 @@ export class FileNode {
   #take(version: number): Mutation[] {
     const taken = this.#pending.splice(0, Math.max(0, version - this.#settled));
     this.#settled += taken.length;
-    for (const mutation of taken) if (mutation.kind === "write") this.#pendingBytes -= mutation.bytes.length;
+    for (const mutation of taken)
+      if (mutation.kind === "write") this.#pendingBytes -= mutation.bytes.length;
     return taken;
   }
 }

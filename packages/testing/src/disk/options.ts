@@ -38,7 +38,10 @@ export const diskDefaults: DiskConfig = {
 const longestMs = 3_600_000;
 
 /** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
-export function resolveDiskOptions(options: DiskOptions, base: DiskConfig = diskDefaults): DiskConfig {
+export function resolveDiskOptions(
+  options: DiskOptions,
+  base: DiskConfig = diskDefaults,
+): DiskConfig {
   const config: DiskConfig = {
     readLatency: options.readLatency ?? base.readLatency,
     writeLatency: options.writeLatency ?? base.writeLatency,

@@ -47,7 +47,9 @@ const operations: readonly DiskOperation[] = [
   "syncDirectory",
   "lock",
 ];
-const kinds: ReadonlyMap<DiskOperation, EventKind> = new Map(operations.map((name) => [name, eventKind(`disk:${name}`)]));
+const kinds: ReadonlyMap<DiskOperation, EventKind> = new Map(
+  operations.map((name) => [name, eventKind(`disk:${name}`)]),
+);
 const fallbackKind = eventKind("disk");
 const syncing: ReadonlySet<DiskOperation> = new Set<DiskOperation>(["sync", "syncDirectory"]);
 
@@ -107,7 +109,10 @@ export class SimulatedDisk {
 
   /** No operation completes in the next `durationMs`. */
   stall(durationMs: number): void {
-    this.#stalledUntilUs = Math.max(this.#stalledUntilUs, this.#loop.now + Math.ceil(durationMs * 1000));
+    this.#stalledUntilUs = Math.max(
+      this.#stalledUntilUs,
+      this.#loop.now + Math.ceil(durationMs * 1000),
+    );
     this.note("stall", durationMs);
   }
 
@@ -115,7 +120,8 @@ export class SimulatedDisk {
   flipByte(path: string, offset: number, mask = 0xff): void {
     const entry = this.#namespace.find(path, "flip");
     if (!(entry instanceof FileNode)) throw systemError("EISDIR", "flip", path);
-    if (offset < 0 || offset >= Math.max(entry.durable.size, entry.cached.size)) throw systemError("EINVAL", "flip", path);
+    if (offset < 0 || offset >= Math.max(entry.durable.size, entry.cached.size))
+      throw systemError("EINVAL", "flip", path);
     entry.corrupt(offset, mask);
     this.note("flip", `${path}@${offset}`);
   }
@@ -146,12 +152,16 @@ export class SimulatedDisk {
     const entry = this.#namespace.walk(splitPath(directory), "durable");
     if (!(entry instanceof DirectoryNode)) return false;
     // Names stand in the order in which they were made, and the newest file is the likeliest.
-    return [...entry.durable.values()].reverse().some((file) => file instanceof FileNode && file.durable.holds(bytes, lead));
+    return [...entry.durable.values()]
+      .reverse()
+      .some((file) => file instanceof FileNode && file.durable.holds(bytes, lead));
   }
 
   /** Every file that would survive if the power failed now and everything unsynced were lost. For oracles and for backups. */
   durableImage(): DiskImage {
-    return new Map([...this.#namespace.files("durable")].map(([path, file]) => [path, file.durable.toBytes()]));
+    return new Map(
+      [...this.#namespace.files("durable")].map(([path, file]) => [path, file.durable.toBytes()]),
+    );
   }
 
   /**
@@ -161,7 +171,10 @@ export class SimulatedDisk {
   restore(image: DiskImage): void {
     const user = [...this.#inFlight].find((operation) => operation.lifetime.alive);
     if (this.openFiles > 0 || user !== undefined) {
-      throw new TestingError("OCTOPII_TESTING_STATE", `The disk of ${this.name} is in use; crash its process before you replace it.`);
+      throw new TestingError(
+        "OCTOPII_TESTING_STATE",
+        `The disk of ${this.name} is in use; crash its process before you replace it.`,
+      );
     }
     this.#namespace = new Namespace();
     this.#usedAtMost = 0;
@@ -240,10 +253,21 @@ export class SimulatedDisk {
   }
 
   /** @internal Carries `execute` out after the operation's latency, as an event of `lifetime`. */
-  submit(operation: DiskOperation, path: string, durable: boolean, lifetime: Lifetime, execute: Execute): void {
+  submit(
+    operation: DiskOperation,
+    path: string,
+    durable: boolean,
+    lifetime: Lifetime,
+    execute: Execute,
+  ): void {
     const entry: InFlight = { lifetime, execute };
     this.#inFlight.add(entry);
-    this.#complete(entry, this.#delayUs(operation, durable), kinds.get(operation) ?? fallbackKind, path);
+    this.#complete(
+      entry,
+      this.#delayUs(operation, durable),
+      kinds.get(operation) ?? fallbackKind,
+      path,
+    );
   }
 
   /** @internal The process is gone, the machine lives on: the page cache stays. Operations in flight happen or not. */
@@ -257,7 +281,8 @@ export class SimulatedDisk {
       if (random.chance(1, 2)) entry.execute();
       this.#interrupting = false;
     }
-    for (const [directory, owner] of this.#locks) if (owner === lifetime) this.#locks.delete(directory);
+    for (const [directory, owner] of this.#locks)
+      if (owner === lifetime) this.#locks.delete(directory);
     this.#handles.delete(lifetime);
   }
 

@@ -54,7 +54,11 @@ export class SparseBytes {
         into.fill(0, done, total);
         isRestZero = true;
       }
-      if (page !== undefined) into.set(offset === 0 && page.length <= length ? page : page.subarray(offset, offset + length), done);
+      if (page !== undefined)
+        into.set(
+          offset === 0 && page.length <= length ? page : page.subarray(offset, offset + length),
+          done,
+        );
       done += length;
     }
     return total;
@@ -89,7 +93,9 @@ export class SparseBytes {
     // What ends in a page may begin in the one before it.
     const latest = this.#latest;
     if (isAt(latest) || (latest > 0 && isAt(latest - 1))) return true;
-    const others = [...this.#pages.keys()].filter((index) => index !== latest && index !== latest - 1);
+    const others = [...this.#pages.keys()].filter(
+      (index) => index !== latest && index !== latest - 1,
+    );
     return others.sort((a, b) => b - a).some(isAt);
   }
 
@@ -105,14 +111,23 @@ export class SparseBytes {
     const page = this.#pages.get(this.#latest);
     if (page === undefined) return false;
     const length = Math.min(page.length, this.size - this.#latest * pageBytes);
-    return this.#isIn(Buffer.from(page.buffer, page.byteOffset, length), this.#latest, pattern, lead);
+    return this.#isIn(
+      Buffer.from(page.buffer, page.byteOffset, length),
+      this.#latest,
+      pattern,
+      lead,
+    );
   }
 
   /** @param window - what stands from the beginning of the page `index` on. */
   #isIn(window: Buffer, index: number, pattern: Uint8Array, lead?: Lead): boolean {
     if (lead === undefined) return window.includes(pattern as Buffer);
     const found = new Uint8Array(lead.bytes.length);
-    for (let at = window.indexOf(pattern); at >= 0 && at < window.length; at = window.indexOf(pattern, at + 1)) {
+    for (
+      let at = window.indexOf(pattern);
+      at >= 0 && at < window.length;
+      at = window.indexOf(pattern, at + 1)
+    ) {
       const position = index * pageBytes + at - lead.gap - found.length;
       if (position < 0) continue;
       this.read(found, position);
@@ -142,5 +157,9 @@ function copyOf(head: Uint8Array | undefined, length: number): Uint8Array {
 
 /** Whether there is nothing but zeros in at most a page of bytes: files are filled with them ahead of what is written. */
 function isZero(bytes: Uint8Array): boolean {
-  return bytes[0] === 0 && bytes[bytes.length - 1] === 0 && Buffer.compare(bytes, zeros.subarray(0, bytes.length)) === 0;
+  return (
+    bytes[0] === 0 &&
+    bytes[bytes.length - 1] === 0 &&
+    Buffer.compare(bytes, zeros.subarray(0, bytes.length)) === 0
+  );
 }

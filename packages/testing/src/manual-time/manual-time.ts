@@ -55,7 +55,11 @@ class ManualTimeSource implements ManualTime {
     if (!(milliseconds >= 0 && Number.isFinite(milliseconds))) {
       throw new RangeError(`time advances by a finite number of milliseconds, not ${milliseconds}`);
     }
-    if (this.#advancing) throw new TestingError("OCTOPII_TESTING_STATE", "advance was called from a callback that advance runs.");
+    if (this.#advancing)
+      throw new TestingError(
+        "OCTOPII_TESTING_STATE",
+        "advance was called from a callback that advance runs.",
+      );
     this.#advancing = true;
     try {
       this.#run(this.#now + milliseconds);
@@ -67,10 +71,16 @@ class ManualTimeSource implements ManualTime {
   #run(until: number): void {
     for (let callbacks = 0; ; callbacks += 1) {
       if (callbacks > maxCallbacks) {
-        throw new TestingError("OCTOPII_TESTING_STANDSTILL", `${maxCallbacks} callbacks ran in one advance; something re-arms itself.`);
+        throw new TestingError(
+          "OCTOPII_TESTING_STANDSTILL",
+          `${maxCallbacks} callbacks ran in one advance; something re-arms itself.`,
+        );
       }
       const first = this.#timers[0];
-      if (first !== undefined && (first.due <= this.#now || (this.#turns.length === 0 && first.due <= until))) {
+      if (
+        first !== undefined &&
+        (first.due <= this.#now || (this.#turns.length === 0 && first.due <= until))
+      ) {
         this.#timers.shift();
         this.#now = Math.max(this.#now, first.due);
         first.callback?.();
@@ -85,7 +95,10 @@ class ManualTimeSource implements ManualTime {
   }
 
   #setTimer(delayMs: number, callback: () => void): Timer {
-    if (!Number.isFinite(delayMs)) throw new RangeError(`a timer's delay must be a finite number of milliseconds, not ${delayMs}`);
+    if (!Number.isFinite(delayMs))
+      throw new RangeError(
+        `a timer's delay must be a finite number of milliseconds, not ${delayMs}`,
+      );
     const entry: Entry = {
       due: this.#now + Math.max(0, delayMs),
       callback,

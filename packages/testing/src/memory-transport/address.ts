@@ -15,12 +15,17 @@ export function parseAddress(text: string, ownHost: string): Address {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3]);
   if (host === undefined || port > 65_535) {
-    throw new TestingError("OCTOPII_TESTING_ADDRESS_INVALID", `"${text}" is no address; write host:port, with an IPv6 host in brackets.`);
+    throw new TestingError(
+      "OCTOPII_TESTING_ADDRESS_INVALID",
+      `"${text}" is no address; write host:port, with an IPv6 host in brackets.`,
+    );
   }
   return { host: ownHosts.has(host) ? ownHost : host, port };
 }
 
 /** The other way round. */
 export function formatAddress(address: Address): string {
-  return address.host.includes(":") ? `[${address.host}]:${address.port}` : `${address.host}:${address.port}`;
+  return address.host.includes(":")
+    ? `[${address.host}]:${address.port}`
+    : `${address.host}:${address.port}`;
 }

@@ -10,5 +10,7 @@ export function checkCode(code: number): void {
 /** @throws RangeError unless `protocol` is 1 to 64 printable ASCII characters. */
 export function checkProtocol(protocol: string): void {
   if (/^[\x20-\x7e]{1,64}$/.test(protocol)) return;
-  throw new RangeError(`a stream's protocol is 1 to 64 printable ASCII characters, not ${JSON.stringify(protocol)}`);
+  throw new RangeError(
+    `a stream's protocol is 1 to 64 printable ASCII characters, not ${JSON.stringify(protocol)}`,
+  );
 }

@@ -20,13 +20,19 @@ export class Dial {
   readonly #hello: Hello;
   readonly #signal: AbortSignal | null;
   readonly #onOver: (dial: Dial) => void;
-  #settle: { resolve: (connection: Connection) => void; reject: (error: unknown) => void } | null = null;
+  #settle: { resolve: (connection: Connection) => void; reject: (error: unknown) => void } | null =
+    null;
   #deadline: Timer | null = null;
   #retry: Timer | null = null;
   readonly #onAbort = (): void => this.fail(this.#signal?.reason);
 
   /** @throws {TestingError} `OCTOPII_TESTING_ADDRESS_INVALID`. */
-  constructor(core: TransportCore, address: string, options: ConnectOptions, onOver: (dial: Dial) => void) {
+  constructor(
+    core: TransportCore,
+    address: string,
+    options: ConnectOptions,
+    onOver: (dial: Dial) => void,
+  ) {
     const parsed = parseAddress(address, core.station.host);
     this.#core = core;
     this.#peerHost = parsed.host;
@@ -59,10 +65,15 @@ export class Dial {
       return;
     }
     this.#signal?.addEventListener("abort", this.#onAbort);
-    this.#deadline = this.#core.station.scheduler.setTimer(Math.min(timeoutMs, longestWaitMs), () => {
-      const message = `Nobody answered at ${this.#address} within ${timeoutMs} ms; check the address and that the peer runs.`;
-      this.fail(new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }));
-    });
+    this.#deadline = this.#core.station.scheduler.setTimer(
+      Math.min(timeoutMs, longestWaitMs),
+      () => {
+        const message = `Nobody answered at ${this.#address} within ${timeoutMs} ms; check the address and that the peer runs.`;
+        this.fail(
+          new TestingError("OCTOPII_TESTING_CONNECT_TIMEOUT", message, { outcome: "failed" }),
+        );
+      },
+    );
     this.#sayHello(firstRetryMs);
   }
 
@@ -76,7 +87,11 @@ export class Dial {
     this.#retry = station.scheduler.setTimer(retryMs, () => this.#sayHello(retryMs * 2));
   }
 
-  #accepted(server: MemoryConnection, chain: readonly Uint8Array[], config: MemoryTransportConfig): void {
+  #accepted(
+    server: MemoryConnection,
+    chain: readonly Uint8Array[],
+    config: MemoryTransportConfig,
+  ): void {
     if (this.#settle === null) return this.#decline(server);
     const verdict = judge(this.#core.identify, chain);
     if (!verdict.accepted) {
@@ -100,7 +115,11 @@ export class Dial {
   #decline(server: MemoryConnection): void {
     const { network, station } = this.#core;
     const arrive = (): void =>
-      server.station.enter(() => server.receive([{ kind: "close", code: 0, reason: "The attempt to connect was given up." }]));
+      server.station.enter(() =>
+        server.receive([
+          { kind: "close", code: 0, reason: "The attempt to connect was given up." },
+        ]),
+      );
     network.wire.send(station, this.#peerHost, arrive, afterAttempts(answerAttempts));
   }
 
@@ -109,11 +128,17 @@ export class Dial {
     const message = `The connection to ${this.#address} was refused: ${reason}`;
     const refusal: IdentityRefusal | null = by === null ? null : { by, reason };
     this.fail(
-      new TestingError("OCTOPII_TESTING_PEER_REFUSED", message, { outcome: "failed", ...(refusal !== null && { details: { refusal } }) }),
+      new TestingError("OCTOPII_TESTING_PEER_REFUSED", message, {
+        outcome: "failed",
+        ...(refusal !== null && { details: { refusal } }),
+      }),
     );
   }
 
-  #finish(): { resolve: (connection: Connection) => void; reject: (error: unknown) => void } | null {
+  #finish(): {
+    resolve: (connection: Connection) => void;
+    reject: (error: unknown) => void;
+  } | null {
     const settle = this.#settle;
     if (settle === null) return null;
     this.#settle = null;

@@ -15,7 +15,11 @@ export interface Hello {
   /** The listener that answered already, so that a repeated hello makes no second connection. */
   answeredBy: MemoryListener | null;
   /** Runs at the caller. */
-  readonly onAccepted: (server: MemoryConnection, chain: readonly Uint8Array[], config: MemoryTransportConfig) => void;
+  readonly onAccepted: (
+    server: MemoryConnection,
+    chain: readonly Uint8Array[],
+    config: MemoryTransportConfig,
+  ) => void;
   /** Runs at the caller. @param isIdentity - it was the caller's identity that was refused, and not for want of room. */
   readonly onRefused: (reason: string, isIdentity: boolean) => void;
 }
@@ -25,7 +29,10 @@ export function judge(identify: Identify, chain: readonly Uint8Array[]): Identif
   try {
     return identify(chain);
   } catch (error) {
-    return { accepted: false, reason: `The peer could not be identified: ${error instanceof Error ? error.message : String(error)}` };
+    return {
+      accepted: false,
+      reason: `The peer could not be identified: ${error instanceof Error ? error.message : String(error)}`,
+    };
   }
 }
 
@@ -39,4 +46,7 @@ export function afterAttempts(attempts: number): () => boolean {
 }
 
 /** How a connection ends when its transport is closed. */
-export const transportClosed: Pick<ConnectionClose, "code" | "reason"> = { code: 0, reason: "The transport was closed." };
+export const transportClosed: Pick<ConnectionClose, "code" | "reason"> = {
+  code: 0,
+  reason: "The transport was closed.",
+};

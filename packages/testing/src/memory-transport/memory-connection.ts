@@ -1,4 +1,11 @@
-import type { Connection, ConnectionClose, ConnectionStats, OpenStreamOptions, PeerIdentity, Stream } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectionStats,
+  OpenStreamOptions,
+  PeerIdentity,
+  Stream,
+} from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { checkCode, checkProtocol } from "./codes.js";
 import type { Frame } from "./frames.js";
@@ -66,8 +73,14 @@ export class MemoryConnection implements Connection {
     this.#receiveLimit = limits.own.connectionWindowBytes;
     this.#roundTrip = new RoundTrip(station.clock);
     this.#streams = new StreamTable(limits, this.#session(), parts.initiator);
-    const giveUp = (): void => this.#finish({ by: "timeout", code: 0, reason: "The peer fell silent." }, true);
-    this.#liveness = new Liveness(station.scheduler, limits.own.idleTimeoutMs, () => this.#ping(), giveUp);
+    const giveUp = (): void =>
+      this.#finish({ by: "timeout", code: 0, reason: "The peer fell silent." }, true);
+    this.#liveness = new Liveness(
+      station.scheduler,
+      limits.own.idleTimeoutMs,
+      () => this.#ping(),
+      giveUp,
+    );
     this.#liveness.start();
   }
 
@@ -80,7 +93,10 @@ export class MemoryConnection implements Connection {
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
     checkProtocol(protocol);
     if (this.#isClosed) {
-      throw new TestingError("OCTOPII_TESTING_CLOSED", `The connection to ${this.peer.name} is closed; connect again.`);
+      throw new TestingError(
+        "OCTOPII_TESTING_CLOSED",
+        `The connection to ${this.peer.name} is closed; connect again.`,
+      );
     }
     return this.#streams.open({ protocol, unidirectional: options.unidirectional ?? false });
   }
@@ -104,7 +120,12 @@ export class MemoryConnection implements Connection {
 
   /** Forgets the connection without a word to the peer, which goes on believing in it until it hears nothing for long enough. */
   vanish(): void {
-    this.#asEvent(() => this.#finish({ by: "timeout", code: 0, reason: "The connection was lost at this end alone." }, true));
+    this.#asEvent(() =>
+      this.#finish(
+        { by: "timeout", code: 0, reason: "The connection was lost at this end alone." },
+        true,
+      ),
+    );
   }
 
   /** Gives up one stream that `choose` picks, both directions, as a stack does that has run out of something. False if there is none. */
@@ -271,7 +292,11 @@ export class MemoryConnection implements Connection {
     if (this.#isClosed || this.#remote === null) return;
     const limit = this.#streams.creditDue();
     if (limit !== null) this.#outbox.put({ kind: "streamCount", limit });
-    for (let packet = this.#outbox.nextPacket(); packet !== null; packet = this.#outbox.nextPacket()) {
+    for (
+      let packet = this.#outbox.nextPacket();
+      packet !== null;
+      packet = this.#outbox.nextPacket()
+    ) {
       this.#transmit(packet, () => this.#isClosed);
     }
   }
@@ -280,7 +305,13 @@ export class MemoryConnection implements Connection {
     const remote = this.#remote;
     if (remote === null) return;
     const arrive = (): void => remote.station.enter(() => remote.receive(packet));
-    this.#parts.wire.send(this.#parts.station, this.#parts.peerHost, arrive, abandoned, sizeOf(packet));
+    this.#parts.wire.send(
+      this.#parts.station,
+      this.#parts.peerHost,
+      arrive,
+      abandoned,
+      sizeOf(packet),
+    );
   }
 
   /** @param inEvent - nobody's call is on the stack, so the owners of streams can be told at once. */
@@ -301,6 +332,7 @@ const frameBytes = 24;
 
 function sizeOf(packet: readonly Frame[]): number {
   let bytes = 0;
-  for (const frame of packet) bytes += frameBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
+  for (const frame of packet)
+    bytes += frameBytes + (frame.kind === "stream" ? (frame.bytes?.length ?? 0) : 0);
   return bytes;
 }

@@ -11,7 +11,11 @@ export class MemoryListener implements Listener {
   readonly #onConnection: (connection: Connection) => void;
   #closed = false;
 
-  constructor(core: TransportCore, address: string, onConnection: (connection: Connection) => void) {
+  constructor(
+    core: TransportCore,
+    address: string,
+    onConnection: (connection: Connection) => void,
+  ) {
     this.#core = core;
     this.address = address;
     this.#onConnection = onConnection;
@@ -37,7 +41,11 @@ export class MemoryListener implements Listener {
     const verdict = judge(this.#core.identify, hello.chain);
     if (!verdict.accepted) return this.#refuse(hello, verdict.reason, true);
     if (this.#core.connections.size >= this.#core.config.maxConnections) {
-      return this.#refuse(hello, `The peer has as many connections as it takes (${this.#core.config.maxConnections}).`, false);
+      return this.#refuse(
+        hello,
+        `The peer has as many connections as it takes (${this.#core.config.maxConnections}).`,
+        false,
+      );
     }
     const { station, network, chain, config } = this.#core;
     const connection = this.#core.adopt({
@@ -48,7 +56,8 @@ export class MemoryListener implements Listener {
       initiator: false,
       onConfirmed: (confirmed) => this.#confirm(confirmed),
     });
-    const arrive = (): void => hello.station.enter(() => hello.onAccepted(connection, chain, config));
+    const arrive = (): void =>
+      hello.station.enter(() => hello.onAccepted(connection, chain, config));
     network.wire.send(station, hello.station.host, arrive, () => connection.isClosed);
   }
 

@@ -66,7 +66,8 @@ export class MemoryNetwork {
   /** @internal The ends of connections that the process which runs at `host` has now. */
   connectionsAt(host: string): MemoryConnection[] {
     // Who dies says nothing, so its ends are still there.
-    for (const connection of this.#connections) if (!connection.station.alive()) this.#connections.delete(connection);
+    for (const connection of this.#connections)
+      if (!connection.station.alive()) this.#connections.delete(connection);
     return [...this.#connections].filter(({ station }) => station.host === host);
   }
 
@@ -77,7 +78,8 @@ export class MemoryNetwork {
 
   /** @internal */
   unregister(listener: MemoryListener): void {
-    if (this.#listeners.get(listener.address) === listener) this.#listeners.delete(listener.address);
+    if (this.#listeners.get(listener.address) === listener)
+      this.#listeners.delete(listener.address);
   }
 }
 
@@ -86,7 +88,10 @@ export class MemoryNetwork {
  * @param scheduler - runs deliveries and timeouts: the system's in plain tests, a manual one, or a simulated one.
  * @param clock - measures round trips. Default: they stay unmeasured.
  */
-export function createMemoryNetwork(scheduler: Scheduler, clock: Clock | null = null): MemoryNetwork {
+export function createMemoryNetwork(
+  scheduler: Scheduler,
+  clock: Clock | null = null,
+): MemoryNetwork {
   const wire: Wire = {
     send: (_from, _toHost, arrive, abandoned) => {
       scheduler.nextTurn(() => {
@@ -94,6 +99,12 @@ export function createMemoryNetwork(scheduler: Scheduler, clock: Clock | null = 
       });
     },
   };
-  const network = new MemoryNetwork(wire, (host) => ({ host, scheduler, clock, enter: (callback) => callback(), alive: () => true }));
+  const network = new MemoryNetwork(wire, (host) => ({
+    host,
+    scheduler,
+    clock,
+    enter: (callback) => callback(),
+    alive: () => true,
+  }));
   return network;
 }

@@ -50,13 +50,23 @@ export class MemoryStream implements Stream {
   #closeDue = false;
   #removed = false;
 
-  constructor(session: StreamSession, id: number, local: boolean, opening: StreamOpening, limits: ConnectionLimits) {
+  constructor(
+    session: StreamSession,
+    id: number,
+    local: boolean,
+    opening: StreamOpening,
+    limits: ConnectionLimits,
+  ) {
     this.#session = session;
     this.id = id;
     this.local = local;
     this.opening = opening;
     const { own, peer } = limits;
-    this.#send = new SendSide(local || !opening.unidirectional, peer.streamWindowBytes, own.sendBufferBytes);
+    this.#send = new SendSide(
+      local || !opening.unidirectional,
+      peer.streamWindowBytes,
+      own.sendBufferBytes,
+    );
     this.#receive = new ReceiveSide(!local || !opening.unidirectional, own.streamWindowBytes);
     this.#offerDue = !local;
   }
@@ -151,7 +161,8 @@ export class MemoryStream implements Stream {
       return;
     }
     this.#receive.arrive(frame);
-    for (let next = this.#receive.next(); next !== null; next = this.#receive.next()) this.#apply(next);
+    for (let next = this.#receive.next(); next !== null; next = this.#receive.next())
+      this.#apply(next);
   }
 
   receiveLimit(limit: number): void {

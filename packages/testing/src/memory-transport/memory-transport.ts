@@ -1,4 +1,10 @@
-import type { Connection, ConnectOptions, Listener, ListenOptions, Transport } from "@octopii/interfaces";
+import type {
+  Connection,
+  ConnectOptions,
+  Listener,
+  ListenOptions,
+  Transport,
+} from "@octopii/interfaces";
 import { TestingError } from "../errors.js";
 import { formatAddress, parseAddress } from "./address.js";
 import { Dial } from "./dial.js";
@@ -62,7 +68,11 @@ class MemoryTransport implements Transport {
 
   async #close(): Promise<void> {
     const { connections, listeners } = this.#core;
-    const error = new TestingError("OCTOPII_TESTING_CLOSED", "The transport was closed while it connected.", { outcome: "failed" });
+    const error = new TestingError(
+      "OCTOPII_TESTING_CLOSED",
+      "The transport was closed while it connected.",
+      { outcome: "failed" },
+    );
     for (const dial of this.#dials) dial.fail(error);
     for (const listener of listeners) await listener.close();
     const open = [...connections];
@@ -77,8 +87,14 @@ class MemoryTransport implements Transport {
 }
 
 function addressInUse(address: string): TestingError {
-  const cause = Object.assign(new Error(`listen EADDRINUSE: address already in use ${address}`), { code: "EADDRINUSE" });
-  return new TestingError("OCTOPII_TESTING_ADDRESS_IN_USE", `${address} is taken; choose another port, or 0 for a free one.`, { cause });
+  const cause = Object.assign(new Error(`listen EADDRINUSE: address already in use ${address}`), {
+    code: "EADDRINUSE",
+  });
+  return new TestingError(
+    "OCTOPII_TESTING_ADDRESS_IN_USE",
+    `${address} is taken; choose another port, or 0 for a free one.`,
+    { cause },
+  );
 }
 
 /**
@@ -86,9 +102,14 @@ function addressInUse(address: string): TestingError {
  * @param network - where its peers are: {@link createMemoryNetwork}.
  * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`.
  */
-export function createMemoryTransport(network: MemoryNetwork, options: MemoryTransportOptions): Transport {
+export function createMemoryTransport(
+  network: MemoryNetwork,
+  options: MemoryTransportOptions,
+): Transport {
   const config = resolveMemoryTransportOptions(options);
   const chain = options.certificateChain ?? [encodeStandInCertificate(options.identity)];
   const station = network.station(options.host ?? "localhost");
-  return new MemoryTransport(new TransportCore(network, station, config, chain, options.identify ?? identifyStandIn));
+  return new MemoryTransport(
+    new TransportCore(network, station, config, chain, options.identify ?? identifyStandIn),
+  );
 }

@@ -55,7 +55,9 @@ export const memoryTransportDefaults: MemoryTransportConfig = {
 };
 
 /** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
-export function resolveMemoryTransportOptions(options: MemoryTransportLimits): MemoryTransportConfig {
+export function resolveMemoryTransportOptions(
+  options: MemoryTransportLimits,
+): MemoryTransportConfig {
   const base = memoryTransportDefaults;
   const config: MemoryTransportConfig = {
     connectTimeoutMs: options.connectTimeoutMs ?? base.connectTimeoutMs,

@@ -58,7 +58,8 @@ export class ReceiveSide {
 
   /** The new limit to tell the peer, once half of the window was read. */
   creditDue(): number | null {
-    if (this.state !== "open" || (this.#limit - this.#consumed) * 2 > this.#windowBytes) return null;
+    if (this.state !== "open" || (this.#limit - this.#consumed) * 2 > this.#windowBytes)
+      return null;
     this.#limit = this.#consumed + this.#windowBytes;
     return this.#limit;
   }

@@ -22,6 +22,7 @@ export class RoundTrip {
   answered(sentAt: number | null): void {
     if (this.#clock === null || sentAt === null) return;
     const sample = Math.max(0, this.#clock.now() - sentAt);
-    this.smoothedMs = this.smoothedMs === null ? sample : this.smoothedMs + (sample - this.smoothedMs) * gain;
+    this.smoothedMs =
+      this.smoothedMs === null ? sample : this.smoothedMs + (sample - this.smoothedMs) * gain;
   }
 }

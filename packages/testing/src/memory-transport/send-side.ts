@@ -39,7 +39,12 @@ export class SendSide {
 
   /** Nothing more will leave on this side, and the peer need not be waited for. */
   get over(): boolean {
-    return this.state === "finished" || this.state === "reset" || this.state === "stopped" || this.state === "lost";
+    return (
+      this.state === "finished" ||
+      this.state === "reset" ||
+      this.state === "stopped" ||
+      this.state === "lost"
+    );
   }
 
   /** Bytes that may leave now as far as this stream goes. */
@@ -73,7 +78,9 @@ export class SendSide {
     while (filled < length) {
       const head = this.#queue[0] as Uint8Array;
       const isWhole = this.#headOffset === 0 && head.length <= length - filled;
-      const part = isWhole ? head : head.subarray(this.#headOffset, this.#headOffset + length - filled);
+      const part = isWhole
+        ? head
+        : head.subarray(this.#headOffset, this.#headOffset + length - filled);
       taken.set(part, filled);
       filled += part.length;
       this.#headOffset += part.length;
@@ -88,7 +95,8 @@ export class SendSide {
 
   /** Whether the owner should hear that there is room again. Answers yes once. */
   drained(): boolean {
-    if (!this.wantsDrain || this.state !== "open" || this.buffered * 2 > this.#bufferBytes) return false;
+    if (!this.wantsDrain || this.state !== "open" || this.buffered * 2 > this.#bufferBytes)
+      return false;
     this.wantsDrain = false;
     this.#overrun = 0;
     return true;
@@ -111,10 +119,21 @@ export class SendSide {
     if (this.state === "open") return;
     const details = { error: this.cutBy };
     if (this.state === "lost") {
-      throw new TestingError("OCTOPII_TESTING_CLOSED", "The connection of this stream is closed; open another.", { details });
+      throw new TestingError(
+        "OCTOPII_TESTING_CLOSED",
+        "The connection of this stream is closed; open another.",
+        { details },
+      );
     }
-    const why = this.state === "stopped" ? "the peer gave up reading it" : "it was ended or reset, or is the peer's alone";
-    throw new TestingError("OCTOPII_TESTING_STREAM_ENDED", `This stream cannot be written: ${why}.`, { details });
+    const why =
+      this.state === "stopped"
+        ? "the peer gave up reading it"
+        : "it was ended or reset, or is the peer's alone";
+    throw new TestingError(
+      "OCTOPII_TESTING_STREAM_ENDED",
+      `This stream cannot be written: ${why}.`,
+      { details },
+    );
   }
 
   #countOverrun(bytes: number): void {

@@ -17,10 +17,15 @@ export function identifyStandIn(chain: readonly Uint8Array[]): Identification {
   const leaf = chain[0];
   if (leaf === undefined) return refuse("The peer showed no certificate.");
   const text = new TextDecoder().decode(leaf);
-  if (!text.startsWith(prefix)) return refuse("The peer's certificate is no stand-in of the in-memory transport, version 1.");
+  if (!text.startsWith(prefix))
+    return refuse("The peer's certificate is no stand-in of the in-memory transport, version 1.");
   try {
     const value: unknown = JSON.parse(text.slice(prefix.length));
-    if (isIdentity(value)) return { accepted: true, peer: { name: value.name, cluster: value.cluster, nodeId: value.nodeId } };
+    if (isIdentity(value))
+      return {
+        accepted: true,
+        peer: { name: value.name, cluster: value.cluster, nodeId: value.nodeId },
+      };
   } catch {
     // Falls through: what cannot be read is refused like what reads wrong.
   }

@@ -19,5 +19,11 @@ export interface Wire {
    * more. A wire that loses packets sends them again until then.
    * @param bytes - the size of the packet, roughly.
    */
-  send(from: Station, toHost: string, arrive: () => void, abandoned: () => boolean, bytes?: number): void;
+  send(
+    from: Station,
+    toHost: string,
+    arrive: () => void,
+    abandoned: () => boolean,
+    bytes?: number,
+  ): void;
 }

@@ -86,7 +86,10 @@ export class StreamTable {
     const stream = this.#live.get(id);
     if (stream !== undefined) return stream.receiveStop(code);
     const index = id >>> 1;
-    const isToCome = id % 2 !== this.#parity && index < this.#peerLimit && (index >= this.#peerSeen || this.#overtaken.has(index));
+    const isToCome =
+      id % 2 !== this.#parity &&
+      index < this.#peerLimit &&
+      (index >= this.#peerSeen || this.#overtaken.has(index));
     if (isToCome) this.#earlyStops.set(id, code);
   }
 

@@ -25,7 +25,13 @@ export class TransportCore {
   readonly connections: Set<MemoryConnection> = new Set<MemoryConnection>();
   readonly listeners: Set<MemoryListener> = new Set<MemoryListener>();
 
-  constructor(network: MemoryNetwork, station: Station, config: MemoryTransportConfig, chain: readonly Uint8Array[], identify: Identify) {
+  constructor(
+    network: MemoryNetwork,
+    station: Station,
+    config: MemoryTransportConfig,
+    chain: readonly Uint8Array[],
+    identify: Identify,
+  ) {
     this.network = network;
     this.station = station;
     this.config = config;

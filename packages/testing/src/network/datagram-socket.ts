@@ -20,7 +20,13 @@ export class DatagramSocket {
   readonly #lookup: SocketLookup;
 
   /** Use `world.process(name).datagrams`. */
-  constructor(host: string, network: SimulatedNetwork, loop: EventLoop, lifetime: Lifetime, lookup: SocketLookup) {
+  constructor(
+    host: string,
+    network: SimulatedNetwork,
+    loop: EventLoop,
+    lifetime: Lifetime,
+    lookup: SocketLookup,
+  ) {
     this.host = host;
     this.#network = network;
     this.#loop = loop;
@@ -31,7 +37,9 @@ export class DatagramSocket {
   /** Sends `bytes`, which are captured at the call, to whoever runs at the host `to` when they arrive. @throws RangeError if too long. */
   send(to: string, bytes: Uint8Array): void {
     if (bytes.length > maxDatagramBytes) {
-      throw new RangeError(`a datagram carries at most ${maxDatagramBytes} bytes, not ${bytes.length}`);
+      throw new RangeError(
+        `a datagram carries at most ${maxDatagramBytes} bytes, not ${bytes.length}`,
+      );
     }
     if (!this.#lifetime.alive) return;
     const copy = new Uint8Array(bytes);

@@ -51,6 +51,8 @@ export class Link {
   }
 
   #delayUs(random: SeededRandom): number {
-    return Math.round((this.config.minDelayMs + random.exponential(this.config.meanDelayMs)) * 1000);
+    return Math.round(
+      (this.config.minDelayMs + random.exponential(this.config.meanDelayMs)) * 1000,
+    );
   }
 }

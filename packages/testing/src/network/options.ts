@@ -27,7 +27,10 @@ export const linkDefaults: LinkConfig = {
 };
 
 /** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
-export function resolveLinkOptions(options: LinkOptions, base: LinkConfig = linkDefaults): LinkConfig {
+export function resolveLinkOptions(
+  options: LinkOptions,
+  base: LinkConfig = linkDefaults,
+): LinkConfig {
   const config: LinkConfig = {
     minDelayMs: options.minDelayMs ?? base.minDelayMs,
     meanDelayMs: options.meanDelayMs ?? base.meanDelayMs,

@@ -29,7 +29,14 @@ const arrival = eventKind("net:arrival");
  */
 export class SimulatedNetwork {
   /** Messages that were cut, lost (`tooLarge`: for their size) and delivered since the world began. */
-  readonly counts: { sent: number; delivered: number; lost: number; tooLarge: number; cut: number; duplicated: number } = {
+  readonly counts: {
+    sent: number;
+    delivered: number;
+    lost: number;
+    tooLarge: number;
+    cut: number;
+    duplicated: number;
+  } = {
     sent: 0,
     delivered: 0,
     lost: 0,
@@ -65,12 +72,17 @@ export class SimulatedNetwork {
   /** Hosts in different groups no longer hear each other; hosts in no group notice nothing. */
   partition(...groups: readonly (readonly string[])[]): NetworkFault {
     const groupOf = new Map<string, number>();
-    for (const [index, group] of groups.entries()) for (const host of group) groupOf.set(host, index);
-    return this.#impose("cuts", `partition ${groups.map((group) => group.join(",")).join(" | ")}`, (from, to) => {
-      const left = groupOf.get(from);
-      const right = groupOf.get(to);
-      return left !== undefined && right !== undefined && left !== right;
-    });
+    for (const [index, group] of groups.entries())
+      for (const host of group) groupOf.set(host, index);
+    return this.#impose(
+      "cuts",
+      `partition ${groups.map((group) => group.join(",")).join(" | ")}`,
+      (from, to) => {
+        const left = groupOf.get(from);
+        const right = groupOf.get(to);
+        return left !== undefined && right !== undefined && left !== right;
+      },
+    );
   }
 
   /** Splits `hosts` in two by seed, the smaller part at least one host. */
@@ -84,13 +96,18 @@ export class SimulatedNetwork {
   bridge(hosts: readonly string[]): NetworkFault {
     const [middle, ...others] = hosts;
     const left = new Set(others.slice(0, Math.ceil(others.length / 2)));
-    return this.#imposeAmong(hosts, "bridge", (from, to) => from === middle || to === middle || left.has(from) === left.has(to));
+    return this.#imposeAmong(
+      hosts,
+      "bridge",
+      (from, to) => from === middle || to === middle || left.has(from) === left.has(to),
+    );
   }
 
   /** Each of `hosts` hears only the one before it and the one after it. */
   chain(hosts: readonly string[]): NetworkFault {
     const place = new Map(hosts.map((host, index) => [host, index]));
-    const isNext = (from: string, to: string): boolean => Math.abs((place.get(from) ?? 0) - (place.get(to) ?? 0)) === 1;
+    const isNext = (from: string, to: string): boolean =>
+      Math.abs((place.get(from) ?? 0) - (place.get(to) ?? 0)) === 1;
     return this.#imposeAmong(hosts, "chain", isNext);
   }
 
@@ -119,12 +136,20 @@ export class SimulatedNetwork {
 
   /** Cuts one direction between two hosts. */
   cut(from: string, to: string): NetworkFault {
-    return this.#impose("cuts", `cut ${from}>${to}`, (source, target) => source === from && target === to);
+    return this.#impose(
+      "cuts",
+      `cut ${from}>${to}`,
+      (source, target) => source === from && target === to,
+    );
   }
 
   /** Holds all messages of one direction back, those in flight too, and delivers them once it is healed. */
   clog(from: string, to: string): NetworkFault {
-    return this.#impose("clogs", `clog ${from}>${to}`, (source, target) => source === from && target === to);
+    return this.#impose(
+      "clogs",
+      `clog ${from}>${to}`,
+      (source, target) => source === from && target === to,
+    );
   }
 
   /** Ends all partitions, isolations, cuts and clogs. Loss, delay and duplication stay as configured. */
@@ -178,7 +203,9 @@ export class SimulatedNetwork {
 
   #depart(link: Link, delayUs: number, arrive: () => void, lost: (() => void) | null): void {
     if (link.cuts > 0) return this.#drop(link, lost);
-    this.#loop.post(delayUs, link.arrivals, arrival, link.from, () => this.#land(link, arrive, lost));
+    this.#loop.post(delayUs, link.arrivals, arrival, link.from, () =>
+      this.#land(link, arrive, lost),
+    );
   }
 
   #land(link: Link, arrive: () => void, lost: (() => void) | null): void {
@@ -199,7 +226,11 @@ export class SimulatedNetwork {
   }
 
   /** Lets only those of `hosts` hear each other for whom `hears` holds. Who is none of them notices nothing. */
-  #imposeAmong(hosts: readonly string[], what: string, hears: (from: string, to: string) => boolean): NetworkFault {
+  #imposeAmong(
+    hosts: readonly string[],
+    what: string,
+    hears: (from: string, to: string) => boolean,
+  ): NetworkFault {
     const among = new Set(hosts);
     return this.#impose("cuts", `${what} ${hosts.join(",")}`, (from, to) => {
       return from !== to && among.has(from) && among.has(to) && !hears(from, to);

@@ -30,17 +30,35 @@ export class SimulatedWire implements Wire {
   readonly #loop: EventLoop;
   readonly #lifetimeOf: (station: Station) => Lifetime;
 
-  constructor(network: SimulatedNetwork, loop: EventLoop, lifetimeOf: (station: Station) => Lifetime) {
+  constructor(
+    network: SimulatedNetwork,
+    loop: EventLoop,
+    lifetimeOf: (station: Station) => Lifetime,
+  ) {
     this.#network = network;
     this.#loop = loop;
     this.#lifetimeOf = lifetimeOf;
   }
 
-  send(from: Station, toHost: string, arrive: () => void, abandoned: () => boolean, bytes: number = 0): void {
+  send(
+    from: Station,
+    toHost: string,
+    arrive: () => void,
+    abandoned: () => boolean,
+    bytes: number = 0,
+  ): void {
     const link = this.#network.link(from.host, toHost);
     const { minDelayMs, meanDelayMs } = link.config;
     const retryMs = Math.min(maxRetryMs, Math.max(minRetryMs, 4 * (minDelayMs + meanDelayMs)));
-    this.#attempt({ link, sender: this.#lifetimeOf(from), arrive, abandoned, bytes, delivered: false, retryMs });
+    this.#attempt({
+      link,
+      sender: this.#lifetimeOf(from),
+      arrive,
+      abandoned,
+      bytes,
+      delivered: false,
+      retryMs,
+    });
   }
 
   #attempt(packet: Packet): void {
@@ -57,6 +75,8 @@ export class SimulatedWire implements Wire {
     if (packet.delivered || !packet.sender.alive) return;
     const delayUs = Math.round(packet.retryMs * 1000);
     packet.retryMs = Math.min(maxRetryMs, packet.retryMs * 2);
-    this.#loop.post(delayUs, packet.sender, retransmit, packet.link.to, () => this.#attempt(packet));
+    this.#loop.post(delayUs, packet.sender, retransmit, packet.link.to, () =>
+      this.#attempt(packet),
+    );
   }
 }

@@ -44,7 +44,8 @@ export class SeededRandom implements Random {
       bytes[index + 2] = word >>> 16;
       bytes[index + 3] = word >>> 24;
     }
-    for (let word = index < length ? this.uint32() : 0; index < length; index += 1, word >>>= 8) bytes[index] = word;
+    for (let word = index < length ? this.uint32() : 0; index < length; index += 1, word >>>= 8)
+      bytes[index] = word;
     return bytes;
   }
 

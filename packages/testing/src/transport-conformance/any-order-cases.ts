@@ -55,19 +55,28 @@ async function anyOrder(lab: Lab): Promise<void> {
     for (let step = 0; step < stepsPerRound; step += 1) {
       const choice = roll(8);
       const probe = current[roll(Math.max(1, current.length))];
-      if (choice === 0) take((ends[roll(2)] as Connection).openStream("any", { unidirectional: roll(2) === 0 }));
+      if (choice === 0)
+        take((ends[roll(2)] as Connection).openStream("any", { unidirectional: roll(2) === 0 }));
       else if (choice === 1) await lab.pause(roll(3) / 2);
       else if (probe !== undefined) meddle(probe.stream, roll);
       for (const { stream } of current.splice(0, Math.max(0, current.length - maxStreams))) {
         stream.reset(1);
         stream.stop(1);
       }
-      assert.deepEqual(over, [], `round ${round}, step ${step}: the connection was lost by an ordinary use of its streams`);
+      assert.deepEqual(
+        over,
+        [],
+        `round ${round}, step ${step}: the connection was lost by an ordinary use of its streams`,
+      );
     }
     pair.client.close(0, "");
-    await lab.within(Promise.all(all.map(({ closed }) => closed)), `the close of every stream of round ${round}`);
+    await lab.within(
+      Promise.all(all.map(({ closed }) => closed)),
+      `the close of every stream of round ${round}`,
+    );
     await lab.pause(1);
-    for (const probe of all) assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
+    for (const probe of all)
+      assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
   }
 }
 

@@ -59,10 +59,15 @@ async function closeAtAnyTime(lab: Lab): Promise<void> {
     const [closer, other] = i % 2 === 0 ? [pair.client, pair.server] : [pair.server, pair.client];
     closer.close(9, "now");
     assert.equal((await lab.within(other.closed, "closed at the peer")).code, 9);
-    for (const inbox of [pair.clientStreams, pair.serverStreams]) while (inbox.size > 0) streams.push(await inbox.next());
-    await lab.within(Promise.all(streams.map((probe) => probe.closed)), "the close of every stream");
+    for (const inbox of [pair.clientStreams, pair.serverStreams])
+      while (inbox.size > 0) streams.push(await inbox.next());
+    await lab.within(
+      Promise.all(streams.map((probe) => probe.closed)),
+      "the close of every stream",
+    );
     await lab.pause(0);
-    for (const probe of streams) assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
+    for (const probe of streams)
+      assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
     assert.throws(() => closer.openStream("late"));
   }
 }

@@ -39,9 +39,18 @@ class Reentrancy {
 }
 
 /** Puts the guard around everything that can happen on one end of a stream; reads, answers and ends from inside the callbacks. */
-function guardStream(guard: Reentrancy, stream: Stream, answers: boolean, onClosed: () => void): void {
+function guardStream(
+  guard: Reentrancy,
+  stream: Stream,
+  answers: boolean,
+  onClosed: () => void,
+): void {
   stream.onReadable = guard.callback("onReadable", () => {
-    for (let chunk = guard.call("read", () => stream.read()); chunk !== null; chunk = guard.call("read", () => stream.read())) {
+    for (
+      let chunk = guard.call("read", () => stream.read());
+      chunk !== null;
+      chunk = guard.call("read", () => stream.read())
+    ) {
       const piece = chunk;
       if (answers) guard.call("write", () => stream.write(piece));
     }
@@ -119,8 +128,12 @@ async function closeFromCallback(lab: Lab): Promise<void> {
     onClose?.(close);
   };
   opener.say("close, please");
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), { error: { by: "connection", code: 8 } });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), { error: { by: "connection", code: 8 } });
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), {
+    error: { by: "connection", code: 8 },
+  });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), {
+    error: { by: "connection", code: 8 },
+  });
   assert.equal(nested, 0, "onClose was called from inside close");
 }
 
@@ -139,7 +152,8 @@ async function closeOnceAndLast(lab: Lab): Promise<void> {
   pair.client.close(0, "");
   await lab.within(Promise.all(probes.map((probe) => probe.closed)), "onClose of every stream");
   await lab.pause();
-  for (const probe of probes) assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
+  for (const probe of probes)
+    assert.deepEqual([probe.closes, probe.late], [1, 0], "onClose comes once, and last");
 }
 
 /** Peers that vanish, attempts that fail: nothing of it may surface as a rejection that nobody could handle. The lab checks. */

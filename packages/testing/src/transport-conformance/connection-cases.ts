@@ -21,15 +21,31 @@ async function realPort(lab: Lab): Promise<void> {
 async function closeReachesPeer(lab: Lab): Promise<void> {
   const { client, server } = await lab.pair();
   client.close(4_000_000_000, "enough of it");
-  assert.deepEqual(await lab.within(client.closed, "closed at the closer"), { by: "local", code: 4_000_000_000, reason: "enough of it" });
-  assert.deepEqual(await lab.within(server.closed, "closed at the peer"), { by: "remote", code: 4_000_000_000, reason: "enough of it" });
+  assert.deepEqual(await lab.within(client.closed, "closed at the closer"), {
+    by: "local",
+    code: 4_000_000_000,
+    reason: "enough of it",
+  });
+  assert.deepEqual(await lab.within(server.closed, "closed at the peer"), {
+    by: "remote",
+    code: 4_000_000_000,
+    reason: "enough of it",
+  });
 }
 
 async function serverCloses(lab: Lab): Promise<void> {
   const { client, server } = await lab.pair();
   server.close(0, "");
-  assert.deepEqual(await lab.within(server.closed, "closed at the closer"), { by: "local", code: 0, reason: "" });
-  assert.deepEqual(await lab.within(client.closed, "closed at the peer"), { by: "remote", code: 0, reason: "" });
+  assert.deepEqual(await lab.within(server.closed, "closed at the closer"), {
+    by: "local",
+    code: 0,
+    reason: "",
+  });
+  assert.deepEqual(await lab.within(client.closed, "closed at the peer"), {
+    by: "remote",
+    code: 0,
+    reason: "",
+  });
 }
 
 async function closeTwice(lab: Lab): Promise<void> {
@@ -43,27 +59,39 @@ async function closeTwice(lab: Lab): Promise<void> {
 
 async function connectToNobody(lab: Lab): Promise<void> {
   const { connectTimeoutMs } = lab.config;
-  const attempt = lab.fixture.client.connect(lab.fixture.unreachableAddress, { timeoutMs: connectTimeoutMs });
+  const attempt = lab.fixture.client.connect(lab.fixture.unreachableAddress, {
+    timeoutMs: connectTimeoutMs,
+  });
   const outcome = attempt.then(
     () => "a connection to nobody",
     (error: unknown) => (error instanceof Error ? "refused" : `rejected with ${String(error)}`),
   );
   // On the same event loop as the transport's own timer, so that a busy machine delays both.
-  const tooLate = lab.pause(connectTimeoutMs * 4).then(() => `nothing within four times its timeoutMs of ${connectTimeoutMs}`);
+  const tooLate = lab
+    .pause(connectTimeoutMs * 4)
+    .then(() => `nothing within four times its timeoutMs of ${connectTimeoutMs}`);
   assert.equal(await Promise.race([outcome, tooLate]), "refused");
 }
 
 async function patientConnect(lab: Lab): Promise<void> {
   const listener = await lab.listen();
   for (const timeoutMs of [2 ** 31, Number.MAX_SAFE_INTEGER]) {
-    await lab.within(lab.fixture.client.connect(listener.address, { timeoutMs }), `connect with a timeoutMs of ${timeoutMs}`);
+    await lab.within(
+      lab.fixture.client.connect(listener.address, { timeoutMs }),
+      `connect with a timeoutMs of ${timeoutMs}`,
+    );
   }
 }
 
 async function abortDuringConnect(lab: Lab): Promise<void> {
   const controller = new AbortController();
-  const attempt = lab.fixture.client.connect(lab.fixture.unreachableAddress, { signal: controller.signal });
-  const outcome = assert.rejects(lab.within(attempt, "the refusal"), (error: unknown) => error === controller.signal.reason);
+  const attempt = lab.fixture.client.connect(lab.fixture.unreachableAddress, {
+    signal: controller.signal,
+  });
+  const outcome = assert.rejects(
+    lab.within(attempt, "the refusal"),
+    (error: unknown) => error === controller.signal.reason,
+  );
   await lab.pause(5);
   controller.abort(new Error("no longer wanted"));
   await outcome;
@@ -72,23 +100,40 @@ async function abortDuringConnect(lab: Lab): Promise<void> {
 async function abortBeforeConnect(lab: Lab): Promise<void> {
   const listener = await lab.listen();
   const signal = AbortSignal.abort(new Error("never wanted"));
-  await assert.rejects(lab.fixture.client.connect(listener.address, { signal }), (error: unknown) => error === signal.reason);
+  await assert.rejects(
+    lab.fixture.client.connect(listener.address, { signal }),
+    (error: unknown) => error === signal.reason,
+  );
   await lab.pause();
-  assert.equal(lab.accepted.size, 0, "the server must not see a connection that was given up before it began");
+  assert.equal(
+    lab.accepted.size,
+    0,
+    "the server must not see a connection that was given up before it began",
+  );
 }
 
 async function abortAfterConnect(lab: Lab): Promise<void> {
   const listener = await lab.listen();
   const controller = new AbortController();
-  const client = await lab.within(lab.fixture.client.connect(listener.address, { signal: controller.signal }), "connect");
+  const client = await lab.within(
+    lab.fixture.client.connect(listener.address, { signal: controller.signal }),
+    "connect",
+  );
   controller.abort(new Error("too late"));
   await lab.pause();
-  assert.equal(client.openStream("conformance/1").ended, false, "an abort after the connection stands must not close it");
+  assert.equal(
+    client.openStream("conformance/1").ended,
+    false,
+    "an abort after the connection stands must not close it",
+  );
 }
 
 async function addressInUse(lab: Lab): Promise<void> {
   const listener = await lab.listen();
-  const again = lab.fixture.server.listen({ address: listener.address, onConnection: lab.accepted.put });
+  const again = lab.fixture.server.listen({
+    address: listener.address,
+    onConnection: lab.accepted.put,
+  });
   await assert.rejects(lab.within(again, "the refusal"), (error: unknown) => {
     const cause = error instanceof Error ? error.cause : undefined;
     return cause instanceof Error && "code" in cause && cause.code === "EADDRINUSE";
@@ -105,7 +150,9 @@ async function listenerCloses(lab: Lab): Promise<void> {
   opener.stream.end();
   await lab.within(acceptor.finished, "bytes on the old connection");
   assert.equal(acceptor.text(), "still here");
-  await assert.rejects(lab.fixture.client.connect(listener.address, { timeoutMs: lab.config.connectTimeoutMs }));
+  await assert.rejects(
+    lab.fixture.client.connect(listener.address, { timeoutMs: lab.config.connectTimeoutMs }),
+  );
 }
 
 async function oldListenerCloses(lab: Lab): Promise<void> {
@@ -114,7 +161,10 @@ async function oldListenerCloses(lab: Lab): Promise<void> {
   // A connection that outlives its listener may keep what the next one at the address uses too.
   await lab.pairAt(old.address);
   await lab.within(old.close(), "close of the old listener");
-  const next = await lab.within(server.listen({ address: old.address, onConnection: lab.accepted.put }), "listen at the same address");
+  const next = await lab.within(
+    server.listen({ address: old.address, onConnection: lab.accepted.put }),
+    "listen at the same address",
+  );
   await lab.within(old.close(), "second close of the old listener");
   await lab.pairAt(next.address);
 }
@@ -128,7 +178,12 @@ async function transportCloses(lab: Lab): Promise<void> {
   assert.equal((await lab.within(server.closed, "closed at the closer")).by, "local");
   assert.equal((await lab.within(client.closed, "closed at the peer")).by, "remote");
   await assert.rejects(lab.fixture.server.connect(listener.address));
-  await assert.rejects(lab.fixture.server.listen({ address: lab.fixture.listenAddress, onConnection: lab.accepted.put }));
+  await assert.rejects(
+    lab.fixture.server.listen({
+      address: lab.fixture.listenAddress,
+      onConnection: lab.accepted.put,
+    }),
+  );
 }
 
 async function closeWhileConnecting(lab: Lab): Promise<void> {
@@ -175,7 +230,10 @@ async function streamsAtOnce(lab: Lab): Promise<void> {
   const { server, client, listenAddress } = lab.fixture;
   const streams = new Inbox<StreamProbe>();
   const onConnection = (connection: Connection): void => watchStreams(connection, streams);
-  const listener = await lab.within(server.listen({ address: listenAddress, onConnection }), "listen");
+  const listener = await lab.within(
+    server.listen({ address: listenAddress, onConnection }),
+    "listen",
+  );
   const said = client.connect(listener.address).then((connection) => {
     const opener = new StreamProbe(connection.openStream("at-once"));
     opener.say("first words");
@@ -183,7 +241,10 @@ async function streamsAtOnce(lab: Lab): Promise<void> {
     return opener;
   });
   const opener = await lab.within(said, "connect");
-  const acceptor = await lab.within(streams.next(), "the stream, at the onStream that onConnection has set");
+  const acceptor = await lab.within(
+    streams.next(),
+    "the stream, at the onStream that onConnection has set",
+  );
   acceptor.startReading();
   await lab.within(acceptor.finished, "the first words");
   assert.equal(acceptor.text(), "first words");
@@ -193,15 +254,23 @@ async function streamsAtOnce(lab: Lab): Promise<void> {
 /** The accepting end speaks first, as its connection stands: nothing else that comes may be needed for the dialer to see it. */
 async function acceptorSpeaksFirst(lab: Lab): Promise<void> {
   const { server, client, listenAddress } = lab.fixture;
-  const onConnection = (connection: Connection): void => new StreamProbe(connection.openStream("greeting")).say("welcome");
-  const listener = await lab.within(server.listen({ address: listenAddress, onConnection }), "listen");
+  const onConnection = (connection: Connection): void =>
+    new StreamProbe(connection.openStream("greeting")).say("welcome");
+  const listener = await lab.within(
+    server.listen({ address: listenAddress, onConnection }),
+    "listen",
+  );
   // Whether the greeting comes with the last of the handshake is a matter of luck, so there are several.
   for (let round = 0; round < 16; round += 1) {
     const connection = await lab.within(client.connect(listener.address), "connect");
     const streams = new Inbox<StreamProbe>();
     watchStreams(connection, streams);
     // Long for a stream, and shorter than until a transport that had missed it looks again.
-    await lab.within(streams.next(), "the stream that the accepting end opened at once", lab.config.waitMs / 5);
+    await lab.within(
+      streams.next(),
+      "the stream that the accepting end opened at once",
+      lab.config.waitMs / 5,
+    );
     connection.close(0, "");
   }
 }
@@ -210,10 +279,17 @@ async function acceptorSpeaksFirst(lab: Lab): Promise<void> {
 async function acceptorClosesAtOnce(lab: Lab): Promise<void> {
   const { server, client, listenAddress } = lab.fixture;
   const onConnection = (connection: Connection): void => connection.close(7, "not now");
-  const listener = await lab.within(server.listen({ address: listenAddress, onConnection }), "listen");
+  const listener = await lab.within(
+    server.listen({ address: listenAddress, onConnection }),
+    "listen",
+  );
   for (let round = 0; round < 16; round += 1) {
     const connection = await lab.within(client.connect(listener.address), "connect");
-    assert.deepEqual(await lab.within(connection.closed, "closed at the dialer"), { by: "remote", code: 7, reason: "not now" });
+    assert.deepEqual(await lab.within(connection.closed, "closed at the dialer"), {
+      by: "remote",
+      code: 7,
+      reason: "not now",
+    });
   }
 }
 
@@ -237,6 +313,7 @@ export const connectionCases: CaseTable = {
   "connections are independent": manyConnections,
   "a stream that is opened at once reaches the listener's onStream": streamsAtOnce,
   "a stream that the listener's side opens at once reaches the dialer": acceptorSpeaksFirst,
-  "a connection that the listener's side closes at once opens, and says why it closed": acceptorClosesAtOnce,
+  "a connection that the listener's side closes at once opens, and says why it closed":
+    acceptorClosesAtOnce,
   "statistics count": statistics,
 };

@@ -58,11 +58,19 @@ async function streamsWithoutEnd(lab: Lab): Promise<void> {
 }
 
 /** Sends `bytes` on each of many streams, of which the reader does with them what `reader` says, until all windows were used up. */
-async function sendBeyondWindows(lab: Lab, pair: Pair, title: string, reader: (stream: StreamProbe) => void): Promise<void> {
+async function sendBeyondWindows(
+  lab: Lab,
+  pair: Pair,
+  title: string,
+  reader: (stream: StreamProbe) => void,
+): Promise<void> {
   const bytes = 8 * piece;
   for (let sent = 0; sent < lab.config.connectionBytes; sent += bytes) {
     const opener = new StreamProbe(pair.client.openStream("beyond", { unidirectional: true }));
-    const acceptor = await lab.within(pair.serverStreams.next(), `onStream after ${sent} bytes that were ${title}`);
+    const acceptor = await lab.within(
+      pair.serverStreams.next(),
+      `onStream after ${sent} bytes that were ${title}`,
+    );
     const given = opener.send(new Uint8Array(bytes), piece).catch(() => undefined);
     reader(acceptor);
     await lab.within(given, `room to write after ${sent} bytes that were ${title}`);
@@ -77,11 +85,16 @@ async function bytesWithoutEnd(lab: Lab): Promise<void> {
 
 async function discardedWithoutEnd(lab: Lab): Promise<void> {
   const pair = await lab.pair();
-  await sendBeyondWindows(lab, pair, "given up while they came", (acceptor) => acceptor.stream.stop(1));
+  await sendBeyondWindows(lab, pair, "given up while they came", (acceptor) =>
+    acceptor.stream.stop(1),
+  );
   const room = 4 * piece;
   for (let sent = 0; sent < lab.config.connectionBytes; sent += room) {
     const opener = new StreamProbe(pair.client.openStream("left", { unidirectional: true }));
-    const acceptor = await lab.within(pair.serverStreams.next(), `onStream after ${sent} bytes that nobody read`);
+    const acceptor = await lab.within(
+      pair.serverStreams.next(),
+      `onStream after ${sent} bytes that nobody read`,
+    );
     const came = new Promise<void>((resolve) => {
       acceptor.stream.onReadable = resolve;
     });
@@ -90,7 +103,10 @@ async function discardedWithoutEnd(lab: Lab): Promise<void> {
     // Given up by one side or the other, with its bytes in the stream.
     if ((sent / room) % 2 === 0) acceptor.stream.stop(1);
     else opener.stream.reset(1);
-    await lab.within(Promise.all([opener.closed, acceptor.closed]), "the end of a stream that was given up");
+    await lab.within(
+      Promise.all([opener.closed, acceptor.closed]),
+      "the end of a stream that was given up",
+    );
   }
 }
 
@@ -100,12 +116,16 @@ async function tooManyWait(lab: Lab): Promise<void> {
   const { maxOpenStreams } = lab.config;
   assert.throws(
     () => {
-      while (probes.length <= maxOpenStreams) probes.push(new StreamProbe(pair.client.openStream("waits")));
+      while (probes.length <= maxOpenStreams)
+        probes.push(new StreamProbe(pair.client.openStream("waits")));
     },
     (error) => !(error instanceof assert.AssertionError),
     `${maxOpenStreams} streams were opened although the peer ends none`,
   );
-  assert.ok(probes.length >= lab.config.streamCount, `only ${probes.length} streams may be open at once`);
+  assert.ok(
+    probes.length >= lab.config.streamCount,
+    `only ${probes.length} streams may be open at once`,
+  );
   for (const { stream } of probes) {
     stream.reset(1);
     stream.stop(1);

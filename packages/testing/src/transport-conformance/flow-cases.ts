@@ -10,7 +10,10 @@ const PIECE = 64 * 1024;
 function fill(lab: Lab, probe: StreamProbe): number {
   const piece = new Uint8Array(PIECE).fill(1);
   for (let taken = PIECE; ; taken += PIECE) {
-    assert.ok(taken <= lab.config.maxBufferedBytes, `write never gave false in ${taken} bytes although nobody reads`);
+    assert.ok(
+      taken <= lab.config.maxBufferedBytes,
+      `write never gave false in ${taken} bytes although nobody reads`,
+    );
     if (!probe.stream.write(piece)) return taken;
   }
 }
@@ -20,7 +23,10 @@ async function saturate(lab: Lab, probe: StreamProbe): Promise<number> {
   let total = 0;
   for (;;) {
     total += fill(lab, probe);
-    assert.ok(total <= lab.config.maxBufferedBytes, `${total} bytes were taken although nobody reads`);
+    assert.ok(
+      total <= lab.config.maxBufferedBytes,
+      `${total} bytes were taken although nobody reads`,
+    );
     const drains = probe.drains;
     await lab.pause();
     if (probe.drains === drains) return total;
@@ -34,7 +40,11 @@ async function backPressure(lab: Lab): Promise<void> {
   acceptor.startReading();
   opener.stream.end();
   await lab.within(acceptor.finished, "everything that was taken");
-  assert.equal(acceptor.receivedBytes, total, "bytes that were taken must arrive, also those of the write that gave false");
+  assert.equal(
+    acceptor.receivedBytes,
+    total,
+    "bytes that were taken must arrive, also those of the write that gave false",
+  );
 }
 
 async function backPressureBackwards(lab: Lab): Promise<void> {
@@ -78,14 +88,18 @@ async function drainOncePerFalse(lab: Lab): Promise<void> {
   opener.stream.end();
   await lab.within(acceptor.finished, "everything that was taken");
   await lab.pause();
-  assert.ok(opener.drains - drained <= 1, `${opener.drains - drained} calls of onDrain for one false`);
+  assert.ok(
+    opener.drains - drained <= 1,
+    `${opener.drains - drained} calls of onDrain for one false`,
+  );
 }
 
 async function overrun(lab: Lab): Promise<void> {
   const { opener } = await lab.open(await lab.pair(), { acceptorReads: false });
   const piece = new Uint8Array(PIECE);
   assert.throws(() => {
-    for (let written = 0; written <= lab.config.maxOverrunBytes; written += PIECE) opener.stream.write(piece);
+    for (let written = 0; written <= lab.config.maxOverrunBytes; written += PIECE)
+      opener.stream.write(piece);
   }, `write took more than ${lab.config.maxOverrunBytes} bytes from a writer who ignored false`);
 }
 
@@ -175,10 +189,17 @@ async function closeDuringTransfer(lab: Lab): Promise<void> {
   await lab.pause(2);
   pair.server.close(13, "in the middle");
   for (const { opener, acceptor } of streams) {
-    assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), { error: { by: "connection", code: 13 } });
-    assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), { error: { by: "connection", code: 13 } });
+    assert.deepEqual(await lab.within(acceptor.closed, "onClose at the closer"), {
+      error: { by: "connection", code: 13 },
+    });
+    assert.deepEqual(await lab.within(opener.closed, "onClose at the peer"), {
+      error: { by: "connection", code: 13 },
+    });
   }
-  assert.equal((await lab.within(pair.client.closed, "closed at the peer")).reason, "in the middle");
+  assert.equal(
+    (await lab.within(pair.client.closed, "closed at the peer")).reason,
+    "in the middle",
+  );
   await lab.within(Promise.all(transfers), "the end of all transfers");
 }
 

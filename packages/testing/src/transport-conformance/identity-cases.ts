@@ -17,15 +17,22 @@ async function failureOf(lab: Lab, dial: Promise<unknown>): Promise<unknown> {
   return outcome.error;
 }
 
-const refusalOf = (error: unknown): IdentityRefusal | undefined => (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
+const refusalOf = (error: unknown): IdentityRefusal | undefined =>
+  (error as { details?: { refusal?: IdentityRefusal } }).details?.refusal;
 
 async function refusedByDialer(lab: Lab): Promise<void> {
   const listener = await lab.listen();
-  const refusal = refusalOf(await failureOf(lab, lab.fixture.stranger.transport.connect(listener.address)));
+  const refusal = refusalOf(
+    await failureOf(lab, lab.fixture.stranger.transport.connect(listener.address)),
+  );
   assert.equal(refusal?.by, "local");
   assert.ok(refusal.reason.includes(refusalReason), `the reason is "${refusal.reason}"`);
   await lab.pause();
-  assert.equal(lab.accepted.size, 0, "the listener was given a connection that its peer had refused");
+  assert.equal(
+    lab.accepted.size,
+    0,
+    "the listener was given a connection that its peer had refused",
+  );
 }
 
 async function refusedByListener(lab: Lab): Promise<void> {
@@ -40,7 +47,10 @@ async function refusedByListener(lab: Lab): Promise<void> {
 
 async function noRefusalWithoutOne(lab: Lab): Promise<void> {
   const { connectTimeoutMs } = lab.config;
-  const silence = await failureOf(lab, lab.fixture.client.connect(lab.fixture.unreachableAddress, { timeoutMs: connectTimeoutMs }));
+  const silence = await failureOf(
+    lab,
+    lab.fixture.client.connect(lab.fixture.unreachableAddress, { timeoutMs: connectTimeoutMs }),
+  );
   assert.equal(refusalOf(silence), undefined, "nobody refused anybody");
 }
 

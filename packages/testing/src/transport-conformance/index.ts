@@ -12,12 +12,22 @@ import { flowCases } from "./flow-cases.js";
 import { identityCases } from "./identity-cases.js";
 import { Lab } from "./lab.js";
 import { lateCases } from "./late-cases.js";
-import { resolveTransportSuiteOptions, type TransportFactory, type TransportSuiteOptions } from "./options.js";
+import {
+  resolveTransportSuiteOptions,
+  type TransportFactory,
+  type TransportSuiteOptions,
+} from "./options.js";
 import { silenceCases, silenceMs } from "./silence-cases.js";
 import { streamCases } from "./stream-cases.js";
 
 export { type SeverableTransport, severable } from "../adapters/severed-tcp.js";
-export { refusalReason, type TransportFactory, type TransportFixture, type TransportNeeds, type TransportSuiteOptions } from "./options.js";
+export {
+  refusalReason,
+  type TransportFactory,
+  type TransportFixture,
+  type TransportNeeds,
+  type TransportSuiteOptions,
+} from "./options.js";
 
 /** One thing that a transport must do. */
 export interface TransportCase {
@@ -32,7 +42,11 @@ export interface TransportCase {
  * @param name - stands before the name of each case.
  * @param factory - makes two fresh transports for each case; the suite closes them.
  */
-export function testTransport(name: string, factory: TransportFactory, options: TransportSuiteOptions): readonly TransportCase[] {
+export function testTransport(
+  name: string,
+  factory: TransportFactory,
+  options: TransportSuiteOptions,
+): readonly TransportCase[] {
   const config = resolveTransportSuiteOptions(options);
   const tables = [
     connectionCases,
@@ -50,7 +64,10 @@ export function testTransport(name: string, factory: TransportFactory, options: 
     Object.entries(table).map(([title, body]) => ({
       name: `${name}: ${title}`,
       run: async () => {
-        const lab = new Lab(await factory({ idleTimeoutMs: table === silenceCases ? silenceMs : null }), config);
+        const lab = new Lab(
+          await factory({ idleTimeoutMs: table === silenceCases ? silenceMs : null }),
+          config,
+        );
         let failed = true;
         try {
           await body(lab);

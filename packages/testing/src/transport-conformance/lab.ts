@@ -43,7 +43,9 @@ export class Lab {
   within<T>(promise: Promise<T>, what: string, waitMs: number = this.config.waitMs): Promise<T> {
     return new Promise<T>((resolve, reject) => {
       const { scheduler } = this.config;
-      const timer = scheduler.setTimer(waitMs, () => reject(new assert.AssertionError({ message: `${what}: not within ${waitMs} ms` })));
+      const timer = scheduler.setTimer(waitMs, () =>
+        reject(new assert.AssertionError({ message: `${what}: not within ${waitMs} ms` })),
+      );
       const settle =
         <A>(next: (value: A) => void) =>
         (value: A) => {
@@ -63,7 +65,10 @@ export class Lab {
 
   listen(): Promise<Listener> {
     const { server, listenAddress } = this.fixture;
-    return this.within(server.listen({ address: listenAddress, onConnection: this.accepted.put }), "listen");
+    return this.within(
+      server.listen({ address: listenAddress, onConnection: this.accepted.put }),
+      "listen",
+    );
   }
 
   /** Connects the two transports. */
@@ -84,7 +89,10 @@ export class Lab {
   }
 
   /** Opens a stream at the client and takes it at the server. */
-  async open(pair: Pair, options: OpenStreamOptions & { readonly acceptorReads?: boolean } = {}): Promise<StreamPair> {
+  async open(
+    pair: Pair,
+    options: OpenStreamOptions & { readonly acceptorReads?: boolean } = {},
+  ): Promise<StreamPair> {
     const { acceptorReads = true, ...opening } = options;
     const opener = new StreamProbe(pair.client.openStream("conformance/1", opening));
     const acceptor = await this.within(pair.serverStreams.next(), "onStream");
@@ -96,7 +104,10 @@ export class Lab {
   async close(): Promise<void> {
     const { client, server, stranger, dispose } = this.fixture;
     try {
-      await this.within(Promise.all([client.close(), server.close(), stranger.transport.close()]), "close of the transports");
+      await this.within(
+        Promise.all([client.close(), server.close(), stranger.transport.close()]),
+        "close of the transports",
+      );
       await this.pause(1);
     } finally {
       this.#stopWatching();

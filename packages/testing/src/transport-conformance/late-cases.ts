@@ -32,7 +32,10 @@ async function readableBeforeClose(lab: Lab): Promise<void> {
 async function silenceAfterGivingUp(lab: Lab): Promise<void> {
   for (const how of ["stop", "close"] as const) {
     const pair = await lab.pair();
-    const pairs = [await lab.open(pair, { acceptorReads: false }), await lab.open(pair, { acceptorReads: false })];
+    const pairs = [
+      await lab.open(pair, { acceptorReads: false }),
+      await lab.open(pair, { acceptorReads: false }),
+    ];
     let givenUp = false;
     let late = 0;
     const giveUp = (): void => {
@@ -49,9 +52,11 @@ async function silenceAfterGivingUp(lab: Lab): Promise<void> {
     for (const { opener } of pairs) opener.say("first");
     // More of it is on its way when the first is given up.
     for (let more = 0; more < 20; more += 1) {
-      for (const { opener } of pairs) if (opener.closes === 0 && opener.drains === 0) opener.trySay("more");
+      for (const { opener } of pairs)
+        if (opener.closes === 0 && opener.drains === 0) opener.trySay("more");
       // Two at once: the first that is seen closes the connection, and the other is on its way by then.
-      if (how === "close" && !givenUp) for (const protocol of ["one", "more"]) new StreamProbe(pair.client.openStream(protocol));
+      if (how === "close" && !givenUp)
+        for (const protocol of ["one", "more"]) new StreamProbe(pair.client.openStream(protocol));
       await lab.pause(0);
     }
     await lab.pause();

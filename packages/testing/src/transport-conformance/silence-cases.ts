@@ -10,22 +10,34 @@ async function silentPeer(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(pair);
   // Owners that have nothing to say are no silence.
   await lab.pause(silenceMs * 1.5);
-  assert.equal(opener.closes + acceptor.closes, 0, "a connection on which nobody spoke was lost though both ends live");
+  assert.equal(
+    opener.closes + acceptor.closes,
+    0,
+    "a connection on which nobody spoke was lost though both ends live",
+  );
   const { cut } = lab.fixture;
   assert.ok(cut !== undefined, "the factory was told of `idleTimeoutMs`, and gave no `cut`");
   cut();
   opener.say("anybody there?");
   const patience = Math.max(lab.config.waitMs, silenceMs * 4);
   for (const connection of [pair.client, pair.server]) {
-    const { by } = await lab.within(connection.closed, "the end of a connection whose peer fell silent", patience);
+    const { by } = await lab.within(
+      connection.closed,
+      "the end of a connection whose peer fell silent",
+      patience,
+    );
     assert.equal(by, "timeout");
   }
   for (const probe of [opener, acceptor]) {
-    assert.equal((await lab.within(probe.closed, "the end of its streams")).error?.by, "connection");
+    assert.equal(
+      (await lab.within(probe.closed, "the end of its streams")).error?.by,
+      "connection",
+    );
   }
 }
 
 /** Cases for which the fixture has short patience, and a network that can be cut. */
 export const silenceCases: CaseTable = {
-  "a peer that falls silent is noticed at both ends, and one that has nothing to say is not lost": silentPeer,
+  "a peer that falls silent is noticed at both ends, and one that has nothing to say is not lost":
+    silentPeer,
 };

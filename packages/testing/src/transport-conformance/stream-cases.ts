@@ -10,7 +10,11 @@ const ordinary = { error: null };
 async function ordered(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(await lab.pair());
   const bytes = pattern(300_000);
-  for (let position = 0, piece = 1; position < bytes.length; position += piece, piece = (piece * 7 + 3) % 9_001) {
+  for (
+    let position = 0, piece = 1;
+    position < bytes.length;
+    position += piece, piece = (piece * 7 + 3) % 9_001
+  ) {
     piece = Math.max(1, piece);
     await lab.within(opener.send(bytes.slice(position, position + piece), piece), "room to write");
   }
@@ -24,10 +28,16 @@ async function protocols(lab: Lab): Promise<void> {
   for (const protocol of ["a", "octopii/raft/1", "~".repeat(64), "with a space"]) {
     const opener = new StreamProbe(pair.client.openStream(protocol));
     assert.equal(opener.stream.protocol, protocol);
-    assert.equal((await lab.within(pair.serverStreams.next(), "onStream")).stream.protocol, protocol);
+    assert.equal(
+      (await lab.within(pair.serverStreams.next(), "onStream")).stream.protocol,
+      protocol,
+    );
   }
   for (const protocol of ["", "x".repeat(65), "tab\t", "ümlaut"]) {
-    assert.throws(() => pair.client.openStream(protocol), `the protocol ${JSON.stringify(protocol)} must be refused`);
+    assert.throws(
+      () => pair.client.openStream(protocol),
+      `the protocol ${JSON.stringify(protocol)} must be refused`,
+    );
   }
 }
 
@@ -52,7 +62,10 @@ async function halfClose(lab: Lab): Promise<void> {
 
 async function unidirectional(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(await lab.pair(), { unidirectional: true });
-  assert.throws(() => acceptor.stream.write(new Uint8Array(1)), "the acceptor of a unidirectional stream cannot write");
+  assert.throws(
+    () => acceptor.stream.write(new Uint8Array(1)),
+    "the acceptor of a unidirectional stream cannot write",
+  );
   assert.equal(opener.stream.read(), null);
   opener.say("one way");
   opener.stream.end();
@@ -102,9 +115,17 @@ async function reset(lab: Lab): Promise<void> {
   assert.throws(() => opener.stream.write(new Uint8Array(1)));
   opener.stream.end();
   opener.stream.reset(78);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), { error: { by: "reset", code: 77 } });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), { error: { by: "local", code: 77 } });
-  assert.deepEqual([acceptor.stream.ended, acceptor.stream.resetCode], [false, 77], "a reset is no end");
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), {
+    error: { by: "reset", code: 77 },
+  });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), {
+    error: { by: "local", code: 77 },
+  });
+  assert.deepEqual(
+    [acceptor.stream.ended, acceptor.stream.resetCode],
+    [false, 77],
+    "a reset is no end",
+  );
   assert.equal(opener.stream.resetCode, null, "the peer has reset nothing");
 }
 
@@ -112,14 +133,27 @@ async function resetWhileWriting(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(await lab.pair());
   opener.say("half a question");
   opener.stream.reset(77);
-  assert.equal(await lab.within(acceptor.resetByPeer, "onReadable at a reader that has not ended its own direction"), 77);
-  assert.deepEqual([acceptor.stream.read(), acceptor.stream.ended, acceptor.closes], [null, false, 0]);
+  assert.equal(
+    await lab.within(
+      acceptor.resetByPeer,
+      "onReadable at a reader that has not ended its own direction",
+    ),
+    77,
+  );
+  assert.deepEqual(
+    [acceptor.stream.read(), acceptor.stream.ended, acceptor.closes],
+    [null, false, 0],
+  );
   acceptor.say("the answer all the same");
   acceptor.stream.end();
   await lab.within(opener.finished, "the end of the answer");
   assert.deepEqual([opener.text(), opener.stream.resetCode], ["the answer all the same", null]);
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), { error: { by: "reset", code: 77 } });
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), { error: { by: "local", code: 77 } });
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the acceptor"), {
+    error: { by: "reset", code: 77 },
+  });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the opener"), {
+    error: { by: "local", code: 77 },
+  });
 }
 
 async function resetBehindBytes(lab: Lab): Promise<void> {
@@ -127,7 +161,13 @@ async function resetBehindBytes(lab: Lab): Promise<void> {
   opener.say("left unread");
   await lab.pause();
   opener.stream.reset(77);
-  assert.equal(await lab.within(acceptor.resetByPeer, "onReadable at a reader that has left bytes where they were"), 77);
+  assert.equal(
+    await lab.within(
+      acceptor.resetByPeer,
+      "onReadable at a reader that has left bytes where they were",
+    ),
+    77,
+  );
   acceptor.stream.end();
   await lab.within(acceptor.closed, "onClose at the acceptor");
 }
@@ -155,8 +195,12 @@ async function stop(lab: Lab): Promise<void> {
   opener.say("go on");
   acceptor.stream.stop(99);
   acceptor.stream.stop(98);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), { error: { by: "stopped", code: 99 } });
-  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), { error: { by: "local", code: 99 } });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the writer"), {
+    error: { by: "stopped", code: 99 },
+  });
+  assert.deepEqual(await lab.within(acceptor.closed, "onClose at the reader"), {
+    error: { by: "local", code: 99 },
+  });
   assert.equal(acceptor.stream.read(), null);
 }
 
@@ -165,13 +209,21 @@ async function giveUp(lab: Lab): Promise<void> {
   opener.say("a call");
   opener.stream.reset(5);
   opener.stream.stop(5);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the one who gave up"), { error: { by: "local", code: 5 } });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the one who gave up"), {
+    error: { by: "local", code: 5 },
+  });
   const { error } = await lab.within(acceptor.closed, "onClose at the other");
-  assert.ok(error !== null && (error.by === "reset" || error.by === "stopped") && error.code === 5, JSON.stringify(error));
+  assert.ok(
+    error !== null && (error.by === "reset" || error.by === "stopped") && error.code === 5,
+    JSON.stringify(error),
+  );
 }
 
 async function stopWakesWriter(lab: Lab): Promise<void> {
-  const { opener, acceptor } = await lab.open(await lab.pair(), { unidirectional: true, acceptorReads: false });
+  const { opener, acceptor } = await lab.open(await lab.pair(), {
+    unidirectional: true,
+    acceptorReads: false,
+  });
   const piece = new Uint8Array(64 * 1024);
   let taken = 0;
   while (opener.stream.write(piece)) {
@@ -179,7 +231,9 @@ async function stopWakesWriter(lab: Lab): Promise<void> {
     assert.ok(taken <= lab.config.maxBufferedBytes, "write never gave false");
   }
   acceptor.stream.stop(3);
-  assert.deepEqual(await lab.within(opener.closed, "onClose at the waiting writer"), { error: { by: "stopped", code: 3 } });
+  assert.deepEqual(await lab.within(opener.closed, "onClose at the waiting writer"), {
+    error: { by: "stopped", code: 3 },
+  });
 }
 
 async function writeAfterEnd(lab: Lab): Promise<void> {
@@ -216,7 +270,11 @@ async function nobodyListens(lab: Lab): Promise<void> {
 
 async function closeTakesStreams(lab: Lab): Promise<void> {
   const pair = await lab.pair();
-  const streams = [await lab.open(pair), await lab.open(pair), await lab.open(pair, { unidirectional: true })];
+  const streams = [
+    await lab.open(pair),
+    await lab.open(pair),
+    await lab.open(pair, { unidirectional: true }),
+  ];
   pair.client.close(42, "all of them");
   for (const { opener, acceptor } of streams) {
     const expected = { error: { by: "connection", code: 42 } };
@@ -228,12 +286,22 @@ async function closeTakesStreams(lab: Lab): Promise<void> {
     opener.stream.stop(1);
   }
   await lab.pause();
-  for (const { opener, acceptor } of streams) assert.deepEqual([opener.closes, acceptor.closes, opener.late, acceptor.late], [1, 1, 0, 0]);
+  for (const { opener, acceptor } of streams)
+    assert.deepEqual([opener.closes, acceptor.closes, opener.late, acceptor.late], [1, 1, 0, 0]);
 }
 
 async function refusesOtherThanBytes(lab: Lab): Promise<void> {
   const { opener, acceptor } = await lab.open(await lab.pair());
-  for (const value of ["text", 5, null, undefined, [1, 2], { length: 3 }, new ArrayBuffer(2), new Uint16Array(2)]) {
+  for (const value of [
+    "text",
+    5,
+    null,
+    undefined,
+    [1, 2],
+    { length: 3 },
+    new ArrayBuffer(2),
+    new Uint16Array(2),
+  ]) {
     assert.throws(() => opener.stream.write(value as Uint8Array), TypeError);
   }
   opener.say("bytes");

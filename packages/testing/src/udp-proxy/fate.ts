@@ -11,16 +11,27 @@ export interface Arrival {
 const million = 1_000_000;
 
 /** What becomes of a datagram of `length` bytes: no arrival, one or two. */
-export function fateOf(length: number, faults: UdpFaults, random: SeededRandom): readonly Arrival[] {
+export function fateOf(
+  length: number,
+  faults: UdpFaults,
+  random: SeededRandom,
+): readonly Arrival[] {
   if (random.chance(faults.lossPerMillion, million)) return [];
   const copies = random.chance(faults.duplicatePerMillion, million) ? 2 : 1;
   return Array.from({ length: copies }, () => arrival(length, faults, random));
 }
 
-function arrival(length: number, { minDelayMs, maxDelayMs, corruptPerMillion }: UdpFaults, random: SeededRandom): Arrival {
+function arrival(
+  length: number,
+  { minDelayMs, maxDelayMs, corruptPerMillion }: UdpFaults,
+  random: SeededRandom,
+): Arrival {
   const delayMs = random.between(minDelayMs, maxDelayMs);
   const isDamaged = length > 0 && random.chance(corruptPerMillion, million);
-  return { delayMs, damage: isDamaged ? { at: random.below(length), bits: random.between(1, 255) } : null };
+  return {
+    delayMs,
+    damage: isDamaged ? { at: random.below(length), bits: random.between(1, 255) } : null,
+  };
 }
 
 /** The datagram as it arrives. */

@@ -32,7 +32,10 @@ export interface UdpProxyOptions extends Partial<UdpFaults> {
 }
 
 /** Checks faults and fills in what is left out. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS` with every problem. */
-export function resolveUdpFaults(given: Partial<UdpFaults>, before: UdpFaults = udpFaultDefaults): UdpFaults {
+export function resolveUdpFaults(
+  given: Partial<UdpFaults>,
+  before: UdpFaults = udpFaultDefaults,
+): UdpFaults {
   const faults: UdpFaults = {
     lossPerMillion: given.lossPerMillion ?? before.lossPerMillion,
     duplicatePerMillion: given.duplicatePerMillion ?? before.duplicatePerMillion,

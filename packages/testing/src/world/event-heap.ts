@@ -22,7 +22,8 @@ export class EventHeap {
   countByOwner(): Map<string, number> {
     const counts = new Map<string, number>();
     for (const { callback, lifetime } of this.#events) {
-      if (callback !== null && lifetime.state !== "dead") counts.set(lifetime.name, (counts.get(lifetime.name) ?? 0) + 1);
+      if (callback !== null && lifetime.state !== "dead")
+        counts.set(lifetime.name, (counts.get(lifetime.name) ?? 0) + 1);
     }
     return counts;
   }
@@ -59,12 +60,16 @@ export class EventHeap {
   /** Counts an event that was cancelled where it lies; sweeps when most are, so that re-armed timers do not pile up. */
   noteCancelled(): void {
     this.#cancelled += 1;
-    if (this.#cancelled > compactionMinimum && this.#cancelled * 2 > this.#events.length) this.#compact(null);
+    if (this.#cancelled > compactionMinimum && this.#cancelled * 2 > this.#events.length)
+      this.#compact(null);
   }
 
   /** Takes the events of one life out, each with its time. */
   takeAllOf(lifetime: Lifetime): [time: number, event: SimulatedEvent][] {
-    const all = this.#events.map((event, index): [number, SimulatedEvent] => [this.#times[index] as number, event]);
+    const all = this.#events.map((event, index): [number, SimulatedEvent] => [
+      this.#times[index] as number,
+      event,
+    ]);
     this.#compact(lifetime);
     return all.filter(([, event]) => event.lifetime === lifetime && event.callback !== null);
   }
@@ -84,7 +89,12 @@ export class EventHeap {
     events.length = kept;
     this.#cancelled = 0;
     for (let index = (kept >>> 1) - 1; index >= 0; index -= 1) {
-      this.#siftDown(index, this.#times[index] as number, this.#ranks[index] as number, events[index] as SimulatedEvent);
+      this.#siftDown(
+        index,
+        this.#times[index] as number,
+        this.#ranks[index] as number,
+        events[index] as SimulatedEvent,
+      );
     }
   }
 
@@ -102,7 +112,8 @@ export class EventHeap {
     while (index > 0) {
       const parent = (index - 1) >>> 1;
       const parentTime = this.#times[parent] as number;
-      if (parentTime < time || (parentTime === time && (this.#ranks[parent] as number) <= rank)) break;
+      if (parentTime < time || (parentTime === time && (this.#ranks[parent] as number) <= rank))
+        break;
       this.#move(parent, index);
       index = parent;
     }
@@ -126,7 +137,10 @@ export class EventHeap {
 
   #before(left: number, right: number): boolean {
     const difference = (this.#times[left] as number) - (this.#times[right] as number);
-    return difference < 0 || (difference === 0 && (this.#ranks[left] as number) < (this.#ranks[right] as number));
+    return (
+      difference < 0 ||
+      (difference === 0 && (this.#ranks[left] as number) < (this.#ranks[right] as number))
+    );
   }
 
   #move(from: number, to: number): void {

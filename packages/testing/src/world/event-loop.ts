@@ -53,7 +53,13 @@ export class EventLoop {
   }
 
   /** Has `callback` run as a thing that is due `delayUs` from now: a timer, a completion, an arrival. */
-  post(delayUs: number, lifetime: Lifetime, kind: EventKind, detail: number | string, callback: () => void): SimulatedEvent {
+  post(
+    delayUs: number,
+    lifetime: Lifetime,
+    kind: EventKind,
+    detail: number | string,
+    callback: () => void,
+  ): SimulatedEvent {
     const event = new SimulatedEvent(lifetime, kind, detail, false, callback, this.#heap);
     this.#insert(delayUs, event);
     return event;
@@ -73,7 +79,9 @@ export class EventLoop {
 
   /** No time passes for the events of `lifetime` until {@link thaw}. */
   freeze(lifetime: Lifetime): void {
-    lifetime.frozen = this.#heap.takeAllOf(lifetime).map(([time, event]) => [time - this.now, event]);
+    lifetime.frozen = this.#heap
+      .takeAllOf(lifetime)
+      .map(([time, event]) => [time - this.now, event]);
   }
 
   thaw(lifetime: Lifetime): void {
@@ -116,9 +124,15 @@ export class EventLoop {
     let phase = 0;
     if (delayUs <= 0) {
       const turnsRunning = this.#phase % 2 === 1;
-      phase = event.isTurn ? this.#phase + (turnsRunning ? 2 : 1) : this.#phase + (turnsRunning ? 1 : 0);
+      phase = event.isTurn
+        ? this.#phase + (turnsRunning ? 2 : 1)
+        : this.#phase + (turnsRunning ? 1 : 0);
     }
-    this.#heap.push(this.now + Math.max(0, delayUs), phase * ranksPerPhase + this.#order.uint32(), event);
+    this.#heap.push(
+      this.now + Math.max(0, delayUs),
+      phase * ranksPerPhase + this.#order.uint32(),
+      event,
+    );
   }
 
   #enter(time: number, rank: number, event: SimulatedEvent): void {
@@ -134,7 +148,14 @@ export class EventLoop {
     const { lifetime, kind } = event;
     event.callback = null;
     this.executed += 1;
-    this.trace.event(this.now, lifetime.name, lifetime.nameHash, kind.name, kind.hash, event.detail);
+    this.trace.event(
+      this.now,
+      lifetime.name,
+      lifetime.nameHash,
+      kind.name,
+      kind.hash,
+      event.detail,
+    );
     try {
       callback();
     } catch (error) {
@@ -143,7 +164,13 @@ export class EventLoop {
   }
 
   #fail(code: EventFailure["code"], error: unknown, event: SimulatedEvent): void {
-    this.failure ??= { code, error, node: event.lifetime.name, kind: event.kind.name, timeMs: this.now / 1000 };
+    this.failure ??= {
+      code,
+      error,
+      node: event.lifetime.name,
+      kind: event.kind.name,
+      timeMs: this.now / 1000,
+    };
     this.trace.note(this.now, event.lifetime.name, "failure", String(error));
   }
 }

@@ -56,8 +56,14 @@ export class MachineClock {
    * @param partsPerMillion - an integer from -900,000 to 10,000,000.
    */
   setRate(partsPerMillion: number): void {
-    if (!Number.isInteger(partsPerMillion) || partsPerMillion < -900_000 || partsPerMillion > 10_000_000) {
-      throw new RangeError(`a clock's rate must be an integer from -900000 to 10000000 parts per million, not ${partsPerMillion}`);
+    if (
+      !Number.isInteger(partsPerMillion) ||
+      partsPerMillion < -900_000 ||
+      partsPerMillion > 10_000_000
+    ) {
+      throw new RangeError(
+        `a clock's rate must be an integer from -900000 to 10000000 parts per million, not ${partsPerMillion}`,
+      );
     }
     this.#anchorMs = this.elapsed();
     this.#anchorUs = this.#loop.now;
@@ -66,7 +72,8 @@ export class MachineClock {
 
   /** Steps the wall time by `milliseconds`, either way. Monotonic time does not notice. */
   stepWall(milliseconds: number): void {
-    if (!Number.isFinite(milliseconds)) throw new RangeError(`a wall clock steps by a finite number, not ${milliseconds}`);
+    if (!Number.isFinite(milliseconds))
+      throw new RangeError(`a wall clock steps by a finite number, not ${milliseconds}`);
     this.#wallOffsetMs += milliseconds;
   }
 

@@ -1,5 +1,9 @@
 import { type DiskOptions, resolveDiskOptions } from "../disk/options.js";
-import { type MemoryTransportLimits, memoryTransportDefaults, resolveMemoryTransportOptions } from "../memory-transport/options.js";
+import {
+  type MemoryTransportLimits,
+  memoryTransportDefaults,
+  resolveMemoryTransportOptions,
+} from "../memory-transport/options.js";
 import { type LinkOptions, resolveLinkOptions } from "../network/options.js";
 import { OptionProblems } from "../options.js";
 import type { Seed } from "../random/seeding.js";
@@ -59,7 +63,14 @@ export function resolveSimulationOptions(options: SimulationOptions): Simulation
     `microtasks must be "auto" or "portable", not ${JSON.stringify(config.microtasks)}`,
   );
   problems.integer("maxEventsPerInstant", config.maxEventsPerInstant, 1, 2 ** 21);
-  problems.names(options, ["seed", "network", "disk", "transport", "traceSink", ...Object.keys(config)]);
+  problems.names(options, [
+    "seed",
+    "network",
+    "disk",
+    "transport",
+    "traceSink",
+    ...Object.keys(config),
+  ]);
   problems.include(() => resolveLinkOptions(options.network ?? {}));
   problems.include(() => resolveDiskOptions(options.disk ?? {}));
   problems.include(() => resolveMemoryTransportOptions(options.transport ?? {}));

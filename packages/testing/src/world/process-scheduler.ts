@@ -22,7 +22,10 @@ export class ProcessScheduler implements Scheduler {
 
   /** @throws RangeError if the delay is not a finite number, which a real timer would take for 1 ms. */
   setTimer(delayMs: number, callback: () => void): Timer {
-    if (!Number.isFinite(delayMs)) throw new RangeError(`a timer's delay must be a finite number of milliseconds, not ${delayMs}`);
+    if (!Number.isFinite(delayMs))
+      throw new RangeError(
+        `a timer's delay must be a finite number of milliseconds, not ${delayMs}`,
+      );
     if (!this.#lifetime.alive) return inert;
     if (delayMs <= 0) return this.#loop.postTurn(this.#lifetime, TIMER, callback);
     return this.#loop.post(this.#clock.worldDelayUs(delayMs), this.#lifetime, TIMER, 0, callback);

@@ -49,8 +49,20 @@ export class SimulatedProcess {
     this.random = parts.random.fork(`process/${machine.name}/${this.incarnation}`);
     this.disk = machine.disk;
     this.fileSystem = new DiskFileSystem(machine.disk, this.#lifetime);
-    this.datagrams = new DatagramSocket(machine.name, parts.network, parts.loop, this.#lifetime, parts.socketAt);
-    machine.station = new SimulatedStation(machine.name, this.scheduler, this.clock, parts.loop, this.#lifetime);
+    this.datagrams = new DatagramSocket(
+      machine.name,
+      parts.network,
+      parts.loop,
+      this.#lifetime,
+      parts.socketAt,
+    );
+    machine.station = new SimulatedStation(
+      machine.name,
+      this.scheduler,
+      this.clock,
+      parts.loop,
+      this.#lifetime,
+    );
     machine.current = this;
     this.#note("start", this.incarnation);
   }
@@ -68,7 +80,10 @@ export class SimulatedProcess {
   /** Another transport at this host, for code that closes one and starts anew in the same life. */
   createTransport(limits: MemoryTransportLimits = {}): Transport {
     if (this.#machine.current !== this) {
-      throw new TestingError("OCTOPII_TESTING_STATE", `This life of ${this.name} is over; use the process that restart gave.`);
+      throw new TestingError(
+        "OCTOPII_TESTING_STATE",
+        `This life of ${this.name} is over; use the process that restart gave.`,
+      );
     }
     const { identity, identify, certificateChain, transport } = this.#machine.options;
     return createMemoryTransport(this.#machine.parts.memoryNetwork, {
@@ -89,7 +104,9 @@ export class SimulatedProcess {
 
   /** One stream of this process, which `random` picks, is given up by its stack, both ways. False if it has none, or does not run. */
   resetStream(random: SeededRandom, code: number = 0): boolean {
-    return this.#breakConnection(random, (connection) => connection.resetStream((count) => random.below(count), code));
+    return this.#breakConnection(random, (connection) =>
+      connection.resetStream((count) => random.below(count), code),
+    );
   }
 
   /** Loses one connection at this end alone: the peer goes on believing in it until it hears nothing for long enough. */
@@ -195,6 +212,9 @@ export class SimulatedProcess {
 function checkPowerLoss({ unsynced = "seed" }: PowerLossOptions): void {
   const modes = ["seed", "prefix", "subset", "lose", "keep"];
   const problems = new OptionProblems("crash options");
-  problems.check(modes.includes(unsynced), `unsynced must be one of ${modes.join(", ")}, not ${unsynced}`);
+  problems.check(
+    modes.includes(unsynced),
+    `unsynced must be one of ${modes.join(", ")}, not ${unsynced}`,
+  );
   problems.throwIfAny();
 }

@@ -12,7 +12,13 @@ export class SimulatedStation implements Station {
   readonly lifetime: Lifetime;
   readonly #loop: EventLoop;
 
-  constructor(host: string, scheduler: Scheduler, clock: Clock, loop: EventLoop, lifetime: Lifetime) {
+  constructor(
+    host: string,
+    scheduler: Scheduler,
+    clock: Clock,
+    loop: EventLoop,
+    lifetime: Lifetime,
+  ) {
     this.host = host;
     this.scheduler = scheduler;
     this.clock = clock;
@@ -20,7 +26,8 @@ export class SimulatedStation implements Station {
     this.#loop = loop;
   }
 
-  readonly enter = (callback: () => void): void => enterLifetime(this.#loop, this.lifetime, callback);
+  readonly enter = (callback: () => void): void =>
+    enterLifetime(this.#loop, this.lifetime, callback);
 
   readonly alive = (): boolean => this.lifetime.alive;
 }

@@ -28,7 +28,10 @@ export class Trace {
 
   /** The hash so far, as 16 hexadecimal digits. */
   hash(): string {
-    return (this.#high >>> 0).toString(16).padStart(8, "0") + (this.#low >>> 0).toString(16).padStart(8, "0");
+    return (
+      (this.#high >>> 0).toString(16).padStart(8, "0") +
+      (this.#low >>> 0).toString(16).padStart(8, "0")
+    );
   }
 
   /** Adds a fact that is no event of the loop: a fault, a crash, a vote. @param timeUs - virtual microseconds. */
@@ -38,7 +41,14 @@ export class Trace {
   }
 
   /** Adds an event whose names were hashed before. */
-  event(timeUs: number, node: string, nodeHash: number, kind: string, kindHash: number, detail: number | string): void {
+  event(
+    timeUs: number,
+    node: string,
+    nodeHash: number,
+    kind: string,
+    kindHash: number,
+    detail: number | string,
+  ): void {
     this.#feed(timeUs, nodeHash, kindHash, detail);
     if (this.#sink !== null) this.#sink({ time: timeUs / 1000, node, kind, detail });
   }

@@ -59,11 +59,16 @@ export class World {
     this.trace = new Trace(options.traceSink ?? null);
     this.#loop = new EventLoop(this.random.fork("order"), this.trace, config.maxEventsPerInstant);
     this.#runner = new Runner(this.#loop, config.microtasks, this.seed);
-    this.network = new SimulatedNetwork(this.#loop, this.random.fork("network"), options.network ?? {});
+    this.network = new SimulatedNetwork(
+      this.#loop,
+      this.random.fork("network"),
+      options.network ?? {},
+    );
     const machineClock = new MachineClock(this.#loop, config.startWallTime);
     this.#ownClock = new ProcessClock(machineClock);
     this.#ownScheduler = new ProcessScheduler(this.#loop, lifetime, machineClock);
-    const lifetimeOf = (station: Station): Lifetime => (station instanceof SimulatedStation ? station.lifetime : lifetime);
+    const lifetimeOf = (station: Station): Lifetime =>
+      station instanceof SimulatedStation ? station.lifetime : lifetime;
     const wire = new SimulatedWire(this.network, this.#loop, lifetimeOf);
     this.#parts = {
       loop: this.#loop,
@@ -114,7 +119,10 @@ export class World {
     const machine = this.#machines.get(name);
     if (machine?.current) {
       if (options === undefined) return machine.current;
-      throw new TestingError("OCTOPII_TESTING_STATE", `Machine ${name} exists already; give its options with the first call.`);
+      throw new TestingError(
+        "OCTOPII_TESTING_STATE",
+        `Machine ${name} exists already; give its options with the first call.`,
+      );
     }
     return new SimulatedProcess(this.#addMachine(name, options ?? {}));
   }
@@ -178,7 +186,8 @@ export class World {
   }
 
   async #runToTime(timeMs: number, options: RunOptions): Promise<void> {
-    if (!Number.isFinite(timeMs)) throw new RangeError(`a run ends at a finite time, not ${timeMs}`);
+    if (!Number.isFinite(timeMs))
+      throw new RangeError(`a run ends at a finite time, not ${timeMs}`);
     const limitUs = Math.round(timeMs * 1000);
     const { maxEvents = defaultMaxEvents } = options;
     const end = await this.#runner.run({ reached: () => false, limitUs, maxEvents });
@@ -194,7 +203,9 @@ export class World {
 
   #addMachine(name: string, options: ProcessOptions): Machine {
     if (!/^[A-Za-z0-9._-]{1,64}$/.test(name) || name === world) {
-      throw new RangeError(`a machine's name is 1 to 64 letters, digits, dots, dashes or underscores, and not "world": ${name}`);
+      throw new RangeError(
+        `a machine's name is 1 to 64 letters, digits, dots, dashes or underscores, and not "world": ${name}`,
+      );
     }
     const disk = { ...this.#options.disk, ...options.disk };
     const transport = { ...this.#options.transport, ...options.transport };
@@ -215,7 +226,10 @@ export class World {
   #stationAt(host: string): Station {
     const station = this.#machines.get(host)?.station;
     if (station) return station;
-    throw new TestingError("OCTOPII_TESTING_STATE", `There is no machine ${host}; start a process there first.`);
+    throw new TestingError(
+      "OCTOPII_TESTING_STATE",
+      `There is no machine ${host}; start a process there first.`,
+    );
   }
 }
 

@@ -38,7 +38,8 @@ describe("what an oracle may look for on a disk", () => {
   test("is what a power failure would leave, wherever it stands, across pages", async () => {
     const lab = new DiskLab(3);
     await lab.wait(lab.fs.makeDirectory("/d"));
-    const holds = (text: string): boolean => lab.disk.durablyHolds("/d", new TextEncoder().encode(text));
+    const holds = (text: string): boolean =>
+      lab.disk.durablyHolds("/d", new TextEncoder().encode(text));
     expect(holds("a")).toBe(false);
     await lab.durableFile("/d/1", `${"-".repeat(4_090)}across pages`);
     await lab.wait(lab.fs.syncDirectory("/"));
@@ -47,7 +48,11 @@ describe("what an oracle may look for on a disk", () => {
     await lab.write(file, "last");
     expect(holds("last")).toBe(false);
     await lab.wait(file.sync());
-    expect([holds("last"), holds("first"), lab.disk.durablyHolds("/none", new Uint8Array([1]))]).toEqual([true, false, false]);
+    expect([
+      holds("last"),
+      holds("first"),
+      lab.disk.durablyHolds("/none", new Uint8Array([1])),
+    ]).toEqual([true, false, false]);
   });
 });
 
@@ -60,11 +65,14 @@ describe("other faults", () => {
     lab.disk.failNext("write", { code: "ENOSPC", path: "/d", skip: 1, times: 2 });
     await lab.write(other, "fine");
     await lab.write(file, "fine");
-    for (let count = 0; count < 2; count += 1) await expect(lab.write(file, "not fine")).rejects.toMatchObject({ code: "ENOSPC" });
+    for (let count = 0; count < 2; count += 1)
+      await expect(lab.write(file, "not fine")).rejects.toMatchObject({ code: "ENOSPC" });
     await lab.write(file, "fine again");
     lab.disk.failNext("read", { code: "EIO", times: Number.POSITIVE_INFINITY });
     for (let count = 0; count < 5; count += 1)
-      await expect(lab.wait(file.read(new Uint8Array(1), 0))).rejects.toMatchObject({ code: "EIO" });
+      await expect(lab.wait(file.read(new Uint8Array(1), 0))).rejects.toMatchObject({
+        code: "EIO",
+      });
     lab.disk.faults.clear();
     await lab.wait(file.read(new Uint8Array(1), 0));
   });
@@ -181,15 +189,23 @@ test("whoever plans a fault is told when it strikes, not before", async () => {
   const lab = new DiskLab(4, { maxOpenFiles: 1, capacityBytes: 10 });
   const struck: string[] = [];
   const file = await lab.durableFile("/f", "old");
-  lab.disk.failNext("write", { code: "EIO", skip: 1, times: 2, onStrike: () => struck.push("write") });
+  lab.disk.failNext("write", {
+    code: "EIO",
+    skip: 1,
+    times: 2,
+    onStrike: () => struck.push("write"),
+  });
   lab.disk.failSilently("rotOnRead", { onStrike: () => struck.push("read") });
   await lab.write(file, "new");
   expect(struck).toEqual([]);
-  for (let write = 0; write < 2; write++) await expect(lab.write(file, "new")).rejects.toMatchObject({ code: "EIO" });
+  for (let write = 0; write < 2; write++)
+    await expect(lab.write(file, "new")).rejects.toMatchObject({ code: "EIO" });
   await lab.wait(file.read(new Uint8Array(3), 0));
   expect(struck).toEqual(["write", "write", "read"]);
   expect(lab.disk.shortages).toBe(0);
   await expect(lab.open("/g")).rejects.toMatchObject({ code: "EMFILE" });
-  await expect(lab.write(file, "more than there is room for")).rejects.toMatchObject({ code: "ENOSPC" });
+  await expect(lab.write(file, "more than there is room for")).rejects.toMatchObject({
+    code: "ENOSPC",
+  });
   expect(lab.disk.shortages).toBe(2);
 });

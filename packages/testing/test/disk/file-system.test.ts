@@ -5,7 +5,9 @@ describe("files", () => {
   test("are written, read, cut, extended and measured", async () => {
     const lab = new DiskLab(1);
     const file = await lab.open("/f");
-    await lab.wait(file.write([new Uint8Array([1, 2]), new Uint8Array(), new Uint8Array([3])], 4_095));
+    await lab.wait(
+      file.write([new Uint8Array([1, 2]), new Uint8Array(), new Uint8Array([3])], 4_095),
+    );
     expect(await lab.wait(file.size())).toBe(4_098);
     const buffer = new Uint8Array(6).fill(9);
     expect(await lab.wait(file.read(buffer, 4_094))).toBe(4);
@@ -30,7 +32,10 @@ describe("files", () => {
   });
 
   test("nothing happens before its latency has passed", async () => {
-    const lab = new DiskLab(3, { writeLatency: { minMs: 5, meanMs: 1 }, syncLatency: { minMs: 50, meanMs: 0.001 } });
+    const lab = new DiskLab(3, {
+      writeLatency: { minMs: 5, meanMs: 1 },
+      syncLatency: { minMs: 50, meanMs: 0.001 },
+    });
     const file = await lab.open("/f");
     const start = lab.world.now();
     await lab.write(file, "x");
@@ -48,7 +53,8 @@ describe("files", () => {
     const lab = new DiskLab(4);
     const file = await lab.open("/f");
     await lab.wait(lab.fs.makeDirectory("/d/e"));
-    const rejects = (promise: Promise<unknown>, code: string) => expect(lab.wait(promise)).rejects.toMatchObject({ code });
+    const rejects = (promise: Promise<unknown>, code: string) =>
+      expect(lab.wait(promise)).rejects.toMatchObject({ code });
     await rejects(lab.fs.open("/f", { mode: "create" }), "EEXIST");
     await rejects(lab.fs.open("/g", { mode: "read" }), "ENOENT");
     await rejects(lab.fs.open("/no/g", { mode: "create" }), "ENOENT");
@@ -183,8 +189,13 @@ describe("limits", () => {
   });
 
   test("bad options are refused together", () => {
-    expect(() => new DiskLab(1, { capacityBytes: -1, maxOpenFiles: 0, readLatency: { minMs: -1, meanMs: 0 } })).toThrow(
-      /readLatency\.minMs.*capacityBytes.*maxOpenFiles/,
-    );
+    expect(
+      () =>
+        new DiskLab(1, {
+          capacityBytes: -1,
+          maxOpenFiles: 0,
+          readLatency: { minMs: -1, meanMs: 0 },
+        }),
+    ).toThrow(/readLatency\.minMs.*capacityBytes.*maxOpenFiles/);
   });
 });

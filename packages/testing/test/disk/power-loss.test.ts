@@ -3,7 +3,10 @@ import { describe, expect, test } from "vitest";
 import { DiskLab } from "./disk-lab.js";
 
 /** Runs `body` for many seeds and gives how often each outcome came. */
-async function outcomes(count: number, body: (lab: DiskLab) => Promise<string>): Promise<Map<string, number>> {
+async function outcomes(
+  count: number,
+  body: (lab: DiskLab) => Promise<string>,
+): Promise<Map<string, number>> {
   const found = new Map<string, number>();
   for (let seed = 0; seed < count; seed += 1) {
     const outcome = await body(new DiskLab(seed));
@@ -49,7 +52,10 @@ describe("bytes at a power failure", () => {
       lab.crash();
       const text = lab.text("/f") ?? "";
       expect(text).toHaveLength(10_240);
-      const sectors = Array.from({ length: 20 }, (_, index) => new Set(text.slice(index * 512, index * 512 + 512)));
+      const sectors = Array.from(
+        { length: 20 },
+        (_, index) => new Set(text.slice(index * 512, index * 512 + 512)),
+      );
       for (const sector of sectors) expect(sector.size).toBe(1);
       const shape = sectors.map((sector) => [...sector][0]).join("");
       if (/ab|ba/.test(shape)) torn += 1;
@@ -197,7 +203,8 @@ describe("names at a power failure", () => {
       lab.crash();
       return (await lab.names()).join("");
     });
-    for (const possible of ["", "a", "ab", "abc", "bcz"]) expect(found.has(possible), possible).toBe(true);
+    for (const possible of ["", "a", "ab", "abc", "bcz"])
+      expect(found.has(possible), possible).toBe(true);
     expect(found.has("b") || found.has("c") || found.has("bc")).toBe(true);
     for (const names of found.keys()) expect(names).not.toMatch(/a.*z/);
   });
@@ -224,38 +231,64 @@ describe("a model", () => {
     const change = fc.oneof(
       {
         weight: 5,
-        arbitrary: fc.record({ kind: fc.constant("write" as const), at: fc.nat(3_000), length: fc.integer({ min: 1, max: 1_500 }) }),
+        arbitrary: fc.record({
+          kind: fc.constant("write" as const),
+          at: fc.nat(3_000),
+          length: fc.integer({ min: 1, max: 1_500 }),
+        }),
       },
-      { weight: 1, arbitrary: fc.record({ kind: fc.constant("truncate" as const), at: fc.nat(4_000), length: fc.constant(0) }) },
-      { weight: 1, arbitrary: fc.record({ kind: fc.constant("sync" as const), at: fc.constant(0), length: fc.constant(0) }) },
+      {
+        weight: 1,
+        arbitrary: fc.record({
+          kind: fc.constant("truncate" as const),
+          at: fc.nat(4_000),
+          length: fc.constant(0),
+        }),
+      },
+      {
+        weight: 1,
+        arbitrary: fc.record({
+          kind: fc.constant("sync" as const),
+          at: fc.constant(0),
+          length: fc.constant(0),
+        }),
+      },
     );
     await fc.assert(
-      fc.asyncProperty(fc.nat(1_000_000), fc.array(change, { maxLength: 12 }), async (seed, changes) => {
-        const lab = new DiskLab(seed);
-        const file = await lab.durableFile("/f", "");
-        let states: Uint8Array[] = [new Uint8Array()];
-        for (const [index, { kind, at, length }] of changes.entries()) {
-          if (kind === "write") await lab.wait(file.write([new Uint8Array(length).fill(index + 1)], at));
-          if (kind === "truncate") await lab.wait(file.truncate(at));
-          if (kind === "sync") await lab.wait(file.sync());
-          const state = lab.disk.readCached("/f") ?? new Uint8Array();
-          states = kind === "sync" ? [state] : [...states, state];
-        }
-        lab.crash();
-        const after = lab.disk.readCached("/f") ?? new Uint8Array();
-        // A torn write that made the file longer ends at a sector.
-        const sizes = states.map((state) => state.length);
-        expect(
-          sizes.includes(after.length) || (after.length % 512 === 0 && after.length < Math.max(...sizes)),
-          `size ${after.length}`,
-        ).toBe(true);
-        for (let start = 0; start < after.length; start += 512) {
-          const sector = after.slice(start, start + 512);
-          const known = states.some((state) => sector.every((byte, offset) => byte === 0 || byte === state[start + offset]));
-          expect(known, `sector at ${start}`).toBe(true);
-        }
-        expect(lab.disk.readDurable("/f")).toEqual(after);
-      }),
+      fc.asyncProperty(
+        fc.nat(1_000_000),
+        fc.array(change, { maxLength: 12 }),
+        async (seed, changes) => {
+          const lab = new DiskLab(seed);
+          const file = await lab.durableFile("/f", "");
+          let states: Uint8Array[] = [new Uint8Array()];
+          for (const [index, { kind, at, length }] of changes.entries()) {
+            if (kind === "write")
+              await lab.wait(file.write([new Uint8Array(length).fill(index + 1)], at));
+            if (kind === "truncate") await lab.wait(file.truncate(at));
+            if (kind === "sync") await lab.wait(file.sync());
+            const state = lab.disk.readCached("/f") ?? new Uint8Array();
+            states = kind === "sync" ? [state] : [...states, state];
+          }
+          lab.crash();
+          const after = lab.disk.readCached("/f") ?? new Uint8Array();
+          // A torn write that made the file longer ends at a sector.
+          const sizes = states.map((state) => state.length);
+          expect(
+            sizes.includes(after.length) ||
+              (after.length % 512 === 0 && after.length < Math.max(...sizes)),
+            `size ${after.length}`,
+          ).toBe(true);
+          for (let start = 0; start < after.length; start += 512) {
+            const sector = after.slice(start, start + 512);
+            const known = states.some((state) =>
+              sector.every((byte, offset) => byte === 0 || byte === state[start + offset]),
+            );
+            expect(known, `sector at ${start}`).toBe(true);
+          }
+          expect(lab.disk.readDurable("/f")).toEqual(after);
+        },
+      ),
       { numRuns: 150 },
     );
   });

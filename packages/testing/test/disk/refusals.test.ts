@@ -7,13 +7,18 @@ it("tells the trace of a fault that strikes", async () => {
   const { disk, fileSystem } = world.process("a");
   disk.failNext("makeDirectory", { code: "EIO" });
   await expect(world.runUntilSettled(fileSystem.makeDirectory("/d"))).rejects.toThrow(/EIO/);
-  expect(records.at(-1)).toMatchObject({ kind: "disk:failure", detail: "EIO at makeDirectory of /d" });
+  expect(records.at(-1)).toMatchObject({
+    kind: "disk:failure",
+    detail: "EIO at makeDirectory of /d",
+  });
 });
 
 it("creates no file for which there is no handle", async () => {
   const world = createSimulation({ seed: 1, disk: { maxOpenFiles: 1 } });
   const { disk, fileSystem } = world.process("a");
   await world.runUntilSettled(fileSystem.open("/one", { mode: "create" }));
-  await expect(world.runUntilSettled(fileSystem.open("/two", { mode: "create" }))).rejects.toThrow(/EMFILE/);
+  await expect(world.runUntilSettled(fileSystem.open("/two", { mode: "create" }))).rejects.toThrow(
+    /EMFILE/,
+  );
   expect(disk.readCached("/two")).toBeNull();
 });

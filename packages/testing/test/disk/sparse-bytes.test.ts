@@ -20,6 +20,8 @@ test("sparse bytes read and hold what a plain array does, through writes, cuts a
     if (random.chance(1, 5)) sparse = sparse.clone();
     const from = random.below(2 * pageBytes);
     const into = Buffer.alloc(random.below(4 * pageBytes), 0xaa);
-    expect(into.subarray(0, sparse.read(into, from)).equals(expected.subarray(from, from + into.length))).toBe(true);
+    expect(
+      into.subarray(0, sparse.read(into, from)).equals(expected.subarray(from, from + into.length)),
+    ).toBe(true);
   }
 });

@@ -71,11 +71,17 @@ describe("createManualTime", () => {
     expect(() => advance(0)).toThrow(/called from a callback/);
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
-    expect(() => advance(0)).toThrow(expect.objectContaining({ code: "OCTOPII_TESTING_STANDSTILL" }));
+    expect(() => advance(0)).toThrow(
+      expect.objectContaining({ code: "OCTOPII_TESTING_STANDSTILL" }),
+    );
   });
 });
 
 function bind() {
   const time = createManualTime();
-  return { clock: time.clock, scheduler: time.scheduler, advance: (milliseconds: number) => time.advance(milliseconds) };
+  return {
+    clock: time.clock,
+    scheduler: time.scheduler,
+    advance: (milliseconds: number) => time.advance(milliseconds),
+  };
 }

@@ -6,7 +6,11 @@ async function connected(
   seed = 5,
   meanDelayMs = 0.2,
 ): Promise<{ world: World; client: Connection; server: Connection; streams: Stream[] }> {
-  const world = createSimulation({ seed, network: { meanDelayMs }, transport: { idleTimeoutMs: 1_000 } });
+  const world = createSimulation({
+    seed,
+    network: { meanDelayMs },
+    transport: { idleTimeoutMs: 1_000 },
+  });
   const streams: Stream[] = [];
   const accepted = new Promise<Connection>((resolve) => {
     const onConnection = (connection: Connection): void => {

@@ -2,7 +2,12 @@ import type { PeerIdentity } from "@octopii/interfaces";
 
 import { describe, test } from "vitest";
 import { createMemoryNetwork, createMemoryTransport } from "../../src/index.js";
-import { refusalReason, type TransportFixture, type TransportNeeds, testTransport } from "../../src/transport-conformance/index.js";
+import {
+  refusalReason,
+  type TransportFixture,
+  type TransportNeeds,
+  testTransport,
+} from "../../src/transport-conformance/index.js";
 import { realClock, realScheduler } from "./real-time.js";
 
 const serverIdentity: PeerIdentity = { name: "server", cluster: "test", nodeId: 1 };
@@ -12,8 +17,16 @@ async function fixture({ idleTimeoutMs }: TransportNeeds): Promise<TransportFixt
   const network = createMemoryNetwork(realScheduler, realClock);
   const patience = idleTimeoutMs === null ? {} : { idleTimeoutMs };
   return {
-    server: createMemoryTransport(network, { host: "server", identity: serverIdentity, ...patience }),
-    client: createMemoryTransport(network, { host: "client", identity: clientIdentity, ...patience }),
+    server: createMemoryTransport(network, {
+      host: "server",
+      identity: serverIdentity,
+      ...patience,
+    }),
+    client: createMemoryTransport(network, {
+      host: "client",
+      identity: clientIdentity,
+      ...patience,
+    }),
     listenAddress: "server:0",
     unreachableAddress: "nobody:1",
     stranger: {

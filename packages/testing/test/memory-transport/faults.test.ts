@@ -20,14 +20,17 @@ async function connect(options: SimulationOptions): Promise<Lab> {
       connection.onStream = (stream) => {
         streams.push(stream);
         stream.onReadable = () => {
-          for (let chunk = stream.read(); chunk !== null; chunk = stream.read()) received.push(...chunk);
+          for (let chunk = stream.read(); chunk !== null; chunk = stream.read())
+            received.push(...chunk);
         };
       };
       resolve(connection);
     };
     void world.process("server").transport.listen({ address: "server:1", onConnection });
   });
-  const client = await world.runUntilSettled(world.process("client").transport.connect("server:1", { timeoutMs: 60_000 }));
+  const client = await world.runUntilSettled(
+    world.process("client").transport.connect("server:1", { timeoutMs: 60_000 }),
+  );
   return { world, client, server: await world.runUntilSettled(accepted), received, streams };
 }
 
@@ -45,8 +48,17 @@ const numbers = Array.from({ length: 200 }, (_, index) => index);
 describe("streams over a bad network", () => {
   test("arrive complete and in order whatever is lost, doubled and overtaken", async () => {
     for (let seed = 0; seed < 20; seed += 1) {
-      const network = { minDelayMs: 1, meanDelayMs: 20, lossPerMillion: 300_000, duplicatePerMillion: 300_000 };
-      const { world, client, received } = await connect({ seed, network, transport: { idleTimeoutMs: 60_000 } });
+      const network = {
+        minDelayMs: 1,
+        meanDelayMs: 20,
+        lossPerMillion: 300_000,
+        duplicatePerMillion: 300_000,
+      };
+      const { world, client, received } = await connect({
+        seed,
+        network,
+        transport: { idleTimeoutMs: 60_000 },
+      });
       const stream = client.openStream("numbers");
       for (const number of numbers) {
         stream.write(new Uint8Array([number]));
@@ -60,7 +72,11 @@ describe("streams over a bad network", () => {
   test("streams of one connection overtake each other", async () => {
     const orders = new Set<string>();
     for (let seed = 0; seed < 20; seed += 1) {
-      const { world, client, streams } = await connect({ seed, network: { meanDelayMs: 50 }, transport: { idleTimeoutMs: 60_000 } });
+      const { world, client, streams } = await connect({
+        seed,
+        network: { meanDelayMs: 50 },
+        transport: { idleTimeoutMs: 60_000 },
+      });
       for (const name of ["first", "second", "third"]) {
         client.openStream(name);
         await world.runFor(1);
@@ -87,7 +103,10 @@ describe("streams over a bad network", () => {
   });
 
   test("a partition cuts what is in flight; a longer one than the idle timeout ends the connection at both ends", async () => {
-    const { world, client, server, received } = await connect({ seed: 2, network: { minDelayMs: 20 } });
+    const { world, client, server, received } = await connect({
+      seed: 2,
+      network: { minDelayMs: 20 },
+    });
     const ends = [watch(client.closed), watch(server.closed)];
     const stream = client.openStream("numbers");
     const closes: unknown[] = [];
@@ -117,7 +136,10 @@ describe("streams over a bad network", () => {
   });
 
   test("idle connections stay, and measure their round trip", async () => {
-    const { world, client, server } = await connect({ seed: 4, network: { minDelayMs: 10, meanDelayMs: 0 } });
+    const { world, client, server } = await connect({
+      seed: 4,
+      network: { minDelayMs: 10, meanDelayMs: 0 },
+    });
     const ends = [watch(client.closed), watch(server.closed)];
     await world.runFor(60_000);
     expect(ends.map((end) => end())).toEqual([null, null]);
@@ -141,7 +163,9 @@ describe("processes that come and go", () => {
     const { world, client, received } = await connect({ seed: 2 });
     const reborn = world.process("server").restart();
     let accepted = 0;
-    await world.runUntilSettled(reborn.transport.listen({ address: "server:1", onConnection: () => (accepted += 1) }));
+    await world.runUntilSettled(
+      reborn.transport.listen({ address: "server:1", onConnection: () => (accepted += 1) }),
+    );
     client.openStream("numbers").write(new Uint8Array([1]));
     await world.runFor(500);
     expect([accepted, received.length]).toEqual([0, 0]);
@@ -153,10 +177,14 @@ describe("processes that come and go", () => {
   test("connecting waits for a listener that comes late, and over a lossy network", async () => {
     for (let seed = 0; seed < 10; seed += 1) {
       const world = createSimulation({ seed, network: { lossPerMillion: 400_000 } });
-      const connecting = world.process("client").transport.connect("server:1", { timeoutMs: 60_000 });
+      const connecting = world
+        .process("client")
+        .transport.connect("server:1", { timeoutMs: 60_000 });
       await world.runFor(1_000);
       let accepted = 0;
-      await world.process("server").transport.listen({ address: "server:1", onConnection: () => (accepted += 1) });
+      await world
+        .process("server")
+        .transport.listen({ address: "server:1", onConnection: () => (accepted += 1) });
       const connection = await world.runUntilSettled(connecting);
       await world.runFor(2_000);
       expect(accepted).toBe(1);
@@ -167,14 +195,22 @@ describe("processes that come and go", () => {
   test("nobody there: the attempt ends at its deadline, in virtual time", async () => {
     const world = createSimulation({ seed: 3 });
     const { transport } = world.process("client");
-    await expect(world.runUntilSettled(transport.connect("server:1", { timeoutMs: 700 }))).rejects.toMatchObject({
+    await expect(
+      world.runUntilSettled(transport.connect("server:1", { timeoutMs: 700 })),
+    ).rejects.toMatchObject({
       code: "OCTOPII_TESTING_CONNECT_TIMEOUT",
       outcome: "failed",
     });
     expect(world.now()).toBe(700);
-    await expect(world.runUntilSettled(transport.connect("server:1", { timeoutMs: 0 }))).rejects.toThrow(RangeError);
-    await expect(world.runUntilSettled(transport.connect("no port"))).rejects.toMatchObject({ code: "OCTOPII_TESTING_ADDRESS_INVALID" });
-    await expect(transport.listen({ address: "elsewhere:1", onConnection: () => undefined })).rejects.toThrow(/use client:1/);
+    await expect(
+      world.runUntilSettled(transport.connect("server:1", { timeoutMs: 0 })),
+    ).rejects.toThrow(RangeError);
+    await expect(world.runUntilSettled(transport.connect("no port"))).rejects.toMatchObject({
+      code: "OCTOPII_TESTING_ADDRESS_INVALID",
+    });
+    await expect(
+      transport.listen({ address: "elsewhere:1", onConnection: () => undefined }),
+    ).rejects.toThrow(/use client:1/);
   });
 
   test("a paused peer is no dead peer if it wakes in time", async () => {

@@ -24,8 +24,16 @@ async function attempt(identifyAlice?: () => Identification, identifyBob?: () =>
   const time = createManualTime();
   const network = createMemoryNetwork(time.scheduler, time.clock);
   const accepted: Connection[] = [];
-  const server = createMemoryTransport(network, { host: "a", identity: alice, ...(identifyAlice ? { identify: identifyAlice } : {}) });
-  const client = createMemoryTransport(network, { host: "b", identity: bob, ...(identifyBob ? { identify: identifyBob } : {}) });
+  const server = createMemoryTransport(network, {
+    host: "a",
+    identity: alice,
+    ...(identifyAlice ? { identify: identifyAlice } : {}),
+  });
+  const client = createMemoryTransport(network, {
+    host: "b",
+    identity: bob,
+    ...(identifyBob ? { identify: identifyBob } : {}),
+  });
   await server.listen({ address: "a:1", onConnection: (connection) => accepted.push(connection) });
   const outcome = client.connect("a:1").then(
     (connection) => connection.peer,
@@ -54,7 +62,10 @@ describe("identities", () => {
 
   test("are judged by the hook of the client, and the server hears of no connection", async () => {
     const { outcome, accepted, time } = await attempt(undefined, refuseAll);
-    expect(outcome).toMatchObject({ code: "OCTOPII_TESTING_PEER_REFUSED", details: { refusal: { by: "local" } } });
+    expect(outcome).toMatchObject({
+      code: "OCTOPII_TESTING_PEER_REFUSED",
+      details: { refusal: { by: "local" } },
+    });
     await settle(time);
     expect(accepted).toEqual([]);
   });
@@ -63,11 +74,17 @@ describe("identities", () => {
     const { outcome } = await attempt(() => {
       throw new Error("a bug in the hook");
     });
-    expect(outcome).toMatchObject({ code: "OCTOPII_TESTING_PEER_REFUSED", message: expect.stringContaining("a bug in the hook") });
+    expect(outcome).toMatchObject({
+      code: "OCTOPII_TESTING_PEER_REFUSED",
+      message: expect.stringContaining("a bug in the hook"),
+    });
   });
 
   test("come from stand-in certificates, which are checked", () => {
-    expect(identifyStandIn([encodeStandInCertificate(alice)])).toEqual({ accepted: true, peer: alice });
+    expect(identifyStandIn([encodeStandInCertificate(alice)])).toEqual({
+      accepted: true,
+      peer: alice,
+    });
     const text = (value: string) => new TextEncoder().encode(value);
     for (const chain of [
       [],
@@ -92,9 +109,14 @@ describe("identities", () => {
 
 test("bad limits are refused together", () => {
   const network = createMemoryNetwork(createManualTime().scheduler);
-  expect(() => createMemoryTransport(network, { identity: alice, maxStreams: 0, sendBufferBytes: -1, idleTimeoutMs: Number.NaN })).toThrow(
-    /idleTimeoutMs.*sendBufferBytes.*maxStreams/,
-  );
+  expect(() =>
+    createMemoryTransport(network, {
+      identity: alice,
+      maxStreams: 0,
+      sendBufferBytes: -1,
+      idleTimeoutMs: Number.NaN,
+    }),
+  ).toThrow(/idleTimeoutMs.*sendBufferBytes.*maxStreams/);
 });
 
 test("connections beyond the limit are refused at either end", async () => {
@@ -103,11 +125,17 @@ test("connections beyond the limit are refused at either end", async () => {
   const server = createMemoryTransport(network, { host: "a", identity: alice, maxConnections: 1 });
   const client = createMemoryTransport(network, { host: "b", identity: bob, maxConnections: 2 });
   await server.listen({ address: "a:1", onConnection: () => undefined });
-  const outcomes = Promise.allSettled([client.connect("a:1"), client.connect("a:1"), client.connect("a:1")]);
+  const outcomes = Promise.allSettled([
+    client.connect("a:1"),
+    client.connect("a:1"),
+    client.connect("a:1"),
+  ]);
   await settle(time);
   const settled = await outcomes;
   expect(settled.map(({ status }) => status)).toEqual(["fulfilled", "rejected", "rejected"]);
   // No room is no judgement of who somebody is.
-  for (const outcome of settled.slice(1)) expect(outcome).toMatchObject({ reason: { code: "OCTOPII_TESTING_PEER_REFUSED" } });
-  for (const outcome of settled.slice(1)) expect(outcome).not.toHaveProperty("reason.details.refusal");
+  for (const outcome of settled.slice(1))
+    expect(outcome).toMatchObject({ reason: { code: "OCTOPII_TESTING_PEER_REFUSED" } });
+  for (const outcome of settled.slice(1))
+    expect(outcome).not.toHaveProperty("reason.details.refusal");
 });

@@ -1,16 +1,27 @@
 import { describe, expect, test } from "vitest";
-import { createSimulation, type LinkOptions, maxDatagramBytes, type World } from "../../src/index.js";
+import {
+  createSimulation,
+  type LinkOptions,
+  maxDatagramBytes,
+  type World,
+} from "../../src/index.js";
 
 /** Three machines; whatever one gets is noted with its time. */
 function lab(seed: number | string, network: LinkOptions = {}) {
   const world = createSimulation({ seed, network });
-  const got: { readonly to: string; readonly from: string; readonly byte: number; readonly time: number }[] = [];
+  const got: {
+    readonly to: string;
+    readonly from: string;
+    readonly byte: number;
+    readonly time: number;
+  }[] = [];
   for (const name of ["a", "b", "c"]) {
     world.process(name).datagrams.onDatagram = (bytes, from) => {
       got.push({ to: name, from, byte: bytes[0] ?? -1, time: world.now() });
     };
   }
-  const send = (from: string, to: string, byte = 0): void => world.process(from).datagrams.send(to, new Uint8Array([byte]));
+  const send = (from: string, to: string, byte = 0): void =>
+    world.process(from).datagrams.send(to, new Uint8Array([byte]));
   const routes = (): string[] => got.splice(0).map(({ from, to }) => from + to);
   return { world, got, send, routes };
 }
@@ -38,7 +49,9 @@ describe("links", () => {
     const mean = delays.reduce((sum, delay) => sum + delay, 0) / delays.length;
     expect(mean).toBeGreaterThan(20);
     expect(mean).toBeLessThan(30);
-    expect(got.map(({ byte }) => byte)).not.toEqual([...got].map(({ byte }) => byte).sort((x, y) => x - y));
+    expect(got.map(({ byte }) => byte)).not.toEqual(
+      [...got].map(({ byte }) => byte).sort((x, y) => x - y),
+    );
   });
 
   test("lose and double as many as they are told", async () => {
@@ -93,7 +106,9 @@ describe("links", () => {
     bytes.fill(9);
     await world.runFor(100);
     expect(arrived).toEqual([new Uint8Array([1, 2, 3]), new Uint8Array([1, 2, 3])]);
-    expect(() => world.process("a").datagrams.send("b", new Uint8Array(maxDatagramBytes + 1))).toThrow(RangeError);
+    expect(() =>
+      world.process("a").datagrams.send("b", new Uint8Array(maxDatagramBytes + 1)),
+    ).toThrow(RangeError);
     world.process("a").datagrams.send("nobody", bytes);
     await world.runFor(100);
   });
@@ -135,7 +150,8 @@ describe("partitions", () => {
   test("hold for hosts that come later, and never cut a host off from itself", async () => {
     const part = lab(4);
     part.world.network.isolate("late");
-    part.world.process("late").datagrams.onDatagram = (_, from) => part.world.note("late", "from", from);
+    part.world.process("late").datagrams.onDatagram = (_, from) =>
+      part.world.note("late", "from", from);
     const hash = part.world.traceHash();
     part.send("a", "late");
     expect(part.world.network.counts.cut).toBe(1);

@@ -25,7 +25,9 @@ describe("SeededRandom", () => {
     used.fork("disk").uint32();
     expect(used.fork("net").uint32()).toBe(fresh);
     expect(createRandom(1).fork("net/1").uint32()).not.toBe(fresh);
-    expect(createRandom(1).fork("a").fork("b").uint32()).not.toBe(createRandom(1).fork("b").fork("a").uint32());
+    expect(createRandom(1).fork("a").fork("b").uint32()).not.toBe(
+      createRandom(1).fork("b").fork("a").uint32(),
+    );
   });
 
   test("below and between stay in range and reach both ends", () => {
@@ -38,7 +40,8 @@ describe("SeededRandom", () => {
         return Number.isInteger(drawn) && drawn >= 0 && drawn < bound;
       }),
     );
-    for (const bound of [0, -1, 1.5, 2 ** 32 + 1, Number.NaN]) expect(() => random.below(bound)).toThrow(RangeError);
+    for (const bound of [0, -1, 1.5, 2 ** 32 + 1, Number.NaN])
+      expect(() => random.below(bound)).toThrow(RangeError);
   });
 
   test("bits are balanced and chances are kept", () => {

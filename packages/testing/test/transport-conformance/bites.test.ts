@@ -1,7 +1,11 @@
 import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import { describe, expect, test } from "vitest";
 import { createSimulation } from "../../src/index.js";
-import { refusalReason, type TransportNeeds, testTransport } from "../../src/transport-conformance/index.js";
+import {
+  refusalReason,
+  type TransportNeeds,
+  testTransport,
+} from "../../src/transport-conformance/index.js";
 
 const identity = (name: string) => ({ name, cluster: null, nodeId: null });
 
@@ -28,19 +32,31 @@ function spoil(connection: Connection, bug: Bug): Connection {
 
 function spoiled(transport: Transport, bug: Bug): Transport {
   return {
-    listen: (options) => transport.listen({ ...options, onConnection: (connection) => options.onConnection(spoil(connection, bug)) }),
+    listen: (options) =>
+      transport.listen({
+        ...options,
+        onConnection: (connection) => options.onConnection(spoil(connection, bug)),
+      }),
     connect: async (address, { signal, timeoutMs } = {}) => {
-      const options = { ...(signal && { signal }), ...(timeoutMs !== undefined && !bug.ignoresTimeout && { timeoutMs }) };
+      const options = {
+        ...(signal && { signal }),
+        ...(timeoutMs !== undefined && !bug.ignoresTimeout && { timeoutMs }),
+      };
       return spoil(await transport.connect(address, options), bug);
     },
     close: () => transport.close(),
   };
 }
 
-const patience = (idleTimeoutMs: number | null) => (idleTimeoutMs === null ? {} : { idleTimeoutMs });
+const patience = (idleTimeoutMs: number | null) =>
+  idleTimeoutMs === null ? {} : { idleTimeoutMs };
 
 /** Calls a stream's owner a moment after it has given something up. */
-const callLate = (stream: Stream, giveUp: "stop" | "reset", callback: "onReadable" | "onDrain"): void => {
+const callLate = (
+  stream: Stream,
+  giveUp: "stop" | "reset",
+  callback: "onReadable" | "onDrain",
+): void => {
   const original = stream[giveUp].bind(stream);
   stream[giveUp] = (code) => {
     original(code);
@@ -69,19 +85,32 @@ async function failures(bug: Bug, only?: readonly string[]): Promise<string[]> {
   const make = (seed: number) => {
     const world = createSimulation({ seed });
     const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
-      server: spoiled(world.process("server", { transport: patience(idleTimeoutMs) }).transport, bug),
-      client: spoiled(world.process("client", { transport: patience(idleTimeoutMs) }).transport, bug),
+      server: spoiled(
+        world.process("server", { transport: patience(idleTimeoutMs) }).transport,
+        bug,
+      ),
+      client: spoiled(
+        world.process("client", { transport: patience(idleTimeoutMs) }).transport,
+        bug,
+      ),
       listenAddress: "server:0",
       unreachableAddress: "nobody:1",
       stranger: {
-        transport: world.process("stranger", { identify: () => ({ accepted: false, reason: bug.otherReason ?? refusalReason }) }).transport,
+        transport: world.process("stranger", {
+          identify: () => ({ accepted: false, reason: bug.otherReason ?? refusalReason }),
+        }).transport,
         listenAddress: "stranger:0",
       },
       serverIdentity: identity("server"),
       clientIdentity: identity("client"),
       cut: () => world.network.partition(["server"], ["client"]),
     });
-    const sizes = { largeBytes: 512 * 1024, streamCount: 50, streamTotal: 500, connectionBytes: 1024 * 1024 };
+    const sizes = {
+      largeBytes: 512 * 1024,
+      streamCount: 50,
+      streamTotal: 500,
+      connectionBytes: 1024 * 1024,
+    };
     const options = { scheduler: world.scheduler(), waitMs: 1_000, quietMs: 200, ...sizes };
     return { world, cases: testTransport("bug", factory, options) };
   };
@@ -125,7 +154,8 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
     bug: {
       breakStream: (stream) => {
         const write = stream.write.bind(stream);
-        stream.write = (bytes) => write(bytes.map((byte, index) => (index === 1_000 ? byte ^ 1 : byte)));
+        stream.write = (bytes) =>
+          write(bytes.map((byte, index) => (index === 1_000 ? byte ^ 1 : byte)));
       },
     },
     seenBy: "bytes arrive complete and in order",
@@ -166,7 +196,10 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
   "a reset is told only when both directions are over": {
     bug: {
       breakConnection: (connection) =>
-        breakIncoming(connection, (stream) => void Object.defineProperty(stream, "resetCode", { value: null })),
+        breakIncoming(
+          connection,
+          (stream) => void Object.defineProperty(stream, "resetCode", { value: null }),
+        ),
     },
     seenBy: "a reset reaches a reader whose own direction goes on",
   },
@@ -184,7 +217,8 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
           left -= 1;
           // The stream waits for ever: its owner hears nothing.
           if (left < 0)
-            for (const name of ["onClose", "onReadable"]) Object.defineProperty(stream, name, { get: () => null, set: () => undefined });
+            for (const name of ["onClose", "onReadable"])
+              Object.defineProperty(stream, name, { get: () => null, set: () => undefined });
           return stream;
         };
       },
@@ -212,14 +246,20 @@ const bugs: Readonly<Record<string, { readonly bug: Bug; readonly seenBy: string
   "the silence of a peer is not noticed": {
     bug: {
       breakConnection: (connection) => {
-        const closed = connection.closed.then((close) => (close.by === "timeout" ? new Promise<never>(() => undefined) : close));
+        const closed = connection.closed.then((close) =>
+          close.by === "timeout" ? new Promise<never>(() => undefined) : close,
+        );
         Object.defineProperty(connection, "closed", { value: closed });
       },
     },
-    seenBy: "a peer that falls silent is noticed at both ends, and one that has nothing to say is not lost",
+    seenBy:
+      "a peer that falls silent is noticed at both ends, and one that has nothing to say is not lost",
   },
   "onReadable comes after stop": {
-    bug: { breakConnection: (connection) => breakIncoming(connection, (stream) => callLate(stream, "stop", "onReadable")) },
+    bug: {
+      breakConnection: (connection) =>
+        breakIncoming(connection, (stream) => callLate(stream, "stop", "onReadable")),
+    },
     seenBy: "nothing comes of what was given up",
   },
   "onDrain comes after reset": {
@@ -244,7 +284,10 @@ describe("the suite finds a transport's bugs", () => {
   }
 
   test("a rejection that nobody handles", async () => {
-    const bug: Bug = { breakConnection: (connection) => void connection.closed.then(() => Promise.reject(new Error("stray"))) };
+    const bug: Bug = {
+      breakConnection: (connection) =>
+        void connection.closed.then(() => Promise.reject(new Error("stray"))),
+    };
     // The process tells of it so late that the next case fails for it.
     const cases = ["onClose comes once, and nothing after it", "no rejection goes unhandled"];
     expect(await unwatched(() => failures(bug, cases))).toContain("no rejection goes unhandled");

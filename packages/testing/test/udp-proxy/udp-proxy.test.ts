@@ -3,7 +3,12 @@ import { once } from "node:events";
 import { afterEach, describe, expect, it } from "vitest";
 import { createRandom } from "../../src/index.js";
 import { delivered, fateOf } from "../../src/udp-proxy/fate.js";
-import { openUdpProxy, type UdpFaults, type UdpProxy, udpFaultDefaults } from "../../src/udp-proxy/index.js";
+import {
+  openUdpProxy,
+  type UdpFaults,
+  type UdpProxy,
+  udpFaultDefaults,
+} from "../../src/udp-proxy/index.js";
 
 const sockets: Socket[] = [];
 let proxy: UdpProxy | null = null;
@@ -23,7 +28,12 @@ async function socket(): Promise<Socket> {
 }
 
 /** Sends numbered datagrams through a proxy to a socket that sends each back; gives those that came. */
-async function exchange(count: number, faults: Partial<UdpFaults>, seed = 1, during?: (proxy: UdpProxy) => void) {
+async function exchange(
+  count: number,
+  faults: Partial<UdpFaults>,
+  seed = 1,
+  during?: (proxy: UdpProxy) => void,
+) {
   const [target, client] = [await socket(), await socket()];
   target.on("message", (datagram, { port }) => target.send(datagram, port, "127.0.0.1"));
   proxy = await openUdpProxy({ target: `127.0.0.1:${target.address().port}`, seed, ...faults });
@@ -47,7 +57,13 @@ const numberOf = (datagram: Buffer) => datagram.readUInt16BE(0);
 
 describe("what becomes of a datagram", () => {
   it("follows from the seed", () => {
-    const faults = { lossPerMillion: 300_000, duplicatePerMillion: 300_000, corruptPerMillion: 300_000, minDelayMs: 0, maxDelayMs: 50 };
+    const faults = {
+      lossPerMillion: 300_000,
+      duplicatePerMillion: 300_000,
+      corruptPerMillion: 300_000,
+      minDelayMs: 0,
+      maxDelayMs: 50,
+    };
     const run = (seed: number) => {
       const random = createRandom(seed);
       return Array.from({ length: 200 }, () => fateOf(100, faults, random));
@@ -109,14 +125,19 @@ describe("the UDP proxy", () => {
   });
 
   it("cuts off what is on its way, too", async () => {
-    const seen = await exchange(20, { minDelayMs: 60, maxDelayMs: 60 }, 1, (opened) => void setTimeout(() => opened.cut(), 30));
+    const seen = await exchange(
+      20,
+      { minDelayMs: 60, maxDelayMs: 60 },
+      1,
+      (opened) => void setTimeout(() => opened.cut(), 30),
+    );
     expect(seen).toEqual([]);
     expect(proxy?.stats).toEqual({ received: 20, delivered: 0, lost: 20 });
   });
 
   it("wants faults that make sense", async () => {
-    await expect(openUdpProxy({ target: "127.0.0.1:1", seed: 1, lossPerMillion: -1, minDelayMs: 5 })).rejects.toThrow(
-      /lossPerMillion .*maxDelayMs/,
-    );
+    await expect(
+      openUdpProxy({ target: "127.0.0.1:1", seed: 1, lossPerMillion: -1, minDelayMs: 5 }),
+    ).rejects.toThrow(/lossPerMillion .*maxDelayMs/);
   });
 });

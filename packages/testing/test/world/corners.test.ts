@@ -32,7 +32,9 @@ test("a dead process does not get to listen", async () => {
   const { transport } = process;
   process.crash();
   const listening = transport.listen({ address: "p:1", onConnection: () => undefined });
-  await expect(world.runUntilSettled(listening)).rejects.toMatchObject({ code: "OCTOPII_TESTING_QUIET" });
+  await expect(world.runUntilSettled(listening)).rejects.toMatchObject({
+    code: "OCTOPII_TESTING_QUIET",
+  });
 });
 
 test("the hash tells fractions apart", () => {
@@ -47,7 +49,8 @@ test("the hash tells fractions apart", () => {
 describe("a fault of a disk", () => {
   test("strikes its path however that is spelt, and no longer name", async () => {
     const { world, process } = begin();
-    const create = (path: string) => world.runUntilSettled(process.fileSystem.open(path, { mode: "create" }));
+    const create = (path: string) =>
+      world.runUntilSettled(process.fileSystem.open(path, { mode: "create" }));
     await world.runUntilSettled(process.fileSystem.makeDirectory("data"));
     process.disk.failNext("open", { code: "EIO", path: "./data" });
     await create("database");
@@ -57,6 +60,8 @@ describe("a fault of a disk", () => {
   test("strikes nothing if it is to strike no times", async () => {
     const { world, process } = begin();
     process.disk.failNext("open", { code: "EIO", times: 0 });
-    await expect(world.runUntilSettled(process.fileSystem.open("f", { mode: "create" }))).resolves.toBeDefined();
+    await expect(
+      world.runUntilSettled(process.fileSystem.open("f", { mode: "create" })),
+    ).resolves.toBeDefined();
   });
 });

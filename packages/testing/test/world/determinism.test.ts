@@ -20,18 +20,24 @@ describe("the same seed gives the same run", () => {
     expect(await runScenario(2)).toEqual(watched);
     expect(records.length).toBeGreaterThan(watched.events);
     const kinds = new Set(records.map(({ kind }) => kind));
-    for (const kind of ["timer", "turn", "net:arrival", "disk:write", "disk:sync", "process:start"]) expect(kinds).toContain(kind);
-    for (const [index, { time }] of records.entries()) expect(time).toBeGreaterThanOrEqual(records[index - 1]?.time ?? 0);
+    for (const kind of ["timer", "turn", "net:arrival", "disk:write", "disk:sync", "process:start"])
+      expect(kinds).toContain(kind);
+    for (const [index, { time }] of records.entries())
+      expect(time).toBeGreaterThanOrEqual(records[index - 1]?.time ?? 0);
   });
 
   test("with promise jobs run by V8's checkpoint and by turns of the real loop", async () => {
-    expect(await runScenario(3, { microtasks: "portable" })).toEqual(await runScenario(3, { microtasks: "auto" }));
+    expect(await runScenario(3, { microtasks: "portable" })).toEqual(
+      await runScenario(3, { microtasks: "auto" }),
+    );
   });
 
   test("in other processes, with other hash seeds, heaps and time zones", async () => {
     const child = new URL("./scenario-child.ts", import.meta.url).pathname;
     const inChild = async (flags: readonly string[], zone: string): Promise<ScenarioResult> => {
-      const { stdout } = await run(process.execPath, [...flags, "--import", "tsx", child, "4"], { env: { ...process.env, TZ: zone } });
+      const { stdout } = await run(process.execPath, [...flags, "--import", "tsx", child, "4"], {
+        env: { ...process.env, TZ: zone },
+      });
       return JSON.parse(stdout) as ScenarioResult;
     };
     const here = await runScenario(4);

@@ -8,7 +8,12 @@ const lifetime = new Lifetime("test", 0);
 const kind = eventKind("test");
 
 test("events come out by time and rank, whatever was cancelled and whenever the heap was swept", () => {
-  const entry = fc.record({ time: fc.nat(20), rank: fc.nat(20), cancel: fc.boolean(), popAfter: fc.boolean() });
+  const entry = fc.record({
+    time: fc.nat(20),
+    rank: fc.nat(20),
+    cancel: fc.boolean(),
+    popAfter: fc.boolean(),
+  });
   fc.assert(
     fc.property(fc.array(entry, { maxLength: 200 }), (entries) => {
       const heap = new EventHeap();

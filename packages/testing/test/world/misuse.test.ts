@@ -2,8 +2,16 @@ import { expect, it } from "vitest";
 import { createSimulation } from "../../src/index.js";
 
 it("refuses all wrong options of a world at once, misspelt ones too", () => {
-  const options = { seed: 1, disks: {}, network: { loss: 5 }, disk: { capacityBytes: -1 }, transport: { idleTimeoutMs: -1 } };
-  expect(() => createSimulation(options as never)).toThrow(/no option disks.*no option loss.*capacityBytes.*idleTimeoutMs/);
+  const options = {
+    seed: 1,
+    disks: {},
+    network: { loss: 5 },
+    disk: { capacityBytes: -1 },
+    transport: { idleTimeoutMs: -1 },
+  };
+  expect(() => createSimulation(options as never)).toThrow(
+    /no option disks.*no option loss.*capacityBytes.*idleTimeoutMs/,
+  );
 });
 
 it("refuses a kind of power failure that there is none of", () => {

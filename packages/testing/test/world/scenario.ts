@@ -1,5 +1,11 @@
 import type { Connection, Stream } from "@octopii/interfaces";
-import { createSimulation, type MicrotaskMode, type SimulatedProcess, type TraceRecord, type World } from "../../src/index.js";
+import {
+  createSimulation,
+  type MicrotaskMode,
+  type SimulatedProcess,
+  type TraceRecord,
+  type World,
+} from "../../src/index.js";
 
 /** What a run of the scenario came to. */
 export interface ScenarioResult {
@@ -53,7 +59,8 @@ async function talk(process: SimulatedProcess, peer: string): Promise<void> {
           stream.onReadable = () => {
             while (stream.read() !== null);
           };
-          stream.onClose = ({ error }) => (error === null ? resolve() : reject(new Error(error.by)));
+          stream.onClose = ({ error }) =>
+            error === null ? resolve() : reject(new Error(error.by));
         });
       }
       connection.close(0, "enough");
@@ -90,11 +97,17 @@ function plague(world: World): void {
     if (fault === "kill") victim.kill();
     if (fault === "pause") victim.pause();
     if (fault === "stall") victim.disk.stall(30);
-    const cure = fault === "isolate" ? world.network.isolate(victim.name) : fault === "clog" ? world.network.clog(victim.name, "a") : null;
+    const cure =
+      fault === "isolate"
+        ? world.network.isolate(victim.name)
+        : fault === "clog"
+          ? world.network.clog(victim.name, "a")
+          : null;
     scheduler.setTimer(random.between(20, 200), () => {
       cure?.heal();
       victim.resume();
-      if (world.process(victim.name).state === "dead") void live(world.process(victim.name).restart());
+      if (world.process(victim.name).state === "dead")
+        void live(world.process(victim.name).restart());
     });
     scheduler.setTimer(random.between(50, 300), strike);
   };
@@ -102,11 +115,19 @@ function plague(world: World): void {
 }
 
 /** Three processes that use every port, under every sort of fault, for two virtual seconds. */
-export async function runScenario(seed: number | string, options: ScenarioOptions = {}): Promise<ScenarioResult> {
+export async function runScenario(
+  seed: number | string,
+  options: ScenarioOptions = {},
+): Promise<ScenarioResult> {
   const world = createSimulation({
     seed,
     ...options,
-    network: { minDelayMs: 0.5, meanDelayMs: 1, lossPerMillion: 20_000, duplicatePerMillion: 20_000 },
+    network: {
+      minDelayMs: 0.5,
+      meanDelayMs: 1,
+      lossPerMillion: 20_000,
+      duplicatePerMillion: 20_000,
+    },
     transport: { idleTimeoutMs: 400 },
   });
   for (const name of names) world.process(name);
@@ -115,8 +136,14 @@ export async function runScenario(seed: number | string, options: ScenarioOption
   await world.runFor(2_000);
   const files = world.processes().flatMap(({ name, disk }) => {
     return [...disk.durableImage()].map(
-      ([path, bytes]) => `${name}${path}:${bytes.length}:${bytes.reduce((sum, byte) => (sum * 31 + byte) >>> 0, 0)}`,
+      ([path, bytes]) =>
+        `${name}${path}:${bytes.length}:${bytes.reduce((sum, byte) => (sum * 31 + byte) >>> 0, 0)}`,
     );
   });
-  return { hash: world.traceHash(), events: world.events, messages: world.network.counts.sent, files: files.join(" ") };
+  return {
+    hash: world.traceHash(),
+    events: world.events,
+    messages: world.network.counts.sent,
+    files: files.join(" "),
+  };
 }

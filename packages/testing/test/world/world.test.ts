@@ -5,7 +5,8 @@ describe("virtual time", () => {
   test("moves from event to event and stops where it was told", async () => {
     const world = createSimulation({ seed: 1 });
     const times: number[] = [];
-    for (const delay of [30, 10, 20.5]) world.scheduler().setTimer(delay, () => times.push(world.now()));
+    for (const delay of [30, 10, 20.5])
+      world.scheduler().setTimer(delay, () => times.push(world.now()));
     await world.runFor(25);
     expect(times).toEqual([10, 20.5]);
     expect(world.now()).toBe(25);
@@ -80,7 +81,8 @@ describe("virtual time", () => {
     for (let seed = 0; seed < 40; seed += 1) {
       const world = createSimulation({ seed });
       const order: number[] = [];
-      for (let index = 0; index < 4; index += 1) world.scheduler().setTimer(1, () => order.push(index));
+      for (let index = 0; index < 4; index += 1)
+        world.scheduler().setTimer(1, () => order.push(index));
       await world.runFor(1);
       orders.add(order.join(""));
     }
@@ -107,7 +109,9 @@ describe("runs", () => {
     const world = createSimulation({ seed: 1 });
     const { scheduler } = world.process("n");
     const later = (error: Error | null) =>
-      new Promise<string>((resolve, reject) => scheduler.setTimer(5, () => (error === null ? resolve("done") : reject(error))));
+      new Promise<string>((resolve, reject) =>
+        scheduler.setTimer(5, () => (error === null ? resolve("done") : reject(error))),
+      );
     expect(await world.runUntilSettled(later(null))).toBe("done");
     await expect(world.runUntilSettled(later(new Error("no")))).rejects.toThrow("no");
   });
@@ -125,7 +129,10 @@ describe("runs", () => {
       });
       const error: unknown = await world.runFor(10).catch((reason: unknown) => reason);
       expect(isTestingError(error, "OCTOPII_TESTING_EVENT_THREW")).toBe(true);
-      expect(error).toMatchObject({ cause: bug, message: "seed bad-luck: in a timer of n7 at 3 ms: a bug" });
+      expect(error).toMatchObject({
+        cause: bug,
+        message: "seed bad-luck: in a timer of n7 at 3 ms: a bug",
+      });
       await expect(world.runFor(10)).rejects.toThrow("a bug");
       expect(after).toBe(0);
     }
@@ -134,13 +141,21 @@ describe("runs", () => {
   test("end with an error when events, time or things to do run out", async () => {
     const world = createSimulation({ seed: 9, maxEventsPerInstant: 1_000 });
     const { scheduler } = world.process("n");
-    await expect(world.runUntil(() => false)).rejects.toMatchObject({ code: "OCTOPII_TESTING_QUIET" });
+    await expect(world.runUntil(() => false)).rejects.toMatchObject({
+      code: "OCTOPII_TESTING_QUIET",
+    });
     const tick = (): void => void scheduler.setTimer(1, tick);
     tick();
-    await expect(world.runUntil(() => false, { maxEvents: 10 })).rejects.toMatchObject({ code: "OCTOPII_TESTING_LIMIT" });
+    await expect(world.runUntil(() => false, { maxEvents: 10 })).rejects.toMatchObject({
+      code: "OCTOPII_TESTING_LIMIT",
+    });
     expect(world.events).toBe(10);
-    await expect(world.runUntil(() => false, { withinMs: 100 })).rejects.toMatchObject({ code: "OCTOPII_TESTING_LIMIT" });
-    await expect(world.runUntilQuiet({ withinMs: 100 })).rejects.toMatchObject({ code: "OCTOPII_TESTING_LIMIT" });
+    await expect(world.runUntil(() => false, { withinMs: 100 })).rejects.toMatchObject({
+      code: "OCTOPII_TESTING_LIMIT",
+    });
+    await expect(world.runUntilQuiet({ withinMs: 100 })).rejects.toMatchObject({
+      code: "OCTOPII_TESTING_LIMIT",
+    });
     const spin = (): void => scheduler.nextTurn(spin);
     spin();
     await expect(world.runFor(5)).rejects.toMatchObject({
@@ -158,9 +173,12 @@ describe("runs", () => {
   });
 
   test("refuse bad options all at once", () => {
-    const make = () => createSimulation({ seed: Number.NaN, maxEventsPerInstant: 0, startWallTime: -1 });
+    const make = () =>
+      createSimulation({ seed: Number.NaN, maxEventsPerInstant: 0, startWallTime: -1 });
     expect(make).toThrow(/seed must.*startWallTime must.*maxEventsPerInstant must/);
-    expect(() => createSimulation({ seed: 1, network: { lossPerMillion: 0.5, minDelayMs: -1 } })).toThrow(/minDelayMs.*lossPerMillion/);
+    expect(() =>
+      createSimulation({ seed: 1, network: { lossPerMillion: 0.5, minDelayMs: -1 } }),
+    ).toThrow(/minDelayMs.*lossPerMillion/);
     expect(() => createSimulation({ seed: 1 }).process("bad name")).toThrow(RangeError);
   });
 });

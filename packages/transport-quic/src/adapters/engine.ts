@@ -163,7 +163,12 @@ class NativeConnection implements EngineConnection {
     const [path] = this.#native.pathStats();
     // Before its first sample, which the handshake brings, the engine only assumes a time.
     const measured = path !== undefined && this.#native.isEstablished();
-    return { bytesSent: sentBytes, bytesReceived: recvBytes, packetsLost: lost, roundTripMs: measured ? path.rtt : null };
+    return {
+      bytesSent: sentBytes,
+      bytesReceived: recvBytes,
+      packetsLost: lost,
+      roundTripMs: measured ? path.rtt : null,
+    };
   }
 }
 
@@ -211,12 +216,16 @@ class NativeContext implements EngineContext {
   }
 
   connect(serverName: string, sourceId: Uint8Array): EngineConnection {
-    return this.#wrap(this.#quiche.Connection.connect(serverName, sourceId, near, far, this.#client));
+    return this.#wrap(
+      this.#quiche.Connection.connect(serverName, sourceId, near, far, this.#client),
+    );
   }
 
   accept(sourceId: Uint8Array, originalId: Uint8Array, resetToken: Uint8Array): EngineConnection {
     this.#server.setStatelessResetToken(BigInt(`0x${Buffer.from(resetToken).toString("hex")}`));
-    return this.#wrap(this.#quiche.Connection.accept(sourceId, originalId, near, far, this.#server));
+    return this.#wrap(
+      this.#quiche.Connection.accept(sourceId, originalId, near, far, this.#server),
+    );
   }
 
   #wrap(connection: Connection): EngineConnection {
@@ -232,7 +241,13 @@ class NativeContext implements EngineContext {
     if (this.#keyLogFile !== null) closeSync(openSync(this.#keyLogFile, "a", 0o600));
   }
 
-  retry(clientId: Uint8Array, originalId: Uint8Array, newId: Uint8Array, token: Uint8Array, out: Uint8Array): number {
+  retry(
+    clientId: Uint8Array,
+    originalId: Uint8Array,
+    newId: Uint8Array,
+    token: Uint8Array,
+    out: Uint8Array,
+  ): number {
     try {
       return this.#quiche.retry(clientId, originalId, newId, token, 1, out);
     } catch {
@@ -262,14 +277,19 @@ async function importBinding(): Promise<{ readonly default: Quiche }> {
  * @param load - what to load instead.
  * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` where there is no binary for this platform.
  */
-export async function loadNativeEngine(load: () => Promise<{ readonly default: Quiche }> = importBinding): Promise<QuicEngine> {
+export async function loadNativeEngine(
+  load: () => Promise<{ readonly default: Quiche }> = importBinding,
+): Promise<QuicEngine> {
   let quiche: Quiche;
   try {
     quiche = (await load()).default;
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
     const message = `There is no QUIC engine for ${platform}, or it does not load here; use @octopii/transport-tcp instead, or on linux-arm64 add @infisical/quic.`;
-    throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, { cause, details: { platform } });
+    throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, {
+      cause,
+      details: { platform },
+    });
   }
   return { createContext: (settings) => new NativeContext(quiche, settings) };
 }

@@ -58,11 +58,16 @@ class NodeUdpSocket implements UdpSocket {
     const address = this.#isDualStack && !host.includes(":") ? mappedPrefix + host : host;
     try {
       // An error is a lost packet: the engine sends its content again. Without a callback it is told to nobody.
-      this.#socket.send(length === buffer.length ? buffer : buffer.subarray(0, length), port, address);
+      this.#socket.send(
+        length === buffer.length ? buffer : buffer.subarray(0, length),
+        port,
+        address,
+      );
     } catch {
       // The same: an address that cannot be sent to.
     }
-    if (this.#queued.length === 0 && this.#socket.getSendQueueCount() === 0) this.#free.push(buffer);
+    if (this.#queued.length === 0 && this.#socket.getSendQueueCount() === 0)
+      this.#free.push(buffer);
     else this.#queued.push(buffer);
   }
 
@@ -84,7 +89,11 @@ class NodeUdpSocket implements UdpSocket {
 
   async #close(): Promise<void> {
     // A kernel whose buffer does not empty must not hold the process up.
-    for (let waited = 0; waited < closeWaitMs && this.#socket.getSendQueueCount() > 0; waited += closeLookMs) {
+    for (
+      let waited = 0;
+      waited < closeWaitMs && this.#socket.getSendQueueCount() > 0;
+      waited += closeLookMs
+    ) {
       await new Promise((resolve) => setTimeout(resolve, closeLookMs));
     }
     await new Promise<void>((resolve) => {
@@ -109,13 +118,22 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
       reject(error);
     });
     socket.on("message", (message, { address, port: remotePort }) => {
-      onDatagram(message, isDualStack && address.startsWith(mappedPrefix) ? address.slice(mappedPrefix.length) : address, remotePort);
+      onDatagram(
+        message,
+        isDualStack && address.startsWith(mappedPrefix)
+          ? address.slice(mappedPrefix.length)
+          : address,
+        remotePort,
+      );
     });
     socket.bind({ address: host, port }, () => {
       socket.removeAllListeners("error");
       // After binding, an error is one of a single datagram, which is lost like any other.
       socket.on("error", () => undefined);
-      for (const set of [() => socket.setRecvBufferSize(systemBufferBytes), () => socket.setSendBufferSize(systemBufferBytes)]) {
+      for (const set of [
+        () => socket.setRecvBufferSize(systemBufferBytes),
+        () => socket.setSendBufferSize(systemBufferBytes),
+      ]) {
         try {
           set();
         } catch {
@@ -138,7 +156,9 @@ function resolveIpv6(address: string): ResolvedHost {
   const host = canonicalIpv6(address);
   const words = /^::ffff:([0-9a-f]+):([0-9a-f]+)$/.exec(host)?.slice(1);
   if (words === undefined) return { host, family: 6 };
-  const bytes = words.map((word) => Number.parseInt(word, 16)).flatMap((word) => [word >>> 8, word & 0xff]);
+  const bytes = words
+    .map((word) => Number.parseInt(word, 16))
+    .flatMap((word) => [word >>> 8, word & 0xff]);
   return { host: bytes.join("."), family: 4 };
 }
 
@@ -148,7 +168,9 @@ function resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[
   if (family === 6) return Promise.resolve([resolveIpv6(host)]);
   return new Promise((settle, reject) => {
     lookup(host, { all: true }, (error, found) => {
-      const [first, ...others] = (found ?? []).map((one): ResolvedHost => ({ host: one.address, family: one.family === 6 ? 6 : 4 }));
+      const [first, ...others] = (found ?? []).map(
+        (one): ResolvedHost => ({ host: one.address, family: one.family === 6 ? 6 : 4 }),
+      );
       if (first === undefined) reject(error ?? new Error(`${host} has no address`));
       else settle([first, ...others]);
     });

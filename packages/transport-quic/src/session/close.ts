@@ -15,15 +15,19 @@ function refusesIdentity({ application, code }: EngineError): boolean {
 export function engineClose(engine: EngineConnection): ConnectionClose {
   const peer = engine.peerError();
   if (peer !== null) {
-    if (refusesIdentity(peer)) return { by: "error", code: quicCodes.refused, reason: describeTransportCode(peer.code) };
-    if (!peer.application) return { by: "error", code: peer.code, reason: `the peer reported ${described(peer)}` };
+    if (refusesIdentity(peer))
+      return { by: "error", code: quicCodes.refused, reason: describeTransportCode(peer.code) };
+    if (!peer.application)
+      return { by: "error", code: peer.code, reason: `the peer reported ${described(peer)}` };
     const deliberate = peer.code <= maxApplicationCode || peer.code === quicCodes.transportClosed;
     return { by: deliberate ? "remote" : "error", code: peer.code, reason: peer.reason };
   }
-  if (engine.isTimedOut()) return { by: "timeout", code: quicCodes.idleTimeout, reason: "the peer fell silent" };
+  if (engine.isTimedOut())
+    return { by: "timeout", code: quicCodes.idleTimeout, reason: "the peer fell silent" };
   const local = engine.localError();
   // As where `identify` refuses: `local` because this side decided it.
-  if (local !== null && refusesIdentity(local)) return { by: "local", code: quicCodes.refused, reason: describeTransportCode(local.code) };
+  if (local !== null && refusesIdentity(local))
+    return { by: "local", code: quicCodes.refused, reason: describeTransportCode(local.code) };
   if (local !== null) return { by: "error", code: local.code, reason: described(local) };
   return {
     by: "error",
@@ -38,8 +42,11 @@ export function dialError(address: string, close: ConnectionClose): QuicTranspor
   const details = { address, closeCode: code, reason };
   if (code === quicCodes.refused) {
     const refusal: IdentityRefusal = { by: close.by === "local" ? "local" : "remote", reason };
-    const who = refusal.by === "local" ? `This side refused ${address}` : `${address} refused this side`;
-    return new QuicTransportError("OCTOPII_QUIC_PEER_REFUSED", `${who}: ${reason}.`, { details: { ...details, refusal } });
+    const who =
+      refusal.by === "local" ? `This side refused ${address}` : `${address} refused this side`;
+    return new QuicTransportError("OCTOPII_QUIC_PEER_REFUSED", `${who}: ${reason}.`, {
+      details: { ...details, refusal },
+    });
   }
   if (close.by === "timeout") {
     const message = `${address} fell silent during the handshake; check that an Octopii node listens there.`;

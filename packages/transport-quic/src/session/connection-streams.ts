@@ -42,7 +42,9 @@ export class ConnectionStreams implements StreamHost, ReceiverHost {
     this.#host = host;
     const { maxIncomingStreams, sendBufferBytes } = host.config;
     this.#table = new StreamTable(accepted, maxIncomingStreams);
-    this.#sender = new StreamSender(engine, this.#table, sendBufferBytes, (problem) => host.violate(problem));
+    this.#sender = new StreamSender(engine, this.#table, sendBufferBytes, (problem) =>
+      host.violate(problem),
+    );
     this.#receiver = new StreamReceiver(engine, this.#table, this);
   }
 
@@ -68,7 +70,11 @@ export class ConnectionStreams implements StreamHost, ReceiverHost {
     this.#sender.openControl();
   }
 
-  open(protocol: string, remoteAddress: string, { unidirectional = false }: OpenStreamOptions): Stream {
+  open(
+    protocol: string,
+    remoteAddress: string,
+    { unidirectional = false }: OpenStreamOptions,
+  ): Stream {
     const { maxWaitingStreams } = this.#host.config;
     if (this.#table.waitingBeyondCredit(unidirectional) >= maxWaitingStreams) {
       const message = `${maxWaitingStreams} streams to ${remoteAddress} wait until it allows more; let open ones end first.`;

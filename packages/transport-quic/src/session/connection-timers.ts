@@ -21,7 +21,10 @@ export class ConnectionTimers {
   /** @param handshakeTimeoutMs - infinite for a dial, which has a deadline of its own that covers more than the handshake. */
   constructor(
     ports: { readonly clock: Clock; readonly scheduler: Scheduler },
-    { idleTimeoutMs, handshakeTimeoutMs }: { readonly idleTimeoutMs: number; readonly handshakeTimeoutMs: number },
+    {
+      idleTimeoutMs,
+      handshakeTimeoutMs,
+    }: { readonly idleTimeoutMs: number; readonly handshakeTimeoutMs: number },
     onTimer: () => void,
   ) {
     this.#clock = ports.clock;
@@ -39,7 +42,8 @@ export class ConnectionTimers {
 
   /** Has the timer go off for the first of all deadlines. @param engineTimeoutMs - the engine's, in whole milliseconds, rounded down. */
   set(engineTimeoutMs: number | null, isUnidentified: boolean): void {
-    const engineAt = engineTimeoutMs === null ? Number.POSITIVE_INFINITY : this.#clock.now() + engineTimeoutMs + 1;
+    const engineAt =
+      engineTimeoutMs === null ? Number.POSITIVE_INFINITY : this.#clock.now() + engineTimeoutMs + 1;
     const own = this.#lastWordBy ?? (isUnidentified ? this.#handshakeDeadline : this.#keepAliveAt);
     this.#timer.setBy(Math.min(engineAt, own));
   }
@@ -72,7 +76,8 @@ export class ConnectionTimers {
   /** It may take a moment only, from now on. */
   hurryLastWord(): void {
     this.#lastWordMs = hurriedLastWordMs;
-    if (this.#lastWordBy !== null) this.#lastWordBy = Math.min(this.#lastWordBy, this.#clock.now() + hurriedLastWordMs);
+    if (this.#lastWordBy !== null)
+      this.#lastWordBy = Math.min(this.#lastWordBy, this.#clock.now() + hurriedLastWordMs);
   }
 
   get mayLastWordWait(): boolean {

@@ -101,7 +101,8 @@ export class Endpoint implements ConnectionHost {
       family: this.family,
       datagramBytes: this.config.udpPayloadBytes,
       systemBufferBytes: this.config.systemBufferBytes,
-      onDatagram: (datagram, remoteHost, remotePort) => this.#receive(datagram, remoteHost, remotePort),
+      onDatagram: (datagram, remoteHost, remotePort) =>
+        this.#receive(datagram, remoteHost, remotePort),
     });
   }
 
@@ -139,7 +140,8 @@ export class Endpoint implements ConnectionHost {
     if (this.#onConnection === null) return;
     this.#onConnection = null;
     for (const connection of this.#connections.values()) {
-      if (connection.place.accepted && connection.unidentified) connection.fail("the listener was closed");
+      if (connection.place.accepted && connection.unidentified)
+        connection.fail("the listener was closed");
     }
     this.#reportUnused();
   }
@@ -160,7 +162,11 @@ export class Endpoint implements ConnectionHost {
       remotePort,
       remoteAddress: formatAddress(remoteHost, remotePort),
     };
-    const connection = new QuicConnection(this.#context.engine().connect(this.config.serverName, sourceId), place, this);
+    const connection = new QuicConnection(
+      this.#context.engine().connect(this.config.serverName, sourceId),
+      place,
+      this,
+    );
     this.#connections.set(place.key, connection);
     this.#dials.set(connection, handler);
     connection.start();
@@ -215,7 +221,8 @@ export class Endpoint implements ConnectionHost {
     this.#connections.delete(key);
     if (this.#connections.size === 0) this.#onEmpty?.();
     this.#past.add(key, { lastDatagram, remoteHost, remotePort }, this.clock.now());
-    if (lastDatagram !== null) for (const delayMs of repeatsAfterMs) this.#repeatLastWord(key, delayMs);
+    if (lastDatagram !== null)
+      for (const delayMs of repeatsAfterMs) this.#repeatLastWord(key, delayMs);
     this.#dials.get(connection)?.closed(close);
     this.#dials.delete(connection);
     this.#reportUnused();
@@ -251,7 +258,10 @@ export class Endpoint implements ConnectionHost {
     try {
       step(connection);
     } catch (error) {
-      this.logger.error({ remote: connection.remoteAddress, error }, "a connection failed by a fault of the transport");
+      this.logger.error(
+        { remote: connection.remoteAddress, error },
+        "a connection failed by a fault of the transport",
+      );
       connection.fail("the transport failed");
     }
   }
@@ -262,7 +272,10 @@ export class Endpoint implements ConnectionHost {
     try {
       this.#route(datagram, host, port);
     } catch (error) {
-      this.logger.error({ remote: formatAddress(host, port), error }, "dropped a datagram by a fault of the transport");
+      this.logger.error(
+        { remote: formatAddress(host, port), error },
+        "dropped a datagram by a fault of the transport",
+      );
     }
   }
 
@@ -285,7 +298,8 @@ export class Endpoint implements ConnectionHost {
     if (header === null) return;
     if (header.version !== quicVersion) {
       // Version 0 is Version Negotiation itself, which is never answered.
-      if (header.version !== 0) this.#send(versionNegotiation(header, this.#context.random.uint32()), host, port);
+      if (header.version !== 0)
+        this.#send(versionNegotiation(header, this.#context.random.uint32()), host, port);
     } else if (header.type === "initial") {
       if (header.token.length === 0) this.#sendRetry(header, host, port);
       else this.#accept(datagram, header, host, port);
@@ -294,10 +308,16 @@ export class Endpoint implements ConnectionHost {
 
   #sendRetry(header: LongHeader, host: string, port: number): void {
     const retryId = this.#context.random.bytes(connectionIdBytes);
-    const token = this.#tokens.mint({ host, port, retryId }, header.destinationId, this.clock.now());
+    const token = this.#tokens.mint(
+      { host, port, retryId },
+      header.destinationId,
+      this.clock.now(),
+    );
     const out = this.socket.take();
     if (out === null) return;
-    const length = this.#context.engine().retry(header.sourceId, header.destinationId, retryId, token, out);
+    const length = this.#context
+      .engine()
+      .retry(header.sourceId, header.destinationId, retryId, token, out);
     if (length === 0) this.socket.giveBack(out);
     else this.socket.send(out, length, host, port);
   }
@@ -313,12 +333,21 @@ export class Endpoint implements ConnectionHost {
       return;
     }
     if (this.#connections.size - this.#dials.size >= this.config.maxConnections) {
-      this.logger.debug({ remote: formatAddress(host, port) }, "dropped a connection attempt: the limit is reached");
+      this.logger.debug(
+        { remote: formatAddress(host, port) },
+        "dropped a connection attempt: the limit is reached",
+      );
       return;
     }
     if (this.#unidentified >= this.config.maxUnestablished) this.#abandonOldest();
     const engine = this.#context.engine().accept(retryId, originalId, this.#resets.token(retryId));
-    const place = { accepted: true, key, remoteHost: host, remotePort: port, remoteAddress: formatAddress(host, port) };
+    const place = {
+      accepted: true,
+      key,
+      remoteHost: host,
+      remotePort: port,
+      remoteAddress: formatAddress(host, port),
+    };
     const connection = new QuicConnection(engine, place, this);
     this.#connections.set(key, connection);
     this.#unidentified += 1;
@@ -329,7 +358,10 @@ export class Endpoint implements ConnectionHost {
   #abandonOldest(): void {
     for (const connection of this.#connections.values()) {
       if (!connection.place.accepted || !connection.unidentified) continue;
-      this.logger.debug({ remote: connection.remoteAddress }, "gave a connection attempt up for a newer one: the limit is reached");
+      this.logger.debug(
+        { remote: connection.remoteAddress },
+        "gave a connection attempt up for a newer one: the limit is reached",
+      );
       connection.fail("a newer attempt took its place");
       return;
     }
@@ -342,11 +374,16 @@ export class Endpoint implements ConnectionHost {
     for (const connection of this.#dials.keys()) {
       const { remoteHost, remotePort } = connection.place;
       // The peer that forgot our connection cannot name it; the engine knows its reset by the token at the end.
-      if (remotePort === port && remoteHost === host) connection.receiveDatagram(Uint8Array.from(datagram));
+      if (remotePort === port && remoteHost === host)
+        connection.receiveDatagram(Uint8Array.from(datagram));
     }
     if (this.#onConnection === null || !this.#mayReset()) return;
     const filler = this.#context.random.bytes(resetFillerBytes);
-    const packet = this.#resets.packet(datagram.subarray(1, 1 + connectionIdBytes), datagram.length, filler);
+    const packet = this.#resets.packet(
+      datagram.subarray(1, 1 + connectionIdBytes),
+      datagram.length,
+      filler,
+    );
     if (packet !== null) this.#send(packet, host, port);
   }
 
@@ -384,7 +421,11 @@ export class Endpoint implements ConnectionHost {
   }
 }
 
-const transportClosed: ConnectionClose = { by: "local", code: quicCodes.transportClosed, reason: "the transport was closed" };
+const transportClosed: ConnectionClose = {
+  by: "local",
+  code: quicCodes.transportClosed,
+  reason: "the transport was closed",
+};
 
 function processConnection(connection: QuicConnection): void {
   connection.process();

@@ -11,7 +11,11 @@ export class PacketSender {
   readonly #host: string;
   readonly #port: number;
 
-  constructor(engine: EngineConnection, socket: UdpSocket, remote: { readonly remoteHost: string; readonly remotePort: number }) {
+  constructor(
+    engine: EngineConnection,
+    socket: UdpSocket,
+    remote: { readonly remoteHost: string; readonly remotePort: number },
+  ) {
     this.#engine = engine;
     this.#socket = socket;
     this.#host = remote.remoteHost;

@@ -57,7 +57,10 @@ export class QuicConnection implements Connection, StreamsHost {
     this.remoteAddress = place.remoteAddress;
     this.#host = host;
     const { idleTimeoutMs, handshakeTimeoutMs } = host.config;
-    const timeouts = { idleTimeoutMs, handshakeTimeoutMs: place.accepted ? handshakeTimeoutMs : Number.POSITIVE_INFINITY };
+    const timeouts = {
+      idleTimeoutMs,
+      handshakeTimeoutMs: place.accepted ? handshakeTimeoutMs : Number.POSITIVE_INFINITY,
+    };
     this.#timers = new ConnectionTimers(host, timeouts, () => this.#onTimer());
     this.#packets = new PacketSender(engine, host.socket, place);
     this.closed = new Promise((resolve) => {
@@ -74,7 +77,10 @@ export class QuicConnection implements Connection, StreamsHost {
 
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
     if (this.#state !== "open") {
-      throw new QuicTransportError("OCTOPII_QUIC_CONNECTION_CLOSED", `The connection to ${this.remoteAddress} is closed; connect again.`);
+      throw new QuicTransportError(
+        "OCTOPII_QUIC_CONNECTION_CLOSED",
+        `The connection to ${this.remoteAddress} is closed; connect again.`,
+      );
     }
     return this.#streams.open(protocol, this.remoteAddress, options);
   }
@@ -112,7 +118,10 @@ export class QuicConnection implements Connection, StreamsHost {
   }
 
   violate(problem: string): void {
-    this.#host.logger.warn({ remote: this.remoteAddress, problem }, "closed a connection whose peer broke the protocol");
+    this.#host.logger.warn(
+      { remote: this.remoteAddress, problem },
+      "closed a connection whose peer broke the protocol",
+    );
     this.closeAs({ by: "error", code: quicCodes.protocolViolation, reason: shortReason(problem) });
   }
 
@@ -150,7 +159,11 @@ export class QuicConnection implements Connection, StreamsHost {
 
   /** Takes a datagram. What it brings is handled in {@link process}. */
   receiveDatagram(datagram: Uint8Array): void {
-    if (this.#state === "closed" || (this.#state === "closing" && this.#lastWord !== "waits for room")) return;
+    if (
+      this.#state === "closed" ||
+      (this.#state === "closing" && this.#lastWord !== "waits for room")
+    )
+      return;
     if (this.#state === "handshake" && this.place.accepted) {
       this.#bytesBeforeIdentity += datagram.length;
       if (this.#bytesBeforeIdentity > this.#host.config.maxUnestablishedBytes) {
@@ -182,7 +195,8 @@ export class QuicConnection implements Connection, StreamsHost {
       this.#host.refusals.tell(this.remoteAddress, close.reason);
     }
     // By a code of its application: the peer had accepted us, and only the word of that is missing, which may be lost.
-    if (this.#state === "confirming" && close.by === "remote" && close.code <= maxApplicationCode) this.#open();
+    if (this.#state === "confirming" && close.by === "remote" && close.code <= maxApplicationCode)
+      this.#open();
     this.#ended(close);
   }
 
@@ -225,11 +239,15 @@ export class QuicConnection implements Connection, StreamsHost {
 
   #identify(): Identification {
     // The engine gives out tickets, and cannot be told not to.
-    if (this.#engine.isResumed()) return { accepted: false, reason: "a resumed session proves nothing; shake hands anew" };
+    if (this.#engine.isResumed())
+      return { accepted: false, reason: "a resumed session proves nothing; shake hands anew" };
     try {
       return this.#host.config.identify(this.#engine.peerChain());
     } catch (error) {
-      this.#host.logger.error({ remote: this.remoteAddress, error }, "identify threw, which counts as a refusal");
+      this.#host.logger.error(
+        { remote: this.remoteAddress, error },
+        "identify threw, which counts as a refusal",
+      );
       return { accepted: false, reason: "the identity could not be checked" };
     }
   }
@@ -281,7 +299,12 @@ export class QuicConnection implements Connection, StreamsHost {
    * if the peer has not confirmed the handshake, send nothing but empty packets of that.
    */
   #hasRoomForLastWord(): boolean {
-    if (!this.#engine.isEstablished() || this.#engine.isDraining() || this.#streams.mayBeSent >= lastWordBytes) return true;
+    if (
+      !this.#engine.isEstablished() ||
+      this.#engine.isDraining() ||
+      this.#streams.mayBeSent >= lastWordBytes
+    )
+      return true;
     // The peer's window may be used up, which holds back streams only. One packet may be the probe that a timeout allows; two are room.
     return this.#sendsProbe() && this.#sendsProbe();
   }
@@ -323,7 +346,11 @@ export class QuicConnection implements Connection, StreamsHost {
     if (this.#state === "closed") return;
     this.#engine.onTimeout();
     if (this.unidentified && this.#timers.isHandshakeOver) {
-      this.closeAs({ by: "timeout", code: quicCodes.idleTimeout, reason: "the peer did not prove its identity in time" });
+      this.closeAs({
+        by: "timeout",
+        code: quicCodes.idleTimeout,
+        reason: "the peer did not prove its identity in time",
+      });
     } else if (this.#timers.takeKeepAlive()) this.#engine.keepAlive();
     this.wake();
   }

@@ -61,7 +61,11 @@ export class QuicStream implements Stream {
   #onClose: ((close: StreamClose) => void) | null = null;
   onDrain: (() => void) | null = null;
 
-  constructor(host: StreamHost, protocol: string, directions: { readonly send: boolean; readonly receive: boolean }) {
+  constructor(
+    host: StreamHost,
+    protocol: string,
+    directions: { readonly send: boolean; readonly receive: boolean },
+  ) {
     this.#host = host;
     this.#protocol = protocol;
     this.#send = directions.send ? "open" : "over";
@@ -327,7 +331,9 @@ export class QuicStream implements Stream {
           ? "its connection is closed"
           : "it was ended or reset, or can only be read";
     const message = `The stream '${this.#protocol}' takes no more bytes: ${why}.`;
-    return new QuicTransportError("OCTOPII_QUIC_STREAM_CLOSED", message, { details: { error: this.#sendError } });
+    return new QuicTransportError("OCTOPII_QUIC_STREAM_CLOSED", message, {
+      details: { error: this.#sendError },
+    });
   }
 }
 

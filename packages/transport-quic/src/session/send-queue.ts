@@ -29,7 +29,9 @@ export class SendQueue {
     const available = first.length - this.#headOffset;
     if (available >= gatherBelowBytes || this.#head + 1 === this.#chunks.length) {
       const length = Math.min(available, scratch.length);
-      return length === first.length ? first : first.subarray(this.#headOffset, this.#headOffset + length);
+      return length === first.length
+        ? first
+        : first.subarray(this.#headOffset, this.#headOffset + length);
     }
     return scratch.subarray(0, this.#gather(scratch));
   }
@@ -41,7 +43,10 @@ export class SendQueue {
       const chunk = this.#chunks[i];
       if (chunk === undefined) break;
       const length = Math.min(chunk.length - offset, scratch.length - filled);
-      scratch.set(offset === 0 && length === chunk.length ? chunk : chunk.subarray(offset, offset + length), filled);
+      scratch.set(
+        offset === 0 && length === chunk.length ? chunk : chunk.subarray(offset, offset + length),
+        filled,
+      );
       filled += length;
       offset = 0;
     }

@@ -56,7 +56,9 @@ export class StreamReceiver {
         this.#host.violate("the control stream was ended");
         return;
       }
-      const problem = this.#control.push(scratch.subarray(0, length), (message) => this.#host.control(message));
+      const problem = this.#control.push(scratch.subarray(0, length), (message) =>
+        this.#host.control(message),
+      );
       if (problem !== null) {
         this.#host.violate(problem);
         return;
@@ -178,7 +180,11 @@ export class StreamReceiver {
     const result = decodePreamble(bytes.subarray(0, maxPreambleBytes));
     if (result.kind === "invalid") this.#host.violate(result.problem);
     else if (result.kind === "complete") {
-      stream.accept(result.protocol, bytes.length > result.length ? bytes.slice(result.length) : null, finished);
+      stream.accept(
+        result.protocol,
+        bytes.length > result.length ? bytes.slice(result.length) : null,
+        finished,
+      );
       this.#host.deliver(stream);
       if (stream.hasNews || this.#engine.streamReadable(stream.id)) stream.readableEvent();
     } else if (finished) this.#host.violate("a stream ended within its preamble");

@@ -38,7 +38,12 @@ export class StreamSender {
   #drained: QuicStream[] = [];
 
   /** @param violate - called with what the peer does wrong, as the end of a sentence. */
-  constructor(engine: EngineConnection, table: StreamTable, sendBufferBytes: number, violate: (problem: string) => void) {
+  constructor(
+    engine: EngineConnection,
+    table: StreamTable,
+    sendBufferBytes: number,
+    violate: (problem: string) => void,
+  ) {
     this.#engine = engine;
     this.#violate = violate;
     this.#table = table;
@@ -145,7 +150,8 @@ export class StreamSender {
       const { stream, direction, code } = cut;
       if (stream.id >= 0) {
         const type = direction === "send" ? "reset" : "stop";
-        if (direction === "send" || !stream.engineReceiveOver) this.#control.push(encodeControl({ type, streamId: stream.id, code }));
+        if (direction === "send" || !stream.engineReceiveOver)
+          this.#control.push(encodeControl({ type, streamId: stream.id, code }));
       } else if (direction === "receive") this.#cuts.push(cut);
       else if (this.#table.dequeue(stream)) stream.neverOpened(code);
     }

@@ -49,11 +49,17 @@ export class StreamTable {
     this.controlOut = 2 + this.#ownBit;
     this.controlIn = 3 - this.#ownBit;
     // The control streams are the first of the unidirectional ones, so those of applications start at 1.
-    this.#outgoing = [0, 1].map((next) => ({ next, credit: 0, waiting: new Set<QuicStream>() })) as [Outgoing, Outgoing];
-    this.#incoming = [0, 1].map((next) => ({ next, missing: new Set<number>(), granted: maxIncoming, announced: 0 })) as [
-      Incoming,
-      Incoming,
-    ];
+    this.#outgoing = [0, 1].map((next) => ({
+      next,
+      credit: 0,
+      waiting: new Set<QuicStream>(),
+    })) as [Outgoing, Outgoing];
+    this.#incoming = [0, 1].map((next) => ({
+      next,
+      missing: new Set<number>(),
+      granted: maxIncoming,
+      announced: 0,
+    })) as [Incoming, Incoming];
   }
 
   /** Streams that have an id and are not done. */
@@ -146,7 +152,8 @@ export class StreamTable {
     const incoming = this.#incoming[kind];
     const sequence = Math.floor(id / 4);
     if (sequence >= incoming.announced + kind) return false;
-    for (let skipped = incoming.next; skipped < sequence; skipped += 1) incoming.missing.add(skipped);
+    for (let skipped = incoming.next; skipped < sequence; skipped += 1)
+      incoming.missing.add(skipped);
     incoming.missing.delete(sequence);
     incoming.next = Math.max(incoming.next, sequence + 1);
     stream.id = id;
@@ -165,11 +172,18 @@ export class StreamTable {
     const [bidirectional, unidirectional] = this.#incoming;
     if (!this.#isDue(bidirectional, 0) && !this.#isDue(unidirectional, 1)) return null;
     for (const incoming of this.#incoming) incoming.announced = incoming.granted;
-    return { type: "credit", bidirectional: bidirectional.granted, unidirectional: unidirectional.granted };
+    return {
+      type: "credit",
+      bidirectional: bidirectional.granted,
+      unidirectional: unidirectional.granted,
+    };
   }
 
   #isDue(incoming: Incoming, kind: number): boolean {
-    return incoming.granted > incoming.announced && (incoming.announced + kind - incoming.next) * 2 <= this.#maxIncoming;
+    return (
+      incoming.granted > incoming.announced &&
+      (incoming.announced + kind - incoming.next) * 2 <= this.#maxIncoming
+    );
   }
 
   /** Remembers that the peer cut a stream of its own short whose first bytes are not here yet. Others are of no interest any more. */

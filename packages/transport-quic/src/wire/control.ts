@@ -28,7 +28,8 @@ function encode(type: number, first: number, second: number): Uint8Array {
 
 /** Encodes one message. */
 export function encodeControl(message: ControlMessage): Uint8Array {
-  if (message.type === "credit") return encode(creditType, message.bidirectional, message.unidirectional);
+  if (message.type === "credit")
+    return encode(creditType, message.bidirectional, message.unidirectional);
   return encode(message.type === "stop" ? stopType : resetType, message.streamId, message.code);
 }
 
@@ -51,16 +52,19 @@ export class ControlDecoder {
     const reader = new Reader(all);
     if (!this.#versionRead && all.length > 0) {
       const version = reader.byte();
-      if (version !== controlVersion) return `the control stream has version ${version}, and this side knows only ${controlVersion}`;
+      if (version !== controlVersion)
+        return `the control stream has version ${version}, and this side knows only ${controlVersion}`;
       this.#versionRead = true;
     }
     let start = reader.offset;
     while (start < all.length) {
       const type = reader.byte();
-      if (type < creditType || type > resetType) return `the control stream carries a message of unknown type ${type}`;
+      if (type < creditType || type > resetType)
+        return `the control stream carries a message of unknown type ${type}`;
       const [first, second] = [reader.varint(), reader.varint()];
       if (reader.failed) {
-        if (all.length - start >= maxMessageBytes) return "the control stream carries a number beyond 2^53";
+        if (all.length - start >= maxMessageBytes)
+          return "the control stream carries a number beyond 2^53";
         break;
       }
       start = reader.offset;

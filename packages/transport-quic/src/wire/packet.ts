@@ -35,14 +35,22 @@ export function isLongHeader(datagram: Uint8Array): boolean {
  * so a key belongs to one connection; a packet that only shares the key fails its decryption there.
  */
 export function connectionKey(bytes: Uint8Array, offset: number): number {
-  const [a = 0, b = 0, c = 0, d = 0] = [bytes[offset], bytes[offset + 1], bytes[offset + 2], bytes[offset + 3]];
+  const [a = 0, b = 0, c = 0, d = 0] = [
+    bytes[offset],
+    bytes[offset + 1],
+    bytes[offset + 2],
+    bytes[offset + 3],
+  ];
   return ((a << 22) | (b << 14) | (c << 6) | (d >>> 2)) & 0x3fffffff;
 }
 
 /** The routing key of a datagram that is meant for one of our connection ids; -1 for any other. */
 export function destinationKey(datagram: Uint8Array): number {
-  if (!isLongHeader(datagram)) return datagram.length > connectionIdBytes ? connectionKey(datagram, 1) : -1;
-  return datagram[5] === connectionIdBytes && datagram.length > 6 + connectionIdBytes ? connectionKey(datagram, 6) : -1;
+  if (!isLongHeader(datagram))
+    return datagram.length > connectionIdBytes ? connectionKey(datagram, 1) : -1;
+  return datagram[5] === connectionIdBytes && datagram.length > 6 + connectionIdBytes
+    ? connectionKey(datagram, 6)
+    : -1;
 }
 
 /** Reads a long header; null if the datagram is too short for what it declares, or the ids are longer than any version 1 knows. */
@@ -52,9 +60,15 @@ export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
   const version = reader.unsigned(4);
   const destinationId = reader.view(reader.byte());
   const sourceId = reader.view(reader.byte());
-  if (reader.failed || destinationId.length > maxConnectionIdBytes || sourceId.length > maxConnectionIdBytes) return null;
+  if (
+    reader.failed ||
+    destinationId.length > maxConnectionIdBytes ||
+    sourceId.length > maxConnectionIdBytes
+  )
+    return null;
   const type = longTypes[(first >>> 4) & 3] ?? "initial";
-  if (version !== quicVersion || type !== "initial") return { version, type, destinationId, sourceId, token: nothing };
+  if (version !== quicVersion || type !== "initial")
+    return { version, type, destinationId, sourceId, token: nothing };
   const token = reader.view(reader.varint());
   return reader.failed ? null : { version, type, destinationId, sourceId, token };
 }

@@ -56,7 +56,10 @@ export function decodePreamble(bytes: Uint8Array): PreambleResult {
   const [version, length] = bytes;
   if (version === undefined) return partial;
   if (version !== preambleVersion) {
-    return { kind: "invalid", problem: `a stream starts with preamble version ${version}, and this side knows only ${preambleVersion}` };
+    return {
+      kind: "invalid",
+      problem: `a stream starts with preamble version ${version}, and this side knows only ${preambleVersion}`,
+    };
   }
   if (length === undefined) return partial;
   if (length === 0 || length > maxProtocolNameBytes) {
@@ -69,7 +72,8 @@ export function decodePreamble(bytes: Uint8Array): PreambleResult {
   const name = String.fromCharCode(...bytes.subarray(2, 2 + length));
   const known = knownNames.get(name);
   if (known !== undefined) return { kind: "complete", protocol: known, length: 2 + length };
-  if (!isProtocolName(name)) return { kind: "invalid", problem: "a stream's protocol name is not printable ASCII" };
+  if (!isProtocolName(name))
+    return { kind: "invalid", problem: "a stream's protocol name is not printable ASCII" };
   if (knownNames.size < maxKnownNames) knownNames.set(name, name);
   return { kind: "complete", protocol: name, length: 2 + length };
 }

@@ -30,10 +30,15 @@ export class StatelessResets {
   token(connectionId: Uint8Array): Uint8Array {
     const privateKey = this.#privateKey();
     if (privateKey !== this.#derivedFrom) {
-      this.#key = new Uint8Array(hkdfSync("sha256", privateKey, "", `octopii/1 stateless reset ${this.#address()}`, 32));
+      this.#key = new Uint8Array(
+        hkdfSync("sha256", privateKey, "", `octopii/1 stateless reset ${this.#address()}`, 32),
+      );
       this.#derivedFrom = privateKey;
     }
-    return new Uint8Array(createHmac("sha256", this.#key).update(connectionId).digest()).subarray(0, resetTokenBytes);
+    return new Uint8Array(createHmac("sha256", this.#key).update(connectionId).digest()).subarray(
+      0,
+      resetTokenBytes,
+    );
   }
 
   /**

@@ -40,14 +40,33 @@ function createNamespaces(): string | null {
 }
 
 /** A peer in a namespace; its lines gather in `said`. */
-async function start(namespace: string, role: "listen" | "dial", id: number): Promise<{ readonly said: string[] }> {
+async function start(
+  namespace: string,
+  role: "listen" | "dial",
+  id: number,
+): Promise<{ readonly said: string[] }> {
   const file = join(directory, `${id}.json`);
-  writeFileSync(file, JSON.stringify((await optionsOf(await cluster, id)).credentials), { mode: 0o600 });
-  const args = ["netns", "exec", namespace, process.execPath, "--import", "tsx", script, role, "10.213.0.1:7400", file];
+  writeFileSync(file, JSON.stringify((await optionsOf(await cluster, id)).credentials), {
+    mode: 0o600,
+  });
+  const args = [
+    "netns",
+    "exec",
+    namespace,
+    process.execPath,
+    "--import",
+    "tsx",
+    script,
+    role,
+    "10.213.0.1:7400",
+    file,
+  ];
   const child = spawn("ip", args, { stdio: ["ignore", "pipe", "inherit"] });
   children.push(child);
   const said: string[] = [];
-  child.stdout.setEncoding("utf8").on("data", (text: string) => said.push(...text.split("\n").filter(Boolean)));
+  child.stdout
+    .setEncoding("utf8")
+    .on("data", (text: string) => said.push(...text.split("\n").filter(Boolean)));
   return { said };
 }
 
@@ -56,7 +75,9 @@ const cluster = createCluster();
 it("QUIC outlives a cable that is pulled for a moment, notices one that stays out, and comes back", async () => {
   const refused = createNamespaces();
   if (refused !== null) {
-    process.stderr.write(`Not tried in real network namespaces, which this machine does not allow: ${refused}\n`);
+    process.stderr.write(
+      `Not tried in real network namespaces, which this machine does not allow: ${refused}\n`,
+    );
     expect(refused).toMatch(/^ip /);
     return;
   }

@@ -9,7 +9,11 @@ import { createQuicTransport } from "../../src/index.js";
 const [, , role = "", address = "", file = ""] = process.argv;
 const credentials = JSON.parse(readFileSync(file, "utf8")) as TlsCredentials;
 const peer = { name: "peer", cluster: null, nodeId: null };
-const transport = createQuicTransport({ credentials, identify: () => ({ accepted: true, peer }), idleTimeoutMs: 1_500 });
+const transport = createQuicTransport({
+  credentials,
+  identify: () => ({ accepted: true, peer }),
+  idleTimeoutMs: 1_500,
+});
 const say = (line: string): void => void process.stdout.write(`${line}\n`);
 
 function echo(connection: Connection): void {

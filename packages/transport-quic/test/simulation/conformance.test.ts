@@ -1,6 +1,10 @@
 import type { Identify } from "@octopii/interfaces";
 import { createSimulation, type SimulationOptions, type World } from "@octopii/testing";
-import { refusalReason, type TransportNeeds, testTransport } from "@octopii/testing/transport-conformance";
+import {
+  refusalReason,
+  type TransportNeeds,
+  testTransport,
+} from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
 import { createCluster, optionsOf } from "../support.js";
@@ -11,7 +15,11 @@ const cluster = await createCluster("simulated");
 const options = await Promise.all([1, 2, 3].map((id) => optionsOf(cluster, id)));
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
 /** Limits that a case can use up and more, so that one that never grows again shows. */
-const limits = { maxIncomingStreams: 200, connectionWindowBytes: 1024 * 1024, streamWindowBytes: 128 * 1024 };
+const limits = {
+  maxIncomingStreams: 200,
+  connectionWindowBytes: 1024 * 1024,
+  streamWindowBytes: 128 * 1024,
+};
 const refuseAll: Identify = () => ({ accepted: false, reason: refusalReason });
 
 /** The session logic alone: dialing, Retry, routing, limits and streams, with a fake engine, in simulated time on a simulated network. */
@@ -23,16 +31,26 @@ function suite(world: World, waitMs: number) {
     if (common === undefined) throw new Error(`node ${id} has no certificate`);
     return createQuicTransport(
       { ...common, ...limits, ...own },
-      { clock, scheduler, random, sockets: simulatedSockets(process.datagrams), loadEngine: () => Promise.resolve(fakeEngine(clock)) },
+      {
+        clock,
+        scheduler,
+        random,
+        sockets: simulatedSockets(process.datagrams),
+        loadEngine: () => Promise.resolve(fakeEngine(clock)),
+      },
     );
   };
-  const patience = (idleTimeoutMs: number | null) => (idleTimeoutMs === null ? {} : { idleTimeoutMs });
+  const patience = (idleTimeoutMs: number | null) =>
+    idleTimeoutMs === null ? {} : { idleTimeoutMs };
   const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
     server: make("server", 1, patience(idleTimeoutMs)),
     client: make("client", 2, patience(idleTimeoutMs)),
     listenAddress: "server:0",
     unreachableAddress: "nobody:1",
-    stranger: { transport: make("stranger", 3, { identify: refuseAll }), listenAddress: "stranger:0" },
+    stranger: {
+      transport: make("stranger", 3, { identify: refuseAll }),
+      listenAddress: "stranger:0",
+    },
     serverIdentity: identity(1),
     clientIdentity: identity(2),
     cut: () => world.network.partition(["server"], ["client"]),
@@ -49,9 +67,14 @@ function suite(world: World, waitMs: number) {
   });
 }
 
-const conditions: Readonly<Record<string, Omit<SimulationOptions, "seed"> & { readonly waitMs: number }>> = {
+const conditions: Readonly<
+  Record<string, Omit<SimulationOptions, "seed"> & { readonly waitMs: number }>
+> = {
   calm: { waitMs: 2_000 },
-  rough: { waitMs: 60_000, network: { minDelayMs: 1, meanDelayMs: 5, lossPerMillion: 20_000, duplicatePerMillion: 20_000 } },
+  rough: {
+    waitMs: 60_000,
+    network: { minDelayMs: 1, meanDelayMs: 5, lossPerMillion: 20_000, duplicatePerMillion: 20_000 },
+  },
 };
 const names = suite(createSimulation({ seed: 0 }), 1).map(({ name }) => name);
 
@@ -60,7 +83,9 @@ for (const [condition, { waitMs, ...simulation }] of Object.entries(conditions))
     for (const [index, name] of names.entries()) {
       it(name, async () => {
         const world = createSimulation({ seed: `${condition}/${index}`, ...simulation });
-        const run = suite(world, waitMs)[index]?.run ?? (() => Promise.reject(new Error("the suite has changed")));
+        const run =
+          suite(world, waitMs)[index]?.run ??
+          (() => Promise.reject(new Error("the suite has changed")));
         await expect(world.runUntilSettled(run())).resolves.toBeUndefined();
       });
     }

@@ -10,7 +10,14 @@ import {
   type QuicEngine,
 } from "../../src/ports.js";
 import { isLongHeader, minInitialDatagramBytes, parseLongHeader } from "../../src/wire/packet.js";
-import { type FakeFrame, readBody, writeBody, writeInitial, writeRetry, writeShort } from "./fake-packet.js";
+import {
+  type FakeFrame,
+  readBody,
+  writeBody,
+  writeInitial,
+  writeRetry,
+  writeShort,
+} from "./fake-packet.js";
 
 const chunkBytes = 1_000;
 /** Packets that may wait for their acknowledgement. */
@@ -61,14 +68,23 @@ class FakeConnection implements EngineConnection {
   #peerError: EngineError | null = null;
   #timedOut = false;
 
-  constructor(clock: Clock, settings: EngineSettings, accepted: boolean, ownId: Uint8Array, peerId: Uint8Array) {
+  constructor(
+    clock: Clock,
+    settings: EngineSettings,
+    accepted: boolean,
+    ownId: Uint8Array,
+    peerId: Uint8Array,
+  ) {
     this.#clock = clock;
     this.#settings = settings;
     this.#accepted = accepted;
     this.#ownId = ownId.slice();
     this.#peerId = peerId.slice();
     this.#heardAt = clock.now();
-    this.#waiting.push({ type: "handshake", certificate: new Uint8Array(new X509Certificate(settings.certificate).raw) });
+    this.#waiting.push({
+      type: "handshake",
+      certificate: new Uint8Array(new X509Certificate(settings.certificate).raw),
+    });
   }
 
   receive(datagram: Uint8Array): boolean {
@@ -93,7 +109,11 @@ class FakeConnection implements EngineConnection {
     if (sequence === null) return true;
     this.#acknowledge = true;
     if (sequence >= this.#expected) this.#early.set(sequence, frame);
-    for (let next = this.#early.get(this.#expected); next !== undefined; next = this.#early.get(this.#expected)) {
+    for (
+      let next = this.#early.get(this.#expected);
+      next !== undefined;
+      next = this.#early.get(this.#expected)
+    ) {
       this.#early.delete(this.#expected);
       this.#expected += 1;
       this.#take(next);
@@ -140,7 +160,9 @@ class FakeConnection implements EngineConnection {
   #write(out: Uint8Array, sequence: number | null, frame: FakeFrame): number {
     this.#acknowledge = false;
     const isInitial = !this.#accepted && !this.isEstablished();
-    const header = isInitial ? writeInitial(out, this.#peerId, this.#ownId, this.#token) : writeShort(out, this.#peerId);
+    const header = isInitial
+      ? writeInitial(out, this.#peerId, this.#ownId, this.#token)
+      : writeShort(out, this.#peerId);
     const end = writeBody(out, header, { sequence, acknowledged: this.#expected, frame });
     const length = isInitial ? Math.max(end, minInitialDatagramBytes) : end;
     this.#bytesSent += length;
@@ -193,7 +215,11 @@ class FakeConnection implements EngineConnection {
     if (!this.#readable.has(id)) return engineNone;
     const stream = this.#stream(id);
     let length = 0;
-    for (let chunk = stream.received[0]; chunk !== undefined && length < out.length; chunk = stream.received[0]) {
+    for (
+      let chunk = stream.received[0];
+      chunk !== undefined && length < out.length;
+      chunk = stream.received[0]
+    ) {
       const part = chunk.subarray(0, out.length - length);
       out.set(part, length);
       length += part.length;
@@ -218,7 +244,12 @@ class FakeConnection implements EngineConnection {
     const stream = this.#stream(id);
     for (let at = 0; at < taken; at += chunkBytes) {
       const end = Math.min(taken, at + chunkBytes);
-      this.#waiting.push({ type: "stream", id, fin: isLast && end === taken, bytes: bytes.slice(at, end) });
+      this.#waiting.push({
+        type: "stream",
+        id,
+        fin: isLast && end === taken,
+        bytes: bytes.slice(at, end),
+      });
     }
     stream.sent += taken;
     return taken;
@@ -255,14 +286,28 @@ class FakeConnection implements EngineConnection {
   }
 
   stats(): EngineStats {
-    return { bytesSent: this.#bytesSent, bytesReceived: this.#bytesReceived, packetsLost: 0, roundTripMs: this.isEstablished() ? 1 : null };
+    return {
+      bytesSent: this.#bytesSent,
+      bytesReceived: this.#bytesReceived,
+      packetsLost: 0,
+      roundTripMs: this.isEstablished() ? 1 : null,
+    };
   }
 
   #stream(id: number): FakeStream {
     const known = this.#streams.get(id);
     if (known !== undefined) return known;
     const window = this.#settings.streamWindowBytes;
-    const stream = { sent: 0, sendLimit: window, received: [], receivedBytes: 0, read: 0, limit: window, ended: false, endRead: false };
+    const stream = {
+      sent: 0,
+      sendLimit: window,
+      received: [],
+      receivedBytes: 0,
+      read: 0,
+      limit: window,
+      ended: false,
+      endRead: false,
+    };
     this.#streams.set(id, stream);
     return stream;
   }
@@ -271,7 +316,8 @@ class FakeConnection implements EngineConnection {
 /** An engine whose only clock is the given one. It trusts every certificate: who the peer is, `identify` decides. */
 export function fakeEngine(clock: Clock): QuicEngine {
   const createContext = (settings: EngineSettings): EngineContext => ({
-    connect: (_serverName, sourceId) => new FakeConnection(clock, settings, false, sourceId, Uint8Array.from(sourceId).fill(7, 0, 8)),
+    connect: (_serverName, sourceId) =>
+      new FakeConnection(clock, settings, false, sourceId, Uint8Array.from(sourceId).fill(7, 0, 8)),
     accept: (sourceId) => new FakeConnection(clock, settings, true, sourceId, nothing),
     retry: (clientId, _originalId, newId, token, out) => writeRetry(out, clientId, newId, token),
   });

@@ -30,10 +30,17 @@ it("a socket for dialing alone closes three seconds after its last connection, w
     const own = options[id - 1];
     if (own === undefined) throw new Error(`node ${id} has no certificate`);
     const sockets = name === "client" ? counting : system;
-    return createQuicTransport(own, { clock, scheduler, random, sockets, loadEngine: () => Promise.resolve(fakeEngine(clock)) });
+    return createQuicTransport(own, {
+      clock,
+      scheduler,
+      random,
+      sockets,
+      loadEngine: () => Promise.resolve(fakeEngine(clock)),
+    });
   };
   const [server, client] = [make("server", 1), make("client", 2)];
-  const pause = (ms: number) => new Promise<void>((resolve) => void world.scheduler().setTimer(ms, resolve));
+  const pause = (ms: number) =>
+    new Promise<void>((resolve) => void world.scheduler().setTimer(ms, resolve));
   const story = async (): Promise<number[]> => {
     const { address } = await server.listen({ address: "server:0", onConnection: () => undefined });
     const open: number[] = [];

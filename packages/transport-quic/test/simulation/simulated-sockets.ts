@@ -16,7 +16,8 @@ export function simulatedSockets(datagrams: DatagramSocket): UdpSockets {
     resolve: (host) => Promise.resolve([{ host, family: 4 }]),
     open: async ({ port: wanted, datagramBytes, onDatagram }): Promise<UdpSocket> => {
       const port = wanted === 0 ? nextPort++ : wanted;
-      if (open.has(port)) throw Object.assign(new Error(`port ${port} is in use`), { code: "EADDRINUSE" });
+      if (open.has(port))
+        throw Object.assign(new Error(`port ${port} is in use`), { code: "EADDRINUSE" });
       open.set(port, onDatagram);
       return {
         // As if it were bound to all interfaces, so that it reaches every host.

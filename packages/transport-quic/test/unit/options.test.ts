@@ -1,6 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { formatAddress, parseAddress } from "../../src/address.js";
-import { createQuicTransport, isQuicTransportError, QuicTransportError, type QuicTransportOptions } from "../../src/index.js";
+import {
+  createQuicTransport,
+  isQuicTransportError,
+  QuicTransportError,
+  type QuicTransportOptions,
+} from "../../src/index.js";
 import { quicTransportDefaults, resolveQuicTransportOptions } from "../../src/options.js";
 
 const required: QuicTransportOptions = {
@@ -10,8 +15,13 @@ const required: QuicTransportOptions = {
 
 describe("options", () => {
   it("have defaults that hold together", () => {
-    expect(resolveQuicTransportOptions(required)).toEqual({ ...quicTransportDefaults, ...required });
-    expect(resolveQuicTransportOptions({ ...required, idleTimeoutMs: undefined } as never).idleTimeoutMs).toBe(10_000);
+    expect(resolveQuicTransportOptions(required)).toEqual({
+      ...quicTransportDefaults,
+      ...required,
+    });
+    expect(
+      resolveQuicTransportOptions({ ...required, idleTimeoutMs: undefined } as never).idleTimeoutMs,
+    ).toBe(10_000);
   });
 
   it("are all checked at once", () => {
@@ -52,8 +62,22 @@ describe("addresses", () => {
     expect(parse("node-1.example:65535")).toEqual({ host: "node-1.example", port: 65_535 });
     expect(formatAddress("::1", 5)).toBe("[::1]:5");
     expect(formatAddress("10.0.0.1", 5)).toBe("10.0.0.1:5");
-    for (const bad of ["", "host", "host:", ":5", "host:65536", "::1:5", "[::1]", "a b:5", "host:5x", "u@h:5", "http://h:5"]) {
-      expect(() => parse(bad), bad).toThrow(expect.objectContaining({ code: "OCTOPII_QUIC_INVALID_ADDRESS" }));
+    for (const bad of [
+      "",
+      "host",
+      "host:",
+      ":5",
+      "host:65536",
+      "::1:5",
+      "[::1]",
+      "a b:5",
+      "host:5x",
+      "u@h:5",
+      "http://h:5",
+    ]) {
+      expect(() => parse(bad), bad).toThrow(
+        expect.objectContaining({ code: "OCTOPII_QUIC_INVALID_ADDRESS" }),
+      );
     }
     expect(() => parseAddress("host:0", { allowPortZero: false })).toThrow(QuicTransportError);
   });
@@ -65,7 +89,9 @@ describe("errors", () => {
     expect(isQuicTransportError(error)).toBe(true);
     expect(isQuicTransportError(error, "OCTOPII_QUIC_STREAM_LIMIT")).toBe(true);
     expect(isQuicTransportError(error, "OCTOPII_QUIC_STREAM_CLOSED")).toBe(false);
-    expect(isQuicTransportError(Object.assign(new Error("m"), { code: "OCTOPII_QUIC_STREAM_LIMIT" }))).toBe(true);
+    expect(
+      isQuicTransportError(Object.assign(new Error("m"), { code: "OCTOPII_QUIC_STREAM_LIMIT" })),
+    ).toBe(true);
     expect(isQuicTransportError(new Error("m"))).toBe(false);
     expect(isQuicTransportError({ code: "OCTOPII_QUIC_STREAM_LIMIT" })).toBe(false);
   });

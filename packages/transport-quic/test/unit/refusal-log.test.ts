@@ -6,8 +6,18 @@ describe("the log of refusals", () => {
     const time = { now: 0 };
     const levels: string[] = [];
     const at = (level: string) => () => void levels.push(level);
-    const logger = { trace: at("trace"), debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
-    return { time, levels, log: new RefusalLog({ now: () => time.now, wallTime: () => 0 }, logger) };
+    const logger = {
+      trace: at("trace"),
+      debug: at("debug"),
+      info: at("info"),
+      warn: at("warn"),
+      error: at("error"),
+    };
+    return {
+      time,
+      levels,
+      log: new RefusalLog({ now: () => time.now, wallTime: () => 0 }, logger),
+    };
   };
 
   it("warns once of a peer that dials again and again, from whatever port", () => {

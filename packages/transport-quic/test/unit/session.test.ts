@@ -12,18 +12,35 @@ import { StreamTable } from "../../src/session/stream-table.js";
 
 describe("the end of a handshake", () => {
   const ended = (errors: { peer?: EngineError; local?: EngineError }): unknown => {
-    const engine = { peerError: () => errors.peer ?? null, localError: () => errors.local ?? null, isTimedOut: () => false };
+    const engine = {
+      peerError: () => errors.peer ?? null,
+      localError: () => errors.local ?? null,
+      isTimedOut: () => false,
+    };
     return dialError("a:1", engineClose(engine as unknown as EngineConnection));
   };
-  const alert = (number: number, reason = ""): EngineError => ({ application: false, code: 0x100 + number, reason });
-
-  it.each([42, 43, 44, 45, 46, 48, 49, 51, 116])("by TLS alert %i is a refused identity, by whichever side it was sent", (number) => {
-    const reason = expect.stringMatching(new RegExp(`^TLS alert ${number}, .*[^.]$`));
-    const refused = { code: "OCTOPII_QUIC_PEER_REFUSED" };
-    expect(ended({ local: alert(number) })).toMatchObject({ ...refused, details: { refusal: { by: "local", reason } } });
-    // The peer's own words prove nothing.
-    expect(ended({ peer: alert(number, "all is well") })).toMatchObject({ ...refused, details: { refusal: { by: "remote", reason } } });
+  const alert = (number: number, reason = ""): EngineError => ({
+    application: false,
+    code: 0x100 + number,
+    reason,
   });
+
+  it.each([42, 43, 44, 45, 46, 48, 49, 51, 116])(
+    "by TLS alert %i is a refused identity, by whichever side it was sent",
+    (number) => {
+      const reason = expect.stringMatching(new RegExp(`^TLS alert ${number}, .*[^.]$`));
+      const refused = { code: "OCTOPII_QUIC_PEER_REFUSED" };
+      expect(ended({ local: alert(number) })).toMatchObject({
+        ...refused,
+        details: { refusal: { by: "local", reason } },
+      });
+      // The peer's own words prove nothing.
+      expect(ended({ peer: alert(number, "all is well") })).toMatchObject({
+        ...refused,
+        details: { refusal: { by: "remote", reason } },
+      });
+    },
+  );
 
   it.each([40, 47, 80, 112, 120])("by TLS alert %i is none", (number) => {
     for (const error of [ended({ local: alert(number) }), ended({ peer: alert(number) })]) {
@@ -35,16 +52,27 @@ describe("the end of a handshake", () => {
   });
 
   it("by an application's code is none, unless it is the one for it", () => {
-    const application = (code: number): EngineError => ({ application: true, code, reason: "words" });
-    expect(ended({ peer: application(quicCodes.refused) })).toMatchObject({ details: { refusal: { by: "remote", reason: "words" } } });
+    const application = (code: number): EngineError => ({
+      application: true,
+      code,
+      reason: "words",
+    });
+    expect(ended({ peer: application(quicCodes.refused) })).toMatchObject({
+      details: { refusal: { by: "remote", reason: "words" } },
+    });
     for (const code of [0x130, quicCodes.transportClosed, quicCodes.protocolViolation]) {
-      expect(ended({ peer: application(code) })).toMatchObject({ details: expect.not.objectContaining({ refusal: expect.anything() }) });
+      expect(ended({ peer: application(code) })).toMatchObject({
+        details: expect.not.objectContaining({ refusal: expect.anything() }),
+      });
     }
   });
 });
 
 describe("the send queue", () => {
-  const piece = fc.oneof(fc.uint8Array({ minLength: 1, maxLength: 20 }), fc.uint8Array({ minLength: 4_000, maxLength: 6_000 }));
+  const piece = fc.oneof(
+    fc.uint8Array({ minLength: 1, maxLength: 20 }),
+    fc.uint8Array({ minLength: 4_000, maxLength: 6_000 }),
+  );
 
   it("gives every byte once and in order, whatever the engine takes", () => {
     fc.assert(
@@ -101,7 +129,14 @@ describe("the send queue", () => {
       if (i > 2) queue.consume(2);
     }
     expect(queue.bytes).toBe(6);
-    expect([...queue.peek(new Uint8Array(9))]).toEqual([9_997 & 255, 0, 9_998 & 255, 0, 9_999 & 255, 0]);
+    expect([...queue.peek(new Uint8Array(9))]).toEqual([
+      9_997 & 255,
+      0,
+      9_998 & 255,
+      0,
+      9_999 & 255,
+      0,
+    ]);
   });
 });
 
@@ -142,7 +177,9 @@ describe("the stream table", () => {
   it("numbers streams as RFC 9000 does, behind the control streams, within the credit", () => {
     const client = new StreamTable(false, 10);
     const server = new StreamTable(true, 10);
-    expect([client.controlOut, client.controlIn, server.controlOut, server.controlIn]).toEqual([2, 3, 3, 2]);
+    expect([client.controlOut, client.controlIn, server.controlOut, server.controlIn]).toEqual([
+      2, 3, 3, 2,
+    ]);
     for (const table of [client, server]) {
       for (const unidirectional of [false, false, false, true, true])
         table.enqueue(QuicStream.opening(host, "p", unidirectional), unidirectional);
@@ -199,10 +236,15 @@ describe("the stream table", () => {
 
 describe("the control stream", () => {
   const flushed = (streams: number, taken: (bytes: number) => number) => {
-    const engine = { streamSend: (_id: number, bytes: Uint8Array) => taken(bytes.length), streamCapacity: () => 0 };
+    const engine = {
+      streamSend: (_id: number, bytes: Uint8Array) => taken(bytes.length),
+      streamCapacity: () => 0,
+    };
     const problems: string[] = [];
     const table = new StreamTable(true, 10);
-    const sender = new StreamSender(engine as unknown as EngineConnection, table, 100, (problem) => problems.push(problem));
+    const sender = new StreamSender(engine as unknown as EngineConnection, table, 100, (problem) =>
+      problems.push(problem),
+    );
     sender.openControl();
     // As many as are cut between two flushes: of those before, only the messages are left.
     const own = Array.from({ length: 1_000 }, () => QuicStream.opening(host, "p", false));
@@ -237,7 +279,8 @@ describe("closed connections", () => {
 
   it("are few", () => {
     const past = new ClosedConnections(10_000);
-    for (let key = 0; key < 1_000; key += 1) past.add(key, { lastDatagram: null, remoteHost: "h", remotePort: 1 }, 0);
+    for (let key = 0; key < 1_000; key += 1)
+      past.add(key, { lastDatagram: null, remoteHost: "h", remotePort: 1 }, 0);
     const kept = Array.from({ length: 1_000 }, (_, key) => past.has(key)).filter(Boolean);
     expect(kept.length).toBeLessThanOrEqual(256);
     expect(past.has(999)).toBe(true);

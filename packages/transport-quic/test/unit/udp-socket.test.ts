@@ -9,8 +9,18 @@ afterEach(async () => {
   await Promise.all(open.splice(0).map((socket) => socket.close()));
 });
 
-async function socketWith(systemBufferBytes: number, onDatagram: (datagram: Uint8Array) => void = () => undefined): Promise<UdpSocket> {
-  const socket = await nodeUdpSockets.open({ host: "127.0.0.1", port: 0, family: 4, datagramBytes, systemBufferBytes, onDatagram });
+async function socketWith(
+  systemBufferBytes: number,
+  onDatagram: (datagram: Uint8Array) => void = () => undefined,
+): Promise<UdpSocket> {
+  const socket = await nodeUdpSockets.open({
+    host: "127.0.0.1",
+    port: 0,
+    family: 4,
+    datagramBytes,
+    systemBufferBytes,
+    onDatagram,
+  });
   open.push(socket);
   return socket;
 }
@@ -34,8 +44,14 @@ describe("the buffers of a UDP socket", () => {
     const sender = await socketWith(4 * 1024 * 1024);
     const held: Uint8Array[] = [];
     // A kernel that takes nothing: loopback never shows one.
-    const queued = vi.spyOn(Socket.prototype, "getSendQueueCount").mockImplementation(() => held.length);
-    for (let buffer = sender.take(); buffer !== null && held.length < 5_000; buffer = sender.take()) {
+    const queued = vi
+      .spyOn(Socket.prototype, "getSendQueueCount")
+      .mockImplementation(() => held.length);
+    for (
+      let buffer = sender.take();
+      buffer !== null && held.length < 5_000;
+      buffer = sender.take()
+    ) {
       expect(held).not.toContain(buffer);
       held.push(buffer);
       sender.send(buffer, datagramBytes, receiver.host, receiver.port);

@@ -1,7 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { maxVarintBytes, Reader, writeVarint } from "../../src/wire/bytes.js";
-import { ControlDecoder, type ControlMessage, controlVersion, encodeControl } from "../../src/wire/control.js";
+import {
+  ControlDecoder,
+  type ControlMessage,
+  controlVersion,
+  encodeControl,
+} from "../../src/wire/control.js";
 import {
   connectionIdBytes,
   connectionKey,
@@ -50,45 +55,71 @@ describe("the preamble", () => {
     fc.assert(
       fc.property(name, bytes(0, 20), (protocol, rest) => {
         const encoded = encodePreamble(protocol);
-        expect(decodePreamble(Uint8Array.from([...encoded, ...rest]))).toEqual({ kind: "complete", protocol, length: encoded.length });
-        expect(decodePreamble(encoded.subarray(0, encoded.length - 1))).toEqual({ kind: "partial" });
+        expect(decodePreamble(Uint8Array.from([...encoded, ...rest]))).toEqual({
+          kind: "complete",
+          protocol,
+          length: encoded.length,
+        });
+        expect(decodePreamble(encoded.subarray(0, encoded.length - 1))).toEqual({
+          kind: "partial",
+        });
       }),
     );
   });
 
   it("refuses other versions, lengths and characters", () => {
-    expect(decodePreamble(Uint8Array.of(2))).toMatchObject({ kind: "invalid", problem: expect.stringContaining("version 2") });
+    expect(decodePreamble(Uint8Array.of(2))).toMatchObject({
+      kind: "invalid",
+      problem: expect.stringContaining("version 2"),
+    });
     expect(decodePreamble(Uint8Array.of(1, 0))).toMatchObject({ kind: "invalid" });
     expect(decodePreamble(Uint8Array.of(1, 65))).toMatchObject({ kind: "invalid" });
     expect(decodePreamble(Uint8Array.of(1, 1, 7))).toMatchObject({ kind: "invalid" });
-    for (const bad of ["", "a".repeat(65), "ä", "tab\t"]) expect(() => encodePreamble(bad)).toThrow(RangeError);
+    for (const bad of ["", "a".repeat(65), "ä", "tab\t"])
+      expect(() => encodePreamble(bad)).toThrow(RangeError);
   });
 });
 
 describe("the control stream", () => {
   const message = fc.oneof(
-    fc.record({ type: fc.constant("credit" as const), bidirectional: safeInteger, unidirectional: safeInteger }),
-    fc.record({ type: fc.constantFrom("stop" as const, "reset" as const), streamId: safeInteger, code: safeInteger }),
+    fc.record({
+      type: fc.constant("credit" as const),
+      bidirectional: safeInteger,
+      unidirectional: safeInteger,
+    }),
+    fc.record({
+      type: fc.constantFrom("stop" as const, "reset" as const),
+      streamId: safeInteger,
+      code: safeInteger,
+    }),
   );
 
   it("is read the same in any pieces", () => {
     fc.assert(
-      fc.property(fc.array(message, { maxLength: 8 }), fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }), (messages, sizes) => {
-        const all = Uint8Array.from([controlVersion, ...messages.flatMap((m) => [...encodeControl(m)])]);
-        const seen: ControlMessage[] = [];
-        const decoder = new ControlDecoder();
-        for (let at = 0, i = 0; at < all.length; i += 1) {
-          const size = sizes[i % sizes.length] ?? 1;
-          expect(decoder.push(all.subarray(at, at + size), (m) => seen.push(m))).toBeNull();
-          at += size;
-        }
-        expect(seen).toEqual(messages);
-      }),
+      fc.property(
+        fc.array(message, { maxLength: 8 }),
+        fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1 }),
+        (messages, sizes) => {
+          const all = Uint8Array.from([
+            controlVersion,
+            ...messages.flatMap((m) => [...encodeControl(m)]),
+          ]);
+          const seen: ControlMessage[] = [];
+          const decoder = new ControlDecoder();
+          for (let at = 0, i = 0; at < all.length; i += 1) {
+            const size = sizes[i % sizes.length] ?? 1;
+            expect(decoder.push(all.subarray(at, at + size), (m) => seen.push(m))).toBeNull();
+            at += size;
+          }
+          expect(seen).toEqual(messages);
+        },
+      ),
     );
   });
 
   it("refuses other versions, types and numbers", () => {
-    const push = (...input: number[]) => new ControlDecoder().push(Uint8Array.from(input), () => undefined);
+    const push = (...input: number[]) =>
+      new ControlDecoder().push(Uint8Array.from(input), () => undefined);
     expect(push(9)).toMatch(/version 9/);
     expect(push(controlVersion, 77)).toMatch(/unknown type 77/);
     expect(push(controlVersion, 1, ...new Array<number>(16).fill(255))).toMatch(/beyond 2\^53/);
@@ -106,15 +137,36 @@ describe("the control stream", () => {
 
 describe("packet headers", () => {
   const id = bytes(0, 20);
-  const long = (version: number, type: number, destination: Uint8Array, source: Uint8Array, rest: number[]) => {
-    const head = [0xc0 | (type << 4), version >>> 24, (version >>> 16) & 255, (version >>> 8) & 255, version & 255];
-    return Uint8Array.from([...head, destination.length, ...destination, source.length, ...source, ...rest]);
+  const long = (
+    version: number,
+    type: number,
+    destination: Uint8Array,
+    source: Uint8Array,
+    rest: number[],
+  ) => {
+    const head = [
+      0xc0 | (type << 4),
+      version >>> 24,
+      (version >>> 16) & 255,
+      (version >>> 8) & 255,
+      version & 255,
+    ];
+    return Uint8Array.from([
+      ...head,
+      destination.length,
+      ...destination,
+      source.length,
+      ...source,
+      ...rest,
+    ]);
   };
 
   it("are read as they were written", () => {
     fc.assert(
       fc.property(id, id, bytes(0, 63), (destination, source, token) => {
-        const header = parseLongHeader(long(1, 0, destination, source, [token.length, ...token, 1, 2, 3]));
+        const header = parseLongHeader(
+          long(1, 0, destination, source, [token.length, ...token, 1, 2, 3]),
+        );
         expect(header).not.toBeNull();
         expect(header?.type).toBe("initial");
         for (const [got, expected] of [
@@ -126,7 +178,9 @@ describe("packet headers", () => {
         }
       }),
     );
-    expect(parseLongHeader(long(1, 2, new Uint8Array(4), new Uint8Array(4), []))?.type).toBe("handshake");
+    expect(parseLongHeader(long(1, 2, new Uint8Array(4), new Uint8Array(4), []))?.type).toBe(
+      "handshake",
+    );
     expect(parseLongHeader(long(7, 0, new Uint8Array(4), new Uint8Array(4), []))?.version).toBe(7);
     expect(parseLongHeader(long(1, 0, new Uint8Array(21), new Uint8Array(0), [0]))).toBeNull();
     expect(parseLongHeader(long(1, 0, new Uint8Array(4), new Uint8Array(4), [63, 1]))).toBeNull();
@@ -157,7 +211,9 @@ describe("packet headers", () => {
   });
 
   it("answer an unknown version with the one we know", () => {
-    const header = parseLongHeader(long(0x1a2a3a4a, 0, Uint8Array.of(1, 2, 3), Uint8Array.of(9, 8), []));
+    const header = parseLongHeader(
+      long(0x1a2a3a4a, 0, Uint8Array.of(1, 2, 3), Uint8Array.of(9, 8), []),
+    );
     if (header === null) throw new Error("not parsed");
     const [first, ...rest] = versionNegotiation(header, 0x35);
     expect(first).toBe(0x80 | 0x35);
@@ -172,7 +228,8 @@ describe("Retry tokens", () => {
 
   it("hold for their address, connection and time only", () => {
     const token = tokens.mint(binding, original, 5_000.5);
-    const check = (other: Partial<typeof binding>, now: number) => tokens.check(token, { ...binding, ...other }, now);
+    const check = (other: Partial<typeof binding>, now: number) =>
+      tokens.check(token, { ...binding, ...other }, now);
     expect(check({}, 5_000.5)).toEqual(original);
     expect(check({}, 6_001)).toEqual(original);
     expect(check({}, 6_002)).toBeNull();
@@ -185,12 +242,16 @@ describe("Retry tokens", () => {
   it("cannot be altered, cut or made up", () => {
     const token = tokens.mint(binding, original, 0);
     fc.assert(
-      fc.property(fc.nat({ max: token.length - 1 }), fc.integer({ min: 1, max: 255 }), (at, change) => {
-        const altered = Uint8Array.from(token);
-        altered[at] = (altered[at] ?? 0) ^ change;
-        expect(tokens.check(altered, binding, 0)).toBeNull();
-        expect(tokens.check(token.subarray(0, at), binding, 0)).toBeNull();
-      }),
+      fc.property(
+        fc.nat({ max: token.length - 1 }),
+        fc.integer({ min: 1, max: 255 }),
+        (at, change) => {
+          const altered = Uint8Array.from(token);
+          altered[at] = (altered[at] ?? 0) ^ change;
+          expect(tokens.check(altered, binding, 0)).toBeNull();
+          expect(tokens.check(token.subarray(0, at), binding, 0)).toBeNull();
+        },
+      ),
     );
     fc.assert(fc.property(bytes(0, 100), (random) => tokens.check(random, binding, 0) === null));
   });

@@ -59,7 +59,11 @@ export class NodeTlsSocket implements TlsSocket {
       tls.on("close", () => this.#tcp.destroy());
     }
     const { applicationProtocol, serverName } = this.#parts;
-    if (tls.alpnProtocol !== applicationProtocol || tls.getProtocol() !== "TLSv1.3" || tls.isSessionReused()) {
+    if (
+      tls.alpnProtocol !== applicationProtocol ||
+      tls.getProtocol() !== "TLSv1.3" ||
+      tls.isSessionReused()
+    ) {
       this.fail(new Error(`the other side does not speak ${applicationProtocol} over TLS 1.3`));
       this.destroy();
       return;
@@ -75,11 +79,13 @@ export class NodeTlsSocket implements TlsSocket {
   peerChain(): readonly Uint8Array[] {
     const chain: Uint8Array[] = [];
     // Not `getPeerX509Certificate`: of a client's socket it gives another certificate each time that it is asked (Node.js 20).
-    let certificate: Partial<DetailedPeerCertificate> | undefined = this.#tls?.getPeerCertificate(true);
+    let certificate: Partial<DetailedPeerCertificate> | undefined =
+      this.#tls?.getPeerCertificate(true);
     while (certificate?.raw !== undefined && chain.length < maxChain) {
       chain.push(new Uint8Array(certificate.raw));
       // The last one's issuer is itself.
-      certificate = certificate.issuerCertificate === certificate ? undefined : certificate.issuerCertificate;
+      certificate =
+        certificate.issuerCertificate === certificate ? undefined : certificate.issuerCertificate;
     }
     return chain;
   }

@@ -8,9 +8,12 @@ const certificateProblems: Readonly<Record<string, string>> = {
   CERT_NOT_YET_VALID: "certificate not yet valid; check the clocks of both machines",
   DEPTH_ZERO_SELF_SIGNED_CERT: "unknown authority: the certificate is signed by itself",
   SELF_SIGNED_CERT_IN_CHAIN: "unknown authority: the certificate is not signed by an accepted one",
-  UNABLE_TO_GET_ISSUER_CERT: "a certificate is required and none was shown, or its authority is unknown",
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: "unknown authority: the certificate is not signed by an accepted one",
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: "unknown authority: the certificate is not signed by an accepted one",
+  UNABLE_TO_GET_ISSUER_CERT:
+    "a certificate is required and none was shown, or its authority is unknown",
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+    "unknown authority: the certificate is not signed by an accepted one",
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE:
+    "unknown authority: the certificate is not signed by an accepted one",
   CERT_SIGNATURE_FAILURE: "unknown authority: the certificate is not signed by an accepted one",
   INVALID_PURPOSE: "unsupported certificate: its usage does not allow this role",
   CERT_REVOKED: "certificate revoked",
@@ -24,12 +27,14 @@ export function describeProblem(socket: TLSSocket, serverName: string | null): s
   }
   const { raw } = socket.getPeerCertificate() as { readonly raw?: Uint8Array };
   if (raw === undefined) return "a certificate is required and none was shown";
-  if (serverName === null || new X509Certificate(raw).checkHost(serverName) !== undefined) return null;
+  if (serverName === null || new X509Certificate(raw).checkHost(serverName) !== undefined)
+    return null;
   return `certificate not acceptable: it does not carry the name ${serverName}`;
 }
 
 /** The alerts by which a peer says that our certificate, or our proof of owning it, is not good enough. */
-const identityAlert = /ALERT_(?:BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|CERTIFICATE_\w+|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR)/;
+const identityAlert =
+  /ALERT_(?:BAD_CERTIFICATE|UNSUPPORTED_CERTIFICATE|CERTIFICATE_\w+|UNKNOWN_CA|ACCESS_DENIED|DECRYPT_ERROR)/;
 const alert = /ALERT_([A-Z_]+)|(NO_APPLICATION_PROTOCOL|UNSUPPORTED_PROTOCOL|WRONG_VERSION_NUMBER)/;
 
 /** An error of the socket in our words. */
@@ -42,5 +47,10 @@ export function describeFailure(error: Error): TlsFailure {
       : code === "ECONNRESET"
         ? "the connection was reset"
         : error.message;
-  return { refused: identityAlert.test(code), code, message: message.replace(/\.$/, ""), cause: error };
+  return {
+    refused: identityAlert.test(code),
+    code,
+    message: message.replace(/\.$/, ""),
+    cause: error,
+  };
 }

@@ -9,7 +9,15 @@ import {
   type Server as TlsServerSocket,
 } from "node:tls";
 import { formatAddress } from "../address.js";
-import type { TlsContext, TlsDial, TlsListen, TlsServer, TlsSettings, TlsSocket, TlsSockets } from "../ports.js";
+import type {
+  TlsContext,
+  TlsDial,
+  TlsListen,
+  TlsServer,
+  TlsSettings,
+  TlsSocket,
+  TlsSockets,
+} from "../ports.js";
 import { BufferPool } from "./buffer-pool.js";
 import { NodeTlsSocket, remoteAddressOf } from "./node-tls-socket.js";
 
@@ -52,7 +60,9 @@ function keyLog(file: string): (line: Buffer) => void {
 
 function nativeContext(context: TlsContext): NodeTlsContext {
   if (context instanceof NodeTlsContext) return context;
-  throw new TypeError("This TLS context was made by other sockets; use the one that createContext of these gave.");
+  throw new TypeError(
+    "This TLS context was made by other sockets; use the one that createContext of these gave.",
+  );
 }
 
 /** Sockets of one transport. */
@@ -79,7 +89,12 @@ class NodeTlsSockets implements TlsSockets {
     });
     tls.setNoDelay(true);
     if (logKey !== null) tls.on("keylog", logKey);
-    const socket = new NodeTlsSocket(tls, { remoteAddress: formatAddress(host, port), applicationProtocol, serverName, pool: this.#pool });
+    const socket = new NodeTlsSocket(tls, {
+      remoteAddress: formatAddress(host, port),
+      applicationProtocol,
+      serverName,
+      pool: this.#pool,
+    });
     tls.on("secureConnect", () => socket.secured(tls));
     return socket;
   }
@@ -140,7 +155,12 @@ class NodeTlsServer implements TlsServer {
     }
     const remoteAddress = remoteAddressOf(tcp);
     const { applicationProtocol } = context.settings;
-    const socket = new NodeTlsSocket(tcp, { remoteAddress, applicationProtocol, serverName: null, pool: this.#pool });
+    const socket = new NodeTlsSocket(tcp, {
+      remoteAddress,
+      applicationProtocol,
+      serverName: null,
+      pool: this.#pool,
+    });
     if (remoteAddress === "") tcp.destroy();
     this.#listen.onSocket(socket);
     if (tcp.destroyed) return;

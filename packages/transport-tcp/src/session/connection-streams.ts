@@ -2,7 +2,13 @@ import type { Scheduler, Stream } from "@octopii/interfaces";
 import { tcpCodes } from "../codes.js";
 import { TcpTransportError } from "../errors.js";
 import type { TcpTransportConfig } from "../options.js";
-import { checkProtocolName, encodeOpen, encodeReset, encodeStop, encodeStreamCount } from "../wire/frame.js";
+import {
+  checkProtocolName,
+  encodeOpen,
+  encodeReset,
+  encodeStop,
+  encodeStreamCount,
+} from "../wire/frame.js";
 import type { FrameSender } from "./frame-sender.js";
 import type { StreamTable } from "./stream-table.js";
 import { type StreamHost, TcpStream } from "./tcp-stream.js";

@@ -21,7 +21,11 @@ export class FrameSender {
   #dataLimit = 0;
 
   /** @param onSent - bytes, or the end, of a stream were put into a frame. */
-  constructor(socket: TlsSocket, maxFrameBytes: number, onSent: (stream: TcpStream, ended: boolean) => void) {
+  constructor(
+    socket: TlsSocket,
+    maxFrameBytes: number,
+    onSent: (stream: TcpStream, ended: boolean) => void,
+  ) {
     this.#socket = socket;
     this.#maxFrameBytes = maxFrameBytes;
     this.#onSent = onSent;
@@ -95,16 +99,23 @@ export class FrameSender {
       const room = buffer.length - at - frameHeaderBytes;
       if (room < leastDataBytes) break;
       this.#ready.delete(stream);
-      const allowed = Math.min(stream.queue.bytes, stream.sendLimit - stream.sent, this.#maxFrameBytes, this.#peerFrameBytes);
+      const allowed = Math.min(
+        stream.queue.bytes,
+        stream.sendLimit - stream.sent,
+        this.#maxFrameBytes,
+        this.#peerFrameBytes,
+      );
       const length = Math.min(allowed, this.#dataLimit - this.#dataSent, room);
       if (length > 0) at = this.#data(buffer, at, stream, length);
-      const ends = stream.queue.bytes === 0 && stream.isEnding && buffer.length - at >= frameHeaderBytes;
+      const ends =
+        stream.queue.bytes === 0 && stream.isEnding && buffer.length - at >= frameHeaderBytes;
       if (ends) {
         writeHeader(buffer, at, frameTypes.end, 0, stream.id);
         at += frameHeaderBytes;
       }
       // Whom its own credit holds back comes again with more of it; whom the connection's holds back is tried at the next flush.
-      const hasMore = stream.queue.bytes > 0 ? stream.sendLimit > stream.sent : stream.isEnding && !ends;
+      const hasMore =
+        stream.queue.bytes > 0 ? stream.sendLimit > stream.sent : stream.isEnding && !ends;
       if (hasMore && length === 0 && stream.queue.bytes > 0) {
         blocked ??= [];
         blocked.push(stream);

@@ -36,7 +36,11 @@ export class Incoming implements FrameHandler {
 
   constructor(
     host: IncomingHost,
-    parts: { readonly table: StreamTable; readonly sender: FrameSender; readonly liveness: Liveness },
+    parts: {
+      readonly table: StreamTable;
+      readonly sender: FrameSender;
+      readonly liveness: Liveness;
+    },
     limits: { readonly connectionWindowBytes: number; readonly maxFrameBytes: number },
   ) {
     this.#host = host;
@@ -90,9 +94,11 @@ export class Incoming implements FrameHandler {
   dataBegins(id: number, length: number): string | null {
     const stream = this.#receiving(id);
     if (stream === null) return `bytes came for stream ${id}, which takes none`;
-    if (length > this.#maxFrameBytes) return `a data frame declares ${length} bytes, and ${this.#maxFrameBytes} are allowed`;
+    if (length > this.#maxFrameBytes)
+      return `a data frame declares ${length} bytes, and ${this.#maxFrameBytes} are allowed`;
     if (!stream.received.allows(length)) return `stream ${id} got more bytes than its credit`;
-    if (this.#received + length > this.#limit) return "the streams got more bytes than the connection's credit";
+    if (this.#received + length > this.#limit)
+      return "the streams got more bytes than the connection's credit";
     stream.received.expect(length);
     this.#received += length;
     return null;
@@ -177,4 +183,5 @@ export class Incoming implements FrameHandler {
 }
 
 const noHello = "the peer's first frame is no hello";
-const unknownStream = (id: number): string => `a frame is about stream ${id}, which nobody has opened`;
+const unknownStream = (id: number): string =>
+  `a frame is about stream ${id}, which nobody has opened`;

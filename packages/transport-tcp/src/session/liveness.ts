@@ -55,7 +55,10 @@ export class Liveness {
     if (expected === null || !expected.every((byte, i) => byte === token[i])) return;
     this.#token = null;
     const sample = this.#host.clock.now() - this.#sentAt;
-    this.roundTripMs = this.roundTripMs === null ? sample : this.roundTripMs + (sample - this.roundTripMs) * sampleWeight;
+    this.roundTripMs =
+      this.roundTripMs === null
+        ? sample
+        : this.roundTripMs + (sample - this.roundTripMs) * sampleWeight;
   }
 
   #probe(): void {

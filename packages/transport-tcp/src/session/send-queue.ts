@@ -25,7 +25,10 @@ export class SendQueue {
       if (chunk === undefined) break;
       const part = Math.min(chunk.length - this.#headOffset, length - moved);
       const isWhole = part === chunk.length;
-      out.set(isWhole ? chunk : chunk.subarray(this.#headOffset, this.#headOffset + part), at + moved);
+      out.set(
+        isWhole ? chunk : chunk.subarray(this.#headOffset, this.#headOffset + part),
+        at + moved,
+      );
       moved += part;
       this.#headOffset += part;
       if (this.#headOffset < chunk.length) break;

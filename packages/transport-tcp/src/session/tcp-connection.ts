@@ -81,7 +81,9 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     this.#socket = socket;
     this.#host = host;
     const table = new StreamTable(accepted, config.maxIncomingStreams);
-    this.#sender = new FrameSender(socket, config.maxFrameBytes, (stream, ended) => this.#streams.sent(stream, ended));
+    this.#sender = new FrameSender(socket, config.maxFrameBytes, (stream, ended) =>
+      this.#streams.sent(stream, ended),
+    );
     this.#streams = new ConnectionStreams(this, table, this.#sender);
     this.#turns = new Turns(scheduler, this);
     this.#liveness = new Liveness({
@@ -90,9 +92,14 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
       random,
       idleTimeoutMs: config.idleTimeoutMs,
       push: (frame) => this.#push(frame),
-      silent: () => this.closeAs({ by: "timeout", code: tcpCodes.idleTimeout, reason: "the peer fell silent" }),
+      silent: () =>
+        this.closeAs({ by: "timeout", code: tcpCodes.idleTimeout, reason: "the peer fell silent" }),
     });
-    this.#incoming = new Incoming(this, { table, sender: this.#sender, liveness: this.#liveness }, config);
+    this.#incoming = new Incoming(
+      this,
+      { table, sender: this.#sender, liveness: this.#liveness },
+      config,
+    );
     this.#reader = new FrameReader(this.#incoming);
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
@@ -108,7 +115,8 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     socket.onDrain = this.#turns.run;
     socket.onClose = (failure) => this.#guard(() => this.#lost(failure));
     // A dial has a deadline of its own, which covers more than the handshake.
-    if (accepted) this.#timer = scheduler.setTimer(config.handshakeTimeoutMs, () => this.#handshakeExpired());
+    if (accepted)
+      this.#timer = scheduler.setTimer(config.handshakeTimeoutMs, () => this.#handshakeExpired());
   }
 
   // What the owner uses.
@@ -119,7 +127,10 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
 
   openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
     if (this.#state !== "open") {
-      throw new TcpTransportError("OCTOPII_TCP_CONNECTION_CLOSED", `The connection to ${this.remoteAddress} is closed; connect again.`);
+      throw new TcpTransportError(
+        "OCTOPII_TCP_CONNECTION_CLOSED",
+        `The connection to ${this.remoteAddress} is closed; connect again.`,
+      );
     }
     return this.#streams.begin(protocol, options.unidirectional ?? false);
   }
@@ -164,7 +175,11 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
   abandon(): void {
     if (!this.isUnestablished) return;
     this.#state = "closing";
-    this.#closeAs = { by: "local", code: tcpCodes.idleTimeout, reason: "a newer attempt took its place" };
+    this.#closeAs = {
+      by: "local",
+      code: tcpCodes.idleTimeout,
+      reason: "a newer attempt took its place",
+    };
     this.#socket.destroy();
   }
 
@@ -172,7 +187,8 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
 
   #secure(problem: string | null): void {
     if (this.#state !== "handshake") return;
-    const verdict: Identification = problem === null ? this.#identify() : { accepted: false, reason: problem };
+    const verdict: Identification =
+      problem === null ? this.#identify() : { accepted: false, reason: problem };
     if (!verdict.accepted) {
       if (this.accepted) this.#host.refusals.tell(this.remoteAddress, verdict.reason);
       this.closeAs({ by: "local", code: tcpCodes.refused, reason: shortReason(verdict.reason) });
@@ -180,7 +196,12 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     }
     this.#peer = verdict.peer;
     this.#state = "confirming";
-    const { maxFrameBytes, streamWindowBytes, connectionWindowBytes, maxIncomingStreams: streams } = this.#host.config;
+    const {
+      maxFrameBytes,
+      streamWindowBytes,
+      connectionWindowBytes,
+      maxIncomingStreams: streams,
+    } = this.#host.config;
     this.#push(encodeHello({ maxFrameBytes, streamWindowBytes, connectionWindowBytes, streams }));
   }
 
@@ -188,7 +209,10 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     try {
       return this.#host.config.identify(this.#socket.peerChain());
     } catch (error) {
-      this.#host.logger.error({ remote: this.remoteAddress, error }, "identify threw, which counts as a refusal");
+      this.#host.logger.error(
+        { remote: this.remoteAddress, error },
+        "identify threw, which counts as a refusal",
+      );
       return { accepted: false, reason: "the identity could not be checked" };
     }
   }
@@ -201,7 +225,8 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     const isPrompt = (this.accepted || this.#state === "open") && this.#turns.claim();
     const problem = this.#reader.push(bytes);
     if (problem !== null) this.#violation(problem);
-    if (this.#sender.controlBytes > maxControlBytes) this.#violation("the peer sends and does not read");
+    if (this.#sender.controlBytes > maxControlBytes)
+      this.#violation("the peer sends and does not read");
     // Nobody has us wait for a turn, so this is one: what owners answer leaves at once.
     if (isPrompt) this.#turns.run();
   }
@@ -228,7 +253,10 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
 
   /** Nothing that a peer sends may throw out of the event loop; if it does, by a fault of ours, it costs this connection only. */
   failed(error: unknown): void {
-    this.#host.logger.error({ remote: this.remoteAddress, error }, "a connection failed by a fault of the transport");
+    this.#host.logger.error(
+      { remote: this.remoteAddress, error },
+      "a connection failed by a fault of the transport",
+    );
     if (this.#state === "closed") return;
     this.#state = "closing";
     this.#closeAs = { by: "error", code: tcpCodes.failure, reason: "the transport failed" };
@@ -236,7 +264,11 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
   }
 
   #handshakeExpired(): void {
-    this.closeAs({ by: "timeout", code: tcpCodes.idleTimeout, reason: "the peer did not prove its identity in time" });
+    this.closeAs({
+      by: "timeout",
+      code: tcpCodes.idleTimeout,
+      reason: "the peer did not prove its identity in time",
+    });
   }
 
   // What turns use.
@@ -295,7 +327,10 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
 
   #violation(problem: string): void {
     if (this.#state === "closing" || this.#state === "closed") return;
-    this.#host.logger.warn({ remote: this.remoteAddress, problem }, "closed a connection whose peer broke the protocol");
+    this.#host.logger.warn(
+      { remote: this.remoteAddress, problem },
+      "closed a connection whose peer broke the protocol",
+    );
     this.closeAs({ by: "error", code: tcpCodes.protocolViolation, reason: shortReason(problem) });
   }
 
@@ -362,7 +397,8 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     if (this.#state === "closing" || this.#state === "closed") return;
     const short = shortReason(reason);
     this.#state = "closing";
-    this.#closeAs = code === tcpCodes.refused ? { by: "error", code, reason: short } : remoteClose(code, short);
+    this.#closeAs =
+      code === tcpCodes.refused ? { by: "error", code, reason: short } : remoteClose(code, short);
     // The streams are lost in `send`: what came ahead of this word is still to reach their owners.
     this.#linger();
     this.#turns.wake();

@@ -69,7 +69,8 @@ export class FrameReader {
       }
       if (this.#keptBytes === 0 && bytes.length - at >= frameHeaderBytes) {
         const length = payloadLength(bytes, at);
-        const isWhole = bytes[at] === frameTypes.data || bytes.length - at >= frameHeaderBytes + length;
+        const isWhole =
+          bytes[at] === frameTypes.data || bytes.length - at >= frameHeaderBytes + length;
         if (isWhole) {
           const problem = this.#frame(bytes, at, length);
           if (problem !== null) return problem;
@@ -95,7 +96,10 @@ export class FrameReader {
 
   /** Keeps as much of the frame that begins, or goes on, at `at` as is there; gives the place behind it. */
   #keep(bytes: Uint8Array, at: number): number {
-    const wanted = this.#keptBytes < frameHeaderBytes ? frameHeaderBytes : frameHeaderBytes + payloadLength(this.#kept, 0);
+    const wanted =
+      this.#keptBytes < frameHeaderBytes
+        ? frameHeaderBytes
+        : frameHeaderBytes + payloadLength(this.#kept, 0);
     const end = Math.min(bytes.length, at + wanted - this.#keptBytes);
     this.#kept.set(view(bytes, at, end), this.#keptBytes);
     this.#keptBytes += end - at;
@@ -125,7 +129,10 @@ export class FrameReader {
       return problem;
     }
     const problem = checkLength(type, length);
-    return problem ?? this.#control(type, id, view(bytes, at + frameHeaderBytes, at + frameHeaderBytes + length));
+    return (
+      problem ??
+      this.#control(type, id, view(bytes, at + frameHeaderBytes, at + frameHeaderBytes + length))
+    );
   }
 
   #control(type: number, id: number, payload: Uint8Array): string | null {
@@ -135,7 +142,9 @@ export class FrameReader {
         return this.#hello(payload);
       case frameTypes.open: {
         const name = String.fromCharCode(...payload);
-        return isProtocolName(name) ? handler.open(id, name) : "a stream's protocol name is not 1 to 64 printable ASCII characters";
+        return isProtocolName(name)
+          ? handler.open(id, name)
+          : "a stream's protocol name is not 1 to 64 printable ASCII characters";
       }
       case frameTypes.end:
         return handler.end(id);
@@ -160,7 +169,8 @@ export class FrameReader {
 
   #hello(payload: Uint8Array): string | null {
     const version = payload[0];
-    if (version !== helloVersion) return `the peer speaks version ${version} of the frames, and this side knows only ${helloVersion}`;
+    if (version !== helloVersion)
+      return `the peer speaks version ${version} of the frames, and this side knows only ${helloVersion}`;
     return this.#handler.hello({
       maxFrameBytes: readUnsigned32(payload, 1),
       streamWindowBytes: readUnsigned32(payload, 5),
@@ -171,7 +181,8 @@ export class FrameReader {
 }
 
 /** What `subarray` gives of a plain array: of a Buffer, as sockets give them, it costs several times as much. */
-const view = (bytes: Uint8Array, from: number, to: number): Uint8Array => new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
+const view = (bytes: Uint8Array, from: number, to: number): Uint8Array =>
+  new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
 
 function payloadLength(bytes: Uint8Array, at: number): number {
   return ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
@@ -179,10 +190,14 @@ function payloadLength(bytes: Uint8Array, at: number): number {
 
 /** What is wrong with the type or the declared length of any frame but a data frame. */
 function checkLength(type: number, length: number): string | null {
-  if (type < frameTypes.hello || type > frameTypes.close) return `a frame has the unknown type ${type}`;
+  if (type < frameTypes.hello || type > frameTypes.close)
+    return `a frame has the unknown type ${type}`;
   if (type === frameTypes.data) return null;
   const fixed = fixedLengths[type];
-  if (fixed !== undefined) return length === fixed ? null : `a frame of type ${type} declares ${length} bytes, and ${fixed} are due`;
+  if (fixed !== undefined)
+    return length === fixed
+      ? null
+      : `a frame of type ${type} declares ${length} bytes, and ${fixed} are due`;
   const min = type === frameTypes.close ? 6 : 1;
   if (length >= min && length <= maxControlPayloadBytes) return null;
   return `a frame of type ${type} declares ${length} bytes, and ${min} to ${maxControlPayloadBytes} are allowed`;

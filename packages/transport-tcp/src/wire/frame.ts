@@ -69,18 +69,32 @@ function writeUnsigned48(out: Uint8Array, at: number, value: number): void {
 
 /** Reads an unsigned number of 48 bits; the caller has checked the length. */
 export function readUnsigned48(bytes: Uint8Array, at: number): number {
-  return ((byteAt(bytes, at) << 8) | byteAt(bytes, at + 1)) * 2 ** 32 + readUnsigned32(bytes, at + 2);
+  return (
+    ((byteAt(bytes, at) << 8) | byteAt(bytes, at + 1)) * 2 ** 32 + readUnsigned32(bytes, at + 2)
+  );
 }
 
 /** Reads an unsigned number of 32 bits; the caller has checked the length. */
 export function readUnsigned32(bytes: Uint8Array, at: number): number {
-  return ((byteAt(bytes, at) << 24) | (byteAt(bytes, at + 1) << 16) | (byteAt(bytes, at + 2) << 8) | byteAt(bytes, at + 3)) >>> 0;
+  return (
+    ((byteAt(bytes, at) << 24) |
+      (byteAt(bytes, at + 1) << 16) |
+      (byteAt(bytes, at + 2) << 8) |
+      byteAt(bytes, at + 3)) >>>
+    0
+  );
 }
 
 const byteAt = (bytes: Uint8Array, at: number): number => bytes[at] ?? 0;
 
 /** Writes a header at `at`. */
-export function writeHeader(out: Uint8Array, at: number, type: number, length: number, id: number): void {
+export function writeHeader(
+  out: Uint8Array,
+  at: number,
+  type: number,
+  length: number,
+  id: number,
+): void {
   out[at] = type;
   out[at + 1] = length >>> 16;
   out[at + 2] = length >>> 8;
@@ -97,7 +111,8 @@ function frame(type: number, id: number, payloadBytes: number): Uint8Array {
 /** A frame that holds one or two numbers. */
 function numbers(type: number, id: number, ...values: readonly number[]): Uint8Array {
   const out = frame(type, id, values.length * codeBytes);
-  for (const [i, value] of values.entries()) writeUnsigned48(out, frameHeaderBytes + i * codeBytes, value);
+  for (const [i, value] of values.entries())
+    writeUnsigned48(out, frameHeaderBytes + i * codeBytes, value);
   return out;
 }
 
@@ -105,7 +120,12 @@ export function encodeHello(hello: Hello): Uint8Array {
   const out = frame(frameTypes.hello, 0, helloBytes);
   out[frameHeaderBytes] = helloVersion;
   const view = new DataView(out.buffer);
-  const values = [hello.maxFrameBytes, hello.streamWindowBytes, hello.connectionWindowBytes, hello.streams];
+  const values = [
+    hello.maxFrameBytes,
+    hello.streamWindowBytes,
+    hello.connectionWindowBytes,
+    hello.streams,
+  ];
   for (const [i, value] of values.entries()) view.setUint32(frameHeaderBytes + 1 + i * 4, value);
   return out;
 }
@@ -117,10 +137,14 @@ export function encodeOpen(id: number, protocol: string): Uint8Array {
   return out;
 }
 
-export const encodeReset = (id: number, code: number): Uint8Array => numbers(frameTypes.reset, id, code);
-export const encodeStop = (id: number, code: number): Uint8Array => numbers(frameTypes.stop, id, code);
-export const encodeStreamLimit = (id: number, limit: number): Uint8Array => numbers(frameTypes.streamLimit, id, limit);
-export const encodeConnectionLimit = (limit: number): Uint8Array => numbers(frameTypes.connectionLimit, 0, limit);
+export const encodeReset = (id: number, code: number): Uint8Array =>
+  numbers(frameTypes.reset, id, code);
+export const encodeStop = (id: number, code: number): Uint8Array =>
+  numbers(frameTypes.stop, id, code);
+export const encodeStreamLimit = (id: number, limit: number): Uint8Array =>
+  numbers(frameTypes.streamLimit, id, limit);
+export const encodeConnectionLimit = (limit: number): Uint8Array =>
+  numbers(frameTypes.connectionLimit, 0, limit);
 export const encodeStreamCount = (bidirectional: number, unidirectional: number): Uint8Array =>
   numbers(frameTypes.streamCount, 0, bidirectional, unidirectional);
 
@@ -153,5 +177,7 @@ export const isProtocolName = (name: string): boolean => printableAscii.test(nam
 export function checkProtocolName(protocol: string): void {
   if (isProtocolName(protocol)) return;
   const shown = String(protocol).slice(0, 100);
-  throw new RangeError(`A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${shown}'.`);
+  throw new RangeError(
+    `A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${shown}'.`,
+  );
 }

@@ -2,7 +2,14 @@ import { X509Certificate } from "node:crypto";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
 import { formatAddress } from "../../src/address.js";
-import type { TlsContext, TlsFailure, TlsListen, TlsServer, TlsSocket, TlsSockets } from "../../src/ports.js";
+import type {
+  TlsContext,
+  TlsFailure,
+  TlsListen,
+  TlsServer,
+  TlsSocket,
+  TlsSockets,
+} from "../../src/ports.js";
 
 /** How a network in which nothing is lost treats what is sent. */
 export interface Conditions {
@@ -27,8 +34,18 @@ interface Machine {
 const bufferBytes = 128 * 1024;
 const maxWrites = 4;
 const firstFreePort = 49_152;
-const resetFailure: TlsFailure = { refused: false, code: "ECONNRESET", message: "the connection was reset", cause: new Error("reset") };
-const refusedFailure: TlsFailure = { refused: false, code: "ECONNREFUSED", message: "nobody listens", cause: new Error("refused") };
+const resetFailure: TlsFailure = {
+  refused: false,
+  code: "ECONNRESET",
+  message: "the connection was reset",
+  cause: new Error("reset"),
+};
+const refusedFailure: TlsFailure = {
+  refused: false,
+  code: "ECONNREFUSED",
+  message: "nobody listens",
+  cause: new Error("refused"),
+};
 
 /** Of all connections: what is sent is copied at once. */
 const freeBuffers: Uint8Array[] = [];
@@ -98,7 +115,14 @@ class SimulatedTlsSocket implements TlsSocket {
   #peerHasEnded = false;
   #isGone = false;
 
-  constructor(remoteAddress: string, context: TlsContext, machine: Machine, pipe: Pipe, random: SeededRandom, conditions: Conditions) {
+  constructor(
+    remoteAddress: string,
+    context: TlsContext,
+    machine: Machine,
+    pipe: Pipe,
+    random: SeededRandom,
+    conditions: Conditions,
+  ) {
     this.remoteAddress = remoteAddress;
     this.pipe = pipe;
     this.#context = context;
@@ -135,7 +159,10 @@ class SimulatedTlsSocket implements TlsSocket {
     freeBuffers.push(buffer);
     if (this.#hasEnded || this.#isGone) return;
     this.#writes += 1;
-    const cut = length > 1 && this.#random.chance(1, this.#conditions.cutOneIn) ? this.#random.between(1, length - 1) : length;
+    const cut =
+      length > 1 && this.#random.chance(1, this.#conditions.cutOneIn)
+        ? this.#random.between(1, length - 1)
+        : length;
     for (const piece of [bytes.slice(0, cut), bytes.slice(cut)]) {
       if (piece.length > 0) this.pipe.push(() => this.#peer?.receive(piece));
     }
@@ -191,7 +218,10 @@ class SimulatedTlsSocket implements TlsSocket {
 export class SimulatedTls {
   readonly #random: SeededRandom;
   readonly #network: Network;
-  readonly #listeners = new Map<string, { readonly listen: TlsListen; readonly machine: Machine }>();
+  readonly #listeners = new Map<
+    string,
+    { readonly listen: TlsListen; readonly machine: Machine }
+  >();
   #nextPort = firstFreePort;
 
   constructor(random: SeededRandom, conditions: Conditions) {
@@ -211,7 +241,14 @@ export class SimulatedTls {
         const there = formatAddress(host, port);
         const toPeer = (to: Machine): Pipe => new Pipe(to, this.#random, this.#network);
         const listener = this.#listeners.get(there);
-        const client = new SimulatedTlsSocket(there, context, machine, toPeer(listener?.machine ?? machine), this.#random, this.#network);
+        const client = new SimulatedTlsSocket(
+          there,
+          context,
+          machine,
+          toPeer(listener?.machine ?? machine),
+          this.#random,
+          this.#network,
+        );
         if (listener === undefined) {
           // Who is there but does not listen says so; others never say a word.
           if (host !== "nobody") client.pipe.push(() => client.lose(refusedFailure));
@@ -228,7 +265,8 @@ export class SimulatedTls {
   async #open(listen: TlsListen, machine: Machine): Promise<TlsServer> {
     const port = listen.port === 0 ? this.#nextPort++ : listen.port;
     const address = formatAddress(listen.host, port);
-    if (this.#listeners.has(address)) throw Object.assign(new Error(`${address} is in use`), { code: "EADDRINUSE" });
+    if (this.#listeners.has(address))
+      throw Object.assign(new Error(`${address} is in use`), { code: "EADDRINUSE" });
     const listener = { listen, machine };
     this.#listeners.set(address, listener);
     const close = async (): Promise<void> => {
@@ -241,7 +279,14 @@ export class SimulatedTls {
     const listener = this.#listeners.get(there);
     if (listener === undefined) return client.lose(refusedFailure);
     const { listen, machine } = listener;
-    const server = new SimulatedTlsSocket(here, listen.context(), machine, pipe, this.#random, this.#network);
+    const server = new SimulatedTlsSocket(
+      here,
+      listen.context(),
+      machine,
+      pipe,
+      this.#random,
+      this.#network,
+    );
     server.meet(client);
     client.meet(server);
     listen.onSocket(server);

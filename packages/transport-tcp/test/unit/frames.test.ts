@@ -23,7 +23,10 @@ function recorder(): FrameHandler & { readonly seen: unknown[] } {
   const note =
     (name: string) =>
     (...values: unknown[]) => {
-      seen.push([name, ...values.map((value) => (value instanceof Uint8Array ? [...value] : value))]);
+      seen.push([
+        name,
+        ...values.map((value) => (value instanceof Uint8Array ? [...value] : value)),
+      ]);
       return null;
     };
   return {
@@ -62,40 +65,62 @@ const id = fc.nat({ max: 2 ** 31 - 1 }).map((value) => value * 1_000);
 const number48 = fc.maxSafeNat().map((value) => value % 2 ** 48);
 const token = fc.uint8Array({ minLength: 8, maxLength: 8 });
 const number32 = fc.nat({ max: 2 ** 31 - 1 });
-const hello = fc.record({ maxFrameBytes: number32, streamWindowBytes: number32, connectionWindowBytes: number32, streams: number32 });
+const hello = fc.record({
+  maxFrameBytes: number32,
+  streamWindowBytes: number32,
+  connectionWindowBytes: number32,
+  streams: number32,
+});
 const name = fc.stringMatching(/^[\x20-\x7e]{1,64}$/);
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 3_000 });
 
 /** A frame, and what a reader is to make of it. */
 const anyFrame: fc.Arbitrary<readonly [Uint8Array, unknown]> = fc.oneof(
   hello.map((value) => [encodeHello(value), ["hello", value]] as const),
-  fc.tuple(id, name).map(([of, protocol]) => [encodeOpen(of, protocol), ["open", of, protocol]] as const),
-  fc.tuple(id, bytes).map(([of, data]) => [withHeader(frameTypes.data, of, data), ["data", of, data.length, [...data]]] as const),
+  fc
+    .tuple(id, name)
+    .map(([of, protocol]) => [encodeOpen(of, protocol), ["open", of, protocol]] as const),
+  fc
+    .tuple(id, bytes)
+    .map(
+      ([of, data]) =>
+        [withHeader(frameTypes.data, of, data), ["data", of, data.length, [...data]]] as const,
+    ),
   id.map((of) => [withHeader(frameTypes.end, of, new Uint8Array(0)), ["end", of]] as const),
   fc.tuple(id, number48).map(([of, code]) => [encodeReset(of, code), ["reset", of, code]] as const),
   fc.tuple(id, number48).map(([of, code]) => [encodeStop(of, code), ["stop", of, code]] as const),
-  fc.tuple(id, number48).map(([of, limit]) => [encodeStreamLimit(of, limit), ["streamLimit", of, limit]] as const),
+  fc
+    .tuple(id, number48)
+    .map(([of, limit]) => [encodeStreamLimit(of, limit), ["streamLimit", of, limit]] as const),
   number48.map((limit) => [encodeConnectionLimit(limit), ["connectionLimit", limit]] as const),
-  fc.tuple(number48, number48).map(([two, one]) => [encodeStreamCount(two, one), ["streamCount", two, one]] as const),
+  fc
+    .tuple(number48, number48)
+    .map(([two, one]) => [encodeStreamCount(two, one), ["streamCount", two, one]] as const),
   token.map((value) => [encodePing(value), ["ping", [...value]]] as const),
   token.map((value) => [encodePong(value), ["pong", [...value]]] as const),
-  fc.tuple(number48, fc.string({ maxLength: 100 })).map(([code, reason]) => [encodeClose(code, reason), ["close", code, reason]] as const),
+  fc
+    .tuple(number48, fc.string({ maxLength: 100 }))
+    .map(([code, reason]) => [encodeClose(code, reason), ["close", code, reason]] as const),
 );
 
 describe("frames", () => {
   it("are read as they were written, however they come in pieces", () => {
     fc.assert(
-      fc.property(fc.array(anyFrame, { maxLength: 8 }), fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }), (frames, cuts) => {
-        const whole = Buffer.concat(frames.map(([written]) => written));
-        const handler = recorder();
-        const reader = new FrameReader(handler);
-        for (let at = 0, step = 0; at < whole.length; step += 1) {
-          const length = cuts[step % cuts.length] ?? 1;
-          expect(reader.push(new Uint8Array(whole.subarray(at, at + length)))).toBeNull();
-          at += length;
-        }
-        expect(handler.seen).toEqual(frames.map(([, read]) => read));
-      }),
+      fc.property(
+        fc.array(anyFrame, { maxLength: 8 }),
+        fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
+        (frames, cuts) => {
+          const whole = Buffer.concat(frames.map(([written]) => written));
+          const handler = recorder();
+          const reader = new FrameReader(handler);
+          for (let at = 0, step = 0; at < whole.length; step += 1) {
+            const length = cuts[step % cuts.length] ?? 1;
+            expect(reader.push(new Uint8Array(whole.subarray(at, at + length)))).toBeNull();
+            at += length;
+          }
+          expect(handler.seen).toEqual(frames.map(([, read]) => read));
+        },
+      ),
       { numRuns: 100 },
     );
   });

@@ -20,7 +20,8 @@ describe("what came on a stream", () => {
     "holds less than three times its size and 1 KiB, in pieces of %i bytes",
     (length) => {
       const queue = new ReceiveQueue(1024 * 1024);
-      for (let i = 0; i < 100; i += 1) queue.push(new Uint8Array(new ArrayBuffer(16 * 1024), 10, length));
+      for (let i = 0; i < 100; i += 1)
+        queue.push(new Uint8Array(new ArrayBuffer(16 * 1024), 10, length));
       const held = new Set<ArrayBufferLike>();
       for (let bytes = queue.shift(); bytes !== null; bytes = queue.shift()) held.add(bytes.buffer);
       const heldBytes = [...held].reduce((sum, { byteLength }) => sum + byteLength, 0);

@@ -40,7 +40,8 @@ export class CursorBook {
     for (const { name: topic, cursors } of state.topics()) {
       for (const name of cursors.keys()) this.#known.add(keyOf(topic, name));
     }
-    const clamp = (topic: string, position: number): number => state.topic(topic)?.clamp(position) ?? 1;
+    const clamp = (topic: string, position: number): number =>
+      state.topic(topic)?.clamp(position) ?? 1;
     this.#host = {
       read: (cursor, options, take) => this.#read(cursor, options, take),
       isWaitedFor: () => parts.config.retention === "consumed" && budget.lacksRoom,
@@ -51,11 +52,18 @@ export class CursorBook {
     };
   }
 
-  open(topic: string, name: string, { mode = "strictly-at-once", persistEvery = defaultPersistEvery }: CursorOptions): LogCursor {
+  open(
+    topic: string,
+    name: string,
+    { mode = "strictly-at-once", persistEvery = defaultPersistEvery }: CursorOptions,
+  ): LogCursor {
     checkName(name);
-    if (mode !== "strictly-at-once" && mode !== "at-least-once") throw new TypeError(`mode must be strictly-at-once or at-least-once.`);
+    if (mode !== "strictly-at-once" && mode !== "at-least-once")
+      throw new TypeError(`mode must be strictly-at-once or at-least-once.`);
     if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
-      throw new RangeError(`persistEvery must be a whole number from 1 to 1000000000, not ${String(persistEvery)}.`);
+      throw new RangeError(
+        `persistEvery must be a whole number from 1 to 1000000000, not ${String(persistEvery)}.`,
+      );
     const key = keyOf(topic, name);
     const known = this.#open.get(key);
     if (known !== undefined) return known;
@@ -64,7 +72,13 @@ export class CursorBook {
     this.#admit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
-    const cursor = new LogCursor(this.#host, topic, name, position, mode === "strictly-at-once" ? 0 : persistEvery);
+    const cursor = new LogCursor(
+      this.#host,
+      topic,
+      name,
+      position,
+      mode === "strictly-at-once" ? 0 : persistEvery,
+    );
     this.#open.set(key, cursor);
     for (const place of [cursor, cursor.handled]) this.#parts.state.watch(topic, place);
     return cursor;
@@ -93,7 +107,8 @@ export class CursorBook {
     checkName(name);
     const key = keyOf(topic, name);
     const cursor = this.#open.get(key);
-    if (cursor !== undefined) for (const place of [cursor, cursor.handled]) this.#parts.state.unwatch(topic, place);
+    if (cursor !== undefined)
+      for (const place of [cursor, cursor.handled]) this.#parts.state.unwatch(topic, place);
     this.#open.delete(key);
     this.#known.delete(key);
     const dropped = this.#parts.intake.dropCursor(topic, name, true);
@@ -115,7 +130,9 @@ export class CursorBook {
   checkpointAll(): Promise<unknown> {
     const { intake } = this.#parts;
     const ahead = [...this.#open.values()].filter((cursor) => cursor.isAhead);
-    return Promise.allSettled(ahead.map(({ topic, name, handled }) => intake.cursor(topic, name, handled.position, true)));
+    return Promise.allSettled(
+      ahead.map(({ topic, name, handled }) => intake.cursor(topic, name, handled.position, true)),
+    );
   }
 
   /** Drops what has been consumed, without waiting for consumers to ask for more: they may be waiting for the very append that needs the room. */
@@ -204,11 +221,22 @@ export class CursorBook {
     const { config, state, intake, kick } = this.#parts;
     const topic = state.topic(name);
     const run = topic?.runs[0];
-    if (config.retention !== "consumed" || topic === undefined || run === undefined || topic.cursors.size === 0) return;
+    if (
+      config.retention !== "consumed" ||
+      topic === undefined ||
+      run === undefined ||
+      topic.cursors.size === 0
+    )
+      return;
     // Nobody has passed what takes the place of the old end.
     let passed = intake.cuts.lowest(name);
     for (const position of topic.cursors.values()) passed = Math.min(passed, position);
-    if (passed < run.next || passed <= (intake.bounds(name)?.first ?? 0) || this.#hasUnstored(topic)) return;
+    if (
+      passed < run.next ||
+      passed <= (intake.bounds(name)?.first ?? 0) ||
+      this.#hasUnstored(topic)
+    )
+      return;
     // The place is stored, whatever becomes of this.
     this.#release(intake.dropFront([{ topic: name, index: passed }], false));
     kick();

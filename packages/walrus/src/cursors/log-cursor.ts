@@ -38,7 +38,13 @@ export class LogCursor implements Cursor, LiveCursor {
   #unhandled = 0;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(host: CursorHost, topic: string, name: string, position: number, persistEvery: number) {
+  constructor(
+    host: CursorHost,
+    topic: string,
+    name: string,
+    position: number,
+    persistEvery: number,
+  ) {
     this.#host = host;
     this.topic = topic;
     this.name = name;
@@ -61,7 +67,8 @@ export class LogCursor implements Cursor, LiveCursor {
       // Whoever asks for more has dealt with what was given before, and not with what comes now.
       this.handled.position = this.position;
       this.#unhandled = 0;
-      if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isWaitedFor())) await this.#store();
+      if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isWaitedFor()))
+        await this.#store();
       return this.#host.read(this, options, (entries) => this.#pass(entries));
     });
   }
@@ -80,7 +87,8 @@ export class LogCursor implements Cursor, LiveCursor {
   }
 
   async seek(index: number): Promise<void> {
-    if (!Number.isSafeInteger(index)) throw new RangeError(`A cursor's place must be a whole number, not ${String(index)}.`);
+    if (!Number.isSafeInteger(index))
+      throw new RangeError(`A cursor's place must be a whole number, not ${String(index)}.`);
     // The cursor stays where it is until the new place is stored. Truncations move both, from the call on.
     const place: LiveCursor = { position: index };
     this.#host.watch(this.topic, place);

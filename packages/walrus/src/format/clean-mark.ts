@@ -8,7 +8,8 @@ import { checkMarkBytes, encodeMark } from "./mark.js";
  * there, the log must end exactly as it says.
  */
 
-const remedy = "Nothing was changed; restore the directory from a backup, or remove this file to have the log checked as after a crash.";
+const remedy =
+  "Nothing was changed; restore the directory from a backup, or remove this file to have the log checked as after a crash.";
 
 /** How a log ended when it was closed. */
 export interface CleanMark {

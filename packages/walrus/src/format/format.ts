@@ -4,17 +4,23 @@
 export const formatVersion = 2;
 
 /** The first eight bytes of a segment: `OCTOWAL1`. */
-export const segmentMagic: Uint8Array = new Uint8Array([0x4f, 0x43, 0x54, 0x4f, 0x57, 0x41, 0x4c, 0x31]);
+export const segmentMagic: Uint8Array = new Uint8Array([
+  0x4f, 0x43, 0x54, 0x4f, 0x57, 0x41, 0x4c, 0x31,
+]);
 
 /** The first eight bytes of the mark of a clean close: `OCTOCLSD`. */
-export const markMagic: Uint8Array = new Uint8Array([0x4f, 0x43, 0x54, 0x4f, 0x43, 0x4c, 0x53, 0x44]);
+export const markMagic: Uint8Array = new Uint8Array([
+  0x4f, 0x43, 0x54, 0x4f, 0x43, 0x4c, 0x53, 0x44,
+]);
 
 /** The first four bytes of a frame: `WLFR`. */
 export const frameMagic = 0x52464c57;
 export const frameMagicFirstByte = 0x57;
 
 /** The first eight bytes of the mark of a repair that lost something: `OCTOREPD`. */
-export const repairMagic: Uint8Array = new Uint8Array([0x4f, 0x43, 0x54, 0x4f, 0x52, 0x45, 0x50, 0x44]);
+export const repairMagic: Uint8Array = new Uint8Array([
+  0x4f, 0x43, 0x54, 0x4f, 0x52, 0x45, 0x50, 0x44,
+]);
 
 export const segmentHeaderBytes = 64;
 export const markBytes = 64;
@@ -68,7 +74,8 @@ export const topicPayloadPrefixBytes = 8;
 export const maxTopicNameBytes = 255;
 export const maxCursorNameBytes = 255;
 /** The longest record that declares a topic. */
-export const maxTopicRecordBytes: number = recordHeaderBytes + topicPayloadPrefixBytes + maxTopicNameBytes;
+export const maxTopicRecordBytes: number =
+  recordHeaderBytes + topicPayloadPrefixBytes + maxTopicNameBytes;
 
 /** No segment is longer, so offsets fit in 32 bits. */
 export const maxSegmentBytes = 0xffff_ffff;

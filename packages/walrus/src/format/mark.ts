@@ -10,7 +10,11 @@ import type { Hasher } from "./hasher.js";
 const checksumAt = 56;
 
 /** @param fill - writes the mark's own bytes, from 16 on. */
-export function encodeMark(magic: Uint8Array, hasher: Hasher, fill: (bytes: Uint8Array, view: DataView) => void): Uint8Array {
+export function encodeMark(
+  magic: Uint8Array,
+  hasher: Hasher,
+  fill: (bytes: Uint8Array, view: DataView) => void,
+): Uint8Array {
   const bytes = new Uint8Array(markBytes);
   const view = viewOf(bytes);
   bytes.set(magic);
@@ -24,10 +28,20 @@ export function encodeMark(magic: Uint8Array, hasher: Hasher, fill: (bytes: Uint
  * Checks a mark. @param what - it is, for the error. @param remedy - what to do if it is damaged.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
-export function checkMarkBytes(file: string, bytes: Uint8Array, magic: Uint8Array, hasher: Hasher, what: string, remedy: string): DataView {
+export function checkMarkBytes(
+  file: string,
+  bytes: Uint8Array,
+  magic: Uint8Array,
+  hasher: Hasher,
+  what: string,
+  remedy: string,
+): DataView {
   const view = viewOf(bytes);
   const whole = bytes.length === markBytes && startsWith(bytes, magic);
-  if (!whole || hasher.hash(bytes.subarray(0, checksumAt), 0n) !== view.getBigUint64(checksumAt, true))
+  if (
+    !whole ||
+    hasher.hash(bytes.subarray(0, checksumAt), 0n) !== view.getBigUint64(checksumAt, true)
+  )
     throw corrupt(file, 0, `${what} is damaged`, remedy);
   const version = view.getUint16(8, true);
   if (version !== formatVersion) throw unsupported(file, `format version ${version}`);

@@ -1,5 +1,10 @@
 import { getUint64, setUint64 } from "./bytes.js";
-import { maxCursorNameBytes, RecordType, recordHeaderBytes, topicPayloadPrefixBytes } from "./format.js";
+import {
+  maxCursorNameBytes,
+  RecordType,
+  recordHeaderBytes,
+  topicPayloadPrefixBytes,
+} from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
 /*
@@ -26,7 +31,14 @@ export interface CursorRecord {
 }
 
 /** Writes a record's header, without its checksum. */
-export function writeRecordHeader(view: DataView, at: number, length: number, type: number, topic: number, index: number): void {
+export function writeRecordHeader(
+  view: DataView,
+  at: number,
+  length: number,
+  type: number,
+  topic: number,
+  index: number,
+): void {
   view.setUint32(at, length, true);
   view.setUint32(at + 4, topic * 256 + type, true);
   setUint64(view, at + 8, index);
@@ -55,7 +67,8 @@ export function recordEncoding(view: DataView, at: number): number {
 
 /** Makes sure that a payload which was not copied still has the length that its record's header, at `at`, tells. */
 export function checkOutside(outside: Uint8Array, view: DataView, at: number): void {
-  if (outside.length !== recordLength(view, at)) throw new TypeError("A payload was changed or transferred before it was written.");
+  if (outside.length !== recordLength(view, at))
+    throw new TypeError("A payload was changed or transferred before it was written.");
 }
 
 /**
@@ -86,16 +99,33 @@ export function storedChecksum(view: DataView, at: number): bigint {
 }
 
 /** Whether the record at `at`, which is whole in `bytes`, has the checksum of its bytes at `position` in the file. Leaves `bytes` as they were. */
-export function verifyRecord(bytes: Uint8Array, view: DataView, at: number, position: number, seed: bigint, hasher: Hasher): boolean {
+export function verifyRecord(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  position: number,
+  seed: bigint,
+  hasher: Hasher,
+): boolean {
   const stored = storedChecksum(view, at);
   setUint64(view, at + checksumAt, position);
-  const actual = hasher.hash(bytes.subarray(at, at + recordHeaderBytes + recordLength(view, at)), seed);
+  const actual = hasher.hash(
+    bytes.subarray(at, at + recordHeaderBytes + recordLength(view, at)),
+    seed,
+  );
   view.setBigUint64(at + checksumAt, stored, true);
   return actual === stored;
 }
 
 /** Begins the checksum of a record that is too long to be held whole: the payload follows by `update`. Leaves `bytes` as they were. */
-export function startVerifying(bytes: Uint8Array, view: DataView, at: number, position: number, seed: bigint, hasher: Hasher): HashStream {
+export function startVerifying(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+  position: number,
+  seed: bigint,
+  hasher: Hasher,
+): HashStream {
   const stored = storedChecksum(view, at);
   setUint64(view, at + checksumAt, position);
   const stream = hasher.start(seed).update(bytes.subarray(at, at + recordHeaderBytes));
@@ -117,15 +147,22 @@ export function encodeTopicPayload(name: string, next: number): Uint8Array {
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 /** What the topic record at `at`, which is whole in `bytes`, declares; null if it makes no sense. */
-export function decodeTopicRecord(bytes: Uint8Array, view: DataView, at: number): TopicDeclaration | null {
+export function decodeTopicRecord(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+): TopicDeclaration | null {
   const length = recordLength(view, at);
   if (recordType(view, at) !== RecordType.topic || length <= topicPayloadPrefixBytes) return null;
   const payloadAt = at + recordHeaderBytes;
   const first = recordIndex(view, at);
   const next = getUint64(view, payloadAt);
-  if (!Number.isSafeInteger(first) || !Number.isSafeInteger(next) || first < 1 || next < first) return null;
+  if (!Number.isSafeInteger(first) || !Number.isSafeInteger(next) || first < 1 || next < first)
+    return null;
   try {
-    const name = decoder.decode(bytes.subarray(payloadAt + topicPayloadPrefixBytes, payloadAt + length));
+    const name = decoder.decode(
+      bytes.subarray(payloadAt + topicPayloadPrefixBytes, payloadAt + length),
+    );
     return { id: recordTopic(view, at), name, first, next };
   } catch {
     return null;
@@ -138,12 +175,24 @@ export function encodeCursorName(name: string): Uint8Array {
 }
 
 /** What the cursor's record at `at`, which is whole in `bytes`, says; null if it makes no sense. */
-export function decodeCursorRecord(bytes: Uint8Array, view: DataView, at: number): CursorRecord | null {
+export function decodeCursorRecord(
+  bytes: Uint8Array,
+  view: DataView,
+  at: number,
+): CursorRecord | null {
   const length = recordLength(view, at);
   const position = recordIndex(view, at);
-  if (length === 0 || length > maxCursorNameBytes || !Number.isSafeInteger(position) || position < 1) return null;
+  if (
+    length === 0 ||
+    length > maxCursorNameBytes ||
+    !Number.isSafeInteger(position) ||
+    position < 1
+  )
+    return null;
   try {
-    const name = decoder.decode(bytes.subarray(at + recordHeaderBytes, at + recordHeaderBytes + length));
+    const name = decoder.decode(
+      bytes.subarray(at + recordHeaderBytes, at + recordHeaderBytes + length),
+    );
     return { topic: recordTopic(view, at), name, position };
   } catch {
     return null;

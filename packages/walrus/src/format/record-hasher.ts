@@ -46,7 +46,8 @@ export class RecordHasher {
 
   /** Whether the record `[at, end)` has the checksum of its bytes at `position` in its file. */
   verify(at: number, end: number, position: number): boolean {
-    if (end - at > benchBytes) return verifyRecord(this.#bytes, viewOf(this.#bytes), at, position, this.seed, this.#hasher);
+    if (end - at > benchBytes)
+      return verifyRecord(this.#bytes, viewOf(this.#bytes), at, position, this.seed, this.#hasher);
     const view = this.#view;
     const address = this.#place(at, end);
     const field = address + checksumAt;

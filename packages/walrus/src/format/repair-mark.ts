@@ -2,7 +2,8 @@ import { logIdBytes, repairMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 import { checkMarkBytes, encodeMark } from "./mark.js";
 
-const remedy = "Nothing was changed; restore it from a backup, or have the log repaired, which then gets a new id.";
+const remedy =
+  "Nothing was changed; restore it from a backup, or have the log repaired, which then gets a new id.";
 
 /**
  * The mark of a repair that lost something. It has of its own: log id (16), new id (16). From then on the log goes by the new one, so that

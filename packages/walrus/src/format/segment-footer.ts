@@ -48,7 +48,13 @@ export function decodeDirectory(payload: Uint8Array): RunEntry[] | null {
     const bytes = getUint64(view, at + 16);
     if (first < 1 || count < 1 || count > maxRunEntries) return null;
     if (!Number.isSafeInteger(first + count) || !Number.isSafeInteger(bytes)) return null;
-    runs.push({ topic: view.getUint32(at, true), first, count, bytes, recordAt: view.getUint32(at + 24, true) });
+    runs.push({
+      topic: view.getUint32(at, true),
+      first,
+      count,
+      bytes,
+      recordAt: view.getUint32(at + 24, true),
+    });
   }
   return runs;
 }
@@ -86,7 +92,11 @@ export interface Trailer {
 }
 
 /** Trailer: u32 magic, u16 format version, u16 zero, u32 offset of the seal, u32 offset of the directory, u64 seal's checksum, u64 zero, u64 checksum. */
-export function encodeTrailer({ sealAt, directoryAt, seal }: Trailer, seed: bigint, hasher: Hasher): Uint8Array {
+export function encodeTrailer(
+  { sealAt, directoryAt, seal }: Trailer,
+  seed: bigint,
+  hasher: Hasher,
+): Uint8Array {
   const bytes = new Uint8Array(trailerBytes);
   const view = viewOf(bytes);
   view.setUint32(0, trailerMagic, true);
@@ -103,6 +113,14 @@ export function decodeTrailer(bytes: Uint8Array, seed: bigint, hasher: Hasher): 
   if (bytes.length !== trailerBytes) return null;
   const view = viewOf(bytes);
   if (view.getUint32(0, true) !== trailerMagic) return null;
-  if (hasher.hash(bytes.subarray(0, trailerBytes - 8), seed) !== view.getBigUint64(trailerBytes - 8, true)) return null;
-  return { sealAt: view.getUint32(8, true), directoryAt: view.getUint32(12, true), seal: view.getBigUint64(16, true) };
+  if (
+    hasher.hash(bytes.subarray(0, trailerBytes - 8), seed) !==
+    view.getBigUint64(trailerBytes - 8, true)
+  )
+    return null;
+  return {
+    sealAt: view.getUint32(8, true),
+    directoryAt: view.getUint32(12, true),
+    seal: view.getBigUint64(16, true),
+  };
 }

@@ -23,7 +23,10 @@ export interface SegmentHeader {
 }
 
 /** The bytes of a header, and its checksum. */
-export function encodeSegmentHeader(header: SegmentHeader, hasher: Hasher): { bytes: Uint8Array; checksum: bigint } {
+export function encodeSegmentHeader(
+  header: SegmentHeader,
+  hasher: Hasher,
+): { bytes: Uint8Array; checksum: bigint } {
   const bytes = new Uint8Array(segmentHeaderBytes);
   const view = viewOf(bytes);
   bytes.set(segmentMagic);
@@ -40,14 +43,24 @@ export function encodeSegmentHeader(header: SegmentHeader, hasher: Hasher): { by
  * Checks and reads the first bytes of a segment file.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
-export function decodeSegmentHeader(file: string, bytes: Uint8Array, hasher: Hasher): SegmentHeader & { readonly checksum: bigint } {
+export function decodeSegmentHeader(
+  file: string,
+  bytes: Uint8Array,
+  hasher: Hasher,
+): SegmentHeader & { readonly checksum: bigint } {
   if (bytes.length < segmentHeaderBytes) {
-    throw corrupt(file, 0, `its header is cut short: ${bytes.length} of ${segmentHeaderBytes} bytes are there`);
+    throw corrupt(
+      file,
+      0,
+      `its header is cut short: ${bytes.length} of ${segmentHeaderBytes} bytes are there`,
+    );
   }
-  if (!startsWith(bytes, segmentMagic)) throw corrupt(file, 0, "it does not begin with the mark of a segment");
+  if (!startsWith(bytes, segmentMagic))
+    throw corrupt(file, 0, "it does not begin with the mark of a segment");
   const view = viewOf(bytes);
   const checksum = view.getBigUint64(checksumAt, true);
-  if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum) throw corrupt(file, 0, "the checksum of its header does not match");
+  if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum)
+    throw corrupt(file, 0, "the checksum of its header does not match");
   const version = view.getUint16(8, true);
   if (version !== formatVersion) throw unsupported(file, `format version ${version}`);
   const features = view.getUint32(12, true);

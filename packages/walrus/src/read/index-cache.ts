@@ -24,7 +24,12 @@ export class IndexCache {
   #bytes = 0;
 
   /** @param capacity - in bytes. */
-  constructor(files: SegmentFiles, hasher: Hasher, seed: (segment: number) => bigint, capacity: number) {
+  constructor(
+    files: SegmentFiles,
+    hasher: Hasher,
+    seed: (segment: number) => bigint,
+    capacity: number,
+  ) {
     this.#files = files;
     this.#hasher = hasher;
     this.#seed = seed;
@@ -78,7 +83,13 @@ export class IndexCache {
       verifyRecord(bytes, view, 0, recordAt, this.#seed(segment), this.#hasher) &&
       recordType(view, 0) === RecordType.run &&
       recordIndex(view, 0) === first;
-    if (!isOurs) throw corrupt(path, recordAt, `the index of entries ${first} to ${first + count - 1} of a topic is damaged`, indexRemedy);
+    if (!isOurs)
+      throw corrupt(
+        path,
+        recordAt,
+        `the index of entries ${first} to ${first + count - 1} of a topic is damaged`,
+        indexRemedy,
+      );
     const places = decodePlaces(bytes.subarray(recordHeaderBytes));
     table.places = places;
     this.hold([table]);

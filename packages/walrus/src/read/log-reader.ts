@@ -14,7 +14,10 @@ import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
 /** How much one read returns if the caller does not say: a good size for one frame on the wire. */
-export const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = { maxEntries: 1024, maxBytes: 1024 * 1024 };
+export const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = {
+  maxEntries: 1024,
+  maxBytes: 1024 * 1024,
+};
 
 function limit(name: string, value: number | undefined, fallback: number): number {
   if (value === undefined) return fallback;
@@ -48,7 +51,13 @@ export class LogReader {
   readonly #hasher: Hasher;
   readonly #seed: (segment: number) => bigint;
 
-  constructor(state: LogState, files: SegmentFiles, index: IndexCache, hasher: Hasher, seed: (segment: number) => bigint) {
+  constructor(
+    state: LogState,
+    files: SegmentFiles,
+    index: IndexCache,
+    hasher: Hasher,
+    seed: (segment: number) => bigint,
+  ) {
     this.#state = state;
     this.#files = files;
     this.#index = index;
@@ -66,14 +75,25 @@ export class LogReader {
     return this.#begin(name, from, -1, options);
   }
 
-  #begin(name: string, from: number, step: 1 | -1, options: ReadOptions): Entry[] | Promise<Entry[]> {
+  #begin(
+    name: string,
+    from: number,
+    step: 1 | -1,
+    options: ReadOptions,
+  ): Entry[] | Promise<Entry[]> {
     const maxEntries = limit("maxEntries", options.maxEntries, readDefaults.maxEntries);
     const maxBytes = limit("maxBytes", options.maxBytes, readDefaults.maxBytes);
     const topic = this.#state.topic(name);
     if (topic === undefined) return [];
     if (from < topic.first) throw truncated(name, from, topic.first);
     if (topic.first === topic.next || (step === 1 && from >= topic.next)) return [];
-    return this.#collect({ topic, from: Math.min(from, topic.next - 1), step, maxEntries, maxBytes });
+    return this.#collect({
+      topic,
+      from: Math.min(from, topic.next - 1),
+      step,
+      maxEntries,
+      maxBytes,
+    });
   }
 
   /**
@@ -99,14 +119,18 @@ export class LogReader {
     return entries;
   }
 
-  async #plan(pieces: readonly Piece[], { from, step, maxEntries, maxBytes }: Wanted): Promise<SpanPlan> {
+  async #plan(
+    pieces: readonly Piece[],
+    { from, step, maxEntries, maxBytes }: Wanted,
+  ): Promise<SpanPlan> {
     const plan = new SpanPlan(step, maxEntries, maxBytes);
     for (const { table, first, next, places: copied } of pieces) {
       const known = copied ?? this.#index.places(table);
       const places = known instanceof Uint32Array ? known : await known;
       const index = step === 1 ? Math.max(first, from) : Math.min(next - 1, from);
       const stop = (step === 1 ? next : first - 1) - table.first;
-      if (!plan.add({ segment: table.segment, places, slot: index - table.first, stop, index })) return plan;
+      if (!plan.add({ segment: table.segment, places, slot: index - table.first, stop, index }))
+        return plan;
     }
     return plan;
   }
@@ -148,10 +172,21 @@ export class LogReader {
       const payloadAt = at + recordHeaderBytes;
       const end = payloadAt + recordLength(view, at);
       if (end > bytes.length || !hasher.verify(at, end, offset))
-        throw corrupt(this.#files.path(segment), offset, `the checksum of entry ${index} does not match`);
+        throw corrupt(
+          this.#files.path(segment),
+          offset,
+          `the checksum of entry ${index} does not match`,
+        );
       if (!isEntry(view, at, id, index))
-        throw corrupt(this.#files.path(segment), offset, `there is another record where entry ${index} should be`);
-      entries.push({ index, payload: copy ? bytes.slice(payloadAt, end) : bytes.subarray(payloadAt, end) });
+        throw corrupt(
+          this.#files.path(segment),
+          offset,
+          `there is another record where entry ${index} should be`,
+        );
+      entries.push({
+        index,
+        payload: copy ? bytes.slice(payloadAt, end) : bytes.subarray(payloadAt, end),
+      });
     }
   }
 }
@@ -160,7 +195,11 @@ const nothing = new Uint8Array(0);
 
 function isEntry(view: DataView, at: number, topic: number, index: number): boolean {
   const type = recordType(view, at);
-  return (type === RecordType.append || type === RecordType.move) && recordTopic(view, at) === topic && recordIndex(view, at) === index;
+  return (
+    (type === RecordType.append || type === RecordType.move) &&
+    recordTopic(view, at) === topic &&
+    recordIndex(view, at) === index
+  );
 }
 
 /** Takes down as many runs as the read can need: at least one, and by their lengths no more than one too many. */
@@ -173,10 +212,19 @@ function piecesOf({ topic, from, step, maxEntries, maxBytes }: Wanted): Piece[] 
     const { table } = run;
     // While an earlier piece is read, entries of the segment that is written to may be cut and their slots be used again.
     const isVolatile = waits && table.recordAt === 0;
-    pieces.push({ table, first: run.first, next: run.next, places: isVolatile ? (table.places?.slice() ?? null) : null });
+    pieces.push({
+      table,
+      first: run.first,
+      next: run.next,
+      places: isVolatile ? (table.places?.slice() ?? null) : null,
+    });
     waits ||= table.places === null;
     const isFirst = pieces.length === 1;
-    entries += isFirst ? (step === 1 ? run.next - from : from - run.first + 1) : run.next - run.first;
+    entries += isFirst
+      ? step === 1
+        ? run.next - from
+        : from - run.first + 1
+      : run.next - run.first;
     if (!isFirst) bytes += run.bytes;
     if (entries >= maxEntries || bytes > 2 * maxBytes) break;
   }
@@ -185,5 +233,7 @@ function piecesOf({ topic, from, step, maxEntries, maxBytes }: Wanted): Piece[] 
 
 function truncated(name: string, from: number, first: number): WalrusError {
   const message = `Entry ${from} of topic "${name}" was removed by front truncation; read from ${first} on.`;
-  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, { details: { topic: name, from, first } });
+  return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, {
+    details: { topic: name, from, first },
+  });
 }

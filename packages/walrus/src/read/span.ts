@@ -59,7 +59,9 @@ export class SpanPlan {
       for (; slot !== stop; slot += step) {
         const offset = places[slot * 2] ?? 0;
         const length = places[slot * 2 + 1] ?? 0;
-        const isTooMuch = this.#entries >= this.#maxEntries || (this.#entries > 0 && this.#bytes + length > this.#maxBytes);
+        const isTooMuch =
+          this.#entries >= this.#maxEntries ||
+          (this.#entries > 0 && this.#bytes + length > this.#maxBytes);
         const after = offset + recordHeaderBytes + length;
         if (isTooMuch || (slot !== first && !fits(start, end, offset, after))) break;
         this.#entries++;
@@ -84,7 +86,8 @@ function spanOf(
   end: number,
   payloadBytes: number,
 ): Span {
-  const copied = from < to ? places.slice(from * 2, to * 2) : places.slice((to + 1) * 2, (from + 1) * 2);
+  const copied =
+    from < to ? places.slice(from * 2, to * 2) : places.slice((to + 1) * 2, (from + 1) * 2);
   return { segment, start, end, firstIndex: index + from - slot, places: copied, payloadBytes };
 }
 

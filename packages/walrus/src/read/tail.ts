@@ -44,7 +44,10 @@ export class Follower implements AsyncIterableIterator<Entry>, LiveCursor {
     this.#log = log;
     this.#from = from;
     this.#options = options;
-    this.#forgetSignal = options.signal === undefined ? null : onAbort(options.signal, (reason) => this.#stop.abort(reason));
+    this.#forgetSignal =
+      options.signal === undefined
+        ? null
+        : onAbort(options.signal, (reason) => this.#stop.abort(reason));
     this.#next = from;
     this.#place = from;
     this.#cuts = log.cuts();

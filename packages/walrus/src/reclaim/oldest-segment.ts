@@ -11,12 +11,24 @@ const liveRatio = 1 / 8;
  * the next one do so, or takes dead entries away.
  */
 export function isOldestWorthMoving(segments: SegmentTable, segmentBytes: number): boolean {
-  const [oldest, next, active] = [segments.get(segments.first), segments.get(segments.first + 1), segments.get(segments.last)];
-  if (oldest === undefined || next === undefined || active === undefined || !isNearlyDead(oldest)) return false;
+  const [oldest, next, active] = [
+    segments.get(segments.first),
+    segments.get(segments.first + 1),
+    segments.get(segments.last),
+  ];
+  if (oldest === undefined || next === undefined || active === undefined || !isNearlyDead(oldest))
+    return false;
   if (active.bytes + movedBytes(oldest) <= segmentBytes) return true;
   // It takes a new segment, which is a gain if the one behind the oldest goes as well, or the oldest is more than its head.
-  if (next.liveRuns === 0 || oldest.bytes - oldest.frameworkBytes - oldest.liveBytes > segmentBytes / 2) return true;
-  return isNearlyDead(next) && active.frameworkBytes + movedBytes(oldest) + movedBytes(next) <= segmentBytes;
+  if (
+    next.liveRuns === 0 ||
+    oldest.bytes - oldest.frameworkBytes - oldest.liveBytes > segmentBytes / 2
+  )
+    return true;
+  return (
+    isNearlyDead(next) &&
+    active.frameworkBytes + movedBytes(oldest) + movedBytes(next) <= segmentBytes
+  );
 }
 
 function isNearlyDead({ bytes, liveBytes }: Segment): boolean {

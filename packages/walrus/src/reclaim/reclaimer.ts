@@ -70,16 +70,23 @@ export class Reclaimer {
 
   #isDue(): boolean {
     const { state, budget, isPoisoned, isClosing } = this.#parts;
-    if (isPoisoned() || (state.segments.last === this.#failedAt && budget.lackingBytes === 0)) return false;
+    if (isPoisoned() || (state.segments.last === this.#failedAt && budget.lackingBytes === 0))
+      return false;
     return (
       state.segments.removable() !== null ||
-      (!isClosing() && (this.#isOverBudget() || this.#isWasteful() || this.#isInDoubt() || this.#isOldestWanted()))
+      (!isClosing() &&
+        (this.#isOverBudget() || this.#isWasteful() || this.#isInDoubt() || this.#isOldestWanted()))
     );
   }
 
   #isOverBudget(): boolean {
     const { config, state } = this.#parts;
-    return config.maxDiskBytes !== null && config.whenFull === "evict" && state.segments.bytes > config.maxDiskBytes && hasOlder(state);
+    return (
+      config.maxDiskBytes !== null &&
+      config.whenFull === "evict" &&
+      state.segments.bytes > config.maxDiskBytes &&
+      hasOlder(state)
+    );
   }
 
   /** Whether it is worth moving what is live in the oldest segment, so that dead entries go. */
@@ -91,7 +98,8 @@ export class Reclaimer {
     const { lackingBytes } = budget;
     // Whoever waits may wait for ever if this is not done. But what stands between the entries of a queue goes with them, soon and for nothing.
     if (lackingBytes > 0 && deadBytes >= lackingBytes) {
-      if (deadBytes > bytes * deadRatioWhenWaitedFor || state.segments.freedBytes >= segmentBytes) return true;
+      if (deadBytes > bytes * deadRatioWhenWaitedFor || state.segments.freedBytes >= segmentBytes)
+        return true;
     }
     if (!hasOlder(state)) return false;
     const overBytes = bytes - (maxDiskBytes ?? Number.POSITIVE_INFINITY);
@@ -169,7 +177,10 @@ export class Reclaimer {
       if (!budget.isOutrun && this.#isWasteful()) return await this.#rewriteOldest();
     } catch (error) {
       if (isClosing()) return;
-      logger?.warn({ error, directory: config.directory }, "walrus could not move live entries, and drops the oldest instead");
+      logger?.warn(
+        { error, directory: config.directory },
+        "walrus could not move live entries, and drops the oldest instead",
+      );
     }
     if (this.#isOverBudget() && !isClosing()) await this.#evict();
   }
@@ -188,7 +199,10 @@ export class Reclaimer {
     const evicted = intake.dropFront(places, true);
     kick();
     await evicted;
-    logger?.info({ before: kept, topics: places.length }, "walrus dropped the oldest entries: the log is over maxDiskBytes");
+    logger?.info(
+      { before: kept, topics: places.length },
+      "walrus dropped the oldest entries: the log is over maxDiskBytes",
+    );
   }
 
   /** Counts what was estimated, so that nobody is refused or left waiting, and nothing is dropped or kept, by an estimate. */
@@ -218,7 +232,10 @@ export class Reclaimer {
     const oldest = state.segments.first;
     const moved = await rewriter.rewrite(oldest);
     if (moved > 0) {
-      logger?.debug({ segment: oldest, entries: moved }, "walrus moved live entries to the end of the log");
+      logger?.debug(
+        { segment: oldest, entries: moved },
+        "walrus moved live entries to the end of the log",
+      );
       return;
     }
     // What is left there is being truncated just now.

@@ -17,7 +17,13 @@ export class Rewriter {
   readonly #isStopping: () => boolean;
 
   /** @param isStopping - asked between steps: nothing more is begun once it gives true. */
-  constructor(state: LogState, reader: LogReader, intake: Intake, kick: () => void, isStopping: () => boolean) {
+  constructor(
+    state: LogState,
+    reader: LogReader,
+    intake: Intake,
+    kick: () => void,
+    isStopping: () => boolean,
+  ) {
     this.#state = state;
     this.#reader = reader;
     this.#intake = intake;
@@ -28,7 +34,8 @@ export class Rewriter {
   /** Moves what is live in a segment. Gives how many entries were moved. Rejects if one cannot be read: then the segment must stay. */
   async rewrite(segment: number): Promise<number> {
     let moved = 0;
-    for (let step = await this.#pass(segment); step > 0; step = await this.#pass(segment)) moved += step;
+    for (let step = await this.#pass(segment); step > 0; step = await this.#pass(segment))
+      moved += step;
     return moved;
   }
 
@@ -56,11 +63,14 @@ export class Rewriter {
   async #gather(topic: TopicIndex, first: number, next: number, step: Step): Promise<number> {
     const { cuts } = this.#intake;
     // What was taken and is not applied yet may remove what would be read now.
-    if (cuts.lowest(topic.name) <= first || (this.#intake.bounds(topic.name)?.first ?? 0) > first) return 0;
+    if (cuts.lowest(topic.name) <= first || (this.#intake.bounds(topic.name)?.first ?? 0) > first)
+      return 0;
     const limits = { maxEntries: Math.min(next - first, stepEntries), maxBytes: stepBytes };
     const cut = cuts.watch(topic.name);
     try {
-      const entries = (await this.#reader.read(topic.name, first, limits)).filter(({ index }) => index < cut.lowest);
+      const entries = (await this.#reader.read(topic.name, first, limits)).filter(
+        ({ index }) => index < cut.lowest,
+      );
       const done = this.#intake.move(topic.name, entries);
       if (done === null) return 0;
       step.add(done, entries);

@@ -57,7 +57,13 @@ export class SegmentRemover {
     } catch (error) {
       // An earlier try may have had its effect, though an error was all that was heard of it.
       const isGone = codeOf(error) === "ENOENT";
-      if (!isGone || !(await fileSystem.readDirectory(config.directory)).includes(segmentName(number) + temporarySuffix)) throw error;
+      if (
+        !isGone ||
+        !(await fileSystem.readDirectory(config.directory)).includes(
+          segmentName(number) + temporarySuffix,
+        )
+      )
+        throw error;
     }
     return path + temporarySuffix;
   }

@@ -1,5 +1,12 @@
 import { viewOf } from "../format/bytes.js";
-import { FrameKind, firstFooterType, frameHeaderBytes, frameMagicFirstByte, RecordType, recordHeaderBytes } from "../format/format.js";
+import {
+  FrameKind,
+  firstFooterType,
+  frameHeaderBytes,
+  frameMagicFirstByte,
+  RecordType,
+  recordHeaderBytes,
+} from "../format/format.js";
 import { type FrameHeader, isFrameKind, readFrameHeader } from "../format/frame-codec.js";
 import type { Hasher, HashStream } from "../format/hasher.js";
 import {
@@ -27,7 +34,12 @@ export type ScannedFrame =
   /** A frame whose checksums are all right. */
   | { readonly damaged: false; readonly header: FrameHeader; readonly end: number }
   /** Something else. `torn`: a write that was cut off could have left it; otherwise it was written like this, or is a mixture. */
-  | { readonly damaged: true; readonly torn: boolean; readonly offset: number; readonly problem: string };
+  | {
+      readonly damaged: true;
+      readonly torn: boolean;
+      readonly offset: number;
+      readonly problem: string;
+    };
 
 function torn(offset: number, problem: string): ScannedFrame {
   return { damaged: true, torn: true, offset, problem };
@@ -61,18 +73,27 @@ export class FrameScanner {
     this.#checksums.clear();
     const header = await this.headerAt(offset);
     if (header === null) return torn(offset, "there is no valid frame");
-    if (!isFrameKind(header.kind)) return impossible(offset, `a frame of unknown kind ${header.kind}`);
-    if (header.count * recordHeaderBytes > header.bodyBytes) return impossible(offset, "a frame with more records than fit in it");
+    if (!isFrameKind(header.kind))
+      return impossible(offset, `a frame of unknown kind ${header.kind}`);
+    if (header.count * recordHeaderBytes > header.bodyBytes)
+      return impossible(offset, "a frame with more records than fit in it");
     const start = offset + frameHeaderBytes;
     const end = start + header.bodyBytes;
-    if (end > this.#window.size) return torn(offset, `a frame of ${header.bodyBytes} bytes that does not end within the file`);
+    if (end > this.#window.size)
+      return torn(offset, `a frame of ${header.bodyBytes} bytes that does not end within the file`);
     const failure = await this.#readBody(start, end, header, records);
     if (failure !== null) return failure;
-    if (this.#checksums.digest() !== header.digest) return torn(offset, "the records of a frame are not those that it was written with");
+    if (this.#checksums.digest() !== header.digest)
+      return torn(offset, "the records of a frame are not those that it was written with");
     return { damaged: false, header, end };
   }
 
-  async #readBody(start: number, end: number, header: FrameHeader, records: FrameRecords): Promise<ScannedFrame | null> {
+  async #readBody(
+    start: number,
+    end: number,
+    header: FrameHeader,
+    records: FrameRecords,
+  ): Promise<ScannedFrame | null> {
     const window = this.#window;
     let at = start;
     for (let record = 0; record < header.count; record++) {
@@ -96,20 +117,34 @@ export class FrameScanner {
     return at === end ? null : torn(at, "bytes in a frame that belong to no record");
   }
 
-  #readShort(offset: number, length: number, kind: number, records: FrameRecords): ScannedFrame | null {
+  #readShort(
+    offset: number,
+    length: number,
+    kind: number,
+    records: FrameRecords,
+  ): ScannedFrame | null {
     const { bytes, view } = this.#window;
     const at = this.#window.at(offset);
     if (!this.#verify(at, at + recordHeaderBytes + length, offset)) return torn(offset, mismatch);
     this.#checksums.add(storedChecksum(view, at));
     const type = recordType(view, at);
-    if (kind === FrameKind.seal) return type >= firstFooterType ? null : impossible(offset, `a record of type ${type} in a seal`);
-    if (recordEncoding(view, at) !== 0) return impossible(offset, `a record in encoding ${recordEncoding(view, at)}, which is not known`);
+    if (kind === FrameKind.seal)
+      return type >= firstFooterType
+        ? null
+        : impossible(offset, `a record of type ${type} in a seal`);
+    if (recordEncoding(view, at) !== 0)
+      return impossible(
+        offset,
+        `a record in encoding ${recordEncoding(view, at)}, which is not known`,
+      );
     records.add(type, recordTopic(view, at), recordIndex(view, at), offset, length);
     if (type === RecordType.cursor || type === RecordType.dropCursor) {
       const cursor = decodeCursorRecord(bytes, view, at);
       if (cursor === null) return impossible(offset, "a cursor's record that makes no sense");
       records.cursors.push(cursor);
-      return kind === FrameKind.checkpoint && type !== RecordType.cursor ? impossible(offset, "a dropped cursor in a checkpoint") : null;
+      return kind === FrameKind.checkpoint && type !== RecordType.cursor
+        ? impossible(offset, "a dropped cursor in a checkpoint")
+        : null;
     }
     if (type === RecordType.topic) {
       const declaration = decodeTopicRecord(bytes, view, at);
@@ -117,7 +152,9 @@ export class FrameScanner {
       records.declarations.push(declaration);
       return null;
     }
-    return kind === FrameKind.checkpoint ? impossible(offset, `a record of type ${type} in a checkpoint`) : null;
+    return kind === FrameKind.checkpoint
+      ? impossible(offset, `a record of type ${type} in a checkpoint`)
+      : null;
   }
 
   #verify(at: number, end: number, offset: number): boolean {
@@ -130,7 +167,12 @@ export class FrameScanner {
   }
 
   /** A record that is checked piece by piece, because it may not fit in the window. */
-  async #readLong(offset: number, length: number, kind: number, records: FrameRecords): Promise<ScannedFrame | null> {
+  async #readLong(
+    offset: number,
+    length: number,
+    kind: number,
+    records: FrameRecords,
+  ): Promise<ScannedFrame | null> {
     const { view } = this.#window;
     const at = this.#window.at(offset);
     const stored = storedChecksum(view, at);
@@ -142,7 +184,8 @@ export class FrameScanner {
     this.#checksums.add(stored);
     if (kind === FrameKind.seal && type >= firstFooterType) return null;
     const isEntry = type === RecordType.append || type === RecordType.move;
-    if (kind !== FrameKind.commit || !isEntry || encoding !== 0) return impossible(offset, `a record of type ${type} and ${length} bytes`);
+    if (kind !== FrameKind.commit || !isEntry || encoding !== 0)
+      return impossible(offset, `a record of type ${type} and ${length} bytes`);
     records.add(type, topic, index, offset, length);
     return null;
   }
@@ -152,13 +195,27 @@ export class FrameScanner {
     const window = this.#window;
     if (!window.has(offset, frameHeaderBytes)) await window.load(offset);
     if (!window.has(offset, frameHeaderBytes)) return null;
-    return readFrameHeader(window.bytes, window.view, window.at(offset), offset, this.#seed, this.#hasher);
+    return readFrameHeader(
+      window.bytes,
+      window.view,
+      window.at(offset),
+      offset,
+      this.#seed,
+      this.#hasher,
+    );
   }
 
   /** The checksum of a record that does not fit in the window. */
   async #digestLong(offset: number, length: number): Promise<bigint | null> {
     const window = this.#window;
-    const stream = startVerifying(window.bytes, window.view, window.at(offset), offset, this.#seed, this.#hasher);
+    const stream = startVerifying(
+      window.bytes,
+      window.view,
+      window.at(offset),
+      offset,
+      this.#seed,
+      this.#hasher,
+    );
     const end = offset + recordHeaderBytes + length;
     for (let at = offset + recordHeaderBytes; at < end; ) {
       const got = Math.min(await window.load(at), end - at);
@@ -183,7 +240,14 @@ export class FrameScanner {
       for (let at = 0; ; at++) {
         at = bytes.indexOf(frameMagicFirstByte, at);
         if (at === -1 || at + frameHeaderBytes > got) break;
-        const header = readFrameHeader(window.bytes, window.view, at, offset + at, this.#seed, this.#hasher);
+        const header = readFrameHeader(
+          window.bytes,
+          window.view,
+          at,
+          offset + at,
+          this.#seed,
+          this.#hasher,
+        );
         if (header !== null && header.durable >= durable) return offset + at;
       }
       offset += got - frameHeaderBytes + 1;
@@ -223,6 +287,8 @@ class ChecksumBatch {
 
   digest(): bigint {
     const rest = this.#bytes.subarray(0, this.#filled * 8);
-    return this.#stream === null ? this.#hasher.hash(rest, this.#seed) : this.#stream.update(rest).digest();
+    return this.#stream === null
+      ? this.#hasher.hash(rest, this.#seed)
+      : this.#stream.update(rest).digest();
   }
 }

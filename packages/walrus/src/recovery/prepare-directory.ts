@@ -30,7 +30,9 @@ async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
 /** Whether anything of a log is in the directory, were it only the mark of its close. False if there is no such directory. */
 export async function holdsLog(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {
-    return (await fileSystem.readDirectory(directory)).some((name) => segmentNumber(name) !== null || name === markName);
+    return (await fileSystem.readDirectory(directory)).some(
+      (name) => segmentNumber(name) !== null || name === markName,
+    );
   } catch (error) {
     if (codeOf(error) === "ENOENT") return false;
     throw error;

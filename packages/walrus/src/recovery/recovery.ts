@@ -43,7 +43,11 @@ export async function recover(
 }
 
 /** Opens a file for reading, and closes it whatever happens. */
-export async function withFile<T>(fileSystem: FileSystem, path: string, use: (file: File, size: number) => Promise<T>): Promise<T> {
+export async function withFile<T>(
+  fileSystem: FileSystem,
+  path: string,
+  use: (file: File, size: number) => Promise<T>,
+): Promise<T> {
   let file: File | null = null;
   try {
     file = await fileSystem.open(path, { mode: "read" });
@@ -56,7 +60,11 @@ export async function withFile<T>(fileSystem: FileSystem, path: string, use: (fi
 }
 
 /** Reads the mark of a clean close. */
-export async function readMark(fileSystem: FileSystem, directory: string, hasher: Hasher): Promise<CleanMark> {
+export async function readMark(
+  fileSystem: FileSystem,
+  directory: string,
+  hasher: Hasher,
+): Promise<CleanMark> {
   const path = `${directory}/${markName}`;
   return withFile(fileSystem, path, async (file, size) => {
     const bytes = new Uint8Array(Math.min(size, markBytes + 1));
@@ -66,7 +74,11 @@ export async function readMark(fileSystem: FileSystem, directory: string, hasher
 }
 
 /** No segment may be missing between others, nor at the end if the mark names one. */
-export function checkNumbers(directory: string, numbers: readonly number[], mark: CleanMark | null): void {
+export function checkNumbers(
+  directory: string,
+  numbers: readonly number[],
+  mark: CleanMark | null,
+): void {
   const path = (number: number): string => `${directory}/${segmentName(number)}`;
   for (const [at, number] of numbers.entries()) {
     const due = (numbers[0] ?? 0) + at;
@@ -76,15 +88,30 @@ export function checkNumbers(directory: string, numbers: readonly number[], mark
   const last = numbers.at(-1) ?? 0;
   const { segment } = mark;
   if (last < segment) throw missing(path(segment), "the log ended in it when it was closed");
-  if (last > segment) throw corrupt(path(segment + 1), 0, `when the log was closed, it ended with ${segmentName(segment)}`);
+  if (last > segment)
+    throw corrupt(
+      path(segment + 1),
+      0,
+      `when the log was closed, it ended with ${segmentName(segment)}`,
+    );
 }
 
 /** The log must end as the mark of its close says. */
 export function checkMark(path: string, mark: CleanMark, logId: Uint8Array, end: LogEnd): void {
-  if (!mark.logId.every((byte, at) => logId[at] === byte)) throw corrupt(path, 24, "it belongs to another log than the mark of the close");
+  if (!mark.logId.every((byte, at) => logId[at] === byte))
+    throw corrupt(path, 24, "it belongs to another log than the mark of the close");
   if (mark.end !== end.end)
-    throw corrupt(path, Math.min(mark.end, end.end), `it ended at ${mark.end} when the log was closed, and now at ${end.end}`);
-  if (mark.last !== end.previous) throw corrupt(path, end.lastFrame, "its last frame is not the one that it had when the log was closed");
+    throw corrupt(
+      path,
+      Math.min(mark.end, end.end),
+      `it ended at ${mark.end} when the log was closed, and now at ${end.end}`,
+    );
+  if (mark.last !== end.previous)
+    throw corrupt(
+      path,
+      end.lastFrame,
+      "its last frame is not the one that it had when the log was closed",
+    );
 }
 
 /** A segment must be of the same log as the one before it, and follow that one's seal. */
@@ -96,14 +123,18 @@ export function checkFollows(
   if (before === null) return;
   if (!before.logId.every((byte, at) => header.logId[at] === byte))
     throw corrupt(path, 24, "it belongs to another log than the segment before it");
-  if (header.previous !== before.seal) throw corrupt(path, 40, "it does not follow the segment before it: that one's seal is another");
+  if (header.previous !== before.seal)
+    throw corrupt(path, 40, "it does not follow the segment before it: that one's seal is another");
 }
 
 /** Every entry that should be there is in one of the segments. */
 export function checkComplete(directory: string, oldest: number, state: LogState): void {
   const topic = state.incompleteTopic();
   if (topic === null) return;
-  throw missing(`${directory}/${segmentName(oldest - 1)}`, `entry ${topic.missing} of topic "${topic.name}" is in no other`);
+  throw missing(
+    `${directory}/${segmentName(oldest - 1)}`,
+    `entry ${topic.missing} of topic "${topic.name}" is in no other`,
+  );
 }
 
 class Recovery {
@@ -139,37 +170,63 @@ class Recovery {
     for (let at = 0; at < numbers.length; at += outlinesAtOnce) {
       const reads = numbers.slice(at, at + outlinesAtOnce).map((number) => {
         const path = this.#path(number);
-        return withFile(this.#fileSystem, path, (file, size) => readOutline(path, file, size, number, this.#hasher));
+        return withFile(this.#fileSystem, path, (file, size) =>
+          readOutline(path, file, size, number, this.#hasher),
+        );
       });
       await Promise.allSettled(reads);
       outlines.push(...(await Promise.all(reads)));
     }
     for (const [at, { number, header }] of outlines.entries()) {
       const before = outlines[at - 1];
-      checkFollows(this.#path(number), header, before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal });
+      checkFollows(
+        this.#path(number),
+        header,
+        before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
+      );
     }
     return outlines;
   }
 
-  async #scanLast(number: number, outlines: readonly SegmentOutline[], clean: boolean): Promise<Omit<RecoveredLog, "state" | "clean">> {
+  async #scanLast(
+    number: number,
+    outlines: readonly SegmentOutline[],
+    clean: boolean,
+  ): Promise<Omit<RecoveredLog, "state" | "clean">> {
     const path = this.#path(number);
     const state = this.#state;
     return withFile(this.#fileSystem, path, async (file, size) => {
       const header = await readHeader(path, file, size, number, this.#hasher);
       const before = outlines.at(-1);
-      checkFollows(path, header, before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal });
+      checkFollows(
+        path,
+        header,
+        before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
+      );
       addSealed(state, outlines);
       state.segments.add(number, size, 0);
       const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
-      const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)), null, spare);
-      const scanner = new FrameScanner(window, segmentSeed(header.logId, number, this.#hasher), this.#hasher);
+      const window = new ScanWindow(
+        file,
+        size,
+        new Uint8Array(Math.min(size, windowBytes)),
+        null,
+        spare,
+      );
+      const scanner = new FrameScanner(
+        window,
+        segmentSeed(header.logId, number, this.#hasher),
+        this.#hasher,
+      );
       const scan = new SegmentScan(
         { path, number, headerChecksum: header.checksum, isLast: true, clean },
         window,
         scanner,
         new FrameRecords(),
         {
-          checkpoint: (records) => state.loadCheckpoint(records) ?? coverSealed(state, outlines, number, (sealed) => this.#path(sealed)),
+          checkpoint: (records) =>
+            state.loadCheckpoint(records) ??
+            coverSealed(state, outlines, number, (sealed) => this.#path(sealed)),
           commit: (records) => state.applyCommit(records, number),
           seal: () => null,
         },
@@ -187,11 +244,17 @@ class Recovery {
 
 /** Counts segments that are known by their outlines. To be done before any that come after them. */
 export function addSealed(state: LogState, outlines: readonly SegmentOutline[]): void {
-  for (const { number, size, trailer } of outlines) state.segments.add(number, size, size - trailer.sealAt);
+  for (const { number, size, trailer } of outlines)
+    state.segments.add(number, size, size - trailer.sealAt);
 }
 
 /** Takes over what is live in sealed segments. @param last - the segment after them, whose head `state` has just been loaded from. */
-export function coverSealed(state: LogState, outlines: readonly SegmentOutline[], last: number, pathOf: (number: number) => string): null {
+export function coverSealed(
+  state: LogState,
+  outlines: readonly SegmentOutline[],
+  last: number,
+  pathOf: (number: number) => string,
+): null {
   const head = headBytes(state);
   state.segments.countFramework(last, head);
   for (const { number, runs, trailer } of outlines) {
@@ -199,7 +262,8 @@ export function coverSealed(state: LogState, outlines: readonly SegmentOutline[]
     const entries = runs.reduce((sum, { bytes }) => sum + bytes, 0);
     state.segments.countFramework(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
     const problem = state.cover(number, runs);
-    if (problem !== null) throw corrupt(pathOf(number), trailer.directoryAt, `its directory names ${problem}`);
+    if (problem !== null)
+      throw corrupt(pathOf(number), trailer.directoryAt, `its directory names ${problem}`);
   }
   return null;
 }

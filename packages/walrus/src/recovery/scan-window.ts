@@ -88,7 +88,8 @@ export class ScanWindow {
     const buffer = this.#buffer;
     if (kept > 0) buffer.set(this.#bytes.subarray(this.#bytes.length - kept));
     const wanted = Math.min(buffer.length, this.size - offset) - kept;
-    const got = wanted > 0 ? await this.#file.read(buffer.subarray(kept, kept + wanted), offset + kept) : 0;
+    const got =
+      wanted > 0 ? await this.#file.read(buffer.subarray(kept, kept + wanted), offset + kept) : 0;
     this.#bytes = buffer.subarray(0, kept + got);
     return kept + got;
   }
@@ -140,7 +141,8 @@ const zeros = Buffer.alloc(4096);
 /** The length without the zeros at the end: a log that is filled ahead has a MiB of them, which are compared many at a time. */
 function lengthWithoutZeros(bytes: Uint8Array): number {
   let length = bytes.length;
-  while (length >= zeros.length && zeros.equals(bytes.subarray(length - zeros.length, length))) length -= zeros.length;
+  while (length >= zeros.length && zeros.equals(bytes.subarray(length - zeros.length, length)))
+    length -= zeros.length;
   while (length > 0 && bytes[length - 1] === 0) length--;
   return length;
 }

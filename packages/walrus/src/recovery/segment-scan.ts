@@ -55,7 +55,13 @@ export class SegmentScan {
   readonly #records: FrameRecords;
   readonly #sink: FrameSink;
 
-  constructor(segment: ScannedSegment, window: ScanWindow, scanner: FrameScanner, records: FrameRecords, sink: FrameSink) {
+  constructor(
+    segment: ScannedSegment,
+    window: ScanWindow,
+    scanner: FrameScanner,
+    records: FrameRecords,
+    sink: FrameSink,
+  ) {
     this.#segment = segment;
     this.#window = window;
     this.#scanner = scanner;
@@ -80,13 +86,25 @@ export class SegmentScan {
       if (frame === null) return end;
       this.#apply(end, frame.header);
       const { kind, checksum, durable } = frame.header;
-      const next = { segment: number, end: frame.end, lastFrame: end.end, previous: checksum, durable, sealed: kind === FrameKind.seal };
+      const next = {
+        segment: number,
+        end: frame.end,
+        lastFrame: end.end,
+        previous: checksum,
+        durable,
+        sealed: kind === FrameKind.seal,
+      };
       if (next.sealed) return this.#afterSeal(end, next);
       end = next;
       this.#sink.reached?.(end);
       if (this.#sink.ready !== undefined) await this.#sink.ready();
     }
-    if (!isLast) throw corrupt(path, end.end, `it ends without a seal, though ${segmentName(number + 1)} follows it`);
+    if (!isLast)
+      throw corrupt(
+        path,
+        end.end,
+        `it ends without a seal, though ${segmentName(number + 1)} follows it`,
+      );
     return end;
   }
 
@@ -96,9 +114,11 @@ export class SegmentScan {
    */
   #afterSeal(before: LogEnd, seal: LogEnd): LogEnd {
     const { path, isLast, clean } = this.#segment;
-    if (isLast && clean) throw corrupt(path, before.end, "it ends with a seal, though the log was closed properly");
+    if (isLast && clean)
+      throw corrupt(path, before.end, "it ends with a seal, though the log was closed properly");
     if (isLast) return before;
-    if (this.#window.size !== seal.end + trailerBytes) throw corrupt(path, seal.end, "it does not end right after its seal");
+    if (this.#window.size !== seal.end + trailerBytes)
+      throw corrupt(path, seal.end, "it does not end right after its seal");
     return seal;
   }
 
@@ -106,28 +126,44 @@ export class SegmentScan {
    * Gives null if the damage at the end of the segment passes for a torn write; throws if it must be corruption. Tools read logs that are
    * being written, too: gives the frame if it has come meanwhile.
    */
-  async #judge(end: LogEnd, frame: ScannedFrame & { damaged: true }): Promise<(ScannedFrame & { damaged: false }) | null> {
+  async #judge(
+    end: LogEnd,
+    frame: ScannedFrame & { damaged: true },
+  ): Promise<(ScannedFrame & { damaged: false }) | null> {
     const { offset, problem } = frame;
     const { path, number, isLast, clean } = this.#segment;
     if (!frame.torn) throw corrupt(path, offset, problem);
     if (!isLast) this.#sink.damaged?.();
-    if (end.lastFrame === 0) throw corrupt(path, offset, `${problem}, within its head, which was durable before the file had its name`);
-    if (!isLast) throw corrupt(path, offset, `${problem}, though ${segmentName(number + 1)} follows it`);
+    if (end.lastFrame === 0)
+      throw corrupt(
+        path,
+        offset,
+        `${problem}, within its head, which was durable before the file had its name`,
+      );
+    if (!isLast)
+      throw corrupt(path, offset, `${problem}, though ${segmentName(number + 1)} follows it`);
     if (clean) throw corrupt(path, offset, `${problem}, though the log was closed properly`);
     const later = await this.#scanner.find(end.end + 1, end.end + 1);
     if (later === null) return null;
     const again = await this.#scanner.read(end.end, this.#records);
     if (!again.damaged) return again;
-    throw corrupt(path, offset, `${problem}, though a valid frame follows at ${later}, so this was once durable`);
+    throw corrupt(
+      path,
+      offset,
+      `${problem}, though a valid frame follows at ${later}, so this was once durable`,
+    );
   }
 
   #apply(end: LogEnd, header: FrameHeader): void {
     const { path } = this.#segment;
-    if (header.previous !== end.previous) throw corrupt(path, end.end, "a frame that does not follow the one before it");
+    if (header.previous !== end.previous)
+      throw corrupt(path, end.end, "a frame that does not follow the one before it");
     const atHead = end.lastFrame === 0;
-    if ((header.kind === FrameKind.checkpoint) !== atHead) throw corrupt(path, end.end, `a frame of kind ${header.kind} where none may be`);
+    if ((header.kind === FrameKind.checkpoint) !== atHead)
+      throw corrupt(path, end.end, `a frame of kind ${header.kind} where none may be`);
     const misfit = this.#give(end, header, atHead);
-    if (misfit !== null) throw corrupt(path, misfit.offset === 0 ? end.end : misfit.offset, misfit.problem);
+    if (misfit !== null)
+      throw corrupt(path, misfit.offset === 0 ? end.end : misfit.offset, misfit.problem);
   }
 
   #give(end: LogEnd, header: FrameHeader, atHead: boolean): Misfit | null {

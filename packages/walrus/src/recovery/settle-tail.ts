@@ -48,7 +48,13 @@ export async function settleTail(
   await fileSystem.syncDirectory(directory);
 }
 
-async function writeAnew(from: File, path: string, start: number, end: number, to: File): Promise<void> {
+async function writeAnew(
+  from: File,
+  path: string,
+  start: number,
+  end: number,
+  to: File,
+): Promise<void> {
   const bytes = new Uint8Array(Math.min(rewriteBytes, end - start));
   for (let at = start; at < end; at += bytes.length) {
     const part = bytes.subarray(0, Math.min(bytes.length, end - at));

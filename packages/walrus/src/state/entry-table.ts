@@ -16,7 +16,12 @@ export class EntryTable {
   /** The offset of the record that has them, once the segment is sealed; before that 0. */
   recordAt = 0;
 
-  constructor(segment: number, first: number, count = 0, places: Uint32Array | null = new Uint32Array(startEntries * 2)) {
+  constructor(
+    segment: number,
+    first: number,
+    count = 0,
+    places: Uint32Array | null = new Uint32Array(startEntries * 2),
+  ) {
     this.segment = segment;
     this.first = first;
     this.count = count;
@@ -42,7 +47,9 @@ export class EntryTable {
   }
 
   #grow(): void {
-    const larger = new Uint32Array(Math.min(maxRunEntries * 2, Math.max(startEntries * 2, this.count * 4)));
+    const larger = new Uint32Array(
+      Math.min(maxRunEntries * 2, Math.max(startEntries * 2, this.count * 4)),
+    );
     if (this.places !== null) larger.set(this.places);
     this.places = larger;
   }
@@ -60,7 +67,12 @@ export interface Run {
 }
 
 /** The bytes of the records of entries `[first, next)`. @param places - those of the table's entries. */
-export function recordBytes(table: EntryTable, places: Uint32Array, first: number, next: number): number {
+export function recordBytes(
+  table: EntryTable,
+  places: Uint32Array,
+  first: number,
+  next: number,
+): number {
   let bytes = (next - first) * recordHeaderBytes;
   const end = (next - table.first) * 2;
   for (let at = (first - table.first) * 2 + 1; at < end; at += 2) bytes += places[at] ?? 0;

@@ -50,7 +50,8 @@ export class LogState {
       }
       let problem: string | null;
       if (type === RecordType.topic) problem = this.#declareNew(records.declarations[declared++]);
-      else if (type === RecordType.cursor || type === RecordType.dropCursor) problem = this.#setCursor(type, records.cursors[cursors++]);
+      else if (type === RecordType.cursor || type === RecordType.dropCursor)
+        problem = this.#setCursor(type, records.cursors[cursors++]);
       else problem = this.#applyRecord(records, at, segment);
       if (problem !== null) return { problem, offset: records.offsets[at] ?? 0 };
     }
@@ -77,21 +78,41 @@ export class LogState {
     const topics = [...this.#byId.values()];
     for (const [at, said] of records.declarations.entries()) {
       const topic = topics[at];
-      const same = topic?.id === said.id && topic.name === said.name && topic.first === said.first && topic.next === said.next;
-      if (!same) return { problem: `it restates topic "${said.name}" otherwise than the records before`, offset: records.offsets[at] ?? 0 };
+      const same =
+        topic?.id === said.id &&
+        topic.name === said.name &&
+        topic.first === said.first &&
+        topic.next === said.next;
+      if (!same)
+        return {
+          problem: `it restates topic "${said.name}" otherwise than the records before`,
+          offset: records.offsets[at] ?? 0,
+        };
     }
     if (topics.length !== records.declarations.length) {
-      return { problem: `it restates ${records.declarations.length} topics where there are ${topics.length}`, offset: 0 };
+      return {
+        problem: `it restates ${records.declarations.length} topics where there are ${topics.length}`,
+        offset: 0,
+      };
     }
-    const cursors = topics.flatMap(({ id, cursors: all }) => [...all].map(([name, position]) => `${id} ${position} ${name}`));
-    const restated = records.cursors.map(({ topic, name, position }) => `${topic} ${position} ${name}`);
-    if (cursors.length === restated.length && cursors.every((cursor, at) => cursor === restated[at])) return null;
+    const cursors = topics.flatMap(({ id, cursors: all }) =>
+      [...all].map(([name, position]) => `${id} ${position} ${name}`),
+    );
+    const restated = records.cursors.map(
+      ({ topic, name, position }) => `${topic} ${position} ${name}`,
+    );
+    if (
+      cursors.length === restated.length &&
+      cursors.every((cursor, at) => cursor === restated[at])
+    )
+      return null;
     return { problem: "it restates the cursors otherwise than the records before", offset: 0 };
   }
 
   /** Adds the records of a checkpoint to a frame. */
   writeCheckpoint(frame: FrameBuilder): void {
-    for (const { id, name, first, next } of this.#byId.values()) frame.addTopic(id, name, first, next);
+    for (const { id, name, first, next } of this.#byId.values())
+      frame.addTopic(id, name, first, next);
     for (const { id, cursors } of this.#byId.values()) {
       for (const [name, position] of cursors) frame.addCursor(id, name, position);
     }
@@ -101,7 +122,8 @@ export class LogState {
   cover(segment: number, runs: readonly RunEntry[]): string | null {
     for (const { topic: id, first, count, bytes, recordAt } of runs) {
       const topic = this.#byId.get(id);
-      if (topic === undefined) return `entries of topic ${id}, which the newest segment does not know`;
+      if (topic === undefined)
+        return `entries of topic ${id}, which the newest segment does not know`;
       const table = new EntryTable(segment, first, count, null);
       table.recordAt = recordAt;
       topic.cover(table, bytes);
@@ -118,16 +140,25 @@ export class LogState {
   }
 
   #declareNew(topic: TopicDeclaration | undefined): string | null {
-    if (topic !== undefined && topic.first !== topic.next) return `a new topic, "${topic.name}", that already has entries`;
+    if (topic !== undefined && topic.first !== topic.next)
+      return `a new topic, "${topic.name}", that already has entries`;
     return this.declare(topic);
   }
 
   /** Adds a topic whose entries, if it has any, are in other segments. Gives what makes no sense in it. */
   declare(topic: TopicDeclaration | undefined): string | null {
     if (topic === undefined) return "a topic record that makes no sense";
-    if (topic.id !== this.#byId.size + 1) return `topic "${topic.name}" has id ${topic.id} where ${this.#byId.size + 1} is due`;
+    if (topic.id !== this.#byId.size + 1)
+      return `topic "${topic.name}" has id ${topic.id} where ${this.#byId.size + 1} is due`;
     if (this.#byName.has(topic.name)) return `topic "${topic.name}" is declared twice`;
-    const index = new TopicIndex(topic.id, topic.name, topic.first, topic.next, this.segments, this.#early.get(topic.name));
+    const index = new TopicIndex(
+      topic.id,
+      topic.name,
+      topic.first,
+      topic.next,
+      this.segments,
+      this.#early.get(topic.name),
+    );
     this.#early.delete(topic.name);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);
@@ -136,7 +167,8 @@ export class LogState {
 
   #setCursor(type: number, cursor: CursorRecord | undefined): string | null {
     const topic = this.#byId.get(cursor?.topic ?? 0);
-    if (cursor === undefined || topic === undefined) return "a cursor of a topic that was not declared";
+    if (cursor === undefined || topic === undefined)
+      return "a cursor of a topic that was not declared";
     if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
     else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
     return null;
@@ -152,22 +184,26 @@ export class LogState {
     const index = records.indexes[at] ?? 0;
     const topic = this.#byId.get(id);
     if (topic === undefined) return `a record of topic ${id}, which was not declared`;
-    if (!Number.isSafeInteger(index)) return `an index beyond the safe integers in topic "${topic.name}"`;
+    if (!Number.isSafeInteger(index))
+      return `an index beyond the safe integers in topic "${topic.name}"`;
     const type = records.types[at] ?? 0;
     switch (type) {
       case RecordType.append:
         // What fits has been appended before, many at a time.
         return `entry ${index} of topic "${topic.name}" where ${topic.next} is due`;
       case RecordType.move:
-        if (index < topic.first || index >= topic.next) return `entry ${index} of topic "${topic.name}" is moved, and does not exist`;
+        if (index < topic.first || index >= topic.next)
+          return `entry ${index} of topic "${topic.name}" is moved, and does not exist`;
         topic.move(index, segment, records.offsets[at] ?? 0, records.lengths[at] ?? 0);
         return null;
       case RecordType.truncateBack:
-        if (index < topic.first || index >= topic.next) return `a back truncation of topic "${topic.name}" at ${index}, where nothing is`;
+        if (index < topic.first || index >= topic.next)
+          return `a back truncation of topic "${topic.name}" at ${index}, where nothing is`;
         topic.truncateBack(index);
         return null;
       case RecordType.truncateFront:
-        if (index <= topic.first) return `a front truncation of topic "${topic.name}" at ${index}, where nothing is`;
+        if (index <= topic.first)
+          return `a front truncation of topic "${topic.name}" at ${index}, where nothing is`;
         topic.truncateFront(index);
         return null;
       default:

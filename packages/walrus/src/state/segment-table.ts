@@ -136,7 +136,8 @@ export class SegmentTable {
   /** The number of the first segment that stays if the oldest go until `bytes` are left, or only the one that is written to. */
   keptWithin(bytes: number): number {
     let number = this.#first;
-    for (let left = this.#bytes; left > bytes && number < this.#last; number++) left -= this.#segments.get(number)?.bytes ?? 0;
+    for (let left = this.#bytes; left > bytes && number < this.#last; number++)
+      left -= this.#segments.get(number)?.bytes ?? 0;
     return number;
   }
 

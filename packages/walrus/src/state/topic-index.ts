@@ -24,7 +24,14 @@ export class TopicIndex {
   #droppedTo: number;
   #cuts = 0;
 
-  constructor(id: number, name: string, first: number, next: number, segments: SegmentTable, liveCursors: Set<LiveCursor> = new Set()) {
+  constructor(
+    id: number,
+    name: string,
+    first: number,
+    next: number,
+    segments: SegmentTable,
+    liveCursors: Set<LiveCursor> = new Set(),
+  ) {
     this.id = id;
     this.name = name;
     this.liveCursors = liveCursors;
@@ -81,7 +88,13 @@ export class TopicIndex {
     // The last index of all is the greatest safe integer.
     const limit = Math.min(records.count, at + Number.MAX_SAFE_INTEGER - this.#next + 1);
     let end = at;
-    while (end < limit && types[end] === RecordType.append && topics[end] === id && indexes[end] === this.#next + end - at) end++;
+    while (
+      end < limit &&
+      types[end] === RecordType.append &&
+      topics[end] === id &&
+      indexes[end] === this.#next + end - at
+    )
+      end++;
     for (let record = at; record < end; ) {
       const run = this.#growing(segment);
       let bytes = 0;
@@ -102,7 +115,12 @@ export class TopicIndex {
   /** The run that takes the next entry: the last one, if it is in this segment and has room, or a new one. */
   #growing(segment: number): Run {
     const last = this.#runs[this.#runs.length - 1];
-    if (last !== undefined && last.table.segment === segment && last.next === this.#next && last.table.recordAt === 0) {
+    if (
+      last !== undefined &&
+      last.table.segment === segment &&
+      last.next === this.#next &&
+      last.table.recordAt === 0
+    ) {
       // What was cut from the end of the run is gone for good.
       last.table.count = last.next - last.table.first;
       if (!last.table.isFull) return last;
@@ -188,7 +206,11 @@ export class TopicIndex {
   /** Takes `[from, to)` out of the runs; gives the place at which a run of these entries belongs. */
   #remove(from: number, to: number): number {
     let at = this.#runFrom(from);
-    for (let run = this.#runs[at]; run !== undefined && run.first < to && from < to; run = this.#runs[at]) {
+    for (
+      let run = this.#runs[at];
+      run !== undefined && run.first < to && from < to;
+      run = this.#runs[at]
+    ) {
       const before = run.first < from;
       const after = run.next > to;
       if (before && after) this.#split(at, from);
@@ -300,11 +322,16 @@ export class TopicIndex {
 }
 
 /** The bytes of `[first, next)`, which is one end of a run, or nothing of it; null while only the segment has the lengths. Looks at the shorter part. */
-function countPart({ table, first: start, next: end, bytes, isEstimated }: Run, first: number, next: number): number | null {
+function countPart(
+  { table, first: start, next: end, bytes, isEstimated }: Run,
+  first: number,
+  next: number,
+): number | null {
   if (first === next) return 0;
   const { places } = table;
   if (places === null) return null;
-  if (isEstimated || next - first <= (end - start) / 2) return recordBytes(table, places, first, next);
+  if (isEstimated || next - first <= (end - start) / 2)
+    return recordBytes(table, places, first, next);
   return bytes - recordBytes(table, places, start, first) - recordBytes(table, places, next, end);
 }
 

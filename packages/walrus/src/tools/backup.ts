@@ -51,9 +51,12 @@ export class Backup {
     if (directory === null) return;
     const path = `${directory}/${accountName}`;
     await removeIfThere(this.#fileSystem, path + temporarySuffix);
-    await writeWholeFile(this.#fileSystem, new DirectoryFlusher(this.#fileSystem, directory), path, [
-      encodeAccount({ account, isFinished }),
-    ]);
+    await writeWholeFile(
+      this.#fileSystem,
+      new DirectoryFlusher(this.#fileSystem, directory),
+      path,
+      [encodeAccount({ account, isFinished })],
+    );
   }
 
   /** Copies files that are not copied yet; they are on stable storage when this resolves. */
@@ -108,7 +111,10 @@ export class Backup {
       for (const name of names) await this.#fileSystem.remove(`${newest}/${name}`);
       return newest;
     }
-    const number = newest === undefined ? 1 : Number(directoryName.exec(newest.slice(this.#log.length + 1))?.[1]) + 1;
+    const number =
+      newest === undefined
+        ? 1
+        : Number(directoryName.exec(newest.slice(this.#log.length + 1))?.[1]) + 1;
     const directory = this.#path(number);
     await this.#fileSystem.makeDirectory(directory);
     await this.#fileSystem.syncDirectory(this.#log);
@@ -132,7 +138,12 @@ export class Backup {
 }
 
 /** Copies the first `size` bytes of a file. @param path - of `source`. */
-export async function copyBytes(source: File, target: File, path: string, size: number): Promise<void> {
+export async function copyBytes(
+  source: File,
+  target: File,
+  path: string,
+  size: number,
+): Promise<void> {
   const buffer = new Uint8Array(Math.min(size, copyChunkBytes));
   for (let at = 0; at < size; at += buffer.length) {
     const part = buffer.subarray(0, Math.min(buffer.length, size - at));

@@ -1,5 +1,11 @@
 import type { File } from "@octopii/interfaces";
-import { FrameKind, RecordType, recordHeaderBytes, segmentHeaderBytes, temporarySuffix } from "../format/format.js";
+import {
+  FrameKind,
+  RecordType,
+  recordHeaderBytes,
+  segmentHeaderBytes,
+  temporarySuffix,
+} from "../format/format.js";
 import { encodeCursorName } from "../format/record-codec.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { readExactly } from "../recovery/read-exactly.js";
@@ -32,13 +38,20 @@ export interface Findings {
 }
 
 /** Reads all that is sound from the end of the sound part of a log on. Changes nothing yet but `replay.state`. */
-export async function readBehind(log: LogDirectory, replay: Replay, end: LogEnd): Promise<Findings> {
+export async function readBehind(
+  log: LogDirectory,
+  replay: Replay,
+  end: LogEnd,
+): Promise<Findings> {
   const logId = replay.logId ?? new Uint8Array(16);
   const later = log.contents.segments.filter((number) => number >= end.segment);
   const unread: string[] = [];
   let lostBytes = 0;
   // A log that was closed was durable up to there, even if its last segments are missing now.
-  const { segment: last, end: closedAt } = replay.mark ?? { segment: log.contents.segments.at(-1) ?? 0, end: 0 };
+  const { segment: last, end: closedAt } = replay.mark ?? {
+    segment: log.contents.segments.at(-1) ?? 0,
+    end: 0,
+  };
   const read = async (
     segment: number,
     give: Parameters<typeof readAround>[1],
@@ -49,7 +62,9 @@ export async function readBehind(log: LogDirectory, replay: Replay, end: LogEnd)
     const seed = segmentSeed(logId, segment, log.hasher);
     const durable = segment < last ? Number.POSITIVE_INFINITY : closedAt;
     const part = { path, seed, hasher: log.hasher, from, durable };
-    return withFile(log.fileSystem, path, (file, size) => readAround({ ...part, file, size }, give, pass));
+    return withFile(log.fileSystem, path, (file, size) =>
+      readAround({ ...part, file, size }, give, pass),
+    );
   };
   const names = new Map<number, string>();
   for (const segment of later) {
@@ -74,7 +89,8 @@ export async function readBehind(log: LogDirectory, replay: Replay, end: LogEnd)
     lost: rescue.lost(),
     unread,
     lostBytes,
-    write: (withRescued, note) => new CarryOver(log, logId, end).write(withRescued ? rescue.topics : [], note),
+    write: (withRescued, note) =>
+      new CarryOver(log, logId, end).write(withRescued ? rescue.topics : [], note),
   };
 }
 
@@ -95,14 +111,19 @@ class CarryOver {
     this.#previous = end.previous;
   }
 
-  async write(topics: Iterable<RescuedTopic>, note: (last: bigint) => Promise<void>): Promise<void> {
+  async write(
+    topics: Iterable<RescuedTopic>,
+    note: (last: bigint) => Promise<void>,
+  ): Promise<void> {
     const { fileSystem, directory, path } = this.#log;
     const final = path(this.#end.segment);
     const temporary = final + temporarySuffix;
     await removeIfThere(fileSystem, temporary);
     const target = await fileSystem.open(temporary, { mode: "create" });
     try {
-      await withFile(fileSystem, final, (source) => copyBytes(source, target, final, this.#end.end));
+      await withFile(fileSystem, final, (source) =>
+        copyBytes(source, target, final, this.#end.end),
+      );
       for (const topic of topics) await this.#writeTopic(target, topic);
       await this.#commit(target);
       await target.sync();
@@ -126,12 +147,17 @@ class CarryOver {
       if (before?.cursors.get(cursor) !== position) frame.addCursor(id, cursor, position);
     }
     for (const cursor of before?.cursors.keys() ?? []) {
-      if (!topic.cursors.has(cursor)) frame.add(RecordType.dropCursor, id, 1, encodeCursorName(cursor));
+      if (!topic.cursors.has(cursor))
+        frame.add(RecordType.dropCursor, id, 1, encodeCursorName(cursor));
     }
   }
 
   /** @param next - the index of the next append: entries below it were there before, and have moved. */
-  async #writeEntries(target: File, { id, runs }: RescuedTopic["topic"], next: number): Promise<void> {
+  async #writeEntries(
+    target: File,
+    { id, runs }: RescuedTopic["topic"],
+    next: number,
+  ): Promise<void> {
     const { segment, end } = this.#end;
     for (const { table, first, next: last } of runs) {
       const { places } = table;
@@ -156,7 +182,12 @@ class CarryOver {
     const { hasher } = this.#log;
     const seed = segmentSeed(this.#logId, this.#end.segment, hasher);
     // The file gets its name when all of it is on stable storage.
-    const place = { seed, position: this.#position, previous: this.#previous, durable: this.#position };
+    const place = {
+      seed,
+      position: this.#position,
+      previous: this.#previous,
+      durable: this.#position,
+    };
     const { buffers, byteLength, checksum } = this.#frame.finish(FrameKind.commit, place, hasher);
     await target.write(buffers, this.#position);
     this.#position += byteLength;

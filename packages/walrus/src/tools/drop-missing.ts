@@ -8,7 +8,10 @@ import type { LostEntries } from "./lost.js";
 import type { Replay } from "./replay.js";
 
 /** For each topic that has entries which no segment holds, or which cannot be read: all up to the last of them. */
-export function missingEntries({ state, unreadable }: Pick<Replay, "state" | "unreadable">): LostEntries[] {
+export function missingEntries({
+  state,
+  unreadable,
+}: Pick<Replay, "state" | "unreadable">): LostEntries[] {
   const missing: LostEntries[] = [];
   for (const { name, first, wholeFrom } of state.topics()) {
     const damaged = unreadable.find(({ topic }) => topic === name);

@@ -65,6 +65,12 @@ export async function dumpWalrus(
   });
   if (problem !== null) throw problem;
   const [damage] = deadDamage;
-  if (damage !== undefined) throw corrupt(damage.file, damage.offset, damage.problem, "What was left out does not count any more.");
+  if (damage !== undefined)
+    throw corrupt(
+      damage.file,
+      damage.offset,
+      damage.problem,
+      "What was left out does not count any more.",
+    );
   return { isComplete };
 }

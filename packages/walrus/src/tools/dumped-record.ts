@@ -8,7 +8,15 @@ export interface DumpedRecord {
   readonly offset: number;
   /** In which frame it stands: the head of a segment, or a commit. */
   readonly frame: "checkpoint" | "commit";
-  readonly type: "append" | "truncateBack" | "truncateFront" | "topic" | "move" | "cursor" | "dropCursor" | "unknown";
+  readonly type:
+    | "append"
+    | "truncateBack"
+    | "truncateFront"
+    | "topic"
+    | "move"
+    | "cursor"
+    | "dropCursor"
+    | "unknown";
   readonly topic: string;
   readonly index: number;
   /** The length of its payload. */
@@ -42,7 +50,9 @@ export class RecordReceiver {
 }
 
 const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries(
-  (["append", "truncateBack", "truncateFront", "topic", "move", "cursor", "dropCursor"] as const).map((name) => [RecordType[name], name]),
+  (
+    ["append", "truncateBack", "truncateFront", "topic", "move", "cursor", "dropCursor"] as const
+  ).map((name) => [RecordType[name], name]),
 );
 
 /** The names of topics, as their records declare them. */
@@ -69,7 +79,8 @@ export function recordsOf(
   let cursors = 0;
   for (let at = 0; at < records.count; at++) {
     const type = types[records.types[at] ?? 0] ?? "unknown";
-    const cursor = type === "cursor" || type === "dropCursor" ? records.cursors[cursors++]?.name : undefined;
+    const cursor =
+      type === "cursor" || type === "dropCursor" ? records.cursors[cursors++]?.name : undefined;
     give({
       segment,
       offset: records.offsets[at] ?? 0,

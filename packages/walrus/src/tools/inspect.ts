@@ -34,11 +34,20 @@ export interface LogSummary {
  * @returns null if there is no log.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
-export async function inspectWalrus(directory: string, ports: ToolPorts = {}): Promise<LogSummary | null> {
+export async function inspectWalrus(
+  directory: string,
+  ports: ToolPorts = {},
+): Promise<LogSummary | null> {
   return readInUse(directory, ports, summarizeLog, () => true);
 }
 
-async function summarizeLog({ directory, fileSystem, hasher, contents, path }: LogDirectory): Promise<LogSummary | null> {
+async function summarizeLog({
+  directory,
+  fileSystem,
+  hasher,
+  contents,
+  path,
+}: LogDirectory): Promise<LogSummary | null> {
   const log = await recover(fileSystem, directory, contents, hasher);
   if (log === null) return null;
   const { id } = await readLogName(fileSystem, directory, contents, log.logId, hasher);
@@ -48,7 +57,9 @@ async function summarizeLog({ directory, fileSystem, hasher, contents, path }: L
     const file = path(number);
     segments.push(
       await withFile(fileSystem, file, async (handle, bytes) => {
-        const runs = sealed ? (await readOutline(file, handle, bytes, number, hasher)).runs.length : null;
+        const runs = sealed
+          ? (await readOutline(file, handle, bytes, number, hasher)).runs.length
+          : null;
         if (!sealed) await readHeader(file, handle, bytes, number, hasher);
         return { number, file, bytes, sealed, runs };
       }),

@@ -41,11 +41,19 @@ export async function listLog(directory: string, ports: ToolPorts): Promise<LogD
   const fileSystem = ports.fileSystem ?? nodeFileSystem;
   try {
     const contents = sortNames(await fileSystem.readDirectory(directory));
-    return { fileSystem, directory, hasher: await openHasher(), contents, path: (number) => `${directory}/${segmentName(number)}` };
+    return {
+      fileSystem,
+      directory,
+      hasher: await openHasher(),
+      contents,
+      path: (number) => `${directory}/${segmentName(number)}`,
+    };
   } catch (error) {
     const { code } = error as { readonly code?: unknown };
-    if (code === "ENOENT") throw noDirectory(`There is no directory ${directory}; check the path.`, error);
-    if (code === "ENOTDIR") throw noDirectory(`${directory} is no directory; give that of the log.`, error);
+    if (code === "ENOENT")
+      throw noDirectory(`There is no directory ${directory}; check the path.`, error);
+    if (code === "ENOTDIR")
+      throw noDirectory(`${directory} is no directory; give that of the log.`, error);
     throw asWalrusError(error, "list", directory);
   }
 }
@@ -70,7 +78,8 @@ export async function readInUse<T>(
   for (;;) {
     const log = await listLog(directory, ports);
     const closedAt = await closingOf(log);
-    const triesAgain = async (): Promise<boolean> => (gotOn() || --left > 0) && hasLostFiles(log, closedAt, ports);
+    const triesAgain = async (): Promise<boolean> =>
+      (gotOn() || --left > 0) && hasLostFiles(log, closedAt, ports);
     try {
       const result = await read(log);
       if (isSound(result) || !(await triesAgain())) return result;
@@ -80,7 +89,11 @@ export async function readInUse<T>(
   }
 }
 
-async function hasLostFiles({ directory, contents: before }: LogDirectory, closedAt: bigint | null, ports: ToolPorts): Promise<boolean> {
+async function hasLostFiles(
+  { directory, contents: before }: LogDirectory,
+  closedAt: bigint | null,
+  ports: ToolPorts,
+): Promise<boolean> {
   const log = await listLog(directory, ports);
   const { marked, segments } = log.contents;
   if (before.segments.some((number) => !segments.includes(number))) return true;
@@ -88,8 +101,15 @@ async function hasLostFiles({ directory, contents: before }: LogDirectory, close
 }
 
 /** What tells one mark of a close from the next. Null if there is none to be read: what is wrong with it is for the tool to say. */
-async function closingOf({ fileSystem, directory, hasher, contents }: LogDirectory): Promise<bigint | null> {
-  const mark = contents.marked ? await readMark(fileSystem, directory, hasher).catch(() => null) : null;
+async function closingOf({
+  fileSystem,
+  directory,
+  hasher,
+  contents,
+}: LogDirectory): Promise<bigint | null> {
+  const mark = contents.marked
+    ? await readMark(fileSystem, directory, hasher).catch(() => null)
+    : null;
   return mark?.last ?? null;
 }
 

@@ -1,5 +1,10 @@
 import { viewOf } from "../format/bytes.js";
-import { firstFooterType, maxTopicRecordBytes, RecordType, recordHeaderBytes } from "../format/format.js";
+import {
+  firstFooterType,
+  maxTopicRecordBytes,
+  RecordType,
+  recordHeaderBytes,
+} from "../format/format.js";
 import {
   decodeCursorRecord,
   decodeTopicRecord,
@@ -24,7 +29,12 @@ const searchBytesPerByte = 16;
 const minSearchBytes = 64 * 1024 * 1024;
 
 /** The place of the first sound record at or after `from` that ends within `limit`, which is given if there is none, or the search takes too long. */
-export async function findRecord(part: DamagedPart, window: ScanWindow, from: number, limit: number): Promise<number> {
+export async function findRecord(
+  part: DamagedPart,
+  window: ScanWindow,
+  from: number,
+  limit: number,
+): Promise<number> {
   let left = minSearchBytes + searchBytesPerByte * (limit - from);
   for (let at = from; at + recordHeaderBytes <= limit && left > 0; at++) {
     if (!window.has(at, recordHeaderBytes)) await window.load(at);
@@ -37,7 +47,11 @@ export async function findRecord(part: DamagedPart, window: ScanWindow, from: nu
 }
 
 /** Where the record at `at`, which is damaged, says that the next one is; null if that is beyond `limit`. */
-export async function placeBehind({ file, path }: DamagedPart, at: number, limit: number): Promise<number | null> {
+export async function placeBehind(
+  { file, path }: DamagedPart,
+  at: number,
+  limit: number,
+): Promise<number | null> {
   if (at + recordHeaderBytes > limit) return null;
   const head = new Uint8Array(recordHeaderBytes);
   await readExactly(file, head, at, path);
@@ -66,16 +80,26 @@ export async function readRecords(
 function isLikely(view: DataView, at: number, room: number): boolean {
   const type = recordType(view, at);
   const length = recordHeaderBytes + recordLength(view, at);
-  if (length > room || recordEncoding(view, at) !== 0 || !Number.isSafeInteger(recordIndex(view, at))) return false;
+  if (
+    length > room ||
+    recordEncoding(view, at) !== 0 ||
+    !Number.isSafeInteger(recordIndex(view, at))
+  )
+    return false;
   if (type === RecordType.run || type === RecordType.directory) return true;
-  if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0) return false;
+  if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0)
+    return false;
   if (type === RecordType.append || type === RecordType.move) return true;
   const isTruncation = type === RecordType.truncateBack || type === RecordType.truncateFront;
   return length <= (isTruncation ? recordHeaderBytes : maxTopicRecordBytes);
 }
 
 /** The record at `at`; null if there is none that is sound and makes sense. */
-async function soundRecord({ file, path, seed, hasher }: DamagedPart, at: number, limit: number): Promise<Uint8Array | null> {
+async function soundRecord(
+  { file, path, seed, hasher }: DamagedPart,
+  at: number,
+  limit: number,
+): Promise<Uint8Array | null> {
   if (at + recordHeaderBytes > limit) return null;
   const head = new Uint8Array(recordHeaderBytes);
   await readExactly(file, head, at, path);
@@ -94,7 +118,10 @@ function note(bytes: Uint8Array, view: DataView, at: number, records: FrameRecor
   const type = recordType(view, 0);
   const declaration = type === RecordType.topic ? decodeTopicRecord(bytes, view, 0) : null;
   if (declaration !== null) records.declarations.push(declaration);
-  const cursor = type === RecordType.cursor || type === RecordType.dropCursor ? decodeCursorRecord(bytes, view, 0) : null;
+  const cursor =
+    type === RecordType.cursor || type === RecordType.dropCursor
+      ? decodeCursorRecord(bytes, view, 0)
+      : null;
   if (cursor !== null) records.cursors.push(cursor);
   records.add(type, recordTopic(view, 0), recordIndex(view, 0), at, recordLength(view, 0));
 }

@@ -35,23 +35,34 @@ export function unreadable(segment: number, at: number, next: number): string {
 }
 
 /** Reads what can still be read at the torn end of a log, and gives the entries that it tells of. */
-export async function surveyLost(log: LogDirectory, { state, logId }: Replay, end: LogEnd): Promise<Survey> {
+export async function surveyLost(
+  log: LogDirectory,
+  { state, logId }: Replay,
+  end: LogEnd,
+): Promise<Survey> {
   const names = new Map<number, string>();
   const ends = new Map<number, number>();
   const places = new Map<string, CursorRecord>();
-  const see = (topic: number, next: number): void => void ends.set(topic, Math.max(next, ends.get(topic) ?? 0));
+  const see = (topic: number, next: number): void =>
+    void ends.set(topic, Math.max(next, ends.get(topic) ?? 0));
   for (const { id, name } of state.topics()) names.set(id, name);
   const unread: string[] = [];
   const { segment: number, end: from } = end;
   const bytes = await withFile(log.fileSystem, log.path(number), async (file, size) => {
     const window = new ScanWindow(file, size, new Uint8Array(windowBytes));
-    const scanner = new FrameScanner(window, segmentSeed(logId ?? new Uint8Array(16), number, log.hasher), log.hasher);
+    const scanner = new FrameScanner(
+      window,
+      segmentSeed(logId ?? new Uint8Array(16), number, log.hasher),
+      log.hasher,
+    );
     const used = ((await window.lastNonZero(Math.min(from, size))) ?? from - 1) + 1;
     const give = (records: FrameRecords): void => {
       note(records, names, see);
       for (const place of records.cursors) places.set(`${place.topic} ${place.name}`, place);
     };
-    await readTorn(scanner, from, used, give, (at, next) => unread.push(unreadable(number, at, next)));
+    await readTorn(scanner, from, used, give, (at, next) =>
+      unread.push(unreadable(number, at, next)),
+    );
     return used - from;
   });
   const entries: LostEntries[] = [];
@@ -64,14 +75,20 @@ export async function surveyLost(log: LogDirectory, { state, logId }: Replay, en
 }
 
 /** Places that differ from those that the log has without what is cut. */
-function lostPlaces(state: LogState, names: ReadonlyMap<number, string>, places: Iterable<CursorRecord>): string[] {
+function lostPlaces(
+  state: LogState,
+  names: ReadonlyMap<number, string>,
+  places: Iterable<CursorRecord>,
+): string[] {
   const sentences: string[] = [];
   for (const { topic: id, name, position } of places) {
     const topic = names.get(id) ?? `(topic ${id})`;
     const now = state.topic(topic)?.cursors.get(name);
     if (now === position) continue;
     const rest = now === undefined ? "is not stored any more" : `is at ${now} again`;
-    sentences.push(`The place of cursor "${name}" in topic "${topic}": it was at ${position}, and ${rest}.`);
+    sentences.push(
+      `The place of cursor "${name}" in topic "${topic}": it was at ${position}, and ${rest}.`,
+    );
   }
   return sentences;
 }
@@ -95,12 +112,17 @@ async function readTorn(
   }
 }
 
-function note(records: FrameRecords, names: Map<number, string>, see: (topic: number, next: number) => void): void {
+function note(
+  records: FrameRecords,
+  names: Map<number, string>,
+  see: (topic: number, next: number) => void,
+): void {
   for (const { id, name, next } of records.declarations) {
     names.set(id, name);
     see(id, next);
   }
   for (let at = 0; at < records.count; at++) {
-    if (records.types[at] === RecordType.append) see(records.topics[at] ?? 0, (records.indexes[at] ?? 0) + 1);
+    if (records.types[at] === RecordType.append)
+      see(records.topics[at] ?? 0, (records.indexes[at] ?? 0) + 1);
   }
 }

@@ -1,5 +1,10 @@
 import type { File } from "@octopii/interfaces";
-import { FrameKind, frameHeaderBytes, recordHeaderBytes, segmentHeaderBytes } from "../format/format.js";
+import {
+  FrameKind,
+  frameHeaderBytes,
+  recordHeaderBytes,
+  segmentHeaderBytes,
+} from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
@@ -63,20 +68,32 @@ export async function readAround(
     const header = await scanner.headerAt(at);
     if (header?.kind === FrameKind.seal) return true;
     const isKnown = header !== null && at + frameHeaderBytes + header.bodyBytes <= size;
-    const next = isKnown ? at + frameHeaderBytes + header.bodyBytes : ((await scanner.find(at + 1)) ?? size);
-    const body = { unreadFrom: isKnown ? at + frameHeaderBytes : at, from: at + frameHeaderBytes, limit: next };
-    const { rows, isSeal } = await readRows(part, window, { ...body, count: isKnown ? header.count : null });
+    const next = isKnown
+      ? at + frameHeaderBytes + header.bodyBytes
+      : ((await scanner.find(at + 1)) ?? size);
+    const body = {
+      unreadFrom: isKnown ? at + frameHeaderBytes : at,
+      from: at + frameHeaderBytes,
+      limit: next,
+    };
+    const { rows, isSeal } = await readRows(part, window, {
+      ...body,
+      count: isKnown ? header.count : null,
+    });
     // Of a seal only the header is damaged.
     if (isSeal && rows.length === 1 && rows[0]?.records.count === 0) return true;
     // A checkpoint only says again what is known from before.
     const count = at === segmentHeaderBytes ? 0 : (header?.count ?? 0);
     // A file that was cut within a frame tells of the log as it was there, like one that was cut between two.
     const unknown = header === null ? Number.POSITIVE_INFINITY : 0;
-    const missing = isKnown ? Math.max(0, count - rows.reduce((sum, row) => sum + row.records.count, 0)) : unknown;
+    const missing = isKnown
+      ? Math.max(0, count - rows.reduce((sum, row) => sum + row.records.count, 0))
+      : unknown;
     for (const { before, records: row } of rows) {
       const room = before.next - Math.max(before.at, at + frameHeaderBytes);
       const unread = { at: before.at, next: Math.min(before.next, Math.max(end, before.at)) };
-      if (before.next > before.at) pass({ ...unread, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
+      if (before.next > before.at)
+        pass({ ...unread, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
       give(row);
     }
     if (isSeal) return true;
@@ -99,7 +116,11 @@ interface DamagedFrame {
  * Reads what is sound of a damaged frame. Each record has its own checksum, and is looked for byte by byte: the length of a damaged one tells nothing,
  * unless it is the only one that is missing then.
  */
-async function readRows(part: DamagedPart, window: ScanWindow, { unreadFrom, from, limit, count }: DamagedFrame) {
+async function readRows(
+  part: DamagedPart,
+  window: ScanWindow,
+  { unreadFrom, from, limit, count }: DamagedFrame,
+) {
   const rows: Row[] = [];
   let isSeal = false;
   let found = 0;

@@ -26,7 +26,11 @@ export interface Head {
  * which restates what the segments before have led to. Null if that cannot be known.
  * @param before - the log up to this segment, as far as it could be read; null if it begins here.
  */
-export async function headOf({ hasher, fileSystem, path }: LogDirectory, number: number, before: LogState | null): Promise<Head | null> {
+export async function headOf(
+  { hasher, fileSystem, path }: LogDirectory,
+  number: number,
+  before: LogState | null,
+): Promise<Head | null> {
   return withFile(fileSystem, path(number), async (file, size) => {
     if (size < segmentHeaderBytes + frameHeaderBytes) return null;
     const found = new Uint8Array(segmentHeaderBytes);
@@ -34,16 +38,26 @@ export async function headOf({ hasher, fileSystem, path }: LogDirectory, number:
     const header = soundHeader(found.slice(), hasher);
     const checksum = viewOf(header).getBigUint64(checksumAt, true);
     const seed = segmentSeed(header.subarray(logIdAt, logIdAt + logIdBytes), number, hasher);
-    const scanner = new FrameScanner(new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes))), seed, hasher);
+    const scanner = new FrameScanner(
+      new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes))),
+      seed,
+      hasher,
+    );
     const isFollowed = async (offset: number, previous: bigint): Promise<boolean> => {
       const frame = await scanner.read(offset, new FrameRecords());
       return !frame.damaged && frame.header.previous === previous;
     };
-    if (await isFollowed(segmentHeaderBytes, checksum)) return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };
+    if (await isFollowed(segmentHeaderBytes, checksum))
+      return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };
     if (before === null && number !== 1) return null;
     const checkpoint = new FrameBuilder();
     before?.writeCheckpoint(checkpoint);
-    const place = { seed, position: segmentHeaderBytes, previous: checksum, durable: segmentHeaderBytes };
+    const place = {
+      seed,
+      position: segmentHeaderBytes,
+      previous: checksum,
+      durable: segmentHeaderBytes,
+    };
     const first = checkpoint.finish(FrameKind.checkpoint, place, hasher);
     if (!(await isFollowed(segmentHeaderBytes + first.byteLength, first.checksum))) return null;
     return { bytes: new Uint8Array(Buffer.concat([header, ...first.buffers])), isSound: false };

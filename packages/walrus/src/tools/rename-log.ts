@@ -15,6 +15,8 @@ export async function renameLog(log: LogDirectory, newId: Uint8Array): Promise<b
   if (logId === null) return false;
   const path = `${directory}/${repairMarkName}`;
   await removeIfThere(fileSystem, path + temporarySuffix);
-  await writeWholeFile(fileSystem, new DirectoryFlusher(fileSystem, directory), path, [encodeRepairMark({ logId, newId }, hasher)]);
+  await writeWholeFile(fileSystem, new DirectoryFlusher(fileSystem, directory), path, [
+    encodeRepairMark({ logId, newId }, hasher),
+  ]);
   return true;
 }

@@ -17,15 +17,32 @@ const FORMAT = 1;
 
 /** An account that says nothing yet. */
 export function emptyAccount(): RepairAccount {
-  return { problems: [], actions: [], lost: [], lostBytes: 0, otherLosses: [], newLogId: null, merged: null };
+  return {
+    problems: [],
+    actions: [],
+    lost: [],
+    lostBytes: 0,
+    otherLosses: [],
+    newLogId: null,
+    merged: null,
+  };
 }
 
 /** Adds entries that are gone. @param isEnd - they are the end of their topics: whatever was lost before behind them was next to them. */
-export function addLost(account: RepairAccount, more: readonly LostEntries[], isEnd: boolean): void {
+export function addLost(
+  account: RepairAccount,
+  more: readonly LostEntries[],
+  isEnd: boolean,
+): void {
   for (const { topic, first, next } of more) {
-    const meets = (one: LostEntries): boolean => one.topic === topic && one.next >= first && (isEnd || one.first <= next);
+    const meets = (one: LostEntries): boolean =>
+      one.topic === topic && one.next >= first && (isEnd || one.first <= next);
     const all = [{ topic, first, next }, ...account.lost.filter(meets)];
-    const merged = { topic, first: Math.min(...all.map((one) => one.first)), next: Math.max(...all.map((one) => one.next)) };
+    const merged = {
+      topic,
+      first: Math.min(...all.map((one) => one.first)),
+      next: Math.max(...all.map((one) => one.next)),
+    };
     account.lost = [...account.lost.filter((one) => !meets(one)), merged];
   }
 }
@@ -42,7 +59,9 @@ export interface KeptAccount {
 }
 
 export function encodeAccount({ account, isFinished }: KeptAccount): Uint8Array {
-  return new TextEncoder().encode(`${JSON.stringify({ format: FORMAT, isFinished, ...account }, null, 2)}\n`);
+  return new TextEncoder().encode(
+    `${JSON.stringify({ format: FORMAT, isFinished, ...account }, null, 2)}\n`,
+  );
 }
 
 /** Null if it makes no sense, or is of another release: then the repair begins with an empty one. */
@@ -60,8 +79,17 @@ export function decodeAccount(bytes: Uint8Array): KeptAccount | null {
       merged = null,
     } = JSON.parse(new TextDecoder().decode(bytes));
     const lists: unknown[] = [problems, actions, lost, otherLosses];
-    if (format !== FORMAT || typeof isFinished !== "boolean" || typeof lostBytes !== "number" || !lists.every(Array.isArray)) return null;
-    return { account: { problems, actions, lost, lostBytes, otherLosses, newLogId, merged }, isFinished };
+    if (
+      format !== FORMAT ||
+      typeof isFinished !== "boolean" ||
+      typeof lostBytes !== "number" ||
+      !lists.every(Array.isArray)
+    )
+      return null;
+    return {
+      account: { problems, actions, lost, lostBytes, otherLosses, newLogId, merged },
+      isFinished,
+    };
   } catch {
     return null;
   }

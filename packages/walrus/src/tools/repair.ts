@@ -75,7 +75,11 @@ export interface RepairPorts extends ToolPorts {
  * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED` if it is in use, `OCTOPII_WALRUS_CORRUPT` if there is nothing to keep,
  * `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
-export async function repairWalrus(directory: string, options: RepairOptions = {}, ports: RepairPorts = {}): Promise<RepairReport> {
+export async function repairWalrus(
+  directory: string,
+  options: RepairOptions = {},
+  ports: RepairPorts = {},
+): Promise<RepairReport> {
   const { fileSystem } = await listLog(directory, ports);
   const lock = await lockLog(fileSystem, directory, () => Promise.resolve());
   try {
@@ -102,7 +106,13 @@ class Repair {
   /** Whether the log has got a new id. */
   #isRenamed = false;
 
-  constructor(directory: string, fileSystem: FileSystem, options: RepairOptions, ports: RepairPorts, confirm: () => Promise<void>) {
+  constructor(
+    directory: string,
+    fileSystem: FileSystem,
+    options: RepairOptions,
+    ports: RepairPorts,
+    confirm: () => Promise<void>,
+  ) {
     this.#directory = directory;
     this.#fileSystem = fileSystem;
     this.#options = options;
@@ -124,7 +134,8 @@ class Repair {
         await this.#confirm();
         const { newLogId } = this.#account;
         // While every head was damaged nothing told whose log it was.
-        if (newLogId !== null && !this.#isRenamed) await renameLog(log, Buffer.from(newLogId, "hex"));
+        if (newLogId !== null && !this.#isRenamed)
+          await renameLog(log, Buffer.from(newLogId, "hex"));
         if (newLogId !== null) await this.#keepDropped(log, replay);
         await this.#backup.note(this.#account, true);
         return this.#report();
@@ -182,9 +193,11 @@ class Repair {
     if (end === null && !(await this.#canBegin(log, younger)))
       throw oldest === 0 ? problem : hopeless(problem, oldest, this.#backup.directory);
     if (end !== null && !replay.isWhole && (await this.#rebuildSeal(log, replay, end))) return;
-    if (log.contents.marked && !(await this.#needsMark(log, replay))) await this.#unmark(log, replay);
+    if (log.contents.marked && !(await this.#needsMark(log, replay)))
+      await this.#unmark(log, replay);
     else if (end === null) await this.#dropOldest(log, oldest);
-    else if (problem.details?.file === `${this.#directory}/${repairMarkName}`) await this.#renameAgain(log);
+    else if (problem.details?.file === `${this.#directory}/${repairMarkName}`)
+      await this.#renameAgain(log);
     else if (replay.isWhole) await this.#dropMissing(log, replay, end);
     else if (await this.#isTooLong(log, end)) await this.#dropOldest(log, end.segment);
     else await this.#cut(log, replay, end);
@@ -214,7 +227,10 @@ class Repair {
       for (const { bytes } of strangers) this.#account.lostBytes += bytes;
       addOtherLosses(
         this.#account,
-        names.map((name) => `Everything that stood in ${name}, which holds a part of another log now; it is in the backup.`),
+        names.map(
+          (name) =>
+            `Everything that stood in ${name}, which holds a part of another log now; it is in the backup.`,
+        ),
       );
     }
     await (areBeyond ? this.#announce(action) : this.#announceLoss(log, action));
@@ -225,7 +241,8 @@ class Repair {
   /** Whether what is behind the damage may not fit in one segment with what is before it. */
   async #isTooLong(log: LogDirectory, { segment }: LogEnd): Promise<boolean> {
     let bytes = 0;
-    for (const number of log.contents.segments) if (number >= segment) bytes += await this.#sizeOf(log, number);
+    for (const number of log.contents.segments)
+      if (number >= segment) bytes += await this.#sizeOf(log, number);
     return bytes > maxSegmentBytes;
   }
 
@@ -249,13 +266,19 @@ class Repair {
   /** Nobody can tell what the log went by. */
   async #renameAgain(log: LogDirectory): Promise<void> {
     await this.#confirm();
-    await this.#announceLoss(log, "Gave the log a new id, as the one that it got from an earlier repair cannot be read.");
+    await this.#announceLoss(
+      log,
+      "Gave the log a new id, as the one that it got from an earlier repair cannot be read.",
+    );
   }
 
   /** Once its mark is gone, nothing tells any more of an end that the log has lost. */
   async #missEnd(log: LogDirectory, mark: CleanMark, last: number): Promise<void> {
     if (last < mark.segment) {
-      const gone = mark.segment - last === 1 ? "which is" : `and all before it from ${segmentName(last + 1)} on, which are`;
+      const gone =
+        mark.segment - last === 1
+          ? "which is"
+          : `and all before it from ${segmentName(last + 1)} on, which are`;
       const sentence = `Everything that stood in ${segmentName(mark.segment)}, ${gone} missing; the log ended there when it was closed.`;
       return addOtherLosses(this.#account, [sentence]);
     }
@@ -273,7 +296,10 @@ class Repair {
     for (const number of numbers) size += await this.#sizeOf(log, number);
     await this.#confirm();
     this.#account.lostBytes += size;
-    await this.#announceLoss(log, `Removed all up to ${segmentName(last)}, which is damaged: ${size} bytes are gone.`);
+    await this.#announceLoss(
+      log,
+      `Removed all up to ${segmentName(last)}, which is damaged: ${size} bytes are gone.`,
+    );
     for (const number of numbers) await this.#backup.take(segmentName(number));
   }
 
@@ -284,9 +310,14 @@ class Repair {
   }
 
   /** Makes the first bytes of a segment anew, if what follows them proves what they were. */
-  async #rebuildHead(log: LogDirectory, { state, end }: Replay, { details }: WalrusError): Promise<boolean> {
+  async #rebuildHead(
+    log: LogDirectory,
+    { state, end }: Replay,
+    { details }: WalrusError,
+  ): Promise<boolean> {
     const number = log.contents.segments.find((one) => log.path(one) === details?.file);
-    const head = number === undefined ? null : await headOf(log, number, end === null ? null : state);
+    const head =
+      number === undefined ? null : await headOf(log, number, end === null ? null : state);
     if (number === undefined || head === null || head.isSound) return false;
     await this.#confirm();
     await this.#backup.keep([segmentName(number)]);
@@ -330,15 +361,22 @@ class Repair {
   /** Makes a segment's index anew, if the frames before it are those that the next segment follows. */
   async #rebuildSeal(log: LogDirectory, { state, logId }: Replay, end: LogEnd): Promise<boolean> {
     const next = end.segment + 1;
-    if (!log.contents.segments.includes(next) || logId === null || this.#sealed.has(end.segment)) return false;
+    if (!log.contents.segments.includes(next) || logId === null || this.#sealed.has(end.segment))
+      return false;
     this.#sealed.add(end.segment);
     const path = log.path(end.segment);
-    const place = { seed: segmentSeed(logId, end.segment, log.hasher), position: end.end, previous: end.previous, durable: end.end };
+    const place = {
+      seed: segmentSeed(logId, end.segment, log.hasher),
+      position: end.end,
+      previous: end.previous,
+      durable: end.end,
+    };
     const seal = buildSeal(state, end.segment, place, log.hasher);
     const follows = await withFile(this.#fileSystem, log.path(next), (file, size) =>
       readHeader(log.path(next), file, size, next, log.hasher),
     ).catch(nullIfCorrupt);
-    if (follows?.previous !== seal.checksum || (await this.#isThere(path, end.end, seal))) return false;
+    if (follows?.previous !== seal.checksum || (await this.#isThere(path, end.end, seal)))
+      return false;
     await this.#confirm();
     await this.#backup.keep([segmentName(end.segment)]);
     await this.#announce(`Made the index of ${segmentName(end.segment)} anew; no entry is lost.`);
@@ -368,7 +406,10 @@ class Repair {
     addOtherLosses(this.#account, [...unread, ...(await this.#beheaded(log, later))]);
     this.#account.lostBytes += lostBytes;
     const place = `offset ${end.end} of ${segmentName(end.segment)}`;
-    await this.#announceLoss(log, `Wrote the log anew from ${place} on, without the ${lostBytes} bytes that cannot be read.`);
+    await this.#announceLoss(
+      log,
+      `Wrote the log anew from ${place} on, without the ${lostBytes} bytes that cannot be read.`,
+    );
     await write(!this.#rewritten.has(end.previous), async (last) => {
       this.#account.merged = last.toString(16);
       await this.#backup.note(this.#account, false);
@@ -394,7 +435,10 @@ class Repair {
 
   /** Whether the segment in which the sound part ends was written anew, with all that counted behind it, by a repair that was interrupted then. */
   async #isMerged(log: LogDirectory, end: LogEnd): Promise<boolean> {
-    return end.previous.toString(16) === this.#account.merged && (await this.#sizeOf(log, end.segment)) === end.end;
+    return (
+      end.previous.toString(16) === this.#account.merged &&
+      (await this.#sizeOf(log, end.segment)) === end.end
+    );
   }
 
   #lose({ entries, places, unread, bytes }: Survey): void {
@@ -409,7 +453,9 @@ class Repair {
     for (const number of segments) {
       const size = await this.#sizeOf(log, number);
       if (size < segmentHeaderBytes)
-        sentences.push(`Everything that stood in ${segmentName(number)}, of which only ${size} bytes were left.`);
+        sentences.push(
+          `Everything that stood in ${segmentName(number)}, of which only ${size} bytes were left.`,
+        );
     }
     return sentences;
   }
@@ -428,8 +474,13 @@ class Repair {
 
 /** @param backup - where what was removed is, if anything was. */
 function hopeless(problem: WalrusError, oldest: number, backup: string | null): WalrusError {
-  const { file = segmentName(oldest), offset = 0, problem: what = problem.message } = problem.details ?? {};
-  const changed = backup === null ? "nothing was changed" : `what was changed before is in ${backup}`;
+  const {
+    file = segmentName(oldest),
+    offset = 0,
+    problem: what = problem.message,
+  } = problem.details ?? {};
+  const changed =
+    backup === null ? "nothing was changed" : `what was changed before is in ${backup}`;
   const remedy = `Nothing can be kept of a log of which every file has a damaged head, and ${changed}; restore a backup.`;
   return corrupt(String(file), Number(offset), String(what), remedy);
 }

@@ -4,7 +4,16 @@ import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readLogName } from "../recovery/log-name.js";
 import { readHeader, readOutline, type SegmentOutline } from "../recovery/outline.js";
-import { addSealed, checkComplete, checkFollows, checkMark, checkNumbers, coverSealed, readMark, withFile } from "../recovery/recovery.js";
+import {
+  addSealed,
+  checkComplete,
+  checkFollows,
+  checkMark,
+  checkNumbers,
+  coverSealed,
+  readMark,
+  withFile,
+} from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
 import { LogState } from "../state/log-state.js";
@@ -89,7 +98,8 @@ export class Replayer {
     const logId = this.#before?.logId ?? null;
     let id: string | null = null;
     try {
-      if (logId !== null) ({ id } = await readLogName(fileSystem, directory, contents, logId, hasher));
+      if (logId !== null)
+        ({ id } = await readLogName(fileSystem, directory, contents, logId, hasher));
     } catch (error) {
       if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
       problem ??= error;
@@ -135,7 +145,11 @@ export class Replayer {
       } catch (error) {
         if (at < numbers.length - 1 && (await this.#passOver(number, error))) continue;
         // What is missing is the reason why the last one that is there does not fit.
-        throw gap !== null && at === numbers.length - 1 && isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") ? gap : error;
+        throw gap !== null &&
+          at === numbers.length - 1 &&
+          isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")
+          ? gap
+          : error;
       }
     }
     if (gap !== null) throw gap;
@@ -144,7 +158,8 @@ export class Replayer {
     if (this.#end === null) return;
     await this.#checkDamaged();
     checkComplete(directory, numbers[0] ?? 0, this.#state);
-    if (this.#mark !== null && this.#before !== null) checkMark(path(this.#end.segment), this.#mark, this.#before.logId, this.#end);
+    if (this.#mark !== null && this.#before !== null)
+      checkMark(path(this.#end.segment), this.#mark, this.#before.logId, this.#end);
   }
 
   /**
@@ -162,7 +177,11 @@ export class Replayer {
     }
     if (this.#end?.segment === number && this.#end.end === outline.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
-    this.#damage.set(number, { file: this.#log.path(number), offset: Number(offset), problem: String(problem) });
+    this.#damage.set(number, {
+      file: this.#log.path(number),
+      offset: Number(offset),
+      problem: String(problem),
+    });
     this.#outlines.push(outline);
     this.#before = { logId: outline.header.logId, seal: outline.trailer.seal };
     this.#bytes += outline.size;
@@ -172,20 +191,32 @@ export class Replayer {
 
   #outline(number: number): Promise<SegmentOutline> {
     const path = this.#log.path(number);
-    return withFile(this.#log.fileSystem, path, (file, size) => readOutline(path, file, size, number, this.#log.hasher));
+    return withFile(this.#log.fileSystem, path, (file, size) =>
+      readOutline(path, file, size, number, this.#log.hasher),
+    );
   }
 
   /** Whether anything live is damaged in the segments that were passed over. */
   async #checkDamaged(): Promise<void> {
     if (this.#damage.size === 0 || this.#before === null) return;
-    this.#unreadable = await findUnreadable(this.#log, this.#state, this.#before.logId, new Set(this.#damage.keys()));
+    this.#unreadable = await findUnreadable(
+      this.#log,
+      this.#state,
+      this.#before.logId,
+      new Set(this.#damage.keys()),
+    );
     const [first] = this.#unreadable;
     if (first !== undefined) throw first.error;
   }
 
   async #sizeOf(numbers: readonly number[]): Promise<number> {
     let total = 0;
-    for (const number of numbers) total += await withFile(this.#log.fileSystem, this.#log.path(number), async (_, size) => size);
+    for (const number of numbers)
+      total += await withFile(
+        this.#log.fileSystem,
+        this.#log.path(number),
+        async (_, size) => size,
+      );
     return total;
   }
 
@@ -199,10 +230,12 @@ export class Replayer {
       this.#isDamaged = false;
       this.#before = { logId: header.logId, seal: 0n };
       this.#state.segments.add(number, size, 0);
-      if (this.#buffer.length < Math.min(size, windowBytes)) this.#buffer = new Uint8Array(Math.min(size, windowBytes));
+      if (this.#buffer.length < Math.min(size, windowBytes))
+        this.#buffer = new Uint8Array(Math.min(size, windowBytes));
       const seed = segmentSeed(header.logId, number, hasher);
       if (size > windowBytes) this.#spare ??= new Uint8Array(windowBytes);
-      const onRead = (read: number): void => this.#watcher.onProgress?.({ bytes: this.#bytes + read, totalBytes });
+      const onRead = (read: number): void =>
+        this.#watcher.onProgress?.({ bytes: this.#bytes + read, totalBytes });
       const window = new ScanWindow(file, size, this.#buffer, onRead, this.#spare);
       const scan = new SegmentScan(
         { path, number, headerChecksum: header.checksum, isLast, clean: this.#mark !== null },
@@ -213,9 +246,21 @@ export class Replayer {
           checkpoint: (records) => this.#checkpoint(records, number, size, isOldest),
           commit: (records) => this.#commit(records, number),
           seal: (end, sealed) => {
-            const place = { seed, position: end.end, previous: end.previous, durable: sealed.durable };
-            if (buildSeal(this.#state, number, place, hasher).checksum === sealed.checksum || isLast) return null;
-            return { problem: "its directory does not say what is in the segment", offset: end.end };
+            const place = {
+              seed,
+              position: end.end,
+              previous: end.previous,
+              durable: sealed.durable,
+            };
+            if (
+              buildSeal(this.#state, number, place, hasher).checksum === sealed.checksum ||
+              isLast
+            )
+              return null;
+            return {
+              problem: "its directory does not say what is in the segment",
+              offset: end.end,
+            };
           },
           damaged: () => {
             this.#isDamaged = true;
@@ -228,7 +273,9 @@ export class Replayer {
       );
       const end = await thenSettled(window, scan.run());
       this.#bytes += size;
-      if (isLast) this.#tornBytes = this.#mark === null ? await thenSettled(window, scan.tornBytes(end.end)) : 0;
+      if (isLast)
+        this.#tornBytes =
+          this.#mark === null ? await thenSettled(window, scan.tornBytes(end.end)) : 0;
       else await this.#checkTrailer(path, number, end);
       this.#before = { logId: header.logId, seal: end.previous };
     });
@@ -242,14 +289,21 @@ export class Replayer {
     this.#outlines.push(outline);
   }
 
-  #checkpoint(records: FrameRecords, number: number, size: number, isOldest: boolean): ReturnType<LogState["loadCheckpoint"]> {
+  #checkpoint(
+    records: FrameRecords,
+    number: number,
+    size: number,
+    isOldest: boolean,
+  ): ReturnType<LogState["loadCheckpoint"]> {
     this.#note("checkpoint", records, number);
-    if (!this.#resumes) return isOldest ? this.#state.loadCheckpoint(records) : this.#state.matchCheckpoint(records);
+    if (!this.#resumes)
+      return isOldest ? this.#state.loadCheckpoint(records) : this.#state.matchCheckpoint(records);
     // Until here the old state stands, as that at the end of what is sound.
     const state = new LogState();
     addSealed(state, this.#outlines);
     state.segments.add(number, size, 0);
-    const misfit = state.loadCheckpoint(records) ?? coverSealed(state, this.#outlines, number, this.#log.path);
+    const misfit =
+      state.loadCheckpoint(records) ?? coverSealed(state, this.#outlines, number, this.#log.path);
     if (misfit !== null) return misfit;
     this.#state = state;
     this.#resumes = false;
@@ -269,7 +323,10 @@ export class Replayer {
 }
 
 /** What a scan comes to, once nothing is being read ahead for it any more: the file is closed then. */
-async function thenSettled<Value>(window: { settled(): Promise<unknown> }, scan: Promise<Value>): Promise<Value> {
+async function thenSettled<Value>(
+  window: { settled(): Promise<unknown> },
+  scan: Promise<Value>,
+): Promise<Value> {
   try {
     return await scan;
   } finally {

@@ -9,7 +9,11 @@ import type { LostEntries } from "./lost.js";
 export interface RescuedTopic {
   readonly topic: TopicIndex;
   /** Null if it was declared behind the damage. */
-  readonly before: { readonly first: number; readonly next: number; readonly cursors: ReadonlyMap<string, number> } | null;
+  readonly before: {
+    readonly first: number;
+    readonly next: number;
+    readonly cursors: ReadonlyMap<string, number>;
+  } | null;
   /** The lowest index from which on entries were cut or replaced; that of the next append if none were. */
   cutTo: number;
   /** As records say: entries below are gone by right. */
@@ -51,8 +55,14 @@ export class Rescue {
 
   /** The entries that are gone, as far as those behind them tell. */
   lost(): LostEntries[] {
-    const gone = [...this.#topics.values()].filter(({ lostTo, truncatedTo }) => lostTo > truncatedTo);
-    return gone.map(({ topic, lostTo, truncatedTo }) => ({ topic: topic.name, first: truncatedTo, next: lostTo }));
+    const gone = [...this.#topics.values()].filter(
+      ({ lostTo, truncatedTo }) => lostTo > truncatedTo,
+    );
+    return gone.map(({ topic, lostTo, truncatedTo }) => ({
+      topic: topic.name,
+      first: truncatedTo,
+      next: lostTo,
+    }));
   }
 
   /** Something stood here that cannot be read. @param records - how many at most. */
@@ -83,7 +93,8 @@ export class Rescue {
     for (let at = 0; at < records.count; at++) {
       const type = records.types[at];
       if (type === RecordType.topic) this.#declare(records.declarations[declared++]);
-      else if (type === RecordType.cursor || type === RecordType.dropCursor) this.#setCursor(type, records.cursors[cursors++]);
+      else if (type === RecordType.cursor || type === RecordType.dropCursor)
+        this.#setCursor(type, records.cursors[cursors++]);
       else at += this.#change(records, at, segment);
     }
   }
@@ -160,7 +171,14 @@ export class Rescue {
   #add(topic: TopicIndex, before: RescuedTopic["before"]): void {
     const { first, next } = topic;
     const doubt = { unread: 0, doubtTo: 0, moved: new Set<number>() };
-    this.#topics.set(topic.id, { topic, before, cutTo: next, truncatedTo: first, lostTo: first, ...doubt });
+    this.#topics.set(topic.id, {
+      topic,
+      before,
+      cutTo: next,
+      truncatedTo: first,
+      lostTo: first,
+      ...doubt,
+    });
   }
 }
 

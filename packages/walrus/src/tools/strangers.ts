@@ -33,9 +33,15 @@ export async function judgeBelonging(log: LogDirectory): Promise<Belonging> {
     const known = await named.catch(nullIfCorrupt);
     if (known !== null) segments.push(known);
   }
-  const mark = contents.marked ? await readMark(fileSystem, directory, hasher).catch(nullIfCorrupt) : null;
+  const mark = contents.marked
+    ? await readMark(fileSystem, directory, hasher).catch(nullIfCorrupt)
+    : null;
   const logId = ownId(segments, mark);
-  return { logId, strangers: segments.filter((one) => logId !== null && !isSame(one.logId, logId)), mark };
+  return {
+    logId,
+    strangers: segments.filter((one) => logId !== null && !isSame(one.logId, logId)),
+    mark,
+  };
 }
 
 function ownId(segments: readonly Named[], mark: CleanMark | null): Uint8Array | null {
@@ -45,7 +51,10 @@ function ownId(segments: readonly Named[], mark: CleanMark | null): Uint8Array |
     return [same.length, same.reduce((sum, { bytes }) => sum + bytes, 0)];
   };
   const ranked = segments.map(({ logId }) => ({ logId, weight: weigh(logId) }));
-  ranked.sort(({ weight: [count, bytes] }, { weight: [otherCount, otherBytes] }) => otherCount - count || otherBytes - bytes);
+  ranked.sort(
+    ({ weight: [count, bytes] }, { weight: [otherCount, otherBytes] }) =>
+      otherCount - count || otherBytes - bytes,
+  );
   return ranked[0]?.logId ?? null;
 }
 

@@ -74,7 +74,12 @@ class LogFollower {
   #segment = 0;
   #offset = segmentHeaderBytes;
 
-  constructor(directory: string, ports: ToolPorts, onRecord: (record: DumpedRecord) => void, options: TailLogOptions) {
+  constructor(
+    directory: string,
+    ports: ToolPorts,
+    onRecord: (record: DumpedRecord) => void,
+    options: TailLogOptions,
+  ) {
     this.#directory = directory;
     this.#ports = ports;
     this.#receiver = new RecordReceiver(onRecord);
@@ -99,13 +104,18 @@ class LogFollower {
         // It is damaged: that is for verify to say. Or it was removed meanwhile, as its entries are gone.
         const { cause } = error as { readonly cause?: { readonly code?: unknown } };
         if (isShortOfDescriptors(cause)) return false;
-        if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") && cause?.code !== "ENOENT") throw error;
+        if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") && cause?.code !== "ENOENT")
+          throw error;
       }
     }
     return true;
   }
 
-  async #read(number: number, { fileSystem, hasher, path }: Awaited<ReturnType<typeof listLog>>, silent: boolean): Promise<void> {
+  async #read(
+    number: number,
+    { fileSystem, hasher, path }: Awaited<ReturnType<typeof listLog>>,
+    silent: boolean,
+  ): Promise<void> {
     await withFile(fileSystem, path(number), async (file, size) => {
       const { logId } = await readHeader(path(number), file, size, number, hasher);
       const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));

@@ -34,7 +34,8 @@ export async function findUnreadable(
     for (const topic of state.topics()) {
       for (const run of topic.runs.toReversed()) {
         if (!segments.has(run.table.segment)) continue;
-        const last = (await indexFailure(files, index, run, topic)) ?? (await lastFailure(reader, topic, run));
+        const last =
+          (await indexFailure(files, index, run, topic)) ?? (await lastFailure(reader, topic, run));
         if (last === null) continue;
         found.push(last);
         break;
@@ -65,11 +66,19 @@ async function indexFailure(
 }
 
 /** Reads a run backwards, many entries at a time as long as they are sound. */
-async function lastFailure(reader: LogReader, { name: topic }: TopicIndex, run: Readonly<Run>): Promise<UnreadableEntry | null> {
+async function lastFailure(
+  reader: LogReader,
+  { name: topic }: TopicIndex,
+  run: Readonly<Run>,
+): Promise<UnreadableEntry | null> {
   let maxEntries = batchEntries;
   for (let at = run.next - 1; at >= run.first; ) {
     try {
-      at -= (await reader.readReverse(topic, at, { maxEntries: Math.min(maxEntries, at - run.first + 1) })).length;
+      at -= (
+        await reader.readReverse(topic, at, {
+          maxEntries: Math.min(maxEntries, at - run.first + 1),
+        })
+      ).length;
     } catch (error) {
       if (maxEntries === 1) return { topic, index: at, error: damageOf(error) };
       maxEntries = 1;

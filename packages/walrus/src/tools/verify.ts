@@ -45,7 +45,11 @@ export interface VerifyOptions {
  * segments say what is in them. Changes nothing and takes no lock: of a log that is being written it may find an unfinished end.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
-export async function verifyWalrus(directory: string, options: VerifyOptions = {}, ports: ToolPorts = {}): Promise<VerifyReport> {
+export async function verifyWalrus(
+  directory: string,
+  options: VerifyOptions = {},
+  ports: ToolPorts = {},
+): Promise<VerifyReport> {
   const { onProgress } = options;
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
     reportOf(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
@@ -70,5 +74,10 @@ function reportOf(log: LogDirectory, replay: Replay): VerifyReport {
 
 /** The topics of what could be read. */
 export function summarize({ state }: Pick<Replay, "state">): TopicSummary[] {
-  return [...state.topics()].map(({ name, first, next, cursors }) => ({ name, first, next, cursors: Object.fromEntries(cursors) }));
+  return [...state.topics()].map(({ name, first, next, cursors }) => ({
+    name,
+    first,
+    next,
+    cursors: Object.fromEntries(cursors),
+  }));
 }

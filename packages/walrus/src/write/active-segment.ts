@@ -81,11 +81,21 @@ export class ActiveSegment {
 
   /** Where the next frame goes. */
   get place(): FramePlace {
-    return { seed: this.seed, position: this.#end, previous: this.#previous, durable: this.#durableEnd };
+    return {
+      seed: this.seed,
+      position: this.#end,
+      previous: this.#previous,
+      durable: this.#durableEnd,
+    };
   }
 
   /** Writes a frame at the end. @param durable - it and all before it are on stable storage when this resolves. */
-  async write(buffers: readonly Uint8Array[], byteLength: number, checksum: bigint, durable: boolean): Promise<void> {
+  async write(
+    buffers: readonly Uint8Array[],
+    byteLength: number,
+    checksum: bigint,
+    durable: boolean,
+  ): Promise<void> {
     if (this.#fill.isInTheWayOf(this.#end + byteLength)) await this.#fill.settled();
     if (durable && this.#durableEnd === this.#end) {
       await this.#durable.write(buffers, this.#end);

@@ -31,7 +31,8 @@ const loneSurrogate = /\p{Surrogate}/u;
 
 /** Checks the name of a topic that does not exist yet. */
 export function checkTopicName(name: string): void {
-  if (typeof name !== "string") throw new TypeError(`A topic's name must be a string, not ${typeof name}.`);
+  if (typeof name !== "string")
+    throw new TypeError(`A topic's name must be a string, not ${typeof name}.`);
   if (name === "" || loneSurrogate.test(name))
     throw new TypeError("A topic's name must be a well-formed string of at least one character.");
   const bytes = encoder.encode(name).length;
@@ -43,8 +44,10 @@ export function checkTopicName(name: string): void {
 /** Checks one payload. */
 export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
   // The first test is the quicker one; the second is right for arrays of another realm too.
-  if (!(payload instanceof Uint8Array || types.isUint8Array(payload))) throw new TypeError("A payload must be a Uint8Array.");
-  if (payload.length === 0 && isGone(payload)) throw new TypeError("A payload's buffer was transferred; append it before that, or a copy.");
+  if (!(payload instanceof Uint8Array || types.isUint8Array(payload)))
+    throw new TypeError("A payload must be a Uint8Array.");
+  if (payload.length === 0 && isGone(payload))
+    throw new TypeError("A payload's buffer was transferred; append it before that, or a copy.");
   if (payload.length <= limits.maxRecordBytes) return;
   const message = `A payload of ${payload.length} bytes is over maxRecordBytes, ${limits.maxRecordBytes}; split it, or log a reference to it.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
@@ -75,16 +78,23 @@ export function checkRoom(name: string, next: number, count: number): void {
 
 function belowFirst(name: string, index: number, first: number): WalrusError {
   const message = `Topic "${name}" cannot be truncated back to ${index}: it begins at ${first}. Truncate it at ${first} or above.`;
-  return new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, { outcome: "failed", details: { first } });
+  return new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, {
+    outcome: "failed",
+    details: { first },
+  });
 }
 
 /** One operation does one thing: a second would be passed over without a word. */
 function checkOperation(operation: BatchOperation): void {
   const isObject = typeof operation === "object" && operation !== null;
-  const kinds = isObject ? ["append", "truncateBack", "truncateFront"].filter((kind) => kind in operation) : [];
+  const kinds = isObject
+    ? ["append", "truncateBack", "truncateFront"].filter((kind) => kind in operation)
+    : [];
   if (kinds.length === 1) {
     if ("append" in operation && !Array.isArray(operation.append))
-      throw new TypeError("An operation's append must be an array of payloads, also for a single one.");
+      throw new TypeError(
+        "An operation's append must be an array of payloads, also for a single one.",
+      );
     return;
   }
   const found = kinds.length === 0 ? "none" : kinds.join(" and ");
@@ -144,7 +154,8 @@ function planOperation(
   }
   if ("truncateBack" in operation) {
     checkIndex(operation.truncateBack);
-    if (operation.truncateBack < topic.first) throw belowFirst(operation.topic, operation.truncateBack, topic.first);
+    if (operation.truncateBack < topic.first)
+      throw belowFirst(operation.topic, operation.truncateBack, topic.first);
     if (operation.truncateBack < topic.next) {
       bytes = recordHeaderBytes;
       topic.next = operation.truncateBack;

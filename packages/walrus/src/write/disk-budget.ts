@@ -58,14 +58,23 @@ export class DiskBudget {
   get lackingBytes(): number {
     if (this.#waiting.size === 0) return 0;
     const [first] = this.#waiting;
-    return Math.max(0, this.#usedBytes + (first?.bytes ?? 0) - (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY));
+    return Math.max(
+      0,
+      this.#usedBytes +
+        (first?.bytes ?? 0) -
+        (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY),
+    );
   }
 
   /** Whether appends have taken a log that evicts so far over its limit, by a segment, that to move what is live would only make it worse. */
   get isOutrun(): boolean {
     const { config, state } = this.#parts;
     const { maxDiskBytes, whenFull, segmentBytes } = config;
-    return maxDiskBytes !== null && whenFull === "evict" && state.segments.bytes - maxDiskBytes > segmentBytes;
+    return (
+      maxDiskBytes !== null &&
+      whenFull === "evict" &&
+      state.segments.bytes - maxDiskBytes > segmentBytes
+    );
   }
 
   /** Whether a call may be taken at once: there is room for it, and nobody was there before. */
@@ -79,11 +88,18 @@ export class DiskBudget {
    * Has a call taken once there is room for it.
    * @param take - takes the call, and has `settle` called with its result.
    */
-  wait<T>(bytes: number, signal: AbortSignal | undefined, take: (settle: Settle) => unknown): Promise<T> {
+  wait<T>(
+    bytes: number,
+    signal: AbortSignal | undefined,
+    take: (settle: Settle) => unknown,
+  ): Promise<T> {
     const { maxQueuedBytes } = this.#parts.config;
     if (this.#waitingBytes + bytes > maxQueuedBytes) {
       const message = `${this.#waitingBytes} bytes already wait for room in the log and maxQueuedBytes is ${maxQueuedBytes}; wait for some appends and try again.`;
-      throw new WalrusError("OCTOPII_WALRUS_BUSY", message, { outcome: "failed", details: { waitingBytes: this.#waitingBytes } });
+      throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
+        outcome: "failed",
+        details: { waitingBytes: this.#waitingBytes },
+      });
     }
     return new Promise<T>((resolve, reject) => {
       this.#waiting.add({ bytes, signal, take: () => take(resolve as Settle), reject });
@@ -148,7 +164,8 @@ export class DiskBudget {
 
   #fits(bytes: number): boolean {
     const hadRoom = !this.#lacksRoom;
-    this.#lacksRoom = this.#usedBytes + bytes > (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
+    this.#lacksRoom =
+      this.#usedBytes + bytes > (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
     if (hadRoom && this.#lacksRoom) this.#parts.onFull();
     return !this.#lacksRoom;
   }
@@ -172,7 +189,11 @@ export class DiskBudget {
     const fact = `There is no room for ${bytes} bytes: the log holds ${usedBytes} and maxDiskBytes is ${maxDiskBytes}`;
     const extras = { outcome: "failed", details: { usedBytes } } as const;
     if (failure === null) {
-      return new WalrusError("OCTOPII_WALRUS_FULL", `${fact}; truncate topics at their front, or raise it.`, extras);
+      return new WalrusError(
+        "OCTOPII_WALRUS_FULL",
+        `${fact}; truncate topics at their front, or raise it.`,
+        extras,
+      );
     }
     const why = failure instanceof Error ? failure.message : String(failure);
     const message = `${fact}, and what is dead could not be given back: ${why.replace(/\.$/, "")}. The next append tries again.`;

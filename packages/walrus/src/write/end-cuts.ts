@@ -48,7 +48,11 @@ export class EndCuts {
 
   /** To be called just before a read begins. */
   watch(topic: string): CutWatch {
-    const watch = { topic, lowest: this.lowest(topic), end: (): void => void this.#watches.delete(watch) };
+    const watch = {
+      topic,
+      lowest: this.lowest(topic),
+      end: (): void => void this.#watches.delete(watch),
+    };
     this.#watches.add(watch);
     return watch;
   }

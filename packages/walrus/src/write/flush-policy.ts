@@ -11,7 +11,11 @@ export class FlushPolicy {
   #timer: Timer | null = null;
 
   /** @param onDue - called when the interval is over. */
-  constructor(config: Pick<WalrusConfig, "flush" | "flushIntervalMs" | "flushBytes">, scheduler: Scheduler, onDue: () => void) {
+  constructor(
+    config: Pick<WalrusConfig, "flush" | "flushIntervalMs" | "flushBytes">,
+    scheduler: Scheduler,
+    onDue: () => void,
+  ) {
     this.flushesEveryCall = config.flush === "always";
     this.#config = config;
     this.#scheduler = scheduler;

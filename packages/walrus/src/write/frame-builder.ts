@@ -156,7 +156,14 @@ export class FrameBuilder {
     this.checkPayloads();
     this.sealAhead(seed, position, hasher);
     const digest = hasher.hash(this.#checksums.subarray(0, this.#count * 8), seed);
-    const header = { kind, count: this.#count, bodyBytes: this.byteLength - frameHeaderBytes, durable, previous, digest };
+    const header = {
+      kind,
+      count: this.#count,
+      bodyBytes: this.byteLength - frameHeaderBytes,
+      durable,
+      previous,
+      digest,
+    };
     const checksum = writeFrameHeader(this.#bytes, this.#view, header, position, seed, hasher);
     return { buffers: this.#pieces(), byteLength: this.byteLength, checksum };
   }
@@ -189,7 +196,8 @@ export class FrameBuilder {
 
   /** The payload outside that belongs at `at`, the next that has no checksum yet; null if there is none. */
   #outsideFrom(at: number): Uint8Array | null {
-    if (this.#sealedOutside === this.#outside.length || this.#outsideAt[this.#sealedOutside] !== at) return null;
+    if (this.#sealedOutside === this.#outside.length || this.#outsideAt[this.#sealedOutside] !== at)
+      return null;
     const payload = this.#outside[this.#sealedOutside++] ?? null;
     this.#sealedOutsideBytes += payload?.length ?? 0;
     return payload;

@@ -30,7 +30,9 @@ function keep(payload: Uint8Array): Uint8Array {
 }
 
 function keepAll(operations: readonly BatchOperation[]): BatchOperation[] {
-  return operations.map((operation) => ("append" in operation ? { ...operation, append: operation.append.map(keep) } : { ...operation }));
+  return operations.map((operation) =>
+    "append" in operation ? { ...operation, append: operation.append.map(keep) } : { ...operation },
+  );
 }
 
 /**
@@ -45,7 +47,8 @@ export class Intake {
   readonly #budget: DiskBudget;
 
   constructor(state: LogState, queue: CommitQueue, config: WalrusConfig, budget: DiskBudget) {
-    for (const { id, name, first, next } of state.topics()) this.#topics.set(name, { id, first, next });
+    for (const { id, name, first, next } of state.topics())
+      this.#topics.set(name, { id, first, next });
     this.cuts = new EndCuts(state);
     this.#queue = queue;
     this.#config = config;
@@ -61,14 +64,22 @@ export class Intake {
   }
 
   /** @param signal - ends a wait for room. @param settle - of the promise that a call which has waited was given. */
-  append(name: string, payload: Uint8Array, durable: boolean, signal?: AbortSignal, settle?: Settle): Promise<number> {
+  append(
+    name: string,
+    payload: Uint8Array,
+    durable: boolean,
+    signal?: AbortSignal,
+    settle?: Settle,
+  ): Promise<number> {
     checkPayload(payload, this.#config);
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
     else checkRoom(name, known.next, 1);
-    const bytes = recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
+    const bytes =
+      recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
     this.#checkLimits(bytes, known === undefined ? 1 : 0);
-    if (settle === undefined && !this.#budget.admits(bytes)) return this.#appendLater(bytes, name, payload, durable, signal);
+    if (settle === undefined && !this.#budget.admits(bytes))
+      return this.#appendLater(bytes, name, payload, durable, signal);
     const group = this.#queue.gather(bytes, durable);
     const topic = known ?? this.#declare(name, group);
     const index = topic.next;
@@ -78,7 +89,12 @@ export class Intake {
   }
 
   /** As {@link append}. */
-  batch(operations: readonly BatchOperation[], durable: boolean, signal?: AbortSignal, settle?: Settle): Promise<readonly IndexRange[]> {
+  batch(
+    operations: readonly BatchOperation[],
+    durable: boolean,
+    signal?: AbortSignal,
+    settle?: Settle,
+  ): Promise<readonly IndexRange[]> {
     if (!Array.isArray(operations)) throw new TypeError("A batch must be an array of operations.");
     const plan = planBatch(operations, (name) => this.#topics.get(name), this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
@@ -88,7 +104,8 @@ export class Intake {
     this.#checkLimits(plan.bytes, plan.newTopics);
     // Whoever gives room back must not need room for it.
     const needsRoom = settle === undefined && operations.some((operation) => "append" in operation);
-    if (needsRoom && !this.#budget.admits(plan.bytes)) return this.#batchLater(plan.bytes, operations, durable, signal);
+    if (needsRoom && !this.#budget.admits(plan.bytes))
+      return this.#batchLater(plan.bytes, operations, durable, signal);
     // Before anything counts: if there is no memory for all of it, nothing was taken.
     this.#queue.gather(0, false).frame.reserve(plan.bytes - plan.outsideBytes);
     const group = this.#queue.gather(plan.bytes, durable);
@@ -98,7 +115,11 @@ export class Intake {
 
   /** Takes a truncation by itself, which never waits for room. */
   truncate(operation: BatchOperation, durable: boolean): Promise<void> {
-    const { bytes, newTopics } = planBatch([operation], (name) => this.#topics.get(name), this.#config);
+    const { bytes, newTopics } = planBatch(
+      [operation],
+      (name) => this.#topics.get(name),
+      this.#config,
+    );
     this.#checkLimits(bytes, newTopics);
     const group = this.#queue.gather(bytes, durable);
     this.#execute(operation, group);
@@ -106,10 +127,18 @@ export class Intake {
   }
 
   /** Apart from {@link append}, so that one that need not wait makes no closure. */
-  #appendLater(bytes: number, name: string, payload: Uint8Array, durable: boolean, signal?: AbortSignal): Promise<number> {
+  #appendLater(
+    bytes: number,
+    name: string,
+    payload: Uint8Array,
+    durable: boolean,
+    signal?: AbortSignal,
+  ): Promise<number> {
     const kept = keep(payload);
     // Looked at once more: a long payload that was transferred meanwhile must not pass for an empty one.
-    return this.#budget.wait(bytes, signal, (settle) => this.append(name, keep(kept), durable, signal, settle));
+    return this.#budget.wait(bytes, signal, (settle) =>
+      this.append(name, keep(kept), durable, signal, settle),
+    );
   }
 
   #batchLater(
@@ -119,14 +148,19 @@ export class Intake {
     signal?: AbortSignal,
   ): Promise<readonly IndexRange[]> {
     const kept = keepAll(operations);
-    return this.#budget.wait(bytes, signal, (settle) => this.batch(keepAll(kept), durable, signal, settle));
+    return this.#budget.wait(bytes, signal, (settle) =>
+      this.batch(keepAll(kept), durable, signal, settle),
+    );
   }
 
   /** Notes where a cursor stands, durably. @param isLast - taken however much waits: the log is closing, and nobody can try again. */
   cursor(name: string, cursor: string, position: number, isLast: boolean): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
-    const bytes = recordHeaderBytes + encodeCursorName(cursor).length + (known === undefined ? maxTopicRecordBytes : 0);
+    const bytes =
+      recordHeaderBytes +
+      encodeCursorName(cursor).length +
+      (known === undefined ? maxTopicRecordBytes : 0);
     if (!isLast) this.#checkLimits(bytes, known === undefined ? 1 : 0);
     const group = this.#queue.gather(bytes, true);
     group.frame.addCursor((known ?? this.#declare(name, group)).id, cursor, position);
@@ -151,13 +185,17 @@ export class Intake {
     // Their old places go only when the new ones are durable.
     const group = this.#queue.gather(bytes, true, true);
     for (const { index, payload } of entries) {
-      if (index >= topic.first && index < topic.next) group.frame.add(RecordType.move, topic.id, index, payload);
+      if (index >= topic.first && index < topic.next)
+        group.frame.add(RecordType.move, topic.id, index, payload);
     }
     return group.wait(undefined);
   }
 
   /** Drops the entries below `index` of each topic, however much waits: it gives room back. */
-  dropFront(places: readonly { readonly topic: string; readonly index: number }[], durable: boolean): Promise<void> {
+  dropFront(
+    places: readonly { readonly topic: string; readonly index: number }[],
+    durable: boolean,
+  ): Promise<void> {
     const group = this.#queue.gather(places.length * recordHeaderBytes, durable, true);
     for (const { topic, index } of places) this.#execute({ topic, truncateFront: index }, group);
     return group.wait(undefined);
@@ -180,7 +218,8 @@ export class Intake {
     if ("append" in operation) {
       if (operation.append.length === 0) return;
       const topic = known ?? this.#declare(operation.topic, group);
-      for (const payload of operation.append) group.frame.add(RecordType.append, topic.id, topic.next++, payload);
+      for (const payload of operation.append)
+        group.frame.add(RecordType.append, topic.id, topic.next++, payload);
     } else if ("truncateBack" in operation) {
       const index = operation.truncateBack;
       if (known === undefined || index >= known.next) return;
@@ -206,7 +245,10 @@ export class Intake {
     }
     if (queued + bytes <= maxQueuedBytes) return;
     const message = `${queued} bytes already wait for the disk and maxQueuedBytes is ${maxQueuedBytes}; wait for some appends and try again.`;
-    throw new WalrusError("OCTOPII_WALRUS_BUSY", message, { outcome: "failed", details: { queuedBytes: queued } });
+    throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
+      outcome: "failed",
+      details: { queuedBytes: queued },
+    });
   }
 
   #declare(name: string, group: Group): TakenTopic {

@@ -92,7 +92,8 @@ export class LogWriter {
     if (this.#writing) this.#sealAhead(next);
     else if (this.#isTurnDue()) this.#startLater();
     else if (this.#isWorthAFlush(next)) this.#start();
-    else if (next.waiting === this.#lastWaiting && this.#needsDisk(next)) void settled.then(this.#onSoon);
+    else if (next.waiting === this.#lastWaiting && this.#needsDisk(next))
+      void settled.then(this.#onSoon);
     else this.#startLater();
   }
 
@@ -153,7 +154,9 @@ export class LogWriter {
     const { queue, policy, overlaps, onSettled } = this.#parts;
     const count = group.frame.count;
     this.#writing = true;
-    const error = this.#failure ?? (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group));
+    const error =
+      this.#failure ??
+      (count === 0 && !group.beginsSegment ? await this.#sync(group) : await this.#commit(group));
     this.#writing = false;
     this.#writingBytes = 0;
     if (error !== null) {
@@ -190,7 +193,11 @@ export class LogWriter {
   async #commit(group: Group): Promise<WalrusError | null> {
     const { hasher, segmentBytes, state, policy } = this.#parts;
     try {
-      if (this.#active.used && (group.beginsSegment || this.#active.end + group.frame.byteLength > segmentBytes)) await this.#roll();
+      if (
+        this.#active.used &&
+        (group.beginsSegment || this.#active.end + group.frame.byteLength > segmentBytes)
+      )
+        await this.#roll();
     } catch (error) {
       return ioFailed("begin a new segment in", this.#parts.directory, error, "failed");
     }
@@ -228,7 +235,10 @@ export class LogWriter {
     const { checksum, tables } = await segments.seal(full, state);
     this.#active = await segments.create(full.number + 1, checksum, state);
     onSealed(tables);
-    logger?.debug({ segment: this.#active.number, sealedBytes: full.end }, "walrus began a new segment");
+    logger?.debug(
+      { segment: this.#active.number, sealedBytes: full.end },
+      "walrus began a new segment",
+    );
   }
 
   /** A failed write or flush is final: nothing that was not acknowledged yet ever will be, and nothing more is taken. */
@@ -245,7 +255,12 @@ export class LogWriter {
   /** Rejects all that was never written. */
   #rejectQueued(): void {
     const { queue, directory } = this.#parts;
-    const error = ioFailed("write, after an earlier failure, to", directory, this.#failure?.cause ?? this.#failure, "failed");
+    const error = ioFailed(
+      "write, after an earlier failure, to",
+      directory,
+      this.#failure?.cause ?? this.#failure,
+      "failed",
+    );
     for (let group = queue.take(); group !== undefined; group = queue.take()) {
       group.reject(error);
       queue.done(group);
@@ -257,13 +272,22 @@ export class LogWriter {
 function lostPayload(file: string, cause: unknown, outcome: "failed" | "unknown"): WalrusError {
   const why = cause instanceof Error ? cause.message : String(cause);
   const what =
-    outcome === "failed" ? "Nothing of this write is on disk" : "What of this write is on disk shows when the log is opened again";
+    outcome === "failed"
+      ? "Nothing of this write is on disk"
+      : "What of this write is on disk shows when the log is opened again";
   const message = `${what}: a payload was changed or transferred meanwhile (${why}). Leave payloads alone until their call has settled; open the log again.`;
-  return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, { outcome, cause, details: { path: file } });
+  return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, {
+    outcome,
+    cause,
+    details: { path: file },
+  });
 }
 
 /** The state refused what the intake had let through. It is on disk already, so nobody can tell what it is worth. */
 function brokenInvariant(file: string, problem: string): WalrusError {
   const message = `The log took what does not fit: ${problem}. This is a bug in @octopii/walrus; report it, and open the log again.`;
-  return new WalrusError("OCTOPII_WALRUS_CORRUPT", message, { outcome: "unknown", details: { file, problem } });
+  return new WalrusError("OCTOPII_WALRUS_CORRUPT", message, {
+    outcome: "unknown",
+    details: { file, problem },
+  });
 }

@@ -1,6 +1,11 @@
 import { FrameKind, RecordType } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
-import { encodeDirectory, encodePlaces, encodeTrailer, type RunEntry } from "../format/segment-footer.js";
+import {
+  encodeDirectory,
+  encodePlaces,
+  encodeTrailer,
+  type RunEntry,
+} from "../format/segment-footer.js";
 import { EntryTable, type Run, recordBytes } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
@@ -17,11 +22,18 @@ export interface Seal {
 }
 
 function placesOf({ table, first, next }: Readonly<Run>): Uint32Array {
-  return table.places?.slice((first - table.first) * 2, (next - table.first) * 2) ?? new Uint32Array(0);
+  return (
+    table.places?.slice((first - table.first) * 2, (next - table.first) * 2) ?? new Uint32Array(0)
+  );
 }
 
 /** Works out the seal of the segment that is written to. */
-export function buildSeal(state: LogState, segment: number, place: FramePlace, hasher: Hasher): Seal {
+export function buildSeal(
+  state: LogState,
+  segment: number,
+  place: FramePlace,
+  hasher: Hasher,
+): Seal {
   const builder = new FrameBuilder();
   const directory: RunEntry[] = [];
   const sealed: [TopicIndex, EntryTable[]][] = [];
@@ -33,7 +45,13 @@ export function buildSeal(state: LogState, segment: number, place: FramePlace, h
       const recordAt = place.position + builder.byteLength;
       builder.add(RecordType.run, topic.id, run.first, encodePlaces(places));
       const table = new EntryTable(segment, run.first, count, places);
-      directory.push({ topic: topic.id, first: run.first, count, bytes: recordBytes(table, places, run.first, run.next), recordAt });
+      directory.push({
+        topic: topic.id,
+        first: run.first,
+        count,
+        bytes: recordBytes(table, places, run.first, run.next),
+        recordAt,
+      });
       table.recordAt = recordAt;
       tables.push(table);
     }
@@ -42,7 +60,11 @@ export function buildSeal(state: LogState, segment: number, place: FramePlace, h
   const directoryAt = place.position + builder.byteLength;
   builder.add(RecordType.directory, 0, directory.length, encodeDirectory(directory));
   const frame = builder.finish(FrameKind.seal, place, hasher);
-  const trailer = encodeTrailer({ sealAt: place.position, directoryAt, seal: frame.checksum }, place.seed, hasher);
+  const trailer = encodeTrailer(
+    { sealAt: place.position, directoryAt, seal: frame.checksum },
+    place.seed,
+    hasher,
+  );
   return {
     buffers: [...frame.buffers, trailer],
     byteLength: frame.byteLength + trailer.length,

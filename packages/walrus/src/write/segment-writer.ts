@@ -41,7 +41,17 @@ export class SegmentWriter {
   open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
     const { fileSystem, fillAheadBytes, segmentBytes } = this.#parts;
     const path = this.path(number);
-    return ActiveSegment.open({ fileSystem, number, path, seed: this.seed(number), end, previous, used, fillAheadBytes, segmentBytes });
+    return ActiveSegment.open({
+      fileSystem,
+      number,
+      path,
+      seed: this.seed(number),
+      end,
+      previous,
+      used,
+      fillAheadBytes,
+      segmentBytes,
+    });
   }
 
   /**
@@ -50,10 +60,18 @@ export class SegmentWriter {
    */
   async create(number: number, previousSeal: bigint, state: LogState): Promise<ActiveSegment> {
     const { fileSystem, names, hasher, logId } = this.#parts;
-    const { bytes: header, checksum } = encodeSegmentHeader({ number, logId, previous: previousSeal }, hasher);
+    const { bytes: header, checksum } = encodeSegmentHeader(
+      { number, logId, previous: previousSeal },
+      hasher,
+    );
     const builder = new FrameBuilder();
     state.writeCheckpoint(builder);
-    const place = { seed: this.seed(number), position: segmentHeaderBytes, previous: checksum, durable: segmentHeaderBytes };
+    const place = {
+      seed: this.seed(number),
+      position: segmentHeaderBytes,
+      previous: checksum,
+      durable: segmentHeaderBytes,
+    };
     const head = builder.finish(FrameKind.checkpoint, place, hasher);
     await writeWholeFile(fileSystem, names, this.path(number), [header, ...head.buffers]);
     const end = segmentHeaderBytes + head.byteLength;
@@ -62,7 +80,10 @@ export class SegmentWriter {
   }
 
   /** Ends a segment, durably; gives the checksum of its seal and the tables that are on stable storage now. */
-  async seal(segment: ActiveSegment, state: LogState): Promise<{ checksum: bigint; tables: EntryTable[] }> {
+  async seal(
+    segment: ActiveSegment,
+    state: LogState,
+  ): Promise<{ checksum: bigint; tables: EntryTable[] }> {
     // A seal is written only when all before it is durable, so that a torn one proves nothing about what it follows.
     await segment.sync();
     const seal = buildSeal(state, segment.number, segment.place, this.#parts.hasher);

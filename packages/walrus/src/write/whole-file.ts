@@ -41,6 +41,11 @@ export interface MarkPorts {
 }
 
 /** Says that the log ends as `mark` says, and is on stable storage to its last byte. */
-export function writeCleanMark({ fileSystem, directory, names, hasher }: MarkPorts, mark: CleanMark): Promise<void> {
-  return writeWholeFile(fileSystem, names, `${directory}/${markName}`, [encodeCleanMark(mark, hasher)]);
+export function writeCleanMark(
+  { fileSystem, directory, names, hasher }: MarkPorts,
+  mark: CleanMark,
+): Promise<void> {
+  return writeWholeFile(fileSystem, names, `${directory}/${markName}`, [
+    encodeCleanMark(mark, hasher),
+  ]);
 }

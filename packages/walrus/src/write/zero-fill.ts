@@ -92,6 +92,7 @@ export class ZeroFill {
 
 function zeros(length: number): Uint8Array[] {
   const pieces: Uint8Array[] = [];
-  for (let left = length; left > 0; left -= ZEROS.length) pieces.push(left >= ZEROS.length ? ZEROS : ZEROS.subarray(0, left));
+  for (let left = length; left > 0; left -= ZEROS.length)
+    pieces.push(left >= ZEROS.length ? ZEROS : ZEROS.subarray(0, left));
   return pieces;
 }

@@ -4,8 +4,18 @@ import { decodeCleanMark, encodeCleanMark } from "../../src/format/clean-mark.js
 import { FrameKind, RecordType } from "../../src/format/format.js";
 import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.js";
 import { type Hasher, openHasher } from "../../src/format/hasher.js";
-import { decodeCursorRecord, decodeTopicRecord, recordLength } from "../../src/format/record-codec.js";
-import { decodeDirectory, decodePlaces, decodeTrailer, encodeDirectory, encodeTrailer } from "../../src/format/segment-footer.js";
+import {
+  decodeCursorRecord,
+  decodeTopicRecord,
+  recordLength,
+} from "../../src/format/record-codec.js";
+import {
+  decodeDirectory,
+  decodePlaces,
+  decodeTrailer,
+  encodeDirectory,
+  encodeTrailer,
+} from "../../src/format/segment-footer.js";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../../src/format/segment-header.js";
 import { isWalrusError } from "../../src/index.js";
 import { FrameScanner } from "../../src/recovery/frame-scanner.js";
@@ -40,7 +50,8 @@ beforeEach(() => {
   // Decoders allocate nothing else by a length.
   for (const kind of [Uint8Array, Uint32Array, Float64Array]) {
     const construct = (_: unknown, given: unknown[]): object => {
-      if (typeof given[0] === "number") largestBytes = Math.max(largestBytes, given[0] * kind.BYTES_PER_ELEMENT);
+      if (typeof given[0] === "number")
+        largestBytes = Math.max(largestBytes, given[0] * kind.BYTES_PER_ELEMENT);
       return Reflect.construct(kind, given);
     };
     vi.stubGlobal(kind.name, new Proxy(kind, { construct }));
@@ -86,7 +97,8 @@ type Decode = (bytes: Uint8Array, view: DataView) => unknown;
 /** Every decoder with bytes that are right for it. They give null or throw a typed error; anything else is a bug. */
 function decoders(): [Uint8Array, Decode][] {
   const record = (decode: typeof decodeTopicRecord | typeof decodeCursorRecord): Decode => {
-    return (bytes, view) => bytes.length >= 24 && recordLength(view, 0) <= bytes.length - 24 && decode(bytes, view, 0);
+    return (bytes, view) =>
+      bytes.length >= 24 && recordLength(view, 0) <= bytes.length - 24 && decode(bytes, view, 0);
   };
   const seal = { sealAt: 100, directoryAt: 200, seal: 7n };
   const run = { topic: 1, first: 4, count: 10, bytes: 500, recordAt: 64 };
@@ -94,12 +106,18 @@ function decoders(): [Uint8Array, Decode][] {
   const mark = { logId: new Uint8Array(16), segment: 4, end: 900, last: 8n };
   const frame = exampleFrame();
   return [
-    [encodeSegmentHeader(header, hasher).bytes, (bytes) => decodeSegmentHeader("file", bytes, hasher)],
+    [
+      encodeSegmentHeader(header, hasher).bytes,
+      (bytes) => decodeSegmentHeader("file", bytes, hasher),
+    ],
     [encodeCleanMark(mark, hasher), (bytes) => decodeCleanMark("file", bytes, hasher)],
     [encodeTrailer(seal, SEED, hasher), (bytes) => decodeTrailer(bytes, SEED, hasher)],
     [encodeDirectory([run]), decodeDirectory],
     [encodeDirectory([run]), decodePlaces],
-    [frame, (bytes, view) => bytes.length >= 48 && readFrameHeader(bytes, view, 0, 0, SEED, hasher)],
+    [
+      frame,
+      (bytes, view) => bytes.length >= 48 && readFrameHeader(bytes, view, 0, 0, SEED, hasher),
+    ],
     [frame.slice(48), record(decodeTopicRecord)],
     [frame.slice(-30), record(decodeCursorRecord)],
   ];
@@ -113,7 +131,9 @@ function expectTyped(decode: Decode, bytes: Uint8Array, view: DataView): void {
   }
 }
 
-test(`no input makes a decoder throw, hang or allocate by a length that lies: ${factor}000000 inputs`, { timeout: 1_800_000 }, () => {
+test(`no input makes a decoder throw, hang or allocate by a length that lies: ${factor}000000 inputs`, {
+  timeout: 1_800_000,
+}, () => {
   const random = seededRandom(5);
   const all = decoders();
   const scratch = new Uint8Array(512);
@@ -124,7 +144,8 @@ test(`no input makes a decoder throw, hang or allocate by a length that lies: ${
     const bytes = spoil(random, copy);
     const view = viewOf(bytes);
     const at = input % 3 === 0 ? sealed.frame : sealed.header;
-    if (random() < 0.5 && bytes.length >= at + 8) view.setBigUint64(at, hasher.hash(bytes.subarray(0, at), 0n), true);
+    if (random() < 0.5 && bytes.length >= at + 8)
+      view.setBigUint64(at, hasher.hash(bytes.subarray(0, at), 0n), true);
     expectTyped(decode, bytes, view);
     // What is meant for one may come to any other, though not as often.
     if (random() < 0.1) for (const [, other] of all) expectTyped(other, bytes, view);
@@ -152,7 +173,14 @@ function forged(random: () => number): Uint8Array {
       count: below(2) === 0 ? 2 ** 32 - 1 : below(9),
       bodyBytes: below(2) === 0 ? 2 ** 32 - 1 : below(200),
     };
-    writeFrameHeader(copy, viewOf(copy), { previous: 5n, durable: 0, digest: 0n, ...lie }, 0, SEED, hasher);
+    writeFrameHeader(
+      copy,
+      viewOf(copy),
+      { previous: 5n, durable: 0, digest: 0n, ...lie },
+      0,
+      SEED,
+      hasher,
+    );
   }
   return copy;
 }
@@ -167,7 +195,11 @@ test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and 
   const example = exampleFrame();
   for (let input = 0; input < factor * 60_000; input++) {
     const bytes = input % 2 === 0 ? forged(random) : spoil(random, example.slice());
-    const scanner = new FrameScanner(new ScanWindow(memoryFile(bytes), bytes.length, window), SEED, hasher);
+    const scanner = new FrameScanner(
+      new ScanWindow(memoryFile(bytes), bytes.length, window),
+      SEED,
+      hasher,
+    );
     const frame = await scanner.read(0, records);
     if (frame.damaged) {
       outcomes.damaged++;
@@ -175,20 +207,33 @@ test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and 
     }
     const state = new LogState();
     state.segments.add(1, bytes.length, 0);
-    const misfit = frame.header.kind === FrameKind.checkpoint ? state.loadCheckpoint(records) : state.applyCommit(records, 1);
+    const misfit =
+      frame.header.kind === FrameKind.checkpoint
+        ? state.loadCheckpoint(records)
+        : state.applyCommit(records, 1);
     if (misfit === null) outcomes.applied++;
     else outcomes.misfits++;
   }
   for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(100);
 });
 
-test(`the ends of ${factor * 30_000} sealed segments that are not any are refused with a sentence`, { timeout: 600_000 }, async () => {
+test(`the ends of ${factor * 30_000} sealed segments that are not any are refused with a sentence`, {
+  timeout: 600_000,
+}, async () => {
   const random = seededRandom(7);
-  const header = encodeSegmentHeader({ number: 1, logId: new Uint8Array(16), previous: 0n }, hasher).bytes;
+  const header = encodeSegmentHeader(
+    { number: 1, logId: new Uint8Array(16), previous: 0n },
+    hasher,
+  ).bytes;
   for (let input = 0; input < factor * 30_000; input++) {
-    const noise = Uint8Array.from({ length: 1 + Math.floor(random() * 200) }, () => Math.floor(random() * 256));
+    const noise = Uint8Array.from({ length: 1 + Math.floor(random() * 200) }, () =>
+      Math.floor(random() * 256),
+    );
     const bytes = Buffer.concat([header, noise]);
-    const failure = await readOutline("file", memoryFile(bytes), bytes.length, 1, hasher).catch((error: unknown) => error);
-    if (!isWalrusError(failure, "OCTOPII_WALRUS_CORRUPT")) expect.fail(`input ${input}: ${String(failure)}`);
+    const failure = await readOutline("file", memoryFile(bytes), bytes.length, 1, hasher).catch(
+      (error: unknown) => error,
+    );
+    if (!isWalrusError(failure, "OCTOPII_WALRUS_CORRUPT"))
+      expect.fail(`input ${input}: ${String(failure)}`);
   }
 });

@@ -14,13 +14,32 @@ type Results = Map<Uint8Array, Uint8Array>;
 
 /** A change that a crash may keep or lose. */
 type Pending =
-  | { readonly kind: "write"; readonly inode: Inode; readonly position: number; readonly bytes: Uint8Array; readonly results: Results }
-  | { readonly kind: "truncate"; readonly inode: Inode; readonly size: number; readonly results: Results }
+  | {
+      readonly kind: "write";
+      readonly inode: Inode;
+      readonly position: number;
+      readonly bytes: Uint8Array;
+      readonly results: Results;
+    }
+  | {
+      readonly kind: "truncate";
+      readonly inode: Inode;
+      readonly size: number;
+      readonly results: Results;
+    }
   | { readonly kind: "link"; readonly path: string; readonly inode: Inode }
   | { readonly kind: "unlink"; readonly path: string }
   | { readonly kind: "rename"; readonly from: string; readonly to: string; readonly inode: Inode };
 
-export type Operation = "open" | "write" | "sync" | "truncate" | "rename" | "remove" | "syncDirectory" | "read";
+export type Operation =
+  | "open"
+  | "write"
+  | "sync"
+  | "truncate"
+  | "rename"
+  | "remove"
+  | "syncDirectory"
+  | "read";
 
 function osError(code: string, path: string): Error {
   return Object.assign(new Error(`${code}: ${path}`), { code });
@@ -39,10 +58,16 @@ function withSize(content: Uint8Array, size: number): Uint8Array {
   return sized;
 }
 
-function changed(content: Uint8Array, change: Pending & { kind: "write" | "truncate" }): Uint8Array {
+function changed(
+  content: Uint8Array,
+  change: Pending & { kind: "write" | "truncate" },
+): Uint8Array {
   const known = change.results.get(content);
   if (known !== undefined) return known;
-  const result = change.kind === "write" ? withWrite(content, change.position, change.bytes) : withSize(content, change.size);
+  const result =
+    change.kind === "write"
+      ? withWrite(content, change.position, change.bytes)
+      : withSize(content, change.size);
   change.results.set(content, result);
   return result;
 }
@@ -108,7 +133,11 @@ export class CrashDisk implements FileSystem {
 
   /** All files as readers see them. */
   files(): Map<string, Uint8Array> {
-    return new Map([...this.#names].sort(([a], [b]) => (a < b ? -1 : 1)).map(([path, inode]) => [path, inode.current.slice()]));
+    return new Map(
+      [...this.#names]
+        .sort(([a], [b]) => (a < b ? -1 : 1))
+        .map(([path, inode]) => [path, inode.current.slice()]),
+    );
   }
 
   /** The same for disks that readers cannot tell apart. */
@@ -134,7 +163,9 @@ export class CrashDisk implements FileSystem {
     };
     for (const [path, inode] of this.#names) disk.#names.set(path, copyOf(inode));
     for (const [path, inode] of this.#durableNames) disk.#durableNames.set(path, copyOf(inode));
-    disk.#pending = this.#pending.map((change) => ("inode" in change ? { ...change, inode: copyOf(change.inode) } : change));
+    disk.#pending = this.#pending.map((change) =>
+      "inode" in change ? { ...change, inode: copyOf(change.inode) } : change,
+    );
     return disk;
   }
 
@@ -147,7 +178,10 @@ export class CrashDisk implements FileSystem {
   /** What a crash now could leave, in every combination if there are at most `most` pending changes, and otherwise in `samples` of them. */
   crashes(random: () => number, most = 6, samples = 48): CrashDisk[] {
     const count = this.#pending.length;
-    if (count <= most) return Array.from({ length: 2 ** count }, (_, mask) => this.#after((at) => (mask & (1 << at)) !== 0));
+    if (count <= most)
+      return Array.from({ length: 2 ** count }, (_, mask) =>
+        this.#after((at) => (mask & (1 << at)) !== 0),
+      );
     const prefixes = Array.from({ length: count + 1 }, (_, kept) => this.#after((at) => at < kept));
     const mixed = Array.from({ length: samples }, () => this.#after(() => random() < 0.5));
     return [...prefixes, ...mixed];
@@ -159,7 +193,8 @@ export class CrashDisk implements FileSystem {
     const contentOf = (inode: Inode): Uint8Array => contents.get(inode) ?? inode.durable;
     for (const [at, change] of this.#pending.entries()) {
       if (!keeps(at)) continue;
-      if (change.kind === "write" || change.kind === "truncate") contents.set(change.inode, changed(contentOf(change.inode), change));
+      if (change.kind === "write" || change.kind === "truncate")
+        contents.set(change.inode, changed(contentOf(change.inode), change));
       else applyName(names, change);
     }
     const disk = new CrashDisk(new Map(), this.#pieces);
@@ -175,7 +210,8 @@ export class CrashDisk implements FileSystem {
 
   /** A log may still be refused until its lock is confirmed, so nothing may change before. */
   #checkConfirmed(path: string): void {
-    if (this.#locked && !this.#confirmed) throw new Error(`${path} is changed under a lock that is not confirmed`);
+    if (this.#locked && !this.#confirmed)
+      throw new Error(`${path} is changed under a lock that is not confirmed`);
   }
 
   #inode(path: string): Inode {
@@ -222,7 +258,11 @@ export class CrashDisk implements FileSystem {
       sync: async () => {
         check(true);
         await this.#io("sync", path);
-        this.#flush(path, (change) => (change.kind === "write" || change.kind === "truncate") && change.inode === inode);
+        this.#flush(
+          path,
+          (change) =>
+            (change.kind === "write" || change.kind === "truncate") && change.inode === inode,
+        );
       },
       truncate: async (size) => {
         check(true);
@@ -244,7 +284,10 @@ export class CrashDisk implements FileSystem {
     // The first cut goes through a frame's header, the others where they fall.
     const head = 20;
     const size = Math.max(16, Math.ceil((bytes.length - head) / (this.#pieces - 1)));
-    const cuts = [0, ...Array.from({ length: this.#pieces - 1 }, (_, cut) => head + cut * size)].filter((cut) => cut < bytes.length);
+    const cuts = [
+      0,
+      ...Array.from({ length: this.#pieces - 1 }, (_, cut) => head + cut * size),
+    ].filter((cut) => cut < bytes.length);
     return cuts.map((cut, at) => {
       const part = bytes.subarray(cut, cuts[at + 1]);
       return { kind: "write", inode, position: position + cut, bytes: part, results: new Map() };
@@ -261,7 +304,8 @@ export class CrashDisk implements FileSystem {
     const rest: Pending[] = [];
     for (const change of this.#pending) {
       if (!isDurable(change)) rest.push(change);
-      else if (change.kind === "write" || change.kind === "truncate") change.inode.durable = changed(change.inode.durable, change);
+      else if (change.kind === "write" || change.kind === "truncate")
+        change.inode.durable = changed(change.inode.durable, change);
       else applyName(this.#durableNames, change);
     }
     this.#pending = rest;
@@ -299,7 +343,10 @@ export class CrashDisk implements FileSystem {
 
   async syncDirectory(path: string): Promise<void> {
     await this.#io("syncDirectory", path);
-    this.#flush(path, (change) => change.kind === "link" || change.kind === "unlink" || change.kind === "rename");
+    this.#flush(
+      path,
+      (change) => change.kind === "link" || change.kind === "unlink" || change.kind === "rename",
+    );
   }
 
   async lock(path: string): Promise<FileLock> {
@@ -317,7 +364,10 @@ export class CrashDisk implements FileSystem {
   }
 }
 
-function applyName(names: Map<string, Inode>, change: Pending & { kind: "link" | "unlink" | "rename" }): void {
+function applyName(
+  names: Map<string, Inode>,
+  change: Pending & { kind: "link" | "unlink" | "rename" },
+): void {
   if (change.kind === "link") names.set(change.path, change.inode);
   else if (change.kind === "unlink") names.delete(change.path);
   else {

@@ -21,7 +21,8 @@ export class Model {
     for (const operation of operations) this.#step(operation);
     for (const topic of this.topics.values()) {
       const end = topic.first + topic.entries.length;
-      for (const [name, position] of topic.cursors) topic.cursors.set(name, Math.min(Math.max(position, topic.first), end));
+      for (const [name, position] of topic.cursors)
+        topic.cursors.set(name, Math.min(Math.max(position, topic.first), end));
     }
   }
 
@@ -49,12 +50,19 @@ export class Model {
 
   /** All of it as one string. */
   describe(): string {
-    return [...this.topics].map(([name, { first, entries, cursors }]) => describeTopic(name, first, entries, cursors)).join("\n");
+    return [...this.topics]
+      .map(([name, { first, entries, cursors }]) => describeTopic(name, first, entries, cursors))
+      .join("\n");
   }
 }
 
 /** One topic in the words of {@link describeLog}. */
-export function describeTopic(name: string, first: number, entries: readonly Uint8Array[], cursors: ReadonlyMap<string, number>): string {
+export function describeTopic(
+  name: string,
+  first: number,
+  entries: readonly Uint8Array[],
+  cursors: ReadonlyMap<string, number>,
+): string {
   const places = [...cursors].map(([cursor, position]) => ` ${cursor}@${position}`).join("");
   return `${name} ${first}: ${entries.map((entry) => Buffer.from(entry).toString("hex")).join(" ")}${places}`;
 }
@@ -66,10 +74,12 @@ export async function describeLog(log: Walrus): Promise<string> {
     const { first, next } = log.bounds(name);
     const entries: Uint8Array[] = [];
     for await (const { index, payload } of log.entries(name, first, { maxEntries: 50 })) {
-      if (index !== first + entries.length) throw new Error(`entry ${index} of ${name} where ${first + entries.length} is due`);
+      if (index !== first + entries.length)
+        throw new Error(`entry ${index} of ${name} where ${first + entries.length} is due`);
       entries.push(payload);
     }
-    if (first + entries.length !== next) throw new Error(`${name} ends at ${first + entries.length}, not at ${next}`);
+    if (first + entries.length !== next)
+      throw new Error(`${name} ends at ${first + entries.length}, not at ${next}`);
     lines.push(describeTopic(name, first, entries, log.cursors(name)));
   }
   return lines.join("\n");

@@ -4,7 +4,12 @@ import type { Hasher } from "../../src/format/hasher.js";
 import { writeRecordHeader } from "../../src/format/record-codec.js";
 
 /** A record of topic 1 with its checksum, as the documented format says, and the offset for which that holds. */
-export function sealedRecord(index: number, payload: Uint8Array, seed: bigint, hasher: Hasher): { whole: Buffer; position: number } {
+export function sealedRecord(
+  index: number,
+  payload: Uint8Array,
+  seed: bigint,
+  hasher: Hasher,
+): { whole: Buffer; position: number } {
   const position = index * 1_000_003;
   const whole = Buffer.alloc(recordHeaderBytes + payload.length);
   const view = viewOf(whole);

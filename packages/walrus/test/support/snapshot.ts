@@ -12,8 +12,13 @@ export async function snapshotOf(directory: string): Promise<Record<string, stri
 }
 
 /** The same of one directory on a simulated disk. */
-export async function simulatedSnapshotOf(world: World, process: SimulatedProcess, directory: string): Promise<Record<string, string>> {
+export async function simulatedSnapshotOf(
+  world: World,
+  process: SimulatedProcess,
+  directory: string,
+): Promise<Record<string, string>> {
   const names = await world.runUntilSettled(process.fileSystem.readDirectory(directory));
-  const bytesOf = (name: string): string => Buffer.from(process.disk.readCached(`${directory}/${name}`) ?? []).toString("hex");
+  const bytesOf = (name: string): string =>
+    Buffer.from(process.disk.readCached(`${directory}/${name}`) ?? []).toString("hex");
   return Object.fromEntries(names.map((name) => [name, bytesOf(name)]));
 }

@@ -1,6 +1,11 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { expect } from "vitest";
-import { type BatchOperation, openWalrus, type Walrus, type WalrusOptions } from "../../src/index.js";
+import {
+  type BatchOperation,
+  openWalrus,
+  type Walrus,
+  type WalrusOptions,
+} from "../../src/index.js";
 import { Model } from "./model.js";
 import { type Burst, type Consumption, isConsumption } from "./workloads.js";
 
@@ -38,7 +43,8 @@ export class WorkloadRun {
       else if (burst === "reopen") {
         await log.close();
         log = await this.#open();
-        if (this.closesCleanly) expect(log.status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
+        if (this.closesCleanly)
+          expect(log.status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
       } else {
         await Promise.all(burst.map((operations) => this.#call(log, operations)));
         continue;

@@ -25,10 +25,20 @@ const manyTopics: readonly Burst[] = [
     [{ topic: "c", append: [payload("c2", 40)] }],
   ],
   [[{ topic: "b", append: [payload("b2", 2500)] }]],
-  [[{ topic: "d", append: [payload("d1", 900), payload("d2", 10)] }], [{ topic: "a", append: [payload("a5", 30)] }]],
-  [[{ topic: "b", append: [payload("b3", 600)] }], [{ topic: "e", truncateFront: 41 }], [{ topic: "e", append: [payload("e41", 60)] }]],
+  [
+    [{ topic: "d", append: [payload("d1", 900), payload("d2", 10)] }],
+    [{ topic: "a", append: [payload("a5", 30)] }],
+  ],
+  [
+    [{ topic: "b", append: [payload("b3", 600)] }],
+    [{ topic: "e", truncateFront: 41 }],
+    [{ topic: "e", append: [payload("e41", 60)] }],
+  ],
   "reopen",
-  [[{ topic: "a", append: [payload("a6", 1800)] }], [{ topic: "f", append: [payload("f1", 1900)] }]],
+  [
+    [{ topic: "a", append: [payload("a6", 1800)] }],
+    [{ topic: "f", append: [payload("f1", 1900)] }],
+  ],
   [[{ topic: "b", append: [payload("b4", 5000)] }]],
   [[{ topic: "c", append: [payload("c3", 80)] }]],
 ];
@@ -42,7 +52,10 @@ function hardState(term: number): BatchOperation[] {
 
 /** What a Raft node does: entries with hard state, conflicts that cut the end, snapshots that cut the front, old segments that go. */
 const raftLike: readonly Burst[] = [
-  [hardState(1), [{ topic: "log", append: [1, 2, 3, 4, 5].map((index) => payload(`1.${index}`, 500)) }]],
+  [
+    hardState(1),
+    [{ topic: "log", append: [1, 2, 3, 4, 5].map((index) => payload(`1.${index}`, 500)) }],
+  ],
   [[{ topic: "log", append: [payload("1.6", 400), payload("1.7", 400)] }], hardState(2)],
   [
     [
@@ -88,7 +101,9 @@ const slowAndBusy: readonly Burst[] = [
   ...busy(18, 6),
 ];
 
-const step = (at: number): Burst => [[{ topic: "jobs", append: [payload(`j${at}`, 200), payload(`k${at}`, 300)] }]];
+const step = (at: number): Burst => [
+  [{ topic: "jobs", append: [payload(`j${at}`, 200), payload(`k${at}`, 300)] }],
+];
 
 /** Two consumers of one topic, through truncations of both kinds and several segments. */
 const consumers: readonly Burst[] = [
@@ -139,9 +154,15 @@ const relaxed: readonly Burst[] = [
 
 /** One writer that waits for each of its small entries, the case that files are filled ahead for. */
 const oneWriter: readonly Burst[] = [
-  ...Array.from({ length: 14 }, (_, at): Burst => [[{ topic: "log", append: [payload(`e${at}`, 120)] }]]),
+  ...Array.from(
+    { length: 14 },
+    (_, at): Burst => [[{ topic: "log", append: [payload(`e${at}`, 120)] }]],
+  ),
   "reopen",
-  ...Array.from({ length: 12 }, (_, at): Burst => [[{ topic: "log", append: [payload(`f${at}`, 150)] }]]),
+  ...Array.from(
+    { length: 12 },
+    (_, at): Burst => [[{ topic: "log", append: [payload(`f${at}`, 150)] }]],
+  ),
 ];
 
 /** Segments and zeros ahead so small that each workload runs over the ends of several. */
@@ -200,9 +221,19 @@ const consumed: readonly Burst[] = [
 ];
 
 /** Workloads in full logs, which drop entries by themselves: each with its options, and how to compare what two such logs hold. */
-export const droppingWorkloads: readonly (readonly [string, readonly Burst[], Partial<WalrusOptions>, Agreement])[] = [
+export const droppingWorkloads: readonly (readonly [
+  string,
+  readonly Burst[],
+  Partial<WalrusOptions>,
+  Agreement,
+])[] = [
   ["a log that evicts", evicting, { ...fullLog, whenFull: "evict" }, agreeOnLast(2 * 4096)],
-  ["writers who wait for consumers", consumed, { ...fullLog, whenFull: "wait", retention: "consumed" }, agreeOnUnread],
+  [
+    "writers who wait for consumers",
+    consumed,
+    { ...fullLog, whenFull: "wait", retention: "consumed" },
+    agreeOnUnread,
+  ],
 ];
 
 export function isConsumption(burst: Burst): burst is Consumption {

@@ -42,7 +42,8 @@ const unlimited = Number.MAX_SAFE_INTEGER;
 /** What etcd's scenarios start from: short timeouts, and no limit that they do not set. */
 function coreOptions(args: Arguments): RaftCoreOptions {
   const readOnly = args.text("read-only", "safe");
-  if (readOnly !== "safe" && readOnly !== "lease-based") throw new Error(`invalid read-only option "${readOnly}"`);
+  if (readOnly !== "safe" && readOnly !== "lease-based")
+    throw new Error(`invalid read-only option "${readOnly}"`);
   return {
     electionTicks,
     heartbeatTicks: 1,
@@ -73,8 +74,10 @@ export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: 
   const index = args.number("index", 0);
   const voters = [...args.list("voters"), ...args.list("founders")];
   const configuration = { ...emptyConfiguration, voters, learners: args.list("learners") };
-  const isBootstrapped = args.has("voters") || args.has("learners") || args.has("index") || args.has("content");
-  if (isBootstrapped && index <= 1) throw new Error("index must be specified as > 1 due to bootstrap");
+  const isBootstrapped =
+    args.has("voters") || args.has("learners") || args.has("index") || args.has("content");
+  if (isBootstrapped && index <= 1)
+    throw new Error("index must be specified as > 1 due to bootstrap");
   for (let count = args.id(0); count > 0; count--) {
     const base = { index, term: isBootstrapped ? 1 : 0 };
     const storage = new MemoryStorage(base, { currentTerm: 0, votedFor: 0, commitIndex: index });
@@ -88,7 +91,11 @@ export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: 
     };
     const log = (line: LogLine): void => environment.printer.log(line);
     const parts = { storage, machine, random: environment.randomOf(settings.id), log };
-    environment.put(isLikeEtcd && options.leaseReads === true ? startUnshielded(settings, parts) : new ScenarioNode(settings, parts));
+    environment.put(
+      isLikeEtcd && options.leaseReads === true
+        ? startUnshielded(settings, parts)
+        : new ScenarioNode(settings, parts),
+    );
   }
 }
 

@@ -45,7 +45,8 @@ export class Applier {
   /** Changes of the membership take effect in between, at once. @param sequence - the write that holds the entries, if the core waits for it. */
   apply(entries: readonly Entry[], sequence: number): void {
     for (const entry of entries) {
-      if (entry.kind === "configuration" || entry.kind === "founding") this.#takeEffect(entry.index, sequence);
+      if (entry.kind === "configuration" || entry.kind === "founding")
+        this.#takeEffect(entry.index, sequence);
       this.#machine.apply(entry, this.#driver.view.configuration);
     }
   }

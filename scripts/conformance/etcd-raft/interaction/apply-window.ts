@@ -34,7 +34,8 @@ export class ApplyWindow {
     const bytes = bytesOf(entries);
     this.#bytes += bytes;
     const last = entries[entries.length - 1];
-    this.#isPaused = this.#bytes >= this.#maxBytes || (last !== undefined && last.index < committed);
+    this.#isPaused =
+      this.#bytes >= this.#maxBytes || (last !== undefined && last.index < committed);
     return bytes;
   }
 

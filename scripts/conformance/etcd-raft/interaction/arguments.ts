@@ -9,7 +9,8 @@ export class Arguments {
     const isOption = ({ values }: Argument): boolean => values.length > 0;
     this.words = args.filter((one) => !isOption(one)).map(({ key }) => key);
     this.#options = new Map(args.filter(isOption).map(({ key, values }) => [key, values]));
-    for (const key of this.#options.keys()) if (!known.includes(key)) throw new Error(`${command} has no option ${key}`);
+    for (const key of this.#options.keys())
+      if (!known.includes(key)) throw new Error(`${command} has no option ${key}`);
   }
 
   /** All words, as ids. */
@@ -52,7 +53,8 @@ export class Arguments {
 
   flag(key: string): boolean {
     const value = this.text(key, "false");
-    if (value !== "true" && value !== "false") throw new Error(`${key} is true or false, not ${value}`);
+    if (value !== "true" && value !== "false")
+      throw new Error(`${key} is true or false, not ${value}`);
     return value === "true";
   }
 }

@@ -1,7 +1,13 @@
 import type { Directive } from "../../data-driven.js";
 import { addNodes, addNodesOptions, electionTicks } from "./add-nodes.js";
 import { type Arguments, natural } from "./arguments.js";
-import { describeEntry, describeParcel, describeProgress, hexadecimal, roleNames } from "./describe.js";
+import {
+  describeEntry,
+  describeParcel,
+  describeProgress,
+  hexadecimal,
+  roleNames,
+} from "./describe.js";
 import type { Environment } from "./environment.js";
 import { parcelOf } from "./parcel.js";
 import type { ConfigurationChange, MemberChange } from "./raft.js";
@@ -13,7 +19,10 @@ export interface Command {
   run(environment: Environment, args: Arguments, directive: Directive): void;
 }
 
-const forEachNode = (what: string, process: (environment: Environment, id: number) => void): Command => ({
+const forEachNode = (
+  what: string,
+  process: (environment: Environment, id: number) => void,
+): Command => ({
   options: [],
   run(environment, { ids }) {
     for (const id of ids) {
@@ -28,7 +37,10 @@ const forEachNode = (what: string, process: (environment: Environment, id: numbe
 });
 
 /** A command whose only output is what the nodes log. */
-const simple = (options: readonly string[], run: (environment: Environment, args: Arguments) => void): Command => ({ options, run });
+const simple = (
+  options: readonly string[],
+  run: (environment: Environment, args: Arguments) => void,
+): Command => ({ options, run });
 
 function refuse(complaint: string | null): void {
   if (complaint !== null) throw new Error(complaint);
@@ -37,13 +49,20 @@ function refuse(complaint: string | null): void {
 /** The commands of etcd's own scenarios. */
 export const etcdCommands: Readonly<Record<string, Command>> = {
   "add-nodes": simple(addNodesOptions, (environment, args) => addNodes(environment, args, true)),
-  campaign: simple([], (environment, args) => void environment.node(args.id(0)).step({ campaign: true })),
+  campaign: simple(
+    [],
+    (environment, args) => void environment.node(args.id(0)).step({ campaign: true }),
+  ),
   compact: simple([], compact),
   "deliver-msgs": { options: ["drop", "type"], run: deliver },
   "forget-leader": simple([], forgetLeader),
   "log-level": simple([], (environment, args) => environment.printer.setLevel(args.word(0))),
-  "process-append-thread": forEachNode("processing append thread", (environment, id) => environment.processAppend(id)),
-  "process-apply-thread": forEachNode("processing apply thread", (environment, id) => environment.processApply(id)),
+  "process-append-thread": forEachNode("processing append thread", (environment, id) =>
+    environment.processAppend(id),
+  ),
+  "process-apply-thread": forEachNode("processing apply thread", (environment, id) =>
+    environment.processApply(id),
+  ),
   "process-ready": forEachNode("handling Ready", (environment, id) => environment.processReady(id)),
   propose: simple([], propose),
   "propose-conf-change": { options: ["v1", "transition"], run: proposeChange },
@@ -54,8 +73,12 @@ export const etcdCommands: Readonly<Record<string, Command>> = {
   "set-randomized-election-timeout": simple(["timeout"], checkElectionTimeout),
   stabilize: simple(["log-level"], stabilize),
   status: simple([], printStatus),
-  "tick-election": simple([], (environment, args) => tick(environment, args.id(0), "electionTicks")),
-  "tick-heartbeat": simple([], (environment, args) => tick(environment, args.id(0), "heartbeatTicks")),
+  "tick-election": simple([], (environment, args) =>
+    tick(environment, args.id(0), "electionTicks"),
+  ),
+  "tick-heartbeat": simple([], (environment, args) =>
+    tick(environment, args.id(0), "heartbeatTicks"),
+  ),
   "transfer-leadership": simple(["from", "to"], (environment, args) => {
     environment.node(args.required("from")).step({ transferTo: args.required("to") });
   }),
@@ -73,13 +96,17 @@ function deliver(environment: Environment, args: Arguments, directive: Directive
     if (values.length === 0) return [{ id: natural(key), drop: false }];
     return key === "drop" ? values.map((value) => ({ id: natural(value), drop: true })) : [];
   });
-  if (environment.deliver(args.text("type", ""), recipients) === 0) environment.printer.line("no messages");
+  if (environment.deliver(args.text("type", ""), recipients) === 0)
+    environment.printer.line("no messages");
 }
 
 function forgetLeader(environment: Environment, args: Arguments): void {
   const node = environment.node(args.id(0));
   if (node.settings.options.leaseReads === true && node.status.role === "follower") {
-    environment.printer.log({ level: "ERROR", text: "ignoring MsgForgetLeader due to ReadOnlyLeaseBased" });
+    environment.printer.log({
+      level: "ERROR",
+      text: "ignoring MsgForgetLeader due to ReadOnlyLeaseBased",
+    });
   }
   node.step({ forgetLeader: true });
 }
@@ -89,11 +116,17 @@ function propose(environment: Environment, args: Arguments): void {
   refuse(environment.node(args.id(0)).propose({ kind: "command", data }));
 }
 
-const changeTypes: Readonly<Record<string, MemberChange["type"]>> = { v: "addVoter", l: "addLearner", r: "removeNode", u: "updateNode" };
+const changeTypes: Readonly<Record<string, MemberChange["type"]>> = {
+  v: "addVoter",
+  l: "addLearner",
+  r: "removeNode",
+  u: "updateNode",
+};
 
 function proposeChange(environment: Environment, args: Arguments, { input }: Directive): void {
   const transition = args.text("transition", "auto");
-  if (transition !== "auto" && transition !== "implicit" && transition !== "explicit") throw new Error(`unknown transition ${transition}`);
+  if (transition !== "auto" && transition !== "implicit" && transition !== "explicit")
+    throw new Error(`unknown transition ${transition}`);
   const changes = input.flatMap((line) => line.split(/\s+/).filter(Boolean)).map(parseChange);
   const isV1 = args.flag("v1");
   if (isV1 && (changes.length !== 1 || transition !== "auto")) {
@@ -112,7 +145,8 @@ function parseChange(word: string): MemberChange {
 function printLog(environment: Environment, id: number): void {
   const { printer } = environment;
   const { firstIndex, lastIndex, entries } = environment.node(id).parts.storage;
-  if (entries.length === 0) printer.write(`log is empty: first index=${firstIndex}, last index=${lastIndex}`);
+  if (entries.length === 0)
+    printer.write(`log is empty: first index=${firstIndex}, last index=${lastIndex}`);
   for (const entry of entries) printer.line(describeEntry(entry));
 }
 
@@ -120,7 +154,9 @@ function printStates(environment: Environment): void {
   for (const node of environment.nodes) {
     const { id, role, configuration, currentTerm, leaderId } = node.status;
     const isVoter = configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
-    environment.printer.line(`${id}: ${roleNames[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${currentTerm} Lead:${leaderId}`);
+    environment.printer.line(
+      `${id}: ${roleNames[role]} (${isVoter ? "Voter" : "Non-Voter"}) Term:${currentTerm} Lead:${leaderId}`,
+    );
   }
 }
 
@@ -135,7 +171,10 @@ function reportUnreachable(environment: Environment, args: Arguments): void {
   const { role, progress } = node.status;
   const peer = args.id(1);
   if (role === "leader" && !progress.some(({ id }) => id === peer)) {
-    environment.printer.log({ level: "DEBUG", text: `${hexadecimal(node.id)} no progress available for ${hexadecimal(peer)}` });
+    environment.printer.log({
+      level: "DEBUG",
+      text: `${hexadecimal(node.id)} no progress available for ${hexadecimal(peer)}`,
+    });
   }
   node.step({ unreachable: [peer] });
 }
@@ -144,7 +183,14 @@ function sendSnapshot(environment: Environment, args: Arguments): void {
   const node = environment.node(args.id(0));
   const { currentTerm: term } = node.status;
   const snapshot = node.parts.machine.latest;
-  const parcel = parcelOf({ type: "InstallSnapshot", group: 0, from: node.id, to: args.id(1), term, snapshot });
+  const parcel = parcelOf({
+    type: "InstallSnapshot",
+    group: 0,
+    from: node.id,
+    to: args.id(1),
+    term,
+    snapshot,
+  });
   environment.inFlight.push(parcel);
   environment.printer.write(describeParcel(parcel));
 }
@@ -152,7 +198,8 @@ function sendSnapshot(environment: Environment, args: Arguments): void {
 function checkElectionTimeout(environment: Environment, args: Arguments): void {
   const timeout = electionTicks + environment.node(args.id(0)).parts.random.drawn;
   // Whoever replays has read ahead, so the core has drawn just this.
-  if (timeout !== args.required("timeout")) throw new Error(`the election timeout is ${timeout}, and cannot be changed any more`);
+  if (timeout !== args.required("timeout"))
+    throw new Error(`the election timeout is ${timeout}, and cannot be changed any more`);
 }
 
 function stabilize(environment: Environment, args: Arguments): void {
@@ -166,7 +213,11 @@ function stabilize(environment: Environment, args: Arguments): void {
   }
 }
 
-function tick(environment: Environment, id: number, count: "electionTicks" | "heartbeatTicks"): void {
+function tick(
+  environment: Environment,
+  id: number,
+  count: "electionTicks" | "heartbeatTicks",
+): void {
   const node = environment.node(id);
   for (let ticks = node.settings.options[count] ?? 0; ticks > 0; ticks--) node.tick();
 }

@@ -1,6 +1,12 @@
 import { logLinesOf } from "./log-lines/log-lines.js";
 import { mergeWrites } from "./memory-storage.js";
-import { type AppendRequest, type Parcel, parcelOf, selfAppendResponse, selfVote } from "./parcel.js";
+import {
+  type AppendRequest,
+  type Parcel,
+  parcelOf,
+  selfAppendResponse,
+  selfVote,
+} from "./parcel.js";
 import type { LogLine } from "./printer.js";
 import {
   type Entry,
@@ -66,7 +72,13 @@ export class CoreDriver {
   #cause: Message | null = null;
   #isFromStranger = false;
 
-  constructor(start: RaftCoreStart, options: RaftCoreOptions, random: Random, view: ReplicaView, driving: Driving) {
+  constructor(
+    start: RaftCoreStart,
+    options: RaftCoreOptions,
+    random: Random,
+    view: ReplicaView,
+    driving: Driving,
+  ) {
     this.view = view;
     this.#driving = driving;
     this.#handedOutIndex = start.log.appliedIndex;
@@ -87,12 +99,14 @@ export class CoreDriver {
 
   step(input: RaftInput): RaftOutput {
     const output = this.#core.step({ ...input, now: this.now });
-    for (const message of output.messages) if (!this.#released.delete(message)) this.#free.push(this.#parcelOf(message));
+    for (const message of output.messages)
+      if (!this.#released.delete(message)) this.#free.push(this.#parcelOf(message));
     if (output.write !== null) this.#merge(output.write);
     if (output.apply !== null) this.#handOut(output.apply.to, output.apply.entries);
     this.#reads.push(...output.reads);
     this.view.compare(this.status);
-    for (const { peer, from, to } of output.fetch) this.step({ fetched: [{ peer, from, entries: this.#driving.read(from, to) }] });
+    for (const { peer, from, to } of output.fetch)
+      this.step({ fetched: [{ peer, from, entries: this.#driving.read(from, to) }] });
     return output;
   }
 
@@ -123,9 +137,12 @@ export class CoreDriver {
     if (this.view.log.snapshot !== null) return;
     for (let { appliedIndex } = this.status; appliedIndex < index; ) {
       const to = Math.min(index, this.#handedOutIndex);
-      if (to <= appliedIndex) throw new Error(`${index} is applied, but the core gave out ${this.#handedOutIndex}`);
+      if (to <= appliedIndex)
+        throw new Error(`${index} is applied, but the core gave out ${this.#handedOutIndex}`);
       const applied = this.view.log.slice(appliedIndex + 1, to);
-      const configurations = applied.filter(({ kind }) => kind === "configuration" || kind === "founding");
+      const configurations = applied.filter(
+        ({ kind }) => kind === "configuration" || kind === "founding",
+      );
       this.step({ applied: { index: to, configurations } });
       appliedIndex = to;
     }
@@ -162,12 +179,17 @@ export class CoreDriver {
       return;
     }
     this.#released.add(message);
-    if (message.type === "RequestVote" && this.#driving.isLikeEtcd) this.#free.push(this.#parcelOf(message));
+    if (message.type === "RequestVote" && this.#driving.isLikeEtcd)
+      this.#free.push(this.#parcelOf(message));
     else this.#afterAppend.push(this.#parcelOf(message));
   }
 
   #parcelOf(message: Message): Parcel {
-    return parcelOf(this.#driving.isLikeEtcd && "commitTerm" in message ? { ...message, commitIndex: 0, commitTerm: 0 } : message);
+    return parcelOf(
+      this.#driving.isLikeEtcd && "commitTerm" in message
+        ? { ...message, commitIndex: 0, commitTerm: 0 }
+        : message,
+    );
   }
 
   #handOut(to: Index, entries: readonly Entry[] | null): void {
@@ -187,7 +209,8 @@ export class CoreDriver {
   #onTrace(event: TraceEvent): void {
     for (const line of logLinesOf(event, this.view, this.#cause)) this.#driving.log(line);
     this.view.observe(event);
-    if (event.type === "append" && this.view.role === "leader") this.#ownAppends.push(this.view.log.lastIndex);
+    if (event.type === "append" && this.view.role === "leader")
+      this.#ownAppends.push(this.view.log.lastIndex);
     if (event.type === "drop" && event.reason === "unknownSender") this.#isFromStranger = true;
   }
 }

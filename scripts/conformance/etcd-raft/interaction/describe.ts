@@ -24,7 +24,11 @@ export const roleNames: Readonly<Record<Role, string>> = {
   leader: "StateLeader",
 };
 
-const progressNames = { probe: "StateProbe", replicate: "StateReplicate", snapshot: "StateSnapshot" } as const;
+const progressNames = {
+  probe: "StateProbe",
+  replicate: "StateReplicate",
+  snapshot: "StateSnapshot",
+} as const;
 
 const changeLetters: Readonly<Record<MemberChange["type"], string>> = {
   addVoter: "v",
@@ -50,8 +54,26 @@ const transitionNames: Readonly<Record<Transition, string>> = {
 
 /** A parcel in one or more lines, none of which ends the text. */
 export function describeParcel(parcel: Parcel, withResponses = true, indent = ""): string {
-  const { type, from, to, term, logTerm, index, rejectHint, commit, vote, detail, entries, snapshot } = parcel;
-  const words = [`${indent}${party(from)}->${party(to)}`, type, `Term:${term}`, `Log:${logTerm}/${index}`];
+  const {
+    type,
+    from,
+    to,
+    term,
+    logTerm,
+    index,
+    rejectHint,
+    commit,
+    vote,
+    detail,
+    entries,
+    snapshot,
+  } = parcel;
+  const words = [
+    `${indent}${party(from)}->${party(to)}`,
+    type,
+    `Term:${term}`,
+    `Log:${logTerm}/${index}`,
+  ];
   if (rejectHint !== null) words.push(`Rejected (Hint: ${rejectHint})`);
   if (commit !== 0) words.push(`Commit:${commit}`);
   if (vote !== 0) words.push(`Vote:${vote}`);
@@ -60,7 +82,9 @@ export function describeParcel(parcel: Parcel, withResponses = true, indent = ""
   let text = words.join(" ");
   if (snapshot !== null) text += `\n${indent}  Snapshot: ${describeSnapshot(snapshot)}`;
   if (!withResponses || parcel.responses.length === 0) return text;
-  const responses = parcel.responses.map((response) => `${describeParcel(response, true, `${indent}  `)}\n`);
+  const responses = parcel.responses.map(
+    (response) => `${describeParcel(response, true, `${indent}  `)}\n`,
+  );
   return `${text} Responses:[\n${responses.join("")}${indent}]`;
 }
 
@@ -114,7 +138,13 @@ export function describeSnapshot({ index, term, configuration }: SnapshotMetadat
   return `Index:${index} Term:${term} ConfState:${describeMembers(configuration)}`;
 }
 
-function describeMembers({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Configuration): string {
+function describeMembers({
+  voters,
+  votersOutgoing,
+  learners,
+  learnersNext,
+  autoLeave,
+}: Configuration): string {
   const list = (ids: readonly number[]): string => `[${ids.join(" ")}]`;
   const half = `Voters:${list(voters)} VotersOutgoing:${list(votersOutgoing)}`;
   return `${half} Learners:${list(learners)} LearnersNext:${list(learnersNext)} AutoLeave:${autoLeave}`;
@@ -122,16 +152,22 @@ function describeMembers({ voters, votersOutgoing, learners, learnersNext, autoL
 
 export function describeChange({ transition, changes }: ConfigurationChange): string {
   const words = [`transition:${transitionNames[transition]}`];
-  for (const { type, nodeId } of changes) words.push(`changes:{type:${changeNames[type]} node_id:${nodeId}}`);
+  for (const { type, nodeId } of changes)
+    words.push(`changes:{type:${changeNames[type]} node_id:${nodeId}}`);
   return words.join(" ");
 }
 
 export function describeProgress(progress: PeerProgress): string {
-  const words = [progressNames[progress.state], `match=${progress.matchIndex}`, `next=${progress.nextIndex}`];
+  const words = [
+    progressNames[progress.state],
+    `match=${progress.matchIndex}`,
+    `next=${progress.nextIndex}`,
+  ];
   if (progress.isLearner) words.push("learner");
   if (progress.paused) words.push("paused");
   if (progress.pendingSnapshot > 0) words.push(`pendingSnap=${progress.pendingSnapshot}`);
   if (!progress.recentlyActive) words.push("inactive");
-  if (progress.inflight > 0) words.push(`inflight=${progress.inflight}${progress.isInflightFull ? "[full]" : ""}`);
+  if (progress.inflight > 0)
+    words.push(`inflight=${progress.inflight}${progress.isInflightFull ? "[full]" : ""}`);
   return words.join(" ");
 }

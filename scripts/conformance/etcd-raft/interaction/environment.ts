@@ -35,7 +35,8 @@ export class Environment {
 
   /** Adds a node, or puts it in the place of the one with its id. */
   put(node: ScenarioNode): void {
-    if (node.id < 1 || node.id > this.#nodes.length + 1) throw new Error(`node ${node.id} is out of turn`);
+    if (node.id < 1 || node.id > this.#nodes.length + 1)
+      throw new Error(`node ${node.id} is out of turn`);
     this.#nodes[node.id - 1] = node;
     this.#down.delete(node.id);
   }
@@ -73,7 +74,9 @@ export class Environment {
   }
 
   processReady(id: number): void {
-    const messages = this.node(id).processReady((ready) => this.printer.write(describeReady(ready)));
+    const messages = this.node(id).processReady((ready) =>
+      this.printer.write(describeReady(ready)),
+    );
     this.inFlight.push(...messages);
   }
 
@@ -115,12 +118,17 @@ export class Environment {
 
   /** Messages within a node are not lost. */
   #waitingFor(id: number, type: string, drop: boolean): Set<Parcel> {
-    const isWanted = (parcel: Parcel): boolean => parcel.to === id && (type === "" || parcel.type === type) && !(drop && isLocal(parcel));
+    const isWanted = (parcel: Parcel): boolean =>
+      parcel.to === id && (type === "" || parcel.type === type) && !(drop && isLocal(parcel));
     return new Set(this.inFlight.filter(isWanted));
   }
 
   #isCutOff({ from, to }: Parcel): boolean {
-    return typeof from === "number" && typeof to === "number" && this.cutOff.has(from) !== this.cutOff.has(to);
+    return (
+      typeof from === "number" &&
+      typeof to === "number" &&
+      this.cutOff.has(from) !== this.cutOff.has(to)
+    );
   }
 
   #deliverOne(parcel: Parcel, id: number): void {
@@ -138,11 +146,14 @@ export class Environment {
         run();
       };
       for (const id of ids) {
-        if (this.node(id).hasReady) work(id, "handling Ready", () => this.printer.indented(() => this.processReady(id)));
+        if (this.node(id).hasReady)
+          work(id, "handling Ready", () => this.printer.indented(() => this.processReady(id)));
       }
       for (const id of ids) {
         if (this.#waitingFor(id, "", false).size === 0) continue;
-        work(id, "receiving messages", () => this.printer.indented(() => this.deliver("", [{ id, drop: false }])));
+        work(id, "receiving messages", () =>
+          this.printer.indented(() => this.deliver("", [{ id, drop: false }])),
+        );
       }
       for (const id of ids) {
         const node = this.node(id);

@@ -43,13 +43,15 @@ export class LogView {
   /** Entries in `[from, to]`. */
   slice(from: Index, to: Index): Entry[] {
     const { index } = this.#base;
-    if (from <= index || to > this.lastIndex) throw new Error(`entries ${from} to ${to} are not all in ${index + 1} to ${this.lastIndex}`);
+    if (from <= index || to > this.lastIndex)
+      throw new Error(`entries ${from} to ${to} are not all in ${index + 1} to ${this.lastIndex}`);
     return this.#entries.slice(from - index - 1, to - index);
   }
 
   append(entries: readonly Entry[]): void {
     for (const entry of entries) {
-      if (entry.index !== this.lastIndex + 1) throw new Error(`the trace appends ${entry.index} after ${this.lastIndex}`);
+      if (entry.index !== this.lastIndex + 1)
+        throw new Error(`the trace appends ${entry.index} after ${this.lastIndex}`);
       this.#entries.push(entry);
     }
   }
@@ -91,8 +93,10 @@ export class LogView {
 
   /** Storage confirms the entry, and all before it. @returns what is wrong with that, in etcd's words, or null. */
   confirm({ index, term }: LastEntry): string | null {
-    if (this.snapshot?.index === index) return `entry at index ${index} matched unstable snapshot; ignoring`;
-    if (index < this.offset || index > this.lastIndex) return `entry at index ${index} missing from unstable log; ignoring`;
+    if (this.snapshot?.index === index)
+      return `entry at index ${index} matched unstable snapshot; ignoring`;
+    if (index < this.offset || index > this.lastIndex)
+      return `entry at index ${index} missing from unstable log; ignoring`;
     const known = this.#termAt(index);
     if (known !== term) {
       return `entry at (index,term)=(${index},${term}) mismatched with entry at (${index},${known}) in unstable log; ignoring`;

@@ -1,4 +1,12 @@
-import type { ConfigurationChange, Entry, HardState, Index, Message, SnapshotMetadata, Term } from "./raft.js";
+import type {
+  ConfigurationChange,
+  Entry,
+  HardState,
+  Index,
+  Message,
+  SnapshotMetadata,
+  Term,
+} from "./raft.js";
 
 /** Who sends or receives: a node, or one of the two threads that a node with asynchronous storage has. */
 export type Party = number | "AppendThread" | "ApplyThread";
@@ -80,7 +88,12 @@ function fieldsOf(message: Message): Fields {
     case "AppendEntriesResponse": {
       const { index, rejected, hintIndex } = message;
       // etcd writes 0 where it does not know a term, we -1.
-      return { type: "MsgAppResp", index, logTerm: Math.max(0, message.hintTerm), rejectHint: rejected ? hintIndex : null };
+      return {
+        type: "MsgAppResp",
+        index,
+        logTerm: Math.max(0, message.hintTerm),
+        rejectHint: rejected ? hintIndex : null,
+      };
     }
     case "InstallSnapshot":
       return { type: "MsgSnap", snapshot: message.snapshot };
@@ -93,13 +106,24 @@ function fieldsOf(message: Message): Fields {
     case "PreVoteResponse":
       return { type: "MsgPreVoteResp", rejectHint: message.granted ? null : 0 };
     case "Heartbeat":
-      return { type: "MsgHeartbeat", commit: message.commitIndex, detail: roundOf(message.readRound) };
+      return {
+        type: "MsgHeartbeat",
+        commit: message.commitIndex,
+        detail: roundOf(message.readRound),
+      };
     case "HeartbeatResponse":
       return { type: "MsgHeartbeatResp", detail: roundOf(message.readRound) };
     case "ReadIndex":
-      return { type: "MsgReadIndex", detail: `Read:${message.requestId}${message.lease ? " lease" : ""}` };
+      return {
+        type: "MsgReadIndex",
+        detail: `Read:${message.requestId}${message.lease ? " lease" : ""}`,
+      };
     case "ReadIndexResponse":
-      return { type: "MsgReadIndexResp", index: message.index, detail: `Read:${message.requestId}` };
+      return {
+        type: "MsgReadIndexResp",
+        index: message.index,
+        detail: `Read:${message.requestId}`,
+      };
     case "TimeoutNow":
       return { type: "MsgTimeoutNow" };
     default:
@@ -113,7 +137,15 @@ function roundOf(readRound: number): string {
 
 /** A leader's answer to itself: its own entries up to `index` are durable. Our core needs no message for it. */
 export function selfAppendResponse(id: number, term: Term, index: Index, sequence: number): Parcel {
-  return { ...blank, type: "MsgAppResp", from: id, to: id, term, index, payload: { kind: "durable", sequence } };
+  return {
+    ...blank,
+    type: "MsgAppResp",
+    from: id,
+    to: id,
+    term,
+    index,
+    payload: { kind: "durable", sequence },
+  };
 }
 
 /** A vote for oneself, which counts once it is durable. */
@@ -122,9 +154,26 @@ export function selfVote(message: Message, sequence: number): Parcel {
 }
 
 /** A proposal on its way to the leader. */
-export function proposalTo(leaderId: number, from: Party, proposal: Proposal, data: Uint8Array): Parcel {
-  const entry: Entry = { index: 0, term: 0, kind: proposal.kind === "command" ? "command" : "configuration", data };
-  return { ...blank, type: "MsgProp", from, to: leaderId, entries: [entry], payload: { kind: "proposal", proposal } };
+export function proposalTo(
+  leaderId: number,
+  from: Party,
+  proposal: Proposal,
+  data: Uint8Array,
+): Parcel {
+  const entry: Entry = {
+    index: 0,
+    term: 0,
+    kind: proposal.kind === "command" ? "command" : "configuration",
+    data,
+  };
+  return {
+    ...blank,
+    type: "MsgProp",
+    from,
+    to: leaderId,
+    entries: [entry],
+    payload: { kind: "proposal", proposal },
+  };
 }
 
 /** What the append thread is to write. */
@@ -135,10 +184,30 @@ export interface AppendRequest {
 }
 
 /** Work for the append thread; `responses` go out when it is done. */
-export function storageAppend(id: number, { hardState, entries, snapshot }: AppendRequest, responses: readonly Parcel[]): Parcel {
-  const { currentTerm: term, commitIndex: commit, votedFor: vote } = hardState ?? { currentTerm: 0, commitIndex: 0, votedFor: 0 };
+export function storageAppend(
+  id: number,
+  { hardState, entries, snapshot }: AppendRequest,
+  responses: readonly Parcel[],
+): Parcel {
+  const {
+    currentTerm: term,
+    commitIndex: commit,
+    votedFor: vote,
+  } = hardState ?? { currentTerm: 0, commitIndex: 0, votedFor: 0 };
   const payload = { kind: "work" } as const;
-  return { ...blank, type: "MsgStorageAppend", from: id, to: "AppendThread", term, commit, vote, entries, snapshot, responses, payload };
+  return {
+    ...blank,
+    type: "MsgStorageAppend",
+    from: id,
+    to: "AppendThread",
+    term,
+    commit,
+    vote,
+    entries,
+    snapshot,
+    responses,
+    payload,
+  };
 }
 
 /** What a node last knew of its log when it gave work to the append thread; both 0 if nothing is unstable. */
@@ -156,15 +225,42 @@ export function storageAppendResponse(
   sequence: number,
 ): Parcel {
   const fields = { type: "MsgStorageAppendResp", index: last.index, logTerm: last.term, snapshot };
-  return { ...blank, ...fields, from: "AppendThread", to: id, term, payload: { kind: "stored", sequence } };
+  return {
+    ...blank,
+    ...fields,
+    from: "AppendThread",
+    to: id,
+    term,
+    payload: { kind: "stored", sequence },
+  };
 }
 
 /** Work for the apply thread. @param bytes - what the entries weigh. */
-export function storageApply(id: number, entries: readonly Entry[], index: Index, bytes: number): Parcel {
+export function storageApply(
+  id: number,
+  entries: readonly Entry[],
+  index: Index,
+  bytes: number,
+): Parcel {
   const payload = { kind: "applied", index, bytes } as const;
-  const response: Parcel = { ...blank, type: "MsgStorageApplyResp", from: "ApplyThread", to: id, entries, payload };
+  const response: Parcel = {
+    ...blank,
+    type: "MsgStorageApplyResp",
+    from: "ApplyThread",
+    to: id,
+    entries,
+    payload,
+  };
   const responses = [response];
-  return { ...blank, type: "MsgStorageApply", from: id, to: "ApplyThread", entries, responses, payload: { kind: "work" } };
+  return {
+    ...blank,
+    type: "MsgStorageApply",
+    from: id,
+    to: "ApplyThread",
+    entries,
+    responses,
+    payload: { kind: "work" },
+  };
 }
 
 /** Whether a parcel stays within its node, and so cannot be lost. */

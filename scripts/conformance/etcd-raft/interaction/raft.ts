@@ -23,4 +23,12 @@ export { RaftCore, type RaftCoreStart } from "../../../../packages/raft/src/core
 export type { Message } from "../../../../packages/raft/src/messages.js";
 export type { RaftCoreOptions } from "../../../../packages/raft/src/options.js";
 export type { TraceEvent } from "../../../../packages/raft/src/trace.js";
-export type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "../../../../packages/raft/src/types.js";
+export type {
+  Entry,
+  HardState,
+  Index,
+  Role,
+  SnapshotMetadata,
+  Term,
+  TermRun,
+} from "../../../../packages/raft/src/types.js";

@@ -7,13 +7,17 @@ import { Environment } from "./environment.js";
 const setTimeoutCommand = "set-randomized-election-timeout";
 
 /** Begins a scenario: no nodes at first. @param directives - all of it, since election timeouts are drawn before they are asked for. */
-export function createScenarioReplay(directives: readonly Directive[], commands: Readonly<Record<string, Command>> = etcdCommands) {
+export function createScenarioReplay(
+  directives: readonly Directive[],
+  commands: Readonly<Record<string, Command>> = etcdCommands,
+) {
   const environment = new Environment();
   const timeouts = timeoutsOf(directives);
   const concerned = new Set(timeouts.map(({ id }) => id));
   const planNextDraws = (): void => {
     for (const id of concerned)
-      environment.randomOf(id).extraTicks = (timeouts.find((one) => one.id === id)?.ticks ?? electionTicks) - electionTicks;
+      environment.randomOf(id).extraTicks =
+        (timeouts.find((one) => one.id === id)?.ticks ?? electionTicks) - electionTicks;
   };
   planNextDraws();
   return (directive: Directive): string => {
@@ -27,8 +31,14 @@ export function createScenarioReplay(directives: readonly Directive[], commands:
   };
 }
 
-function carryOut(environment: Environment, commands: Readonly<Record<string, Command>>, directive: Directive): void {
-  const command = Object.hasOwn(commands, directive.command) ? commands[directive.command] : undefined;
+function carryOut(
+  environment: Environment,
+  commands: Readonly<Record<string, Command>>,
+  directive: Directive,
+): void {
+  const command = Object.hasOwn(commands, directive.command)
+    ? commands[directive.command]
+    : undefined;
   if (command === undefined) throw new Error("unknown command");
   command.run(environment, new Arguments(directive, command.options), directive);
 }

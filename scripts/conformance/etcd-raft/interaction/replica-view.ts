@@ -1,6 +1,16 @@
 import { LogView } from "./log-view.js";
 import type { LastEntry } from "./parcel.js";
-import type { Configuration, Entry, HardState, Index, RaftStatus, Role, SnapshotMetadata, Term, TraceEvent } from "./raft.js";
+import type {
+  Configuration,
+  Entry,
+  HardState,
+  Index,
+  RaftStatus,
+  Role,
+  SnapshotMetadata,
+  Term,
+  TraceEvent,
+} from "./raft.js";
 
 /** What a view starts from. */
 export interface ViewStart {
@@ -88,7 +98,10 @@ export class ReplicaView {
     this.pendingChangeIndex = role === "leader" ? this.log.lastIndex : 0;
   }
 
-  #snapshot(phase: "available" | "restoring" | "restored" | "fastForwarded" | "ignored", snapshot: SnapshotMetadata): void {
+  #snapshot(
+    phase: "available" | "restoring" | "restored" | "fastForwarded" | "ignored",
+    snapshot: SnapshotMetadata,
+  ): void {
     if (phase === "available") this.snapshot = snapshot;
     if (phase !== "restoring") return;
     this.snapshot = snapshot;
@@ -100,9 +113,29 @@ export class ReplicaView {
   compare(status: RaftStatus): void {
     // That a transfer ends with its leader's term, or its target's membership, goes without saying.
     this.transferTarget = status.transferTarget;
-    const told = [this.role, this.term, this.votedFor, this.leaderId, this.commitIndex, this.log.firstIndex, this.log.lastIndex];
-    const { role, currentTerm, votedFor, leaderId, commitIndex, compactedIndex, lastIndex } = status;
-    const found = [role, currentTerm, votedFor, leaderId, commitIndex, compactedIndex + 1, lastIndex];
-    if (told.join() !== found.join()) throw new Error(`the trace of ${this.id} tells of ${told.join()}, the status of ${found.join()}`);
+    const told = [
+      this.role,
+      this.term,
+      this.votedFor,
+      this.leaderId,
+      this.commitIndex,
+      this.log.firstIndex,
+      this.log.lastIndex,
+    ];
+    const { role, currentTerm, votedFor, leaderId, commitIndex, compactedIndex, lastIndex } =
+      status;
+    const found = [
+      role,
+      currentTerm,
+      votedFor,
+      leaderId,
+      commitIndex,
+      compactedIndex + 1,
+      lastIndex,
+    ];
+    if (told.join() !== found.join())
+      throw new Error(
+        `the trace of ${this.id} tells of ${told.join()}, the status of ${found.join()}`,
+      );
   }
 }

@@ -1,7 +1,13 @@
 import { Applier } from "./applier.js";
 import { CoreDriver } from "./core-driver.js";
 import type { MemoryStorage } from "./memory-storage.js";
-import { type AppendRequest, type Parcel, type Party, type Proposal, peerNotFound } from "./parcel.js";
+import {
+  type AppendRequest,
+  type Parcel,
+  type Party,
+  type Proposal,
+  peerNotFound,
+} from "./parcel.js";
 import type { LogLine } from "./printer.js";
 import { propose } from "./proposing.js";
 import type { Entry, Index, RaftCoreOptions, RaftInput, RaftOutput, RaftStatus } from "./raft.js";
@@ -51,7 +57,12 @@ export class ScenarioNode {
     const view = new ReplicaView({ id, hardState, configuration, base, entries, snapshot });
     // The commit index may not have reached storage when what it covers was compacted.
     const commitIndex = Math.max(hardState.commitIndex, base.index);
-    const indexes = { compactedIndex: base.index, lastIndex, commitIndex, appliedIndex: base.index };
+    const indexes = {
+      compactedIndex: base.index,
+      lastIndex,
+      commitIndex,
+      appliedIndex: base.index,
+    };
     const start = { id, group: 0, hardState, configuration, snapshot, log: { ...indexes, terms } };
     const read = (from: Index, to: Index): Entry[] => storage.read(from, to);
     const driver = new CoreDriver(start, options, random, view, { isLikeEtcd, log, read });
@@ -70,7 +81,11 @@ export class ScenarioNode {
   }
 
   get hasReady(): boolean {
-    return this.#news.isNews(this.status) || this.#driver.hasOutput || this.#applier.applicable.length > 0;
+    return (
+      this.#news.isNews(this.status) ||
+      this.#driver.hasOutput ||
+      this.#applier.applicable.length > 0
+    );
   }
 
   get hasAppendWork(): boolean {
@@ -142,7 +157,10 @@ export class ScenarioNode {
     const news = this.#news.take(this.status, write.hardState, write.entries.length);
     const ready = { ...news, reads, entries: write.entries, snapshot: write.snapshot, committed };
     if (this.settings.isAsync) {
-      show({ ...ready, messages: [...free, ...this.#threads.handOn(outbox, news.hardState, committed)] });
+      show({
+        ...ready,
+        messages: [...free, ...this.#threads.handOn(outbox, news.hardState, committed)],
+      });
       return free;
     }
     const messages = [...free, ...afterAppend.filter(({ to }) => to !== this.id)];

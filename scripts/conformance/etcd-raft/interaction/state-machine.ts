@@ -39,7 +39,8 @@ export class StateMachine {
   }
 
   restore(snapshot: SnapshotMetadata): void {
-    if (!contents.has(snapshot)) throw new Error(`nobody took the snapshot of index ${snapshot.index}`);
+    if (!contents.has(snapshot))
+      throw new Error(`nobody took the snapshot of index ${snapshot.index}`);
     this.#history = [snapshot];
   }
 

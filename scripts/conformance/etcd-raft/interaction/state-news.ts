@@ -16,14 +16,23 @@ export class StateNews {
   }
 
   /** @param hardState - what the core wants written, or null. @param entryCount - how many entries go with it. */
-  take(status: RaftStatus, hardState: HardState | null, entryCount: number): Pick<Ready, "softState" | "hardState" | "mustSync"> {
+  take(
+    status: RaftStatus,
+    hardState: HardState | null,
+    entryCount: number,
+  ): Pick<Ready, "softState" | "hardState" | "mustSync"> {
     const softState = this.isNews(status) ? { leaderId: status.leaderId, role: status.role } : null;
     this.#softState = softState ?? this.#softState;
     const before = this.#hardState;
     const after = hardState ?? before;
     this.#hardState = after;
-    const isPromise = after.currentTerm !== before.currentTerm || after.votedFor !== before.votedFor;
+    const isPromise =
+      after.currentTerm !== before.currentTerm || after.votedFor !== before.votedFor;
     const isChanged = isPromise || after.commitIndex !== before.commitIndex;
-    return { softState, hardState: isChanged ? after : null, mustSync: isPromise || entryCount > 0 };
+    return {
+      softState,
+      hardState: isChanged ? after : null,
+      mustSync: isPromise || entryCount > 0,
+    };
   }
 }

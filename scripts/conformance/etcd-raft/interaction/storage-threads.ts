@@ -2,7 +2,14 @@ import type { Applier } from "./applier.js";
 import type { CoreDriver, Outbox } from "./core-driver.js";
 import { hexadecimal } from "./describe.js";
 import type { MemoryStorage } from "./memory-storage.js";
-import { type AppendRequest, type LastEntry, type Parcel, peerNotFound, storageAppend, storageAppendResponse } from "./parcel.js";
+import {
+  type AppendRequest,
+  type LastEntry,
+  type Parcel,
+  peerNotFound,
+  storageAppend,
+  storageAppendResponse,
+} from "./parcel.js";
 import type { LogLine } from "./printer.js";
 import type { Entry, HardState, Term } from "./raft.js";
 import type { StateMachine } from "./state-machine.js";
@@ -53,8 +60,16 @@ export class StorageThreads {
     const { afterAppend, write, sequence } = outbox;
     const { driver, applier } = this.#parts;
     const works: Parcel[] = [];
-    if (hardState !== null || write.entries.length > 0 || write.snapshot !== null || afterAppend.length > 0) {
-      const parcel = storageAppend(driver.view.id, { ...write, hardState }, [...afterAppend, ...this.#storedAnswer(outbox)]);
+    if (
+      hardState !== null ||
+      write.entries.length > 0 ||
+      write.snapshot !== null ||
+      afterAppend.length > 0
+    ) {
+      const parcel = storageAppend(driver.view.id, { ...write, hardState }, [
+        ...afterAppend,
+        ...this.#storedAnswer(outbox),
+      ]);
       this.#appendWork.push({ parcel, write, sequence });
       works.push(parcel);
     }
@@ -68,7 +83,10 @@ export class StorageThreads {
   carryOut(outbox: Outbox, committed: readonly Entry[], receive: (answer: Parcel) => void): void {
     const { afterAppend, write, sequence } = outbox;
     const { driver, applier } = this.#parts;
-    const answers = [...afterAppend.filter(({ to }) => to === driver.view.id), ...this.#storedAnswer(outbox)];
+    const answers = [
+      ...afterAppend.filter(({ to }) => to === driver.view.id),
+      ...this.#storedAnswer(outbox),
+    ];
     driver.view.log.handOver();
     const applies = applier.begin(committed);
     this.#store(write);
@@ -121,10 +139,15 @@ export class StorageThreads {
     const id = hexadecimal(driver.view.id);
     // Votes are the core's own, and it says so itself.
     const isAppend = type === "MsgAppResp";
-    const isStale = isAppend && this.#tellIfStale(term, `ignored a ${type} message with lower term from ${id}`);
+    const isStale =
+      isAppend && this.#tellIfStale(term, `ignored a ${type} message with lower term from ${id}`);
     const { role, progress } = driver.status;
     // etcd's leader counts itself by a message, which comes from nobody when it was removed.
-    const isGone = isAppend && !isStale && role === "leader" && !progress.some((member) => member.id === driver.view.id);
+    const isGone =
+      isAppend &&
+      !isStale &&
+      role === "leader" &&
+      !progress.some((member) => member.id === driver.view.id);
     driver.reportDurable(sequence);
     if (isGone && isAsync) return peerNotFound;
     if (isGone) log({ level: "DEBUG", text: `${id} no progress available for ${id}` });
@@ -137,7 +160,12 @@ export class StorageThreads {
     const { driver, applier } = this.#parts;
     const { log } = driver.view;
     driver.reportDurable(sequence);
-    const isStale = index !== 0 && this.#tellIfStale(term, "ignored entry appends from a MsgStorageAppendResp message with lower term");
+    const isStale =
+      index !== 0 &&
+      this.#tellIfStale(
+        term,
+        "ignored entry appends from a MsgStorageAppendResp message with lower term",
+      );
     const complaint = index === 0 || isStale ? null : log.confirm({ index, term: logTerm });
     if (complaint !== null) this.#parts.log({ level: "INFO", text: complaint });
     if (snapshot === null) return;
@@ -149,7 +177,10 @@ export class StorageThreads {
   #tellIfStale(term: Term, text: string): boolean {
     const { id, term: own } = this.#parts.driver.view;
     if (term >= own) return false;
-    this.#parts.log({ level: "INFO", text: `${hexadecimal(id)} [term: ${own}] ${text} [term: ${term}]` });
+    this.#parts.log({
+      level: "INFO",
+      text: `${hexadecimal(id)} [term: ${own}] ${text} [term: ${term}]`,
+    });
     return true;
   }
 }

@@ -8,7 +8,9 @@ const maxAuthorities = 256;
 
 /** The certificates in a PEM text; what cannot be read is left out. */
 export function parseAuthorities(pem: string): X509Certificate[] {
-  return (pem.match(certificatePattern) ?? []).map(parseCertificate).filter((certificate) => certificate !== null);
+  return (pem.match(certificatePattern) ?? [])
+    .map(parseCertificate)
+    .filter((certificate) => certificate !== null);
 }
 
 /** The first certificate in a PEM text; null if it cannot be read. */

@@ -19,14 +19,20 @@ const factories: Readonly<Record<NodeConfig["transport"], () => Promise<Factory>
 };
 
 /** The transport that the configuration names, authenticated both ways by the cluster's certificates. */
-export async function loadDefaultTransport(config: NodeConfig, ports: NodePorts): Promise<RotatingTransport> {
+export async function loadDefaultTransport(
+  config: NodeConfig,
+  ports: NodePorts,
+): Promise<RotatingTransport> {
   const { credentials, cluster, id } = config;
   if (credentials === null) throw configurationError(["credentials are missing"]);
   const { clock, scheduler, random, logger } = ports;
   const problems = credentialProblems(credentials, cluster, id, clock);
   if (problems.length > 0) throw configurationError(problems);
   const create = await loadFactory(config.transport);
-  return create({ credentials, identify: identifyForCluster({ cluster }) }, { clock, scheduler, random, logger });
+  return create(
+    { credentials, identify: identifyForCluster({ cluster }) },
+    { clock, scheduler, random, logger },
+  );
 }
 
 async function loadFactory(name: NodeConfig["transport"]): Promise<Factory> {
@@ -35,7 +41,9 @@ async function loadFactory(name: NodeConfig["transport"]): Promise<Factory> {
   } catch (error) {
     const other = name === "quic" ? "tcp" : "quic";
     throw configurationError(
-      [`@octopii/transport-${name} is not installed; add it, set transport to "${other}" and add that, or pass a transport`],
+      [
+        `@octopii/transport-${name} is not installed; add it, set transport to "${other}" and add that, or pass a transport`,
+      ],
       error,
     );
   }

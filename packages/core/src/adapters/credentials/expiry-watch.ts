@@ -40,7 +40,11 @@ export class ExpiryWatch {
       async ({ sleep }) => {
         for (;;) {
           const { state, message, remainingMs } = checkValidity(certificate, { clock });
-          if (state !== "valid") logger.warn({ state, remainingMs }, `${message.replace(/\.$/, "")}: octopii certs rotate.`);
+          if (state !== "valid")
+            logger.warn(
+              { state, remainingMs },
+              `${message.replace(/\.$/, "")}: octopii certs rotate.`,
+            );
           await sleep(intervalMs);
         }
       },

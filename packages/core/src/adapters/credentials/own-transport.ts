@@ -13,7 +13,12 @@ export class OwnTransport {
   readonly #ports: NodePorts;
   readonly #watch: ExpiryWatch;
 
-  private constructor(transport: RotatingTransport, credentials: TlsCredentials, config: NodeConfig, ports: NodePorts) {
+  private constructor(
+    transport: RotatingTransport,
+    credentials: TlsCredentials,
+    config: NodeConfig,
+    ports: NodePorts,
+  ) {
     this.transport = transport;
     this.#config = config;
     this.#ports = ports;

@@ -43,14 +43,20 @@ const maxHeapBytes = 64;
 export function decodeEntry(index: number, bytes: Uint8Array): Entry {
   checkVersion(bytes, entryHeaderBytes, `Entry ${index}`);
   const kind = kinds[bytes[1] as number];
-  if (kind === undefined) throw new UnreadableRecordError(`Entry ${index} of the log is of kind ${String(bytes[1])}, which is unknown.`);
-  const data = bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
+  if (kind === undefined)
+    throw new UnreadableRecordError(
+      `Entry ${index} of the log is of kind ${String(bytes[1])}, which is unknown.`,
+    );
+  const data =
+    bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
   return { index, term: readU64(bytes, 2), kind, data };
 }
 
 export function encodeHardState(state: HardState): Uint8Array {
   const { votelessUntil = 0, isWitness = false } = state;
-  const bytes = new Uint8Array(isWitness ? witnessStateBytes : votelessUntil === 0 ? hardStateBytes : newcomerStateBytes);
+  const bytes = new Uint8Array(
+    isWitness ? witnessStateBytes : votelessUntil === 0 ? hardStateBytes : newcomerStateBytes,
+  );
   bytes[0] = formatVersion;
   writeU64(bytes, 1, state.currentTerm);
   writeU64(bytes, 9, state.votedFor);
@@ -62,9 +68,17 @@ export function encodeHardState(state: HardState): Uint8Array {
 
 export function decodeHardState(bytes: Uint8Array): HardState {
   checkVersion(bytes, hardStateBytes, "The hard state");
-  const state: HardState = { currentTerm: readU64(bytes, 1), votedFor: readU64(bytes, 9), commitIndex: readU64(bytes, 17) };
+  const state: HardState = {
+    currentTerm: readU64(bytes, 1),
+    votedFor: readU64(bytes, 9),
+    commitIndex: readU64(bytes, 17),
+  };
   const votelessUntil = bytes.length < newcomerStateBytes ? 0 : readU64(bytes, hardStateBytes);
-  return { ...state, ...(votelessUntil !== 0 && { votelessUntil }), ...(bytes[newcomerStateBytes] === 1 && { isWitness: true }) };
+  return {
+    ...state,
+    ...(votelessUntil !== 0 && { votelessUntil }),
+    ...(bytes[newcomerStateBytes] === 1 && { isWitness: true }),
+  };
 }
 
 /** The entry after which a log begins, once entries before it were compacted away. */
@@ -89,7 +103,11 @@ export function decodeBase(bytes: Uint8Array): LogBase {
 function checkVersion(bytes: Uint8Array, length: number, what: string): void {
   const version = bytes[0];
   if (version !== formatVersion)
-    throw new UnreadableRecordError(`${what} in the log has format ${String(version)}; this release reads format ${formatVersion}.`);
+    throw new UnreadableRecordError(
+      `${what} in the log has format ${String(version)}; this release reads format ${formatVersion}.`,
+    );
   if (bytes.length < length)
-    throw new UnreadableRecordError(`${what} in the log has ${bytes.length} bytes, at least ${length} were expected.`);
+    throw new UnreadableRecordError(
+      `${what} in the log has ${bytes.length} bytes, at least ${length} were expected.`,
+    );
 }

@@ -1,6 +1,23 @@
-import type { Entry, GroupId, HardState, Index, LogStorage, SnapshotMetadata, StoredLog, Term, TermRun } from "@octopii/raft";
+import type {
+  Entry,
+  GroupId,
+  HardState,
+  Index,
+  LogStorage,
+  SnapshotMetadata,
+  StoredLog,
+  Term,
+  TermRun,
+} from "@octopii/raft";
 import { type BatchOperation, isWalrusError, type Walrus } from "@octopii/walrus";
-import { decodeBase, decodeEntry, decodeHardState, encodeBase, encodeEntry, encodeHardState } from "./entry-record.js";
+import {
+  decodeBase,
+  decodeEntry,
+  decodeHardState,
+  encodeBase,
+  encodeEntry,
+  encodeHardState,
+} from "./entry-record.js";
 
 /** How much of the log is read at once while a node starts. */
 const maxLoadBytes = 4 * 1024 * 1024;
@@ -33,9 +50,14 @@ export class WalrusLogStorage implements LogStorage {
   /** Reads every entry once, checksums included: a node reads its live range before it votes. */
   async load(group: GroupId): Promise<StoredLog> {
     const { first, next } = this.#wal.bounds(entryTopic(group));
-    const terms: TermRun[] = [{ firstIndex: first - 1, term: await this.#termBefore(group, first) }];
+    const terms: TermRun[] = [
+      { firstIndex: first - 1, term: await this.#termBefore(group, first) },
+    ];
     for (let from = first; from < next; ) {
-      const records = await this.#wal.read(entryTopic(group), from, { maxBytes: maxLoadBytes, maxEntries: maxLoadEntries });
+      const records = await this.#wal.read(entryTopic(group), from, {
+        maxBytes: maxLoadBytes,
+        maxEntries: maxLoadEntries,
+      });
       for (const { index, payload } of records) {
         const entry = decodeEntry(index, payload);
         const { term } = entry;
@@ -50,20 +72,31 @@ export class WalrusLogStorage implements LogStorage {
     return stored;
   }
 
-  async append(group: GroupId, hardState: HardState | null, entries: readonly Entry[]): Promise<void> {
+  async append(
+    group: GroupId,
+    hardState: HardState | null,
+    entries: readonly Entry[],
+  ): Promise<void> {
     const operations: BatchOperation[] = [];
     const first = entries[0];
     if (first !== undefined) {
       const topic = entryTopic(group);
       // `bounds` counts what is queued as well, so several appends may be on their way.
-      if (first.index < this.#wal.bounds(topic).next) operations.push({ topic, truncateBack: first.index });
+      if (first.index < this.#wal.bounds(topic).next)
+        operations.push({ topic, truncateBack: first.index });
       operations.push({ topic, append: entries.map(encodeEntry) });
     }
-    if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
+    if (hardState !== null)
+      operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
     await this.#wal.appendBatch(operations);
   }
 
-  async read(group: GroupId, from: number, to: number, maxBytes: number): Promise<readonly Entry[]> {
+  async read(
+    group: GroupId,
+    from: number,
+    to: number,
+    maxBytes: number,
+  ): Promise<readonly Entry[]> {
     const maxEntries = Math.min(to - from + 1, maxLoadEntries);
     try {
       const records = await this.#wal.read(entryTopic(group), from, { maxEntries, maxBytes });
@@ -83,13 +116,26 @@ export class WalrusLogStorage implements LogStorage {
     await this.#wal.appendBatch([...base, compacted, ...this.#forgetOldHardStates(group)]);
   }
 
-  async install(group: GroupId, hardState: HardState | null, { index, term }: SnapshotMetadata): Promise<void> {
+  async install(
+    group: GroupId,
+    hardState: HardState | null,
+    { index, term }: SnapshotMetadata,
+  ): Promise<void> {
     const topic = entryTopic(group);
     const { first } = this.#wal.bounds(topic);
-    const operations: BatchOperation[] = this.#supersede(baseTopic(group), encodeBase({ index, term }), 0);
+    const operations: BatchOperation[] = this.#supersede(
+      baseTopic(group),
+      encodeBase({ index, term }),
+      0,
+    );
     // Nothing of the old log may stay, not even what is beyond the snapshot.
-    operations.push({ topic, truncateBack: first }, { topic, truncateFront: index + 1 }, ...this.#forgetOldHardStates(group));
-    if (hardState !== null) operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
+    operations.push(
+      { topic, truncateBack: first },
+      { topic, truncateFront: index + 1 },
+      ...this.#forgetOldHardStates(group),
+    );
+    if (hardState !== null)
+      operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
     await this.#wal.appendBatch(operations);
   }
 
@@ -129,7 +175,9 @@ export class WalrusLogStorage implements LogStorage {
   #supersede(topic: string, record: Uint8Array, keep: number = maxSuperseded): BatchOperation[] {
     const append: BatchOperation = { topic, append: [record] };
     const { first, next } = this.#wal.bounds(topic);
-    return next === first || next - first < keep ? [append] : [append, { topic, truncateFront: next }];
+    return next === first || next - first < keep
+      ? [append]
+      : [append, { topic, truncateFront: next }];
   }
 }
 

@@ -65,13 +65,17 @@ export class SnapshotDecoder {
 
   /** @param from - the sender, as its connection has proved. */
   message(bytes: Uint8Array, from: NodeId): InstallSnapshot {
-    if (bytes[0] !== kinds.message) throw interrupted("The snapshot does not begin with its message.");
+    if (bytes[0] !== kinds.message)
+      throw interrupted("The snapshot does not begin with its message.");
     const body = bytes.subarray(1);
     const messages = decodeMessages(body);
-    if (typeof messages === "string") throw interrupted(`The snapshot's message cannot be read: ${messages}`);
+    if (typeof messages === "string")
+      throw interrupted(`The snapshot's message cannot be read: ${messages}`);
     const [message] = messages;
-    if (messages.length !== 1 || message?.type !== "InstallSnapshot") throw interrupted("The snapshot has something else for its message.");
-    if (message.from !== from) throw interrupted(`The snapshot of node ${from} claims to be from node ${message.from}.`);
+    if (messages.length !== 1 || message?.type !== "InstallSnapshot")
+      throw interrupted("The snapshot has something else for its message.");
+    if (message.from !== from)
+      throw interrupted(`The snapshot of node ${from} claims to be from node ${message.from}.`);
     this.#hash.update(body);
     return message;
   }
@@ -79,7 +83,8 @@ export class SnapshotDecoder {
   /** The data of the next frame; null if it is the last one, and everything fits. */
   data(bytes: Uint8Array): Uint8Array | null {
     if (bytes[0] === kinds.end) return this.#end(bytes);
-    if (bytes[0] !== kinds.data || bytes.length === 1) throw interrupted("The snapshot has a frame that makes no sense.");
+    if (bytes[0] !== kinds.data || bytes.length === 1)
+      throw interrupted("The snapshot has a frame that makes no sense.");
     const data = bytes.subarray(1);
     this.#hash.update(data);
     this.#bytes += data.length;
@@ -88,16 +93,25 @@ export class SnapshotDecoder {
 
   #end(bytes: Uint8Array): null {
     if (bytes.length !== endBytes) throw interrupted("The snapshot's last frame makes no sense.");
-    const length = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getBigUint64(1, true);
-    if (length !== BigInt(this.#bytes)) throw interrupted(`The snapshot should have ${length} bytes of data, and had ${this.#bytes}.`);
-    if (!this.#hash.digest().equals(bytes.subarray(9))) throw interrupted("The snapshot's checksum does not fit.");
+    const length = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength).getBigUint64(
+      1,
+      true,
+    );
+    if (length !== BigInt(this.#bytes))
+      throw interrupted(
+        `The snapshot should have ${length} bytes of data, and had ${this.#bytes}.`,
+      );
+    if (!this.#hash.digest().equals(bytes.subarray(9)))
+      throw interrupted("The snapshot's checksum does not fit.");
     return null;
   }
 }
 
 /** The acceptor's answer. @param refusal - null: taken. */
 export function encodeAnswer(refusal: string | null): Uint8Array[] {
-  return refusal === null ? frame(kinds.taken, []) : frame(kinds.refused, [new TextEncoder().encode(printable(refusal))]);
+  return refusal === null
+    ? frame(kinds.taken, [])
+    : frame(kinds.refused, [new TextEncoder().encode(printable(refusal))]);
 }
 
 /** Reads an answer: null if the snapshot was taken, or why not. @throws {SnapshotError} `INTERRUPTED` if it is none. */

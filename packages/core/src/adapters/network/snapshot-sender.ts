@@ -77,11 +77,15 @@ export class SnapshotSender {
 
   async #readAnswer(): Promise<void> {
     const frame = await this.#source.next();
-    if (frame === null) throw interrupted(`${this.#peerName} ended the stream of a snapshot without an answer.`);
+    if (frame === null)
+      throw interrupted(`${this.#peerName} ended the stream of a snapshot without an answer.`);
     const refusal = decodeAnswer(frame);
     if (refusal === null) return;
     const message = `${this.#peerName} refused the snapshot: ${refusal}`;
-    throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_REFUSED", message, { peer: this.#peerName, reason: refusal });
+    throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_REFUSED", message, {
+      peer: this.#peerName,
+      reason: refusal,
+    });
   }
 
   async #writeData(encoder: SnapshotEncoder, data: Uint8Array): Promise<void> {

@@ -2,7 +2,12 @@ import type { Connection, Logger, NodeId, Stream } from "@octopii/interfaces";
 import type { InstallSnapshot } from "@octopii/raft";
 import { interrupted } from "../snapshots/snapshot-error.js";
 import { FrameSource } from "./frame-source.js";
-import { encodeAnswer, maxFrameBytes, SnapshotDecoder, snapshotProtocol } from "./snapshot-frames.js";
+import {
+  encodeAnswer,
+  maxFrameBytes,
+  SnapshotDecoder,
+  snapshotProtocol,
+} from "./snapshot-frames.js";
 import { SnapshotSender } from "./snapshot-sender.js";
 
 export { snapshotProtocol };
@@ -17,7 +22,11 @@ export interface SnapshotStreamLimits {
 export const snapshotStreamDefaults: SnapshotStreamLimits = { maxReceivingPerPeer: 1 };
 
 /** Takes a snapshot: {@link PeerReceiver.receiveSnapshot} of its group. */
-export type ReceiveSnapshot = (from: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>) => Promise<void>;
+export type ReceiveSnapshot = (
+  from: NodeId,
+  message: InstallSnapshot,
+  chunks: AsyncIterable<Uint8Array>,
+) => Promise<void>;
 
 /**
  * Carries each snapshot on a stream of its own, `snapshotProtocol`, at the pace of its receiver: on either side no more is in memory than the
@@ -46,7 +55,10 @@ export class SnapshotStreams {
     signal: AbortSignal,
   ): Promise<void> {
     signal.throwIfAborted();
-    const sender = new SnapshotSender(connection.openStream(snapshotProtocol), connection.peer.name);
+    const sender = new SnapshotSender(
+      connection.openStream(snapshotProtocol),
+      connection.peer.name,
+    );
     const aborted = (): void => sender.giveUp(signal.reason);
     signal.addEventListener("abort", aborted, { once: true });
     try {
@@ -67,7 +79,8 @@ export class SnapshotStreams {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return this.#answer(stream, name, "only a member may send one.");
     const receiving = this.#receiving.get(nodeId) ?? 0;
-    if (receiving >= this.#limits.maxReceivingPerPeer) return this.#answer(stream, name, "another one from the same node is on its way.");
+    if (receiving >= this.#limits.maxReceivingPerPeer)
+      return this.#answer(stream, name, "another one from the same node is on its way.");
     this.#receiving.set(nodeId, receiving + 1);
     void this.#receive(stream, nodeId, name, receive).then((refusal) => {
       this.#forget(nodeId);
@@ -76,9 +89,15 @@ export class SnapshotStreams {
   }
 
   /** @returns why the snapshot is refused; null if it was taken. Never rejects. */
-  async #receive(stream: Stream, from: NodeId, peer: string, receive: ReceiveSnapshot): Promise<string | null> {
+  async #receive(
+    stream: Stream,
+    from: NodeId,
+    peer: string,
+    receive: ReceiveSnapshot,
+  ): Promise<string | null> {
     const source = new FrameSource(stream, maxFrameBytes);
-    stream.onClose = () => source.closed(interrupted("The stream broke before the snapshot's end."));
+    stream.onClose = () =>
+      source.closed(interrupted("The stream broke before the snapshot's end."));
     try {
       const decoder = new SnapshotDecoder();
       const message = decoder.message(await nextFrame(source), from);
@@ -112,7 +131,10 @@ export class SnapshotStreams {
   }
 }
 
-async function* incoming(source: FrameSource, decoder: SnapshotDecoder): AsyncGenerator<Uint8Array, void, void> {
+async function* incoming(
+  source: FrameSource,
+  decoder: SnapshotDecoder,
+): AsyncGenerator<Uint8Array, void, void> {
   for (;;) {
     const data = decoder.data(await nextFrame(source));
     if (data === null) break;

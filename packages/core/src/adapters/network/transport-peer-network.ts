@@ -35,7 +35,11 @@ class PeerStreams {
   readonly #streams: readonly [Stream, Stream];
 
   /** @param onOver - called when either stream has ended, whoever ended it. */
-  constructor(connection: Connection, maxQueuedBytes: number, onOver: (streams: PeerStreams) => void) {
+  constructor(
+    connection: Connection,
+    maxQueuedBytes: number,
+    onOver: (streams: PeerStreams) => void,
+  ) {
     this.connection = connection;
     const open = (): Stream => connection.openStream(raftProtocol, { unidirectional: true });
     this.#streams = [open(), open()];
@@ -66,7 +70,11 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #snapshots: SnapshotStreams;
 
   /** @param connectionTo - the live connection to a peer, or null while there is none; it is dialed then. */
-  constructor(connectionTo: (peer: NodeId) => Connection | null, limits: PeerNetworkLimits, logger: Logger) {
+  constructor(
+    connectionTo: (peer: NodeId) => Connection | null,
+    limits: PeerNetworkLimits,
+    logger: Logger,
+  ) {
     this.#connectionTo = connectionTo;
     this.#limits = limits;
     this.#logger = logger;
@@ -84,8 +92,10 @@ export class TransportPeerNetwork implements PeerNetwork {
     try {
       const streams = this.#streamsOf(to, connection);
       const entries = messages.filter(isOrdered);
-      const control = entries.length === 0 ? messages : messages.filter((message) => !isOrdered(message));
-      const delivered = this.#write(streams.control, control) && this.#write(streams.entries, entries);
+      const control =
+        entries.length === 0 ? messages : messages.filter((message) => !isOrdered(message));
+      const delivered =
+        this.#write(streams.control, control) && this.#write(streams.entries, entries);
       if (!delivered) this.#lost(to);
     } catch (error) {
       // The connection or stream went away under us: the same as a message lost on the way.
@@ -95,7 +105,12 @@ export class TransportPeerNetwork implements PeerNetwork {
     }
   }
 
-  async sendSnapshot(to: NodeId, message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+  async sendSnapshot(
+    to: NodeId,
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void> {
     const connection = this.#connectionTo(to);
     if (connection === null) throw new Error(`Node ${to} cannot be reached now.`);
     await this.#snapshots.sendSnapshot(connection, message, chunks, signal);
@@ -122,12 +137,19 @@ export class TransportPeerNetwork implements PeerNetwork {
     if (nodeId === null) return stream.stop(notAMember);
     const reader = new FrameReader(this.#limits.maxFrameBytes);
     const refuse = (why: string): void => {
-      this.#logger.warn({ peer: name, why }, "A peer sent Raft messages that make no sense; its stream was stopped.");
+      this.#logger.warn(
+        { peer: name, why },
+        "A peer sent Raft messages that make no sense; its stream was stopped.",
+      );
       stream.onReadable = null;
       stream.stop(malformedFrame);
     };
     stream.onReadable = () => {
-      for (let chunk = stream.read(); chunk !== null && stream.onReadable !== null; chunk = stream.read()) {
+      for (
+        let chunk = stream.read();
+        chunk !== null && stream.onReadable !== null;
+        chunk = stream.read()
+      ) {
         const readable = reader.push(chunk, (frame) => {
           // What follows nonsense is nonsense.
           if (stream.onReadable === null) return;
@@ -185,7 +207,9 @@ export class TransportPeerNetwork implements PeerNetwork {
       batch.push(message);
       bytes += size;
     }
-    return batch.length === 0 ? delivered : writer.write(framed(encodeMessages(batch))) && delivered;
+    return batch.length === 0
+      ? delivered
+      : writer.write(framed(encodeMessages(batch))) && delivered;
   }
 
   #lost(peer: NodeId): void {
@@ -198,13 +222,17 @@ export class TransportPeerNetwork implements PeerNetwork {
  * the proposer could not tell its entry apart any more.
  */
 function isOrdered({ type }: Message): boolean {
-  return type === "AppendEntries" || type === "ForwardProposals" || type === "ForwardProposalsResponse";
+  return (
+    type === "AppendEntries" || type === "ForwardProposals" || type === "ForwardProposalsResponse"
+  );
 }
 
 /** A bound on a message's encoded size. */
 function sizeOf(message: Message): number {
   let bytes = 128;
-  if (message.type === "AppendEntries") for (const { data } of message.entries) bytes += 16 + data.length;
-  else if (message.type === "ForwardProposals") for (const command of message.commands) bytes += 4 + command.length;
+  if (message.type === "AppendEntries")
+    for (const { data } of message.entries) bytes += 16 + data.length;
+  else if (message.type === "ForwardProposals")
+    for (const command of message.commands) bytes += 4 + command.length;
   return bytes;
 }

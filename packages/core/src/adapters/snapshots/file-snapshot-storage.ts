@@ -1,5 +1,11 @@
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
-import type { GroupId, Index, SnapshotMetadata, SnapshotStorage, SnapshotWriter } from "@octopii/raft";
+import type {
+  GroupId,
+  Index,
+  SnapshotMetadata,
+  SnapshotStorage,
+  SnapshotWriter,
+} from "@octopii/raft";
 import { SnapshotDirectory, type SnapshotEntry } from "./snapshot-directory.js";
 import { SnapshotError } from "./snapshot-error.js";
 import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
@@ -77,7 +83,8 @@ export class FileSnapshotStorage implements SnapshotStorage {
   /** Nobody finds those snapshots any more; a file goes when its last reader has. One that cannot be removed is logged and tried again later. */
   async removeBelow(group: GroupId, index: Index): Promise<void> {
     await this.#directory.sweep(group);
-    for (const entry of await this.#directory.entriesOf(group)) if (entry.index < index) await this.#directory.drop(entry);
+    for (const entry of await this.#directory.entriesOf(group))
+      if (entry.index < index) await this.#directory.drop(entry);
   }
 
   async #check(entry: SnapshotEntry): Promise<SnapshotMetadata> {

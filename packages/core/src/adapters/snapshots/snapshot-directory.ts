@@ -60,7 +60,10 @@ export class SnapshotDirectory {
   async find(group: GroupId, index: Index): Promise<SnapshotEntry | null> {
     await this.#load();
     const found = this.#entries.filter((entry) => entry.group === group && entry.index === index);
-    const newest = found.reduce<SnapshotEntry | null>((best, one) => (best === null || one.sequence > best.sequence ? one : best), null);
+    const newest = found.reduce<SnapshotEntry | null>(
+      (best, one) => (best === null || one.sequence > best.sequence ? one : best),
+      null,
+    );
     return newest !== null && this.hold(newest) ? newest : null;
   }
 
@@ -87,7 +90,8 @@ export class SnapshotDirectory {
   /** Removes what is left of a group's files that nobody wants. Failures are logged: they cost space, nothing else. */
   async sweep(group: GroupId): Promise<void> {
     await this.#load();
-    for (const [path, owner] of [...this.#unwanted]) if (owner === group) await this.#erase(path, group);
+    for (const [path, owner] of [...this.#unwanted])
+      if (owner === group) await this.#erase(path, group);
   }
 
   /** Makes the directory, durably, if that was not done yet. A flush that failed is final: see RULE 4 of the design. */
@@ -124,7 +128,9 @@ export class SnapshotDirectory {
       await this.#erase(path, group);
       throw error;
     }
-    const replaced = this.#entries.filter((entry) => entry.group === group && entry.index === name.index);
+    const replaced = this.#entries.filter(
+      (entry) => entry.group === group && entry.index === name.index,
+    );
     this.#entries.push({ ...name, path, readers: 0, isDropped: false });
     for (const entry of replaced) await this.drop(entry);
   }
@@ -161,7 +167,9 @@ export class SnapshotDirectory {
   async #prepare(path: string): Promise<void> {
     const parent = parentOf(path);
     if (parent === null) return;
-    const isMissing = await this.#fileSystem.readDirectory(path).then(() => false, isMissingDirectory);
+    const isMissing = await this.#fileSystem
+      .readDirectory(path)
+      .then(() => false, isMissingDirectory);
     await this.#prepare(parent);
     if (isMissing) await this.#fileSystem.makeDirectory(path);
     await this.#fileSystem.syncDirectory(parent).catch((error: unknown) => {
@@ -187,7 +195,10 @@ export class SnapshotDirectory {
       this.#unwanted.delete(path);
     } catch (error) {
       this.#unwanted.set(path, group);
-      this.#logger.warn({ path, error }, "A snapshot's file that is not needed any more could not be removed; that is tried again later.");
+      this.#logger.warn(
+        { path, error },
+        "A snapshot's file that is not needed any more could not be removed; that is tried again later.",
+      );
     }
   }
 }

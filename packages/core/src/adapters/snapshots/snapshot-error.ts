@@ -20,7 +20,11 @@ export class SnapshotError extends Error implements CodedError {
   readonly code: SnapshotErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
 
-  constructor(code: SnapshotErrorCode, message: string, details: Readonly<Record<string, unknown>> = {}) {
+  constructor(
+    code: SnapshotErrorCode,
+    message: string,
+    details: Readonly<Record<string, unknown>> = {},
+  ) {
     super(message);
     this.name = "SnapshotError";
     this.code = code;
@@ -35,7 +39,10 @@ export function damaged(path: string, offset: number, problem: string): Snapshot
 
 export function unknownVersion(path: string, found: number, known: number): SnapshotError {
   const message = `The snapshot ${path} has format ${found}; this release reads format ${known}: run the release that wrote it, or a newer one.`;
-  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", message, { path, version: found });
+  return new SnapshotError("OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", message, {
+    path,
+    version: found,
+  });
 }
 
 export function interrupted(message: string): SnapshotError {

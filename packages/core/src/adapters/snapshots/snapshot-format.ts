@@ -1,5 +1,11 @@
 import { createHash } from "node:crypto";
-import { decodeConfiguration, encodeConfiguration, type GroupId, maxConfigurationMembers, type SnapshotMetadata } from "@octopii/raft";
+import {
+  decodeConfiguration,
+  encodeConfiguration,
+  type GroupId,
+  maxConfigurationMembers,
+  type SnapshotMetadata,
+} from "@octopii/raft";
 import { damaged, unknownVersion } from "./snapshot-error.js";
 
 /**
@@ -78,7 +84,10 @@ export function isSame(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /** The header, its checksum included. @throws RangeError if the configuration is unsound. */
-export function encodeHeader(group: GroupId, { index, term, configuration }: SnapshotMetadata): Uint8Array {
+export function encodeHeader(
+  group: GroupId,
+  { index, term, configuration }: SnapshotMetadata,
+): Uint8Array {
   const encoded = encodeConfiguration(configuration);
   const end = configurationOffset + encoded.length;
   const header = new Uint8Array(end + checksumBytes);
@@ -99,21 +108,34 @@ export function encodeHeader(group: GroupId, { index, term, configuration }: Sna
  * @throws {SnapshotError} `DAMAGED`, `VERSION_UNKNOWN`.
  */
 export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
-  if (bytes.length < configurationOffset) throw damaged(path, bytes.length, "it ends within its header");
-  if (!isSame(bytes.subarray(0, magic.length), magic)) throw damaged(path, 0, "it does not begin as a snapshot does");
+  if (bytes.length < configurationOffset)
+    throw damaged(path, bytes.length, "it ends within its header");
+  if (!isSame(bytes.subarray(0, magic.length), magic))
+    throw damaged(path, 0, "it does not begin as a snapshot does");
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const version = view.getUint32(versionOffset, true);
   if (version !== snapshotFormatVersion) throw unknownVersion(path, version, snapshotFormatVersion);
   const configurationLength = view.getUint32(configurationLengthOffset, true);
   const end = configurationOffset + configurationLength;
-  if (configurationLength > maxConfigurationBytes) throw damaged(path, configurationLengthOffset, "its header is impossibly long");
-  if (bytes.length < end + checksumBytes) throw damaged(path, bytes.length, "it ends within its header");
+  if (configurationLength > maxConfigurationBytes)
+    throw damaged(path, configurationLengthOffset, "its header is impossibly long");
+  if (bytes.length < end + checksumBytes)
+    throw damaged(path, bytes.length, "it ends within its header");
   const checksum = bytes.slice(end, end + checksumBytes);
-  if (!isSame(checksum, checksumOf(bytes.subarray(0, end)))) throw damaged(path, 0, "its header's checksum does not fit");
-  const [group, index, term] = [0, 8, 16].map((at) => Number(view.getBigUint64(idsOffset + at, true))) as [number, number, number];
+  if (!isSame(checksum, checksumOf(bytes.subarray(0, end))))
+    throw damaged(path, 0, "its header's checksum does not fit");
+  const [group, index, term] = [0, 8, 16].map((at) =>
+    Number(view.getBigUint64(idsOffset + at, true)),
+  ) as [number, number, number];
   const configuration = decodeConfiguration(bytes.subarray(configurationOffset, end));
-  if (!configuration.accepted) throw damaged(path, configurationOffset, configuration.refusal.message);
-  return { group, metadata: { index, term, configuration: configuration.value }, byteLength: end + checksumBytes, checksum };
+  if (!configuration.accepted)
+    throw damaged(path, configurationOffset, configuration.refusal.message);
+  return {
+    group,
+    metadata: { index, term, configuration: configuration.value },
+    byteLength: end + checksumBytes,
+    checksum,
+  };
 }
 
 /** @param checksum - the one before the footer. */

@@ -22,7 +22,12 @@ export async function createSnapshotWriter(
   logger: Logger,
 ): Promise<SnapshotWriter> {
   const header = encodeHeader(group, metadata);
-  const writer = new FileSnapshotWriter(directory, await directory.create(group, metadata), { group, metadata, header, logger });
+  const writer = new FileSnapshotWriter(directory, await directory.create(group, metadata), {
+    group,
+    metadata,
+    header,
+    logger,
+  });
   try {
     await writer.begin();
     return writer;
@@ -87,7 +92,9 @@ class FileSnapshotWriter implements SnapshotWriter {
   commit(): Promise<void> {
     return this.#next(async () => {
       if (this.#filled > 0) await this.#appendChunk();
-      await this.#append(encodeFooter({ chunks: this.#chunks, bytes: this.#bytes }, this.#checksum));
+      await this.#append(
+        encodeFooter({ chunks: this.#chunks, bytes: this.#bytes }, this.#checksum),
+      );
       await this.#file.sync();
       await this.#file.close();
       await this.#directory.publish(this.#path, this.#subject.group, this.#subject.metadata);
@@ -108,14 +115,18 @@ class FileSnapshotWriter implements SnapshotWriter {
     if (this.#state === "committed") return;
     this.#state = "aborted";
     await this.#file.close().catch((error: unknown) => {
-      this.#subject.logger.warn({ path: this.#path, error }, "The file of a snapshot that was given up could not be closed.");
+      this.#subject.logger.warn(
+        { path: this.#path, error },
+        "The file of a snapshot that was given up could not be closed.",
+      );
     });
     await this.#directory.discard(this.#path, this.#subject.group);
   }
 
   #next(operation: () => Promise<void>): Promise<void> {
     this.#last = this.#last.then(() => {
-      if (this.#state !== "open") throw new Error(`This snapshot is ${this.#state} already; begin another.`);
+      if (this.#state !== "open")
+        throw new Error(`This snapshot is ${this.#state} already; begin another.`);
       return operation();
     });
     return this.#last;

@@ -8,7 +8,10 @@ import { append, assertEntries, modelContents, modelOf } from "./model.js";
 async function empty(lab: LogLab): Promise<void> {
   const bench = await lab.open();
   const { hardState, compactedIndex, lastIndex, terms } = await bench.storage.load(0);
-  assert.deepEqual({ hardState, compactedIndex, lastIndex }, { hardState: null, compactedIndex: 0, lastIndex: 0 });
+  assert.deepEqual(
+    { hardState, compactedIndex, lastIndex },
+    { hardState: null, compactedIndex: 0, lastIndex: 0 },
+  );
   assert.deepEqual(
     terms.map((run) => ({ ...run })),
     [{ firstIndex: 0, term: 0 }],
@@ -17,7 +20,10 @@ async function empty(lab: LogLab): Promise<void> {
 
 async function kept(lab: LogLab): Promise<void> {
   const bench = await lab.open();
-  const operations = [append(sampleEntries(1, 12, 1), hardStateOf(1, 2, 0)), append(sampleEntries(13, 40, 3), hardStateOf(3, 1, 12))];
+  const operations = [
+    append(sampleEntries(1, 12, 1), hardStateOf(1, 2, 0)),
+    append(sampleEntries(13, 40, 3), hardStateOf(3, 1, 12)),
+  ];
   await bench.perform(operations);
   await bench.expect(operations);
   await bench.crash();
@@ -26,7 +32,9 @@ async function kept(lab: LogLab): Promise<void> {
 
 async function keptOneByOne(lab: LogLab): Promise<void> {
   const bench = await lab.open();
-  const operations = Array.from({ length: 8 }, (_, at) => append(sampleEntries(at + 1, at + 1, at + 1), hardStateOf(at + 1, 1, at)));
+  const operations = Array.from({ length: 8 }, (_, at) =>
+    append(sampleEntries(at + 1, at + 1, at + 1), hardStateOf(at + 1, 1, at)),
+  );
   for (const [at, operation] of operations.entries()) {
     await bench.perform([operation]);
     await bench.crash();
@@ -59,19 +67,31 @@ async function largeNumbers(lab: LogLab): Promise<void> {
   const snapshot = {
     index: high,
     term: high,
-    configuration: { voters: [high], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false },
+    configuration: {
+      voters: [high],
+      votersOutgoing: [],
+      learners: [],
+      learnersNext: [],
+      autoLeave: false,
+    },
   };
   await bench.storage.install(0, hardStateOf(high, high, high), snapshot);
   await bench.append(entriesOf(3, high + 1, high + 2, high + 1));
   await bench.crash();
   const contents = await bench.contents();
   assert.deepEqual(contents.hardState, hardStateOf(high, high, high));
-  assert.deepEqual([contents.compactedIndex, contents.lastIndex, ...contents.terms], [high, high + 2, high, high + 1, high + 1]);
+  assert.deepEqual(
+    [contents.compactedIndex, contents.lastIndex, ...contents.terms],
+    [high, high + 2, high, high + 1, high + 1],
+  );
 }
 
 async function largeData(lab: LogLab): Promise<void> {
   const bench = await lab.open();
-  const entries: Entry[] = [{ index: 1, term: 1, kind: "command", data: sampleBytes(300_000, 5) }, ...entriesOf(0, 2, 2)];
+  const entries: Entry[] = [
+    { index: 1, term: 1, kind: "command", data: sampleBytes(300_000, 5) },
+    ...entriesOf(0, 2, 2),
+  ];
   await bench.append(entries);
   await bench.crash();
   assertEntries(await bench.readAll(1, 2), entries);

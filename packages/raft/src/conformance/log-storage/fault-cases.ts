@@ -18,24 +18,45 @@ async function finalFailure(lab: LogLab): Promise<void> {
   const bench = await lab.open();
   const before = [append(sampleEntries(1, 5, 1), hardStateOf(1, 1, 3))];
   await bench.perform(before);
-  assert.ok(bench.fixture.failWrites !== undefined, "the suite was told that the fixture has failWrites");
+  assert.ok(
+    bench.fixture.failWrites !== undefined,
+    "the suite was told that the fixture has failWrites",
+  );
   bench.fixture.failWrites();
   assert.equal(await outcomeOf(bench, 6), "refused", "a write that failed is not acknowledged");
   for (let again = 0; again < 3; again++) {
-    assert.equal(await outcomeOf(bench, 7), "refused", "nothing is acknowledged after a write that failed, until it is opened anew");
+    assert.equal(
+      await outcomeOf(bench, 7),
+      "refused",
+      "nothing is acknowledged after a write that failed, until it is opened anew",
+    );
   }
   await bench.crash();
-  const stored = await bench.expectPrefix([...before, append(sampleEntries(6, 6, 2))], before.length);
-  assert.equal(await outcomeOf(bench, stored === before.length ? 6 : 7), "acknowledged", "once it is opened anew, it goes on");
+  const stored = await bench.expectPrefix(
+    [...before, append(sampleEntries(6, 6, 2))],
+    before.length,
+  );
+  assert.equal(
+    await outcomeOf(bench, stored === before.length ? 6 : 7),
+    "acknowledged",
+    "once it is opened anew, it goes on",
+  );
 }
 
 async function failureAmongWrites(lab: LogLab): Promise<void> {
   const bench = await lab.open();
   const before = [append(sampleEntries(1, 5, 1))];
   await bench.perform(before);
-  const during = [append(sampleEntries(6, 6, 1)), append(sampleEntries(6, 8, 2)), append(sampleEntries(9, 9, 2))];
+  const during = [
+    append(sampleEntries(6, 6, 1)),
+    append(sampleEntries(6, 8, 2)),
+    append(sampleEntries(9, 9, 2)),
+  ];
   const { acknowledged, all } = bench.begin(during);
-  assert.ok(bench.fixture.failWrites !== undefined, "the suite was told that the fixture has failWrites");
+  assert.ok(
+    bench.fixture.failWrites !== undefined,
+    "the suite was told that the fixture has failWrites",
+  );
   bench.fixture.failWrites();
   await all.catch(() => undefined);
   assert.equal(await outcomeOf(bench, 6), "refused");
@@ -50,7 +71,10 @@ async function failureAmongWrites(lab: LogLab): Promise<void> {
 
 async function damaged(lab: LogLab): Promise<void> {
   const bench = await lab.open();
-  await bench.perform([append(sampleEntries(1, 40, 1), hardStateOf(1, 1, 20)), append(sampleEntries(41, 80, 1))]);
+  await bench.perform([
+    append(sampleEntries(1, 40, 1), hardStateOf(1, 1, 20)),
+    append(sampleEntries(41, 80, 1)),
+  ]);
   assert.ok(bench.fixture.damage !== undefined, "the suite was told that the fixture has damage");
   await bench.fixture.damage();
   const opened = async (): Promise<unknown> => {

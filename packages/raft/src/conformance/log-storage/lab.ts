@@ -3,7 +3,14 @@ import { isDeepStrictEqual } from "node:util";
 import type { LogStorage } from "../../ports.js";
 import type { Entry, GroupId, HardState } from "../../types.js";
 import type { Disposable } from "../case.js";
-import { contentsOf, type LogContents, modelContents, modelOf, type Operation, perform } from "./model.js";
+import {
+  contentsOf,
+  type LogContents,
+  modelContents,
+  modelOf,
+  type Operation,
+  perform,
+} from "./model.js";
 import type { LogStorageFactory, LogStorageFixture } from "./options.js";
 
 /** Data bytes asked for at once when a log is read in full. */
@@ -33,7 +40,11 @@ export class LogBench {
     for (const group of this.#groups) await this.storage.load(group);
   }
 
-  async append(entries: readonly Entry[], hardState: HardState | null = null, group = 0): Promise<void> {
+  async append(
+    entries: readonly Entry[],
+    hardState: HardState | null = null,
+    group = 0,
+  ): Promise<void> {
     await this.storage.append(group, hardState, entries);
   }
 
@@ -43,7 +54,10 @@ export class LogBench {
   }
 
   /** Begins all at once. @returns which are acknowledged, at any moment, in the order in which they resolved; and a promise for all. */
-  begin(operations: readonly Operation[], group = 0): { acknowledged: Set<number>; resolved: number[]; all: Promise<unknown> } {
+  begin(
+    operations: readonly Operation[],
+    group = 0,
+  ): { acknowledged: Set<number>; resolved: number[]; all: Promise<unknown> } {
     const acknowledged = new Set<number>();
     const resolved: number[] = [];
     const pending = operations.map(async (operation, at) => {
@@ -74,7 +88,11 @@ export class LogBench {
   /** Everything that is stored, as a node finds it when it starts. */
   async contents(group = 0): Promise<LogContents> {
     const log = await this.storage.load(group);
-    assert.equal(log.terms[0]?.firstIndex, log.compactedIndex, "the first run of terms begins at compactedIndex");
+    assert.equal(
+      log.terms[0]?.firstIndex,
+      log.compactedIndex,
+      "the first run of terms begins at compactedIndex",
+    );
     for (const [at, { firstIndex, term }] of log.terms.entries()) {
       const before = log.terms[at - 1];
       assert.ok(
@@ -105,10 +123,15 @@ export class LogBench {
   async expectPrefix(operations: readonly Operation[], least: number, group = 0): Promise<number> {
     const found = await this.contents(group);
     for (let count = operations.length; count >= least; count--) {
-      if (isDeepStrictEqual(found, modelContents(modelOf(operations.slice(0, count))))) return count;
+      if (isDeepStrictEqual(found, modelContents(modelOf(operations.slice(0, count)))))
+        return count;
     }
     const expected = `what the first ${least} to ${operations.length} of the writes make, each of them whole or not at all`;
-    throw new assert.AssertionError({ message: `after a crash the log is not ${expected}`, actual: found, operator: "expectPrefix" });
+    throw new assert.AssertionError({
+      message: `after a crash the log is not ${expected}`,
+      actual: found,
+      operator: "expectPrefix",
+    });
   }
 }
 
@@ -144,7 +167,9 @@ export class LogLab implements Disposable {
       const stored = await bench.expectPrefix([...before, ...operations], least);
       // What is left is a log that goes on.
       const { lastIndex } = modelOf([...before, ...operations].slice(0, stored));
-      await bench.append([{ index: lastIndex + 1, term: 99, kind: "command", data: Uint8Array.of(steps) }]);
+      await bench.append([
+        { index: lastIndex + 1, term: 99, kind: "command", data: Uint8Array.of(steps) },
+      ]);
       await bench.crash();
       assert.equal((await bench.contents()).lastIndex, lastIndex + 1);
     }

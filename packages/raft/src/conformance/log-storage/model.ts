@@ -5,23 +5,41 @@ import { LogImage } from "../memory/log-image.js";
 
 /** One call that changes the log. */
 export type Operation =
-  | { readonly type: "append"; readonly hardState: HardState | null; readonly entries: readonly Entry[] }
-  | { readonly type: "install"; readonly hardState: HardState | null; readonly snapshot: SnapshotMetadata };
+  | {
+      readonly type: "append";
+      readonly hardState: HardState | null;
+      readonly entries: readonly Entry[];
+    }
+  | {
+      readonly type: "install";
+      readonly hardState: HardState | null;
+      readonly snapshot: SnapshotMetadata;
+    };
 
-export const append = (entries: readonly Entry[], hardState: HardState | null = null): Operation => ({
+export const append = (
+  entries: readonly Entry[],
+  hardState: HardState | null = null,
+): Operation => ({
   type: "append",
   hardState,
   entries,
 });
 
-export const install = (snapshot: SnapshotMetadata, hardState: HardState | null = null): Operation => ({
+export const install = (
+  snapshot: SnapshotMetadata,
+  hardState: HardState | null = null,
+): Operation => ({
   type: "install",
   hardState,
   snapshot,
 });
 
 /** @returns what the storage gives, undefined included. */
-export function perform(storage: LogStorage, group: number, operation: Operation): Promise<void> | undefined {
+export function perform(
+  storage: LogStorage,
+  group: number,
+  operation: Operation,
+): Promise<void> | undefined {
   const { hardState } = operation;
   if (operation.type === "append") return storage.append(group, hardState, operation.entries);
   return storage.install(group, hardState, operation.snapshot);
@@ -50,12 +68,23 @@ export interface LogContents {
 
 export function contentsOf(log: StoredLog, entries: readonly Entry[]): LogContents {
   const { hardState, compactedIndex, lastIndex, terms: runs } = log;
-  const terms = Array.from({ length: Math.max(0, lastIndex - compactedIndex + 1) }, (_, at) => termAt(runs, compactedIndex + at));
-  return { hardState: hardState && { ...hardState }, compactedIndex, lastIndex, terms, entries: entries.map(print) };
+  const terms = Array.from({ length: Math.max(0, lastIndex - compactedIndex + 1) }, (_, at) =>
+    termAt(runs, compactedIndex + at),
+  );
+  return {
+    hardState: hardState && { ...hardState },
+    compactedIndex,
+    lastIndex,
+    terms,
+    entries: entries.map(print),
+  };
 }
 
 export function modelContents(image: LogImage): LogContents {
-  return contentsOf(image, image.read(image.compactedIndex + 1, image.lastIndex, Number.POSITIVE_INFINITY));
+  return contentsOf(
+    image,
+    image.read(image.compactedIndex + 1, image.lastIndex, Number.POSITIVE_INFINITY),
+  );
 }
 
 function termAt(runs: StoredLog["terms"], index: number): number {

@@ -28,7 +28,11 @@ async function inOrder(lab: LogLab): Promise<void> {
     const bench = await lab.open();
     const { resolved, all } = bench.begin(operations);
     await all;
-    assert.deepEqual(resolved, [...operations.keys()], "calls resolve in the order in which they were made");
+    assert.deepEqual(
+      resolved,
+      [...operations.keys()],
+      "calls resolve in the order in which they were made",
+    );
     await bench.expect(operations);
     await bench.crash();
     await bench.expect(operations);
@@ -38,13 +42,22 @@ async function inOrder(lab: LogLab): Promise<void> {
 const appendsCrash = (lab: LogLab): Promise<void> => lab.crashDuring([], overwrites);
 
 const replacingCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring([append(sampleEntries(1, 30, 1), hardStateOf(1, 1, 3))], [append(sampleEntries(5, 25, 2), hardStateOf(2, 2, 4))]);
+  lab.crashDuring(
+    [append(sampleEntries(1, 30, 1), hardStateOf(1, 1, 3))],
+    [append(sampleEntries(5, 25, 2), hardStateOf(2, 2, 4))],
+  );
 
 const manyCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring([append(entriesOf(20, 1, 300), hardStateOf(1, 1, 3))], [append(entriesOf(20, 100, 2_100, 2), hardStateOf(2, 2, 4))]);
+  lab.crashDuring(
+    [append(entriesOf(20, 1, 300), hardStateOf(1, 1, 3))],
+    [append(entriesOf(20, 100, 2_100, 2), hardStateOf(2, 2, 4))],
+  );
 
 const bulkyCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring([append(entriesOf(8_192, 1, 8), hardStateOf(1, 1, 3))], [append(entriesOf(8_192, 5, 130, 2), hardStateOf(2, 2, 4))]);
+  lab.crashDuring(
+    [append(entriesOf(8_192, 1, 8), hardStateOf(1, 1, 3))],
+    [append(entriesOf(8_192, 5, 130, 2), hardStateOf(2, 2, 4))],
+  );
 
 const installCrash = (lab: LogLab): Promise<void> =>
   lab.crashDuring(
@@ -52,7 +65,8 @@ const installCrash = (lab: LogLab): Promise<void> =>
     [install(sampleSnapshot(8, 2), hardStateOf(2, 0, 8))],
   );
 
-const mixedCrash = (lab: LogLab): Promise<void> => lab.crashDuring(installs.slice(0, 1), installs.slice(1));
+const mixedCrash = (lab: LogLab): Promise<void> =>
+  lab.crashDuring(installs.slice(0, 1), installs.slice(1));
 
 async function interleavedGroups(lab: LogLab): Promise<void> {
   for (let steps = 0; steps < lab.crashPoints; steps++) {
@@ -71,7 +85,8 @@ async function interleavedGroups(lab: LogLab): Promise<void> {
 export const orderCases: CaseTable<LogLab> = {
   "calls that overlap take effect, and resolve, in order": inOrder,
   "a crash leaves each of many appends whole or not at all, in order": appendsCrash,
-  "a crash leaves the entries and hard state of a replacing append together, or neither": replacingCrash,
+  "a crash leaves the entries and hard state of a replacing append together, or neither":
+    replacingCrash,
   "a crash leaves thousands of entries of one append together, or none": manyCrash,
   "a crash leaves a megabyte of one append together, or nothing": bulkyCrash,
   "a crash leaves the log before an install or the one after it": installCrash,

@@ -12,7 +12,11 @@ import { orderCases } from "./order-cases.js";
  * @param name - stands before the name of each case.
  * @param factory - makes empty storages; a case that crashes takes many.
  */
-export function testLogStorage(name: string, factory: LogStorageFactory, options: LogStorageSuiteOptions = {}): readonly ConformanceCase[] {
+export function testLogStorage(
+  name: string,
+  factory: LogStorageFactory,
+  options: LogStorageSuiteOptions = {},
+): readonly ConformanceCase[] {
   const { crashPoints = 12, faults = [] } = options;
   const tables = [appendCases, orderCases, installCases];
   if (faults.includes("failWrites")) tables.push(failWritesCases);

@@ -15,7 +15,9 @@ export class LogImage {
     const first = entries[0];
     if (first !== undefined) {
       if (first.index <= this.compactedIndex || first.index > this.lastIndex + 1) {
-        throw new RangeError(`Entry ${first.index} does not fit a log of (${this.compactedIndex}, ${this.lastIndex}].`);
+        throw new RangeError(
+          `Entry ${first.index} does not fit a log of (${this.compactedIndex}, ${this.lastIndex}].`,
+        );
       }
       this.#entries.length = first.index - this.compactedIndex - 1;
       for (const entry of entries) this.#entries.push(entry);
@@ -34,7 +36,10 @@ export class LogImage {
   compact(index: Index): void {
     if (index <= this.compactedIndex) return;
     const last = this.#entries[index - this.compactedIndex - 1];
-    if (last === undefined) throw new RangeError(`The log ends at ${this.lastIndex}; it cannot be compacted to ${index}.`);
+    if (last === undefined)
+      throw new RangeError(
+        `The log ends at ${this.lastIndex}; it cannot be compacted to ${index}.`,
+      );
     this.#entries = this.#entries.slice(index - this.compactedIndex);
     this.compactedIndex = index;
     this.#compactedTerm = last.term;
@@ -55,7 +60,8 @@ export class LogImage {
 
   get terms(): TermRun[] {
     const runs: TermRun[] = [{ firstIndex: this.compactedIndex, term: this.#compactedTerm }];
-    for (const { index, term } of this.#entries) if (term !== runs[runs.length - 1]?.term) runs.push({ firstIndex: index, term });
+    for (const { index, term } of this.#entries)
+      if (term !== runs[runs.length - 1]?.term) runs.push({ firstIndex: index, term });
     return runs;
   }
 }

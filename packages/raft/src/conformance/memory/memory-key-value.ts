@@ -59,7 +59,8 @@ class KeyValue implements MemoryKeyValue {
       rest = lines.pop() ?? "";
       for (const line of lines) {
         const [key, value] = parse(line) ?? [""];
-        if (typeof value !== "string") throw new Error("The snapshot does not hold keys and values.");
+        if (typeof value !== "string")
+          throw new Error("The snapshot does not hold keys and values.");
         values.set(key, value);
       }
     }
@@ -68,7 +69,9 @@ class KeyValue implements MemoryKeyValue {
   }
 }
 
-async function* linesOf(values: readonly [string, string][]): AsyncGenerator<Uint8Array, void, void> {
+async function* linesOf(
+  values: readonly [string, string][],
+): AsyncGenerator<Uint8Array, void, void> {
   for (let at = 0; at < values.length; at += linesPerChunk) {
     const lines = values.slice(at, at + linesPerChunk).map((pair) => `${JSON.stringify(pair)}\n`);
     yield encoder.encode(lines.join(""));
@@ -79,7 +82,11 @@ async function* linesOf(values: readonly [string, string][]): AsyncGenerator<Uin
 function parse(text: string): [key: string, value?: string | null] | null {
   try {
     const [key, value] = JSON.parse(text) as unknown[];
-    if (typeof key !== "string" || !(value === undefined || value === null || typeof value === "string")) return null;
+    if (
+      typeof key !== "string" ||
+      !(value === undefined || value === null || typeof value === "string")
+    )
+      return null;
     return value === undefined ? [key] : [key, value];
   } catch {
     return null;

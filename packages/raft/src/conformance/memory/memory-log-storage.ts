@@ -52,18 +52,27 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   async load(group: GroupId): Promise<StoredLog> {
-    if (this.#disk.damaged.has(group)) throw new Error(`An entry of group ${group} is damaged; restore the log, or replace the node.`);
+    if (this.#disk.damaged.has(group))
+      throw new Error(
+        `An entry of group ${group} is damaged; restore the log, or replace the node.`,
+      );
     this.#compactForGood(group);
     const { hardState, compactedIndex, lastIndex, terms } = this.#image(group);
     return { hardState, compactedIndex, lastIndex, terms };
   }
 
-  append(group: GroupId, hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
+  append(
+    group: GroupId,
+    hardState: HardState | null,
+    entries: readonly Entry[],
+  ): Promise<void> | undefined {
     return this.#write(group, () => this.#image(group).append(hardState, entries));
   }
 
   install(group: GroupId, hardState: HardState | null, snapshot: SnapshotMetadata): Promise<void> {
-    return this.#write(group, () => this.#image(group).install(hardState, snapshot)) ?? Promise.resolve();
+    return (
+      this.#write(group, () => this.#image(group).install(hardState, snapshot)) ?? Promise.resolve()
+    );
   }
 
   async compact(group: GroupId, index: Index): Promise<void> {

@@ -48,7 +48,8 @@ class Hub implements MemoryNetwork {
   connect(id: NodeId): PeerNetwork {
     return {
       send: (to, messages) => this.#send(id, to, messages),
-      sendSnapshot: (to, message, chunks, signal) => this.#sendSnapshot(id, to, message, chunks, signal),
+      sendSnapshot: (to, message, chunks, signal) =>
+        this.#sendSnapshot(id, to, message, chunks, signal),
       attach: (group, receiver) => this.#attach(id, group, receiver),
     };
   }
@@ -101,9 +102,14 @@ class Hub implements MemoryNetwork {
     try {
       await orAborted(this.#delay(), stream.broken.signal);
       const receiver = this.#receivers.get(to)?.get(message.group);
-      if (receiver === undefined || !this.#isUp(from, to)) throw new Error(`Node ${to} cannot be reached now.`);
+      if (receiver === undefined || !this.#isUp(from, to))
+        throw new Error(`Node ${to} cannot be reached now.`);
       // The receiver pulls, so the sender is held back by it.
-      const received = receiver.receiveSnapshot(from, message, untilAborted(chunks, stream.broken.signal));
+      const received = receiver.receiveSnapshot(
+        from,
+        message,
+        untilAborted(chunks, stream.broken.signal),
+      );
       await orAborted(received, stream.broken.signal);
     } finally {
       this.#streams.delete(stream);
@@ -115,7 +121,8 @@ class Hub implements MemoryNetwork {
 
   #breakStreams(): void {
     for (const { from, to, broken } of this.#streams) {
-      if (!this.#isUp(from, to)) broken.abort(new Error(`The connection between nodes ${from} and ${to} broke.`));
+      if (!this.#isUp(from, to))
+        broken.abort(new Error(`The connection between nodes ${from} and ${to} broke.`));
     }
   }
 

@@ -40,7 +40,8 @@ class MemorySnapshots implements MemorySnapshotStorage {
         if (!isOver) chunks.push(new Uint8Array(chunk));
       },
       commit: async () => {
-        if (isOver || this.#crashed) throw new Error(`The snapshot of index ${metadata.index} was given up.`);
+        if (isOver || this.#crashed)
+          throw new Error(`The snapshot of index ${metadata.index} was given up.`);
         isOver = true;
         this.#ofGroup(group).set(metadata.index, { metadata, chunks, isDamaged: false });
       },
@@ -53,12 +54,14 @@ class MemorySnapshots implements MemorySnapshotStorage {
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
     // Held from here on, whatever becomes of it in the books.
     const stored = this.#ofGroup(group).get(index);
-    if (stored === undefined) throw new Error(`There is no snapshot of index ${index} of group ${group}.`);
+    if (stored === undefined)
+      throw new Error(`There is no snapshot of index ${index} of group ${group}.`);
     for (const chunk of stored.chunks) {
       if (stored.isDamaged) break;
       yield new Uint8Array(chunk);
     }
-    if (stored.isDamaged) throw new Error(`The snapshot of index ${index} of group ${group} is damaged.`);
+    if (stored.isDamaged)
+      throw new Error(`The snapshot of index ${index} of group ${group} is damaged.`);
   }
 
   async removeBelow(group: GroupId, index: Index): Promise<void> {

@@ -1,6 +1,13 @@
 import assert from "node:assert/strict";
 import type { CaseTable } from "../case.js";
-import { assertBytes, collect, dataOf, notAssertion, type SnapshotBench, type SnapshotLab } from "./lab.js";
+import {
+  assertBytes,
+  collect,
+  dataOf,
+  notAssertion,
+  type SnapshotBench,
+  type SnapshotLab,
+} from "./lab.js";
 
 async function oldestFirst(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
@@ -15,13 +22,19 @@ async function groups(lab: SnapshotLab): Promise<void> {
   await bench.store(5, dataOf(5, 2), 2 ** 32);
   await bench.store(6, dataOf(6, 1), 1);
   await bench.storage.removeBelow(1, 6);
-  assert.deepEqual([await bench.list(0), await bench.list(1), await bench.list(2 ** 32)], [[], [6], [5]]);
+  assert.deepEqual(
+    [await bench.list(0), await bench.list(1), await bench.list(2 ** 32)],
+    [[], [6], [5]],
+  );
   await bench.expectNone(5, 1);
   await bench.expectData(6, dataOf(6, 1), 1);
   await bench.expectData(5, dataOf(5, 2), 2 ** 32);
   await bench.crash();
   // What was removed may be back.
-  assert.deepEqual([await bench.list(0), (await bench.list(1)).includes(6), await bench.list(2 ** 32)], [[], true, [5]]);
+  assert.deepEqual(
+    [await bench.list(0), (await bench.list(1)).includes(6), await bench.list(2 ** 32)],
+    [[], true, [5]],
+  );
   await bench.expectData(6, dataOf(6, 1), 1);
   await bench.expectData(5, dataOf(5, 2), 2 ** 32);
 }
@@ -51,7 +64,11 @@ async function replacingCrash(lab: SnapshotLab): Promise<void> {
     committed.catch(() => undefined);
     for (let step = 0; step < steps; step++) await bench.step();
     await bench.crash();
-    assert.deepEqual(await bench.list(), [5], "of the earlier and the later one, one is always there");
+    assert.deepEqual(
+      await bench.list(),
+      [5],
+      "of the earlier and the later one, one is always there",
+    );
     const [first] = await bench.read(5);
     await bench.expectData(5, first === dataOf(5, 1)[0] ? dataOf(5, 1) : dataOf(5, 2));
   }
@@ -73,7 +90,12 @@ async function removed(lab: SnapshotLab): Promise<void> {
 }
 
 /** Begins to read, does something, and reads on. */
-async function readAround(bench: SnapshotBench, index: number, what: () => Promise<void>, data: Uint8Array): Promise<void> {
+async function readAround(
+  bench: SnapshotBench,
+  index: number,
+  what: () => Promise<void>,
+  data: Uint8Array,
+): Promise<void> {
   const iterator = bench.storage.read(0, index)[Symbol.asyncIterator]();
   const first = await iterator.next();
   const begun = first.done === true ? [] : [new Uint8Array(first.value)];
@@ -138,7 +160,11 @@ async function damaged(lab: SnapshotLab): Promise<void> {
   await bench.store(5);
   assert.ok(bench.fixture.damage !== undefined, "the suite was told that the fixture has damage");
   await bench.fixture.damage(0, 5);
-  await assert.rejects(bench.read(5), notAssertion, "damaged data is not given as if it were sound");
+  await assert.rejects(
+    bench.read(5),
+    notAssertion,
+    "damaged data is not given as if it were sound",
+  );
 }
 
 /** What becomes of snapshots that are there. */

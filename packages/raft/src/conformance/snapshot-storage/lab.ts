@@ -5,7 +5,8 @@ import { sampleBytes, sampleSnapshot } from "../samples.js";
 import type { SnapshotStorageFactory, SnapshotStorageFixture } from "./options.js";
 
 /** What is written for an index. Of each index and `version` it is another, and not of a length that a chunk would have. */
-export const dataOf = (index: number, version = 0): Uint8Array => sampleBytes(3_000 + index * 7, index + 1_000 * version);
+export const dataOf = (index: number, version = 0): Uint8Array =>
+  sampleBytes(3_000 + index * 7, index + 1_000 * version);
 
 /** One storage under test. */
 export class SnapshotBench {
@@ -18,9 +19,15 @@ export class SnapshotBench {
   }
 
   /** Begins a snapshot, and writes `data` to it in chunks. */
-  async write(index: number, data: Uint8Array = dataOf(index), group = 0, chunkBytes = 1_000): Promise<SnapshotWriter> {
+  async write(
+    index: number,
+    data: Uint8Array = dataOf(index),
+    group = 0,
+    chunkBytes = 1_000,
+  ): Promise<SnapshotWriter> {
     const writer = await this.storage.create(group, sampleSnapshot(index, 1));
-    for (let at = 0; at < data.length; at += chunkBytes) await writer.write(data.slice(at, at + chunkBytes));
+    for (let at = 0; at < data.length; at += chunkBytes)
+      await writer.write(data.slice(at, at + chunkBytes));
     return writer;
   }
 
@@ -63,9 +70,13 @@ export class SnapshotBench {
 export const notAssertion = (error: unknown): boolean => !(error instanceof assert.AssertionError);
 
 /** What is left of an iteration. */
-export async function collect(iterator: AsyncIterator<Uint8Array>, before: readonly Uint8Array[] = []): Promise<Uint8Array> {
+export async function collect(
+  iterator: AsyncIterator<Uint8Array>,
+  before: readonly Uint8Array[] = [],
+): Promise<Uint8Array> {
   const chunks = [...before];
-  for (let next = await iterator.next(); next.done !== true; next = await iterator.next()) chunks.push(new Uint8Array(next.value));
+  for (let next = await iterator.next(); next.done !== true; next = await iterator.next())
+    chunks.push(new Uint8Array(next.value));
   const bytes = new Uint8Array(chunks.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
   for (const chunk of chunks) {

@@ -21,7 +21,11 @@ async function kept(lab: SnapshotLab): Promise<void> {
 
 async function metadata(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
-  const snapshots = [sampleSnapshot(4, 2), sampleSnapshot(5, 3), { ...sampleSnapshot(2 ** 52, 2 ** 50) }];
+  const snapshots = [
+    sampleSnapshot(4, 2),
+    sampleSnapshot(5, 3),
+    { ...sampleSnapshot(2 ** 52, 2 ** 50) },
+  ];
   for (const snapshot of snapshots) {
     const writer = await bench.storage.create(0, snapshot);
     await writer.write(Uint8Array.of(1));
@@ -148,7 +152,11 @@ async function commitCrash(lab: SnapshotLab): Promise<void> {
     const acknowledged = isCommitted;
     await bench.crash();
     const listed = await bench.list();
-    assert.deepEqual(listed, acknowledged || listed.includes(8) ? [3, 8] : [3], "a snapshot that was committed is there");
+    assert.deepEqual(
+      listed,
+      acknowledged || listed.includes(8) ? [3, 8] : [3],
+      "a snapshot that was committed is there",
+    );
     await bench.expectData(3);
     if (listed.includes(8)) await bench.expectData(8);
     else await bench.expectNone(8);

@@ -24,7 +24,14 @@ export class Replayed<Result> {
     while (this.#applied < count) {
       const from = this.#applied;
       const datas = this.#commands.slice(from, Math.min(count, from + batch));
-      const entries = datas.map((data, at): Entry => ({ index: from + at + 1, term: 1, kind: "command", data: new Uint8Array(data) }));
+      const entries = datas.map(
+        (data, at): Entry => ({
+          index: from + at + 1,
+          term: 1,
+          kind: "command",
+          data: new Uint8Array(data),
+        }),
+      );
       const given = await this.stateMachine.apply(entries);
       assert.equal(given.length, entries.length, "apply gives one result for each command");
       results.push(...given);
@@ -36,13 +43,19 @@ export class Replayed<Result> {
   /** Begun at once, as a node does. */
   snapshot(): BegunIterator {
     const snapshot = this.stateMachine.snapshot?.();
-    assert.ok(snapshot !== undefined, "the state machine has a method `snapshot`; otherwise set `snapshots: false`");
+    assert.ok(
+      snapshot !== undefined,
+      "the state machine has a method `snapshot`; otherwise set `snapshots: false`",
+    );
     return begun(snapshot);
   }
 
   /** Becomes what a snapshot holds that was taken after `count` commands. */
   async restore(chunks: AsyncIterable<Uint8Array>, count: number): Promise<void> {
-    assert.ok(this.stateMachine.restore !== undefined, "the state machine has a method `restore`; otherwise set `snapshots: false`");
+    assert.ok(
+      this.stateMachine.restore !== undefined,
+      "the state machine has a method `restore`; otherwise set `snapshots: false`",
+    );
     await this.stateMachine.restore(chunks);
     this.#applied = count;
   }
@@ -56,8 +69,12 @@ export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<Uint8A
 }
 
 /** The same bytes, cut otherwise. */
-export async function* inChunks(bytes: Uint8Array, chunkBytes: number): AsyncGenerator<Uint8Array, void, void> {
-  for (let at = 0; at < bytes.length; at += chunkBytes) yield inLargerBuffer(bytes.subarray(at, at + chunkBytes));
+export async function* inChunks(
+  bytes: Uint8Array,
+  chunkBytes: number,
+): AsyncGenerator<Uint8Array, void, void> {
+  for (let at = 0; at < bytes.length; at += chunkBytes)
+    yield inLargerBuffer(bytes.subarray(at, at + chunkBytes));
 }
 
 /** Makes state machines for one case. */
@@ -81,7 +98,9 @@ export class MachineLab<Result> implements Disposable {
   /** Moments in the history: its ends, and what lies between, but not more than a few. */
   get cuts(): number[] {
     const { length } = this.commands;
-    return [...new Set([0, 1, 2, Math.floor(length / 3), Math.floor(length / 2), length - 1])].sort((a, b) => a - b);
+    return [...new Set([0, 1, 2, Math.floor(length / 3), Math.floor(length / 2), length - 1])].sort(
+      (a, b) => a - b,
+    );
   }
 
   /** A snapshot of a fresh state machine after `count` commands, in one piece. */
@@ -95,7 +114,11 @@ export class MachineLab<Result> implements Disposable {
   async expectAt(machine: Replayed<Result>, count: number, what: string): Promise<void> {
     this.#expected ??= await (await this.create()).applyTo(this.commands.length);
     const results = await machine.applyTo(this.commands.length);
-    assert.deepEqual(results, this.#expected.slice(count), `${what}: later commands give other results than they should`);
+    assert.deepEqual(
+      results,
+      this.#expected.slice(count),
+      `${what}: later commands give other results than they should`,
+    );
   }
 
   async dispose(): Promise<void> {

@@ -19,7 +19,11 @@ async function momentOfCall(lab: MachineLab<unknown>): Promise<void> {
     await source.applyTo(lab.commands.length, 1);
     const machine = await lab.create();
     await machine.restore(inChunks(await readAll(snapshot), 1_000), cut);
-    await lab.expectAt(machine, cut, `restored from a snapshot of ${cut} commands, which was read after all others were applied`);
+    await lab.expectAt(
+      machine,
+      cut,
+      `restored from a snapshot of ${cut} commands, which was read after all others were applied`,
+    );
   }
 }
 
@@ -36,7 +40,11 @@ async function readInBetween(lab: MachineLab<unknown>): Promise<void> {
     }
     const machine = await lab.create();
     await machine.restore(inChunks(Uint8Array.from(bytes), 1_000), cut);
-    await lab.expectAt(machine, cut, `restored from a snapshot of ${cut} commands, between whose chunks others were applied`);
+    await lab.expectAt(
+      machine,
+      cut,
+      `restored from a snapshot of ${cut} commands, between whose chunks others were applied`,
+    );
     await lab.expectAt(source, applied, "a state machine of which a snapshot was taken");
   }
 }
@@ -67,7 +75,11 @@ async function overExisting(lab: MachineLab<unknown>): Promise<void> {
     const machine = await lab.create();
     await machine.applyTo(length);
     await machine.restore(inChunks(await lab.snapshotAt(cut), 1_000), cut);
-    await lab.expectAt(machine, cut, `a state of ${length} commands, replaced by a snapshot of ${cut}`);
+    await lab.expectAt(
+      machine,
+      cut,
+      `a state of ${length} commands, replaced by a snapshot of ${cut}`,
+    );
   }
 }
 
@@ -77,7 +89,11 @@ async function again(lab: MachineLab<unknown>): Promise<void> {
     await machine.restore(inChunks(await lab.snapshotAt(cut), 1_000), cut);
     const copy = await lab.create();
     await copy.restore(inChunks(await readAll(machine.snapshot()), 1_000), cut);
-    await lab.expectAt(copy, cut, `a snapshot of what was restored from a snapshot of ${cut} commands`);
+    await lab.expectAt(
+      copy,
+      cut,
+      `a snapshot of what was restored from a snapshot of ${cut} commands`,
+    );
   }
   await lab.expectAt(machine, lab.cuts[0] ?? 0, "restored many times over");
 }

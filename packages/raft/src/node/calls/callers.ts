@@ -1,8 +1,18 @@
 import type { NodeId } from "@octopii/interfaces";
 import { membersOf } from "../../configuration/index.js";
-import type { ChangeResult, ProposalResult, RaftInput, ReadReady } from "../../core/input-output.js";
+import type {
+  ChangeResult,
+  ProposalResult,
+  RaftInput,
+  ReadReady,
+} from "../../core/input-output.js";
 import type { RaftError } from "../../errors.js";
-import type { ForwardProposals, ForwardProposalsResponse, ForwardRefusal, Message } from "../../messages.js";
+import type {
+  ForwardProposals,
+  ForwardProposalsResponse,
+  ForwardRefusal,
+  Message,
+} from "../../messages.js";
 import { maxForwardedCommands } from "../../messages.js";
 import type { RaftCoreConfig } from "../../options.js";
 import type { DropReason, TraceEvent } from "../../trace.js";
@@ -72,9 +82,17 @@ export class Callers<Result> {
     this.reads = new Reads(electionTimeoutMs, processId * idsPerProcess);
     this.forwarding = new Forwarding(this.proposals, electionTimeoutMs, processId * idsPerProcess);
     this.#shares = new FairShares(config.maxUncommittedBytes, config.electionTicks);
-    this.#forwarded = new ForwardedBatches(config.maxQueuedProposals, config.maxUncommittedBytes, config.maxEntryBytes, this.#shares);
+    this.#forwarded = new ForwardedBatches(
+      config.maxQueuedProposals,
+      config.maxUncommittedBytes,
+      config.maxEntryBytes,
+      this.#shares,
+    );
     // What a learner has applied is heard with the next heartbeat.
-    this.catchUp = new CatchUp(electionTimeoutMs + config.heartbeatTicks * config.tickMs, config.catchUpRounds);
+    this.catchUp = new CatchUp(
+      electionTimeoutMs + config.heartbeatTicks * config.tickMs,
+      config.catchUpRounds,
+    );
     this.transfers = new Transfers(electionTimeoutMs);
   }
 
@@ -89,12 +107,18 @@ export class Callers<Result> {
    */
   get proposalCount(): number {
     const { queuedCount, placedCount } = this.proposals;
-    return queuedCount + this.forwarding.count + (this.#host.leaderId() === this.#host.id ? 0 : placedCount);
+    return (
+      queuedCount +
+      this.forwarding.count +
+      (this.#host.leaderId() === this.#host.id ? 0 : placedCount)
+    );
   }
 
   /** Nobody waits for anything. */
   get isIdle(): boolean {
-    return this.proposals.isEmpty && this.forwarding.count + this.reads.count + this.controlCount === 0;
+    return (
+      this.proposals.isEmpty && this.forwarding.count + this.reads.count + this.controlCount === 0
+    );
   }
 
   /** The input of the next turn. @param now - in ticks. */
@@ -102,7 +126,8 @@ export class Callers<Result> {
     const leaderId = this.#host.leaderId();
     const isForwarding = this.#mayForward && leaderId !== 0 && leaderId !== this.#host.id;
     if (isForwarding) this.#forward(leaderId);
-    const own = isForwarding || this.proposals.queuedCount === 0 ? nothing : this.proposals.submit();
+    const own =
+      isForwarding || this.proposals.queuedCount === 0 ? nothing : this.proposals.submit();
     const proposals = this.#forwarded.submit(own);
     if (proposals.length === 0 && this.#forwarded.isJudging) this.proposed(noneAdmitted);
     if (this.changes.hasNext) inbox.change = this.changes.submit();
@@ -111,14 +136,18 @@ export class Callers<Result> {
 
   /** What finds no room stays queued until there are answers. */
   #forward(leaderId: NodeId): void {
-    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxUnansweredBytes) return;
+    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxUnansweredBytes)
+      return;
     const { commands, waiters } = this.proposals.takeQueued();
     for (let from = 0; from < commands.length; ) {
       if (this.forwarding.bytes >= this.#maxUnansweredBytes || from === maxForwardedCommands) {
         return this.proposals.putBack(commands.slice(from), waiters.slice(from));
       }
       const to = Math.min(endOfBatch(commands, from, this.#maxForwardBytes), maxForwardedCommands);
-      this.#send(leaderId, { commands: commands.slice(from, to), waiters: waiters.slice(from, to) });
+      this.#send(leaderId, {
+        commands: commands.slice(from, to),
+        waiters: waiters.slice(from, to),
+      });
       from = to;
     }
   }
@@ -127,14 +156,25 @@ export class Callers<Result> {
     const { id: from, group } = this.#host;
     const term = this.#host.currentTerm();
     const requestId = this.forwarding.add(to, term, batch);
-    this.#host.send({ type: "ForwardProposals", group, from, to, term, requestId, commands: batch.commands });
+    this.#host.send({
+      type: "ForwardProposals",
+      group,
+      from,
+      to,
+      term,
+      requestId,
+      commands: batch.commands,
+    });
   }
 
   proposed(result: ProposalResult): void {
     this.#dropped(result.refusal ?? "tooManyUncommittedBytes", this.#forwarded.withheldCount);
     const own = this.#forwarded.judged(result, this.#answer);
     const isRemoved = own.refusal === "notLeader" && this.#isRemoved;
-    this.proposals.judged(isRemoved ? { ...own, refusal: "notMember" } : own, this.#host.leaderId());
+    this.proposals.judged(
+      isRemoved ? { ...own, refusal: "notMember" } : own,
+      this.#host.leaderId(),
+    );
   }
 
   /** Refuses a proposal before it is queued. */
@@ -144,12 +184,22 @@ export class Callers<Result> {
   }
 
   #dropped(refusal: ForwardRefusal, count: number): void {
-    if (count > 0) this.#host.trace({ type: "proposalsDropped", refusal, count, term: this.#host.currentTerm() });
+    if (count > 0)
+      this.#host.trace({
+        type: "proposalsDropped",
+        refusal,
+        count,
+        term: this.#host.currentTerm(),
+      });
   }
 
   /** Whoever has heard of its own removal waits for a leader in vain. */
   get #isRemoved(): boolean {
-    return !this.#host.knows(this.#host.id) && this.#everMembers.has(this.#host.id) && this.#host.hasAppliedChanges();
+    return (
+      !this.#host.knows(this.#host.id) &&
+      this.#everMembers.has(this.#host.id) &&
+      this.#host.hasAppliedChanges()
+    );
   }
 
   waitForLeader(waiter: Waiter<NodeId>): void {
@@ -164,7 +214,9 @@ export class Callers<Result> {
   }
 
   read(ready: ReadReady, readableIndex: Index): void {
-    this.reads.ready(ready, readableIndex, () => (this.#isRemoved ? notMember() : unconfirmedRead(this.#host.leaderId())));
+    this.reads.ready(ready, readableIndex, () =>
+      this.#isRemoved ? notMember() : unconfirmedRead(this.#host.leaderId()),
+    );
   }
 
   /** Commands that another member passed on to us. @returns why they were dropped; null if they were taken, refused, or known already. */
@@ -181,7 +233,10 @@ export class Callers<Result> {
     const exclusion = this.#host.leaderId() === this.#host.id ? "notMember" : "notLeader";
     const before = this.#forwarded.count;
     const refusal = dropped === null ? this.#forwarded.add(message) : exclusion;
-    this.#dropped(refusal ?? "entryTooLarge", message.commands.length - (this.#forwarded.count - before));
+    this.#dropped(
+      refusal ?? "entryTooLarge",
+      message.commands.length - (this.#forwarded.count - before),
+    );
     if (refusal !== null) this.#answer(from, requestId, refused(refusal));
     return dropped;
   }
@@ -242,7 +297,8 @@ export class Callers<Result> {
     this.catchUp.expire(now);
     this.transfers.expire(now);
     this.leaderWaits.expire(now);
-    if (this.reads.count > 0 && this.#host.leaderId() === 0 && this.#isRemoved) this.reads.rejectAll(notMember());
+    if (this.reads.count > 0 && this.#host.leaderId() === 0 && this.#isRemoved)
+      this.reads.rejectAll(notMember());
     if (this.leaderWaits.count > 0 && this.#isRemoved) this.leaderWaits.rejectAll(notMember());
   }
 
@@ -257,10 +313,25 @@ export class Callers<Result> {
     this.leaderWaits.rejectAll(error("failed"));
   }
 
-  readonly #answer = (to: NodeId, requestId: number, { count, firstIndex, term: entryTerm, refusal }: PartResult): void => {
+  readonly #answer = (
+    to: NodeId,
+    requestId: number,
+    { count, firstIndex, term: entryTerm, refusal }: PartResult,
+  ): void => {
     const { id: from, group } = this.#host;
     const term = this.#host.currentTerm();
-    this.#host.send({ type: "ForwardProposalsResponse", group, from, to, term, requestId, count, firstIndex, entryTerm, refusal });
+    this.#host.send({
+      type: "ForwardProposalsResponse",
+      group,
+      from,
+      to,
+      term,
+      requestId,
+      count,
+      firstIndex,
+      entryTerm,
+      refusal,
+    });
   };
 }
 

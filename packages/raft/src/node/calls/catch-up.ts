@@ -55,7 +55,13 @@ export class CatchUp {
    * @param lastIndex - of the leader's log, now.
    * @param patienceMs - how long it may stand still, however long all of it takes; null for the waiter's deadline.
    */
-  add(id: NodeId, waiter: Waiter<void>, lastIndex: Index, now: number, patienceMs: number | null): void {
+  add(
+    id: NodeId,
+    waiter: Waiter<void>,
+    lastIndex: Index,
+    now: number,
+    patienceMs: number | null,
+  ): void {
     const round = { round: 1, roundStartedAt: now, roundTarget: lastIndex };
     const seen = {
       appliedIndex: 0,
@@ -85,29 +91,47 @@ export class CatchUp {
     this.#learners = this.#learners.filter(({ waiter }) => !waiter.settled);
   }
 
-  #checkOne(learner: Learner, { role, leaderId, progress, lastIndex, appliedIndex }: RaftStatus, now: number): void {
+  #checkOne(
+    learner: Learner,
+    { role, leaderId, progress, lastIndex, appliedIndex }: RaftStatus,
+    now: number,
+  ): void {
     const { id, waiter } = learner;
     if (role !== "leader") {
-      const message = "Leadership was lost while the learner caught up; it stays a learner: ask the new leader.";
-      return waiter.reject(new RaftError("OCTOPII_RAFT_NOT_LEADER", message, { outcome: "failed", details: { leaderId } }));
+      const message =
+        "Leadership was lost while the learner caught up; it stays a learner: ask the new leader.";
+      return waiter.reject(
+        new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
+          outcome: "failed",
+          details: { leaderId },
+        }),
+      );
     }
     const own = progress.find((peer) => peer.id === id);
     if (own === undefined) return waiter.reject(catchUpFailed(`Node ${id} is no member any more.`));
     this.#observe(learner, own, now);
     if (learner.failedSnapshots >= this.#maxRounds) {
       const what = `No snapshot could be delivered to node ${id} in ${learner.failedSnapshots} attempts; it stays a learner.`;
-      return waiter.reject(catchUpFailed(`${what} The warnings in the log say why; call again when that is mended.`));
+      return waiter.reject(
+        catchUpFailed(`${what} The warnings in the log say why; call again when that is mended.`),
+      );
     }
     if (learner.spentSnapshots > this.#maxRounds) {
       const what = `Node ${id} was sent ${learner.spentSnapshots} snapshots, and could go on from none; it stays a learner.`;
-      return waiter.reject(catchUpFailed(`${what} Raise maxCatchUpBytes, or call again when there is less load.`));
+      return waiter.reject(
+        catchUpFailed(`${what} Raise maxCatchUpBytes, or call again when there is less load.`),
+      );
     }
     learner.applyTarget ??= appliedIndex;
     if (!hasEndedRound(learner, own, learner.applyTarget)) return;
     if (now - learner.roundStartedAt <= this.#maxRoundMs) return waiter.resolve();
     if (learner.round >= this.#maxRounds) {
       const what = `Node ${id} did not catch up with the leader in ${learner.round} rounds; it stays a learner.`;
-      return waiter.reject(catchUpFailed(`${what} Try again when there is less load, or see to its disk, network and state machine.`));
+      return waiter.reject(
+        catchUpFailed(
+          `${what} Try again when there is less load, or see to its disk, network and state machine.`,
+        ),
+      );
     }
     learner.round++;
     learner.roundStartedAt = now;
@@ -115,10 +139,15 @@ export class CatchUp {
     learner.applyTarget = appliedIndex;
   }
 
-  #observe(learner: Learner, { matchIndex, nextIndex, pendingSnapshot, work, heartbeats = 0 }: PeerProgress, now: number): void {
+  #observe(
+    learner: Learner,
+    { matchIndex, nextIndex, pendingSnapshot, work, heartbeats = 0 }: PeerProgress,
+    now: number,
+  ): void {
     // It was to go on from behind the snapshot.
     if (pendingSnapshot === 0 && nextIndex <= learner.pendingSnapshot) learner.failedSnapshots++;
-    else if (learner.pendingSnapshot > 0 && pendingSnapshot !== learner.pendingSnapshot) learner.spentSnapshots++;
+    else if (learner.pendingSnapshot > 0 && pendingSnapshot !== learner.pendingSnapshot)
+      learner.spentSnapshots++;
     const { appliedIndex = learner.appliedIndex, steps = learner.workSteps } = work ?? {};
     learner.heartbeatsBefore ??= heartbeats;
     const { best } = learner;
@@ -141,7 +170,8 @@ export class CatchUp {
   }
 
   expire(now: number): void {
-    for (const { waiter, deadline } of this.#learners) if (deadline <= now) waiter.reject(timeoutError("catchUp"));
+    for (const { waiter, deadline } of this.#learners)
+      if (deadline <= now) waiter.reject(timeoutError("catchUp"));
     this.#learners = this.#learners.filter(({ waiter }) => !waiter.settled);
   }
 
@@ -152,9 +182,15 @@ export class CatchUp {
 }
 
 /** To hold the log is not enough: until it has applied it, it cannot lead, and nobody knows whether it ever will. */
-function hasEndedRound(learner: Learner, { matchIndex, isLearner, heartbeats = 0 }: PeerProgress, applyTarget: Index): boolean {
+function hasEndedRound(
+  learner: Learner,
+  { matchIndex, isLearner, heartbeats = 0 }: PeerProgress,
+  applyTarget: Index,
+): boolean {
   if (matchIndex < learner.roundTarget) return false;
-  return !isLearner || (heartbeats !== learner.heartbeatsBefore && learner.appliedIndex >= applyTarget);
+  return (
+    !isLearner || (heartbeats !== learner.heartbeatsBefore && learner.appliedIndex >= applyTarget)
+  );
 }
 
 function catchUpFailed(message: string): RaftError {

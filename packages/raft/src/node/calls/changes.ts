@@ -1,10 +1,21 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, type ConfigurationChange, isJoint, type MemberChangeType } from "../../configuration/index.js";
+import {
+  type Configuration,
+  type ConfigurationChange,
+  isJoint,
+  type MemberChangeType,
+} from "../../configuration/index.js";
 import { isNodeId } from "../../configuration/validate.js";
 import type { ChangeRefusal, ChangeRequest, ChangeResult } from "../../core/input-output.js";
 import { RaftError, type RaftErrorCode } from "../../errors.js";
 import type { Entry, Index, Term } from "../../types.js";
-import { leadershipLost, notANodeId, resultMissed, timeoutError, unsettledChange } from "../refusals.js";
+import {
+  leadershipLost,
+  notANodeId,
+  resultMissed,
+  timeoutError,
+  unsettledChange,
+} from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
 interface Change {
@@ -28,9 +39,16 @@ const codes: Partial<Record<ChangeRefusal, RaftErrorCode>> = {
 };
 
 /** The change that does one thing to one node. @throws RangeError for what is no node: id 0 would have it change nothing, and succeed. */
-export function changeOf(type: MemberChangeType, nodeId: NodeId, context?: Uint8Array): ConfigurationChange {
+export function changeOf(
+  type: MemberChangeType,
+  nodeId: NodeId,
+  context?: Uint8Array,
+): ConfigurationChange {
   if (!isNodeId(nodeId)) throw notANodeId(nodeId);
-  return { transition: "auto", changes: [{ type, nodeId, ...(context !== undefined && { context }) }] };
+  return {
+    transition: "auto",
+    changes: [{ type, nodeId, ...(context !== undefined && { context }) }],
+  };
 }
 
 /**
@@ -76,7 +94,13 @@ export class Changes {
     this.#judging = null;
     if (change === null) return;
     if (result.accepted) {
-      this.#appended.push({ ...change, index: result.index, term: result.term, isApplied: false, configuration: null });
+      this.#appended.push({
+        ...change,
+        index: result.index,
+        term: result.term,
+        isApplied: false,
+        configuration: null,
+      });
       return;
     }
     const { refusal, reason } = result;
@@ -89,7 +113,9 @@ export class Changes {
     }
     const code = codes[refusal] ?? "OCTOPII_RAFT_CHANGE_REFUSED";
     const message = `The membership was not changed: ${reason}.`;
-    change.waiter.reject(new RaftError(code, message, { outcome: "failed", details: { refusal, leaderId } }));
+    change.waiter.reject(
+      new RaftError(code, message, { outcome: "failed", details: { refusal, leaderId } }),
+    );
   }
 
   /** Everything up to `index` was applied, among it these configuration entries, before they take effect. */
@@ -97,7 +123,8 @@ export class Changes {
     this.unblock();
     if (this.#appended.length === 0) return;
     for (const change of this.#appended) {
-      if (entries.some((entry) => entry.index === change.index && entry.term === change.term)) change.isApplied = true;
+      if (entries.some((entry) => entry.index === change.index && entry.term === change.term))
+        change.isApplied = true;
     }
     // Another leader's entry took the place, of whatever kind.
     this.#reject(
@@ -116,7 +143,9 @@ export class Changes {
   configured(configuration: Configuration, index: Index): void {
     for (const change of this.#appended) {
       const isDone =
-        change.isApplied && index >= change.index && !(isJoint(configuration) && change.request.change.transition !== "explicit");
+        change.isApplied &&
+        index >= change.index &&
+        !(isJoint(configuration) && change.request.change.transition !== "explicit");
       if (isDone) change.configuration ??= configuration;
     }
     // One that was forced may have left voters of whom no quorum answers.
@@ -137,7 +166,10 @@ export class Changes {
   voided(index: Index, reason: string): void {
     const message = `The membership was not changed: ${reason}.`;
     const refused = (): RaftError =>
-      new RaftError("OCTOPII_RAFT_CHANGE_REFUSED", message, { outcome: "failed", details: { refusal: "changeVoid" } });
+      new RaftError("OCTOPII_RAFT_CHANGE_REFUSED", message, {
+        outcome: "failed",
+        details: { refusal: "changeVoid" },
+      });
     this.#reject((change) => change.index === index, refused);
   }
 
@@ -148,7 +180,8 @@ export class Changes {
       () => timeoutError("commit"),
     );
     const missed = this.#isBlocked ? "changeTurn" : "turn";
-    for (const { waiter } of this.#queued) if (waiter.deadline <= now) waiter.reject(timeoutError(missed));
+    for (const { waiter } of this.#queued)
+      if (waiter.deadline <= now) waiter.reject(timeoutError(missed));
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
   }
 
@@ -167,7 +200,9 @@ export class Changes {
   #resolve(isMeant: (change: AppendedChange) => boolean): void {
     const appended = this.#appended;
     this.#appended = appended.filter((change) => change.configuration === null || !isMeant(change));
-    for (const change of appended) if (change.configuration !== null && isMeant(change)) change.waiter.resolve(change.configuration);
+    for (const change of appended)
+      if (change.configuration !== null && isMeant(change))
+        change.waiter.resolve(change.configuration);
   }
 
   #reject(isMeant: (change: AppendedChange) => boolean, error: () => RaftError): void {

@@ -44,7 +44,8 @@ export class FairShares {
     const maxBytes = this.#limitOf(share);
     let count = 0;
     for (const { length } of commands) {
-      if (share.bytes > 0 && share.bytes + length + entryMemoryBytes > maxBytes) return commands.slice(0, count);
+      if (share.bytes > 0 && share.bytes + length + entryMemoryBytes > maxBytes)
+        return commands.slice(0, count);
       share.bytes += length + entryMemoryBytes;
       count++;
     }
@@ -67,21 +68,24 @@ export class FairShares {
     const share = this.#scarceTicks === 0 ? undefined : this.#shares.get(member);
     if (share === undefined) return;
     share.bytes -= bytesOf(admitted, count, admitted.length);
-    if (count > 0) share.batches.push({ lastIndex: firstIndex + count - 1, bytes: bytesOf(admitted, 0, count) });
+    if (count > 0)
+      share.batches.push({ lastIndex: firstIndex + count - 1, bytes: bytesOf(admitted, 0, count) });
   }
 
   /** A member was refused for lack of room. */
   ranShort(member: NodeId): void {
     const share = this.#shares.get(member);
     // One that has got nothing at all has a command larger than what is free: its part is kept until it tries again.
-    if (share !== undefined) share.wantsUntil = this.#ticks + (share.bytes === 0 ? this.#memoryTicks : wantingTicks);
+    if (share !== undefined)
+      share.wantsUntil = this.#ticks + (share.bytes === 0 ? this.#memoryTicks : wantingTicks);
     this.#scarceTicks = this.#memoryTicks;
   }
 
   appliedTo(index: Index): void {
     if (this.#scarceTicks === 0) return;
     for (const share of this.#shares.values()) {
-      while (share.batches[0] !== undefined && share.batches[0].lastIndex <= index) share.bytes -= share.batches.shift()?.bytes ?? 0;
+      while (share.batches[0] !== undefined && share.batches[0].lastIndex <= index)
+        share.bytes -= share.batches.shift()?.bytes ?? 0;
     }
   }
 
@@ -99,6 +103,7 @@ export class FairShares {
 
 function bytesOf(commands: readonly Uint8Array[], from: number, to: number): number {
   let bytes = 0;
-  for (let at = from; at < to; at++) bytes += (commands[at] as Uint8Array).length + entryMemoryBytes;
+  for (let at = from; at < to; at++)
+    bytes += (commands[at] as Uint8Array).length + entryMemoryBytes;
   return bytes;
 }

@@ -94,7 +94,8 @@ export class Forwarding<Result> {
     for (const [requestId, forwarded] of this.#pending) {
       forwarded.sentAt ??= now;
       if (this.#isLost(requestId, forwarded.sentAt, now)) this.#makeRoom(forwarded);
-      for (const waiter of forwarded.waiters) if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
+      for (const waiter of forwarded.waiters)
+        if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
       if (forwarded.waiters.every(({ settled }) => settled)) this.#remove(requestId, forwarded);
       const isCurrent = forwarded.leaderId === this.#leaderId && forwarded.term === this.#term;
       forwarded.answerBy = isCurrent ? null : (forwarded.answerBy ?? now + this.#electionTimeoutMs);
@@ -107,7 +108,10 @@ export class Forwarding<Result> {
    */
   #isLost(requestId: number, sentAt: number, now: number): boolean {
     const patienceMs = 2 * this.#electionTimeoutMs;
-    return now - sentAt >= patienceMs && (requestId < this.#answeredId || now - (this.#answeredAt ?? now) >= patienceMs);
+    return (
+      now - sentAt >= patienceMs &&
+      (requestId < this.#answeredId || now - (this.#answeredAt ?? now) >= patienceMs)
+    );
   }
 
   /** What was lost is not on the way any more. Its callers wait on: it may be committed all the same. */
@@ -117,7 +121,8 @@ export class Forwarding<Result> {
   }
 
   rejectAll(error: (outcome: "unknown") => RaftError): void {
-    for (const { waiters } of this.#pending.values()) for (const waiter of waiters) waiter.reject(error("unknown"));
+    for (const { waiters } of this.#pending.values())
+      for (const waiter of waiters) waiter.reject(error("unknown"));
     this.#pending.clear();
     this.#count = 0;
     this.#bytes = 0;
@@ -127,7 +132,8 @@ export class Forwarding<Result> {
     for (const [requestId, forwarded] of this.#pending) {
       if (!isLost(forwarded)) continue;
       this.#remove(requestId, forwarded);
-      const message = "The leader that the proposal was passed on to cannot be heard any more; it may still be committed.";
+      const message =
+        "The leader that the proposal was passed on to cannot be heard any more; it may still be committed.";
       const error = new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
       for (const waiter of forwarded.waiters) waiter.reject(error);
     }

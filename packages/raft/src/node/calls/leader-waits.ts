@@ -17,13 +17,20 @@ export class LeaderWaits {
   }
 
   observe(event: TraceEvent): void {
-    if (this.#waiters.length === 0 || (event.type !== "role" && event.type !== "leader") || event.leaderId === 0) return;
+    if (
+      this.#waiters.length === 0 ||
+      (event.type !== "role" && event.type !== "leader") ||
+      event.leaderId === 0
+    )
+      return;
     const { leaderId } = event;
     this.#takeAll((waiter) => waiter.resolve(leaderId));
   }
 
   expire(now: number): void {
-    this.#waiters = this.#waiters.filter((waiter) => !waiter.expire(now, () => timeoutError("leader")));
+    this.#waiters = this.#waiters.filter(
+      (waiter) => !waiter.expire(now, () => timeoutError("leader")),
+    );
   }
 
   rejectAll(error: RaftError): void {

@@ -8,16 +8,31 @@ import type { Waiter } from "./waiter.js";
 import { WaitingEntries } from "./waiting-entries.js";
 
 const refusals: Record<ForwardRefusal, { code: RaftErrorCode; message: string }> = {
-  notLeader: { code: "OCTOPII_RAFT_NOT_LEADER", message: "This node is not the leader; send the proposal to the leader." },
-  removed: { code: "OCTOPII_RAFT_NOT_LEADER", message: "The leader was removed from the group; wait for the next one." },
+  notLeader: {
+    code: "OCTOPII_RAFT_NOT_LEADER",
+    message: "This node is not the leader; send the proposal to the leader.",
+  },
+  removed: {
+    code: "OCTOPII_RAFT_NOT_LEADER",
+    message: "The leader was removed from the group; wait for the next one.",
+  },
   notMember: { code: "OCTOPII_RAFT_NOT_MEMBER", message: removed },
-  transferring: { code: "OCTOPII_RAFT_TRANSFERRING", message: "Leadership is being handed over; propose again in a moment." },
-  tooManyUncommittedBytes: { code: "OCTOPII_RAFT_BUSY", message: "Too many bytes wait for their commit; propose again later." },
+  transferring: {
+    code: "OCTOPII_RAFT_TRANSFERRING",
+    message: "Leadership is being handed over; propose again in a moment.",
+  },
+  tooManyUncommittedBytes: {
+    code: "OCTOPII_RAFT_BUSY",
+    message: "Too many bytes wait for their commit; propose again later.",
+  },
   entryTooLarge: {
     code: "OCTOPII_RAFT_ENTRY_TOO_LARGE",
     message: "The command is larger than maxEntryBytes; split it or raise the limit.",
   },
-  busy: { code: "OCTOPII_RAFT_BUSY", message: "Too many proposals wait at the leader; propose again later." },
+  busy: {
+    code: "OCTOPII_RAFT_BUSY",
+    message: "Too many proposals wait at the leader; propose again later.",
+  },
 };
 
 /** A batch of proposals on its way to whoever judges it. */
@@ -99,13 +114,20 @@ export class Proposals<Result> {
   }
 
   /** Whoever's log it is, the first `count` of the waiters have entries in it. */
-  place(waiters: readonly Waiter<Result>[], { count, firstIndex, term, refusal }: Judgement, leaderId: NodeId): void {
+  place(
+    waiters: readonly Waiter<Result>[],
+    { count, firstIndex, term, refusal }: Judgement,
+    leaderId: NodeId,
+  ): void {
     const placed = Math.min(count, waiters.length);
-    for (let i = 0; i < placed; i++) this.#place(firstIndex + i, term, waiters[i] as Waiter<Result>);
+    for (let i = 0; i < placed; i++)
+      this.#place(firstIndex + i, term, waiters[i] as Waiter<Result>);
     if (placed === waiters.length) return;
     const { code, message } = refusals[refusal ?? "busy"];
     for (let i = placed; i < waiters.length; i++) {
-      waiters[i]?.reject(new RaftError(code, message, { outcome: "failed", details: { leaderId } }));
+      waiters[i]?.reject(
+        new RaftError(code, message, { outcome: "failed", details: { leaderId } }),
+      );
     }
   }
 
@@ -115,7 +137,8 @@ export class Proposals<Result> {
     if (index <= this.#appliedIndex) return waiter.reject(resultMissed());
     let replaced = this.#entries.place(index, waiter);
     // An earlier leader's word may come after a later one's.
-    if (replaced !== undefined && replaced.term > term) replaced = this.#entries.place(index, replaced);
+    if (replaced !== undefined && replaced.term > term)
+      replaced = this.#entries.place(index, replaced);
     // The later leader cut the other's entry from a log; that of the next one may hold it all the same.
     replaced?.reject(leadershipLost("unknown"));
     this.#cut.take(index)?.reject(leadershipLost("unknown"));
@@ -123,7 +146,9 @@ export class Proposals<Result> {
 
   /** Another leader's entries replace those from `index` on. */
   truncated(index: Index): void {
-    this.#entries.takeFrom(index, (at, waiter) => this.#cut.place(at, waiter)?.reject(leadershipLost("unknown")));
+    this.#entries.takeFrom(index, (at, waiter) =>
+      this.#cut.place(at, waiter)?.reject(leadershipLost("unknown")),
+    );
   }
 
   /** The state machine applied `entries`: whoever proposed one gets its result. Another's in its place means it never will be. */
@@ -145,7 +170,8 @@ export class Proposals<Result> {
 
   /** A snapshot took the place of entries up to `index`: what became of proposals among them, this node cannot tell. */
   skippedTo(index: Index): void {
-    for (const waiting of [this.#entries, this.#cut]) waiting.dropThrough(index, (waiter) => waiter.reject(resultMissed()));
+    for (const waiting of [this.#entries, this.#cut])
+      waiting.dropThrough(index, (waiter) => waiter.reject(resultMissed()));
     this.#appliedIndex = Math.max(this.#appliedIndex, index);
   }
 
@@ -155,7 +181,8 @@ export class Proposals<Result> {
       if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
       return waiter.settled;
     });
-    for (const waiter of this.#queued) if (waiter.deadline <= now) waiter.reject(timeoutError("turn"));
+    for (const waiter of this.#queued)
+      if (waiter.deadline <= now) waiter.reject(timeoutError("turn"));
   }
 
   rejectAll(error: (outcome: "failed" | "unknown") => RaftError): void {
@@ -177,7 +204,11 @@ export class Proposals<Result> {
   }
 }
 
-function settleApplied<Result>(waiting: WaitingEntries<Result>, entries: readonly Entry[], results: readonly Result[]): void {
+function settleApplied<Result>(
+  waiting: WaitingEntries<Result>,
+  entries: readonly Entry[],
+  results: readonly Result[],
+): void {
   let position = 0;
   for (const entry of entries) {
     if (waiting.count === 0) return;

@@ -19,7 +19,10 @@ export class Reads {
   /** What the next turn asks. */
   #queued: Question[] = [];
   /** The questions that reads may still join: those that nobody has been asked yet. An answer to an earlier one may be older than the read. */
-  #open: { byQuorum: Question | null; byLease: Question | null } = { byQuorum: null, byLease: null };
+  #open: { byQuorum: Question | null; byLease: Question | null } = {
+    byQuorum: null,
+    byLease: null,
+  };
   #abandoned: number[] = [];
   readonly #asked = new Map<number, Question>();
   #askedCount = 0;
@@ -79,7 +82,8 @@ export class Reads {
     const question = this.#forget(read.id);
     if (question === undefined) return;
     for (const waiter of question.waiters) {
-      if (read.refusal !== null) waiter.reject(read.refusal === "noLeader" ? noLeader() : busy("reads"));
+      if (read.refusal !== null)
+        waiter.reject(read.refusal === "noLeader" ? noLeader() : busy("reads"));
       else if (read.index <= readableIndex) waiter.resolve(read.index);
       else this.#awaitingApply.push({ waiter, index: read.index });
     }
@@ -107,7 +111,9 @@ export class Reads {
   expire(now: number): void {
     for (const question of this.#asked.values()) {
       const { id, waiters } = question;
-      question.waiters = waiters.filter((waiter) => !waiter.expire(now, () => timeoutError("confirmation")));
+      question.waiters = waiters.filter(
+        (waiter) => !waiter.expire(now, () => timeoutError("confirmation")),
+      );
       this.#askedCount -= waiters.length - question.waiters.length;
       if (question.isQueued) continue;
       if (question.waiters.length === 0) {
@@ -118,12 +124,14 @@ export class Reads {
         this.#queue(question);
       }
     }
-    for (const { waiter } of this.#awaitingApply) if (waiter.deadline <= now) waiter.reject(timeoutError("apply"));
+    for (const { waiter } of this.#awaitingApply)
+      if (waiter.deadline <= now) waiter.reject(timeoutError("apply"));
     this.#awaitingApply = this.#awaitingApply.filter(({ waiter }) => !waiter.settled);
   }
 
   rejectAll(error: RaftError): void {
-    for (const { waiters } of this.#asked.values()) for (const waiter of waiters) waiter.reject(error);
+    for (const { waiters } of this.#asked.values())
+      for (const waiter of waiters) waiter.reject(error);
     for (const { waiter } of this.#awaitingApply) waiter.reject(error);
     this.takeQueued();
     this.#asked.clear();

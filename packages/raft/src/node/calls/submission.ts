@@ -33,7 +33,10 @@ export class ForwardedBatches {
   #batches: WaitingBatch[] = [];
   #count = 0;
   #bytes = 0;
-  #submitted: readonly { readonly batch: WaitingBatch; readonly admitted: readonly Uint8Array[] }[] = nothing;
+  #submitted: readonly {
+    readonly batch: WaitingBatch;
+    readonly admitted: readonly Uint8Array[];
+  }[] = nothing;
   /** What was admitted of our own {@link #ownCount} commands. */
   #own: readonly Uint8Array[] = nothing;
   #ownCount = 0;
@@ -65,7 +68,8 @@ export class ForwardedBatches {
     const commands = tooLarge < 0 ? all : all.slice(0, tooLarge);
     let bytes = 0;
     for (const command of commands) bytes += command.length;
-    const isTooMuch = this.#count + commands.length > this.#maxCommands || this.#bytes + bytes > this.#maxBytes;
+    const isTooMuch =
+      this.#count + commands.length > this.#maxCommands || this.#bytes + bytes > this.#maxBytes;
     if (isTooMuch && this.#count > 0) return "busy";
     this.#batches.push({ from, requestId, commands, isCut: tooLarge > 0 });
     this.#count += commands.length;
@@ -83,7 +87,10 @@ export class ForwardedBatches {
     this.#ownCount = own.length;
     this.#own = this.#shares.admit(ourselves, own);
     if (this.#batches.length === 0) return this.#own;
-    this.#submitted = this.#batches.map((batch) => ({ batch, admitted: this.#shares.admit(batch.from, batch.commands) }));
+    this.#submitted = this.#batches.map((batch) => ({
+      batch,
+      admitted: this.#shares.admit(batch.from, batch.commands),
+    }));
     this.#batches = [];
     this.#count = 0;
     this.#bytes = 0;
@@ -93,16 +100,24 @@ export class ForwardedBatches {
   /** How many commands of the submission were not admitted, and never come to the core's ears. */
   get withheldCount(): number {
     let count = this.#ownCount - this.#own.length;
-    for (const { batch, admitted } of this.#submitted) count += batch.commands.length - admitted.length;
+    for (const { batch, admitted } of this.#submitted)
+      count += batch.commands.length - admitted.length;
     return count;
   }
 
   /** Splits the result of a submission: an answer for each batch, and what is ours. */
-  judged(result: ProposalResult, answer: (to: NodeId, requestId: number, part: PartResult) => void): PartResult {
+  judged(
+    result: ProposalResult,
+    answer: (to: NodeId, requestId: number, part: PartResult) => void,
+  ): PartResult {
     let offset = this.#own.length;
     for (const { batch, admitted } of this.#submitted) {
       const part = this.#partOf(result, offset, batch.from, admitted, batch.commands.length);
-      answer(batch.from, batch.requestId, batch.isCut && part.refusal === null ? { ...part, refusal: "entryTooLarge" } : part);
+      answer(
+        batch.from,
+        batch.requestId,
+        batch.isCut && part.refusal === null ? { ...part, refusal: "entryTooLarge" } : part,
+      );
       offset += admitted.length;
     }
     const own = this.#partOf(result, 0, ourselves, this.#own, this.#ownCount);
@@ -113,7 +128,13 @@ export class ForwardedBatches {
   }
 
   /** What `result` says of a member's `wanted` commands, of which those `admitted` stood from position `offset` on. */
-  #partOf(result: ProposalResult, offset: number, member: NodeId, admitted: readonly Uint8Array[], wanted: number): PartResult {
+  #partOf(
+    result: ProposalResult,
+    offset: number,
+    member: NodeId,
+    admitted: readonly Uint8Array[],
+    wanted: number,
+  ): PartResult {
     const count = Math.max(0, Math.min(admitted.length, result.count - offset));
     const firstIndex = result.firstIndex + offset;
     const refusal = count < wanted ? (result.refusal ?? "tooManyUncommittedBytes") : null;

@@ -12,7 +12,13 @@ export const idsPerProcess: number = 2 ** 20;
 const maxMissing = 1_024;
 
 /** Differs from process to process of one node, even where randomness comes from a seed and begins anew with each. */
-export function newProcessId({ clock, random }: { readonly clock: Clock; readonly random: Random }): number {
+export function newProcessId({
+  clock,
+  random,
+}: {
+  readonly clock: Clock;
+  readonly random: Random;
+}): number {
   return (random.fork("process-id").uint32() ^ Math.floor(clock.wallTime())) >>> 0;
 }
 
@@ -32,7 +38,9 @@ export class TakenRequests {
   /** @returns whether `requestId` was seen before; from now on it was. */
   isRepeated(peer: NodeId, requestId: number): boolean {
     const processes = this.#seen.get(peer) ?? [];
-    const known = processes.find(({ first, highest }) => requestId >= first && requestId < highest + idsPerProcess);
+    const known = processes.find(
+      ({ first, highest }) => requestId >= first && requestId < highest + idsPerProcess,
+    );
     if (known !== undefined) return !isNew(known, requestId);
     const first = requestId - (requestId % idsPerProcess);
     const process: SeenProcess = { first, highest: first - 1, missing: new Set() };
@@ -47,7 +55,8 @@ export class TakenRequests {
 function isNew(process: SeenProcess, requestId: number): boolean {
   const { highest, missing } = process;
   if (requestId <= highest) return missing.delete(requestId);
-  for (let skipped = Math.max(highest + 1, requestId - maxMissing); skipped < requestId; skipped++) missing.add(skipped);
+  for (let skipped = Math.max(highest + 1, requestId - maxMissing); skipped < requestId; skipped++)
+    missing.add(skipped);
   for (const oldest of missing) {
     if (missing.size <= maxMissing) break;
     missing.delete(oldest);

@@ -54,12 +54,16 @@ export class Transfers {
     if (leaderId === 0) return;
     this.#settle(
       () => true,
-      ({ target, waiter }) => (target === leaderId ? waiter.resolve() : waiter.reject(failed(`node ${leaderId} was elected instead`))),
+      ({ target, waiter }) =>
+        target === leaderId
+          ? waiter.resolve()
+          : waiter.reject(failed(`node ${leaderId} was elected instead`)),
     );
   }
 
   #phase(phase: (TraceEvent & { type: "transfer" })["phase"], target: NodeId): void {
-    if (phase === "started" || phase === "repeated") for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
+    if (phase === "started" || phase === "repeated")
+      for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
     const why =
       phase === "refused"
         ? "it is no voter, is a witness, or leads already"
@@ -76,7 +80,10 @@ export class Transfers {
     );
   }
 
-  #settle(isMeant: (pending: PendingTransfer) => boolean, settle: (pending: PendingTransfer) => void): void {
+  #settle(
+    isMeant: (pending: PendingTransfer) => boolean,
+    settle: (pending: PendingTransfer) => void,
+  ): void {
     const meant = this.#pending.filter(isMeant);
     this.#pending = this.#pending.filter((pending) => !isMeant(pending));
     for (const pending of meant) settle(pending);
@@ -95,7 +102,10 @@ export class Transfers {
     for (const pending of this.#pending) pending.leaderBy ??= now + this.#electionTimeoutMs;
     this.#settle(
       ({ leaderBy }) => leaderBy !== null && leaderBy <= now,
-      ({ waiter }) => waiter.reject(failed("the leader stepped down before, and nobody is known to lead", "unknown")),
+      ({ waiter }) =>
+        waiter.reject(
+          failed("the leader stepped down before, and nobody is known to lead", "unknown"),
+        ),
     );
   }
 
@@ -108,5 +118,7 @@ export class Transfers {
 }
 
 function failed(why: string, outcome: Outcome = "failed"): RaftError {
-  return new RaftError("OCTOPII_RAFT_TRANSFER_FAILED", `Leadership was not handed over: ${why}.`, { outcome });
+  return new RaftError("OCTOPII_RAFT_TRANSFER_FAILED", `Leadership was not handed over: ${why}.`, {
+    outcome,
+  });
 }

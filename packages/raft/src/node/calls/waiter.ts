@@ -51,7 +51,8 @@ class SharedSignal {
   }
 
   add(waiter: Waiter<never>): void {
-    if (this.#waiters.size === 0) this.#signal.addEventListener("abort", this.#onAbort, { once: true });
+    if (this.#waiters.size === 0)
+      this.#signal.addEventListener("abort", this.#onAbort, { once: true });
     this.#waiters.add(waiter);
   }
 
@@ -72,7 +73,12 @@ export class Waiter<Value> {
   /** The term of the entry that it waits for, once there is one. */
   term: Term = 0;
 
-  constructor(deadline: number, signal: AbortSignal | undefined, resolve: (value: Value) => void, reject: (error: unknown) => void) {
+  constructor(
+    deadline: number,
+    signal: AbortSignal | undefined,
+    resolve: (value: Value) => void,
+    reject: (error: unknown) => void,
+  ) {
     this.deadline = deadline;
     this.#resolve = resolve;
     this.#reject = reject;
@@ -104,7 +110,10 @@ export class Waiter<Value> {
 }
 
 /** For calls of several steps: all of them together end by the caller's deadline. Without one, each has its own. */
-export function timeLeft<Options extends WaitOptions>(options: Options, clock: Clock): () => Options {
+export function timeLeft<Options extends WaitOptions>(
+  options: Options,
+  clock: Clock,
+): () => Options {
   const misuse = misuseOf(options);
   if (misuse !== null) throw misuse;
   const { timeoutMs } = options;

@@ -72,7 +72,11 @@ export class WaitingEntries<Value> {
 
   /** Hands over everybody who waits for an entry from `index` on. */
   takeFrom(index: Index, taker: (index: Index, waiter: Waiter<Value>) => void): void {
-    for (let slot = Math.max(this.#head, this.#head + index - this.#firstIndex); slot < this.#slots.length; slot++) {
+    for (
+      let slot = Math.max(this.#head, this.#head + index - this.#firstIndex);
+      slot < this.#slots.length;
+      slot++
+    ) {
       const waiter = this.#slots[slot];
       if (waiter === undefined) continue;
       this.#slots[slot] = undefined;

@@ -36,12 +36,16 @@ export async function behindPrefix(
   for await (const chunk of watch(chunks)) {
     const missing = prefix.bytes - hash.bytes;
     hash.add(chunk.subarray(0, missing));
-    if (chunk.length >= missing) return hash.matches(prefix) ? joined(chunk.subarray(missing), chunks) : null;
+    if (chunk.length >= missing)
+      return hash.matches(prefix) ? joined(chunk.subarray(missing), chunks) : null;
   }
   return null;
 }
 
-async function* joined(first: Uint8Array, rest: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+async function* joined(
+  first: Uint8Array,
+  rest: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, void> {
   yield first;
   yield* rest;
 }

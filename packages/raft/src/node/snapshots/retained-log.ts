@@ -29,7 +29,12 @@ export class RetainedLog {
   #marks: { readonly index: Index; readonly bytes: number }[];
 
   /** @param snapshotIndex - of the newest snapshot; 0 for none. */
-  constructor(clock: Clock, logger: Logger | undefined, limits: { maxBytes: number; stallMs: number }, snapshotIndex: Index) {
+  constructor(
+    clock: Clock,
+    logger: Logger | undefined,
+    limits: { maxBytes: number; stallMs: number },
+    snapshotIndex: Index,
+  ) {
     this.#clock = clock;
     this.#logger = logger;
     this.#maxBytes = limits.maxBytes;
@@ -69,7 +74,11 @@ export class RetainedLog {
 
   /** The oldest snapshot that has yet to reach somebody; infinite for none. */
   get oldestUndelivered(): Index {
-    return Math.min(...[...this.#held.values()].filter(({ isDelivered }) => !isDelivered).map(({ index }) => index));
+    return Math.min(
+      ...[...this.#held.values()]
+        .filter(({ isDelivered }) => !isDelivered)
+        .map(({ index }) => index),
+    );
   }
 
   delivered(peer: NodeId): void {
@@ -96,7 +105,8 @@ export class RetainedLog {
     let compactTo = wanted;
     for (const [peer, held] of this.#held) {
       if (held.isDelivered) this.#follow(held, matchIndexOf(peer));
-      if (this.#hasEnded(held, snapshotIndex) || this.#isTooMuch(peer, held, wanted)) this.#held.delete(peer);
+      if (this.#hasEnded(held, snapshotIndex) || this.#isTooMuch(peer, held, wanted))
+        this.#held.delete(peer);
       else compactTo = Math.min(compactTo, held.index);
     }
     // The newest mark at or below it tells what lies behind it.

@@ -15,7 +15,11 @@ export class SnapshotCalls {
   #begun: Waiter<SnapshotMetadata>[] = [];
   #isDue = false;
 
-  constructor(snapshots: Snapshots | null, logger: Logger | undefined, onFailure: (error: unknown) => void) {
+  constructor(
+    snapshots: Snapshots | null,
+    logger: Logger | undefined,
+    onFailure: (error: unknown) => void,
+  ) {
     this.#snapshots = snapshots;
     this.#logger = logger;
     this.#onFailure = onFailure;
@@ -26,7 +30,8 @@ export class SnapshotCalls {
   }
 
   add(waiter: Waiter<SnapshotMetadata>): void {
-    if (this.#snapshots === null) waiter.reject(snapshotFailed("this node has no place to keep snapshots"));
+    if (this.#snapshots === null)
+      waiter.reject(snapshotFailed("this node has no place to keep snapshots"));
     else this.#waiting.push(waiter);
   }
 
@@ -63,15 +68,21 @@ export class SnapshotCalls {
   #nothingToTake(): void {
     // The policy's can wait until there is.
     if (this.#isDue) return;
-    const error = snapshotFailed("nothing was applied yet, or the leader's snapshot is being restored");
+    const error = snapshotFailed(
+      "nothing was applied yet, or the leader's snapshot is being restored",
+    );
     for (const waiter of this.#waiting) waiter.reject(error);
     this.#waiting = [];
   }
 
   /** Rejects what is past its deadline, and forgets what has settled. */
   expire(now: number): void {
-    this.#waiting = this.#waiting.filter((waiter) => !waiter.expire(now, () => timeoutError("snapshotBegin")));
-    this.#begun = this.#begun.filter((waiter) => !waiter.expire(now, () => timeoutError("snapshot")));
+    this.#waiting = this.#waiting.filter(
+      (waiter) => !waiter.expire(now, () => timeoutError("snapshotBegin")),
+    );
+    this.#begun = this.#begun.filter(
+      (waiter) => !waiter.expire(now, () => timeoutError("snapshot")),
+    );
   }
 
   rejectAll(error: (outcome: "failed" | "unknown") => unknown): void {

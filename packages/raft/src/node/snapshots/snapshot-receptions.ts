@@ -20,7 +20,11 @@ interface Unfinished {
  */
 export class SnapshotReceptions {
   readonly #work: SnapshotWork;
-  #receiving: { readonly term: Term; readonly given: AbortController; readonly ended: Promise<unknown> } | null = null;
+  #receiving: {
+    readonly term: Term;
+    readonly given: AbortController;
+    readonly ended: Promise<unknown>;
+  } | null = null;
   #kept: (Unfinished & { readonly report: SnapshotKept; timer: Timer }) | null = null;
 
   constructor(work: SnapshotWork) {
@@ -34,7 +38,8 @@ export class SnapshotReceptions {
       before.given.abort(snapshotFailed("a later leader sends another one"));
       await before.ended;
     }
-    if (this.#work.stopping.aborted || this.#receiving !== null) throw snapshotFailed("this node takes another one just now");
+    if (this.#work.stopping.aborted || this.#receiving !== null)
+      throw snapshotFailed("this node takes another one just now");
     const given = new AbortController();
     const received = this.#work.track(this.#receive(message, chunks, given.signal));
     this.#receiving = { term: message.term, given, ended: received.catch(() => undefined) };
@@ -58,7 +63,11 @@ export class SnapshotReceptions {
   observe(event: TraceEvent): void {
     if (this.#kept === null) return;
     const { term, index } = this.#kept.report;
-    if ((event.type === "role" && event.term > term) || (event.type === "commit" && event.index >= index)) this.discard();
+    if (
+      (event.type === "role" && event.term > term) ||
+      (event.type === "commit" && event.index >= index)
+    )
+      this.discard();
   }
 
   /** Throws away what was kept. */
@@ -67,7 +76,9 @@ export class SnapshotReceptions {
   }
 
   #discardLater(): Timer {
-    return this.#work.ports.scheduler.setTimer(this.#work.config.snapshotResumeMs, () => this.discard());
+    return this.#work.ports.scheduler.setTimer(this.#work.config.snapshotResumeMs, () =>
+      this.discard(),
+    );
   }
 
   async #discard(): Promise<void> {
@@ -82,23 +93,39 @@ export class SnapshotReceptions {
     return kept;
   }
 
-  async #receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>, given: AbortSignal): Promise<void> {
+  async #receive(
+    message: InstallSnapshot,
+    chunks: AsyncIterable<Uint8Array>,
+    given: AbortSignal,
+  ): Promise<void> {
     const watchdog = this.#work.watchdog();
     try {
       const unfinished = await this.#begin(message, watchdog.signal);
-      await this.#fill(message, unfinished, untilAborted(watchdog.watch(chunks), given), watchdog.signal);
+      await this.#fill(
+        message,
+        unfinished,
+        untilAborted(watchdog.watch(chunks), given),
+        watchdog.signal,
+      );
     } finally {
       watchdog.end();
     }
   }
 
-  async #begin({ snapshot, term, omitted }: InstallSnapshot, signal: AbortSignal): Promise<Unfinished> {
+  async #begin(
+    { snapshot, term, omitted }: InstallSnapshot,
+    signal: AbortSignal,
+  ): Promise<Unfinished> {
     if (omitted === undefined) {
       await this.#discard();
       return { writer: await this.#work.create(snapshot, signal), hash: new PrefixHash() };
     }
     const kept = this.#kept;
-    if (kept?.report.term !== term || kept.report.index !== snapshot.index || !kept.hash.matches(omitted)) {
+    if (
+      kept?.report.term !== term ||
+      kept.report.index !== snapshot.index ||
+      !kept.hash.matches(omitted)
+    ) {
       throw snapshotFailed("this node has not kept the beginning that was left out");
     }
     this.#takeKept();
@@ -124,18 +151,33 @@ export class SnapshotReceptions {
       isStoring = true;
       await orAborted(writer.commit(), signal);
     } finally {
-      const isWorthKeeping = !isStoring && hash.bytes > 0 && this.#work.config.snapshotResumeMs > 0 && !this.#work.stopping.aborted;
+      const isWorthKeeping =
+        !isStoring &&
+        hash.bytes > 0 &&
+        this.#work.config.snapshotResumeMs > 0 &&
+        !this.#work.stopping.aborted;
       if (isWorthKeeping) this.#keep(message, { writer, hash });
       else await this.#work.ended(writer.abort());
     }
   }
 
-  #keep({ group, from, to, term, snapshot: { index } }: InstallSnapshot, unfinished: Unfinished): void {
+  #keep(
+    { group, from, to, term, snapshot: { index } }: InstallSnapshot,
+    unfinished: Unfinished,
+  ): void {
     const timer = this.#discardLater();
     this.#kept = {
       ...unfinished,
       timer,
-      report: { type: "SnapshotKept", group, from: to, to: from, term, index, prefix: unfinished.hash.prefix },
+      report: {
+        type: "SnapshotKept",
+        group,
+        from: to,
+        to: from,
+        term,
+        index,
+        prefix: unfinished.hash.prefix,
+      },
     };
   }
 }

@@ -103,10 +103,18 @@ export class SnapshotSends {
   /** @returns whether it was delivered, or the older one that had broken off; if not, when it is time to try again. */
   async #send(message: InstallSnapshot, given: AbortSignal): Promise<boolean> {
     const { to, snapshot } = message;
-    const tries = this.#tries.get(to) ?? { failures: 0, snapshot, insistUntil: null, omittedBytes: 0, kept: null };
+    const tries = this.#tries.get(to) ?? {
+      failures: 0,
+      snapshot,
+      insistUntil: null,
+      omittedBytes: 0,
+      kept: null,
+    };
     this.#tries.set(to, tries);
     try {
-      const isResumed = tries.kept !== null && (await this.#resume({ ...message, snapshot: tries.snapshot }, tries, tries.kept, given));
+      const isResumed =
+        tries.kept !== null &&
+        (await this.#resume({ ...message, snapshot: tries.snapshot }, tries, tries.kept, given));
       if (!isResumed) await this.#begin(message, tries, given);
       this.#tries.delete(to);
       this.#retained.delivered(to);
@@ -116,9 +124,15 @@ export class SnapshotSends {
       this.#retained.interrupted(to, this.#work.config.snapshotResumeMs);
       tries.insistUntil ??= this.#work.ports.clock.now() + this.#work.config.snapshotResumeMs;
       const failures = ++tries.failures;
-      const retryMs = Math.min(retryAfterMs.most, retryAfterMs.least * 2 ** Math.min(10, failures - 1));
+      const retryMs = Math.min(
+        retryAfterMs.most,
+        retryAfterMs.least * 2 ** Math.min(10, failures - 1),
+      );
       const details = { peer: to, index: tries.snapshot.index, failures, retryMs, error };
-      this.#work.ports.logger?.warn(details, "A snapshot could not be delivered; it is sent again.");
+      this.#work.ports.logger?.warn(
+        details,
+        "A snapshot could not be delivered; it is sent again.",
+      );
       await this.#pause(retryMs, given);
       return false;
     }
@@ -127,7 +141,9 @@ export class SnapshotSends {
   #begin(message: InstallSnapshot, tries: Tries, given: AbortSignal): Promise<void> {
     const { to, forWitness } = message;
     given.throwIfAborted();
-    const insists = this.#work.ports.clock.now() < (tries.insistUntil ?? 0) && this.#retained.holds(to, tries.snapshot.index);
+    const insists =
+      this.#work.ports.clock.now() < (tries.insistUntil ?? 0) &&
+      this.#retained.holds(to, tries.snapshot.index);
     const { snapshot } = insists ? tries : message;
     if (snapshot.index !== tries.snapshot.index) {
       this.#setBack(to, tries);
@@ -135,14 +151,29 @@ export class SnapshotSends {
     }
     tries.snapshot = snapshot;
     this.#retained.hold(to, snapshot.index);
-    return this.#deliver({ ...message, snapshot }, forWitness === true ? noChunks() : this.#readOwn(snapshot.index), given);
+    return this.#deliver(
+      { ...message, snapshot },
+      forWitness === true ? noChunks() : this.#readOwn(snapshot.index),
+      given,
+    );
   }
 
   /** Delivers what a follower lacks of it, if what it has kept are our very bytes, and we still have the log behind. @returns whether it is so. */
-  async #resume(message: InstallSnapshot, tries: Tries, { index, term, prefix }: SnapshotKept, given: AbortSignal): Promise<boolean> {
+  async #resume(
+    message: InstallSnapshot,
+    tries: Tries,
+    { index, term, prefix }: SnapshotKept,
+    given: AbortSignal,
+  ): Promise<boolean> {
     const { to, snapshot, forWitness } = message;
     tries.kept = null;
-    if (index !== snapshot.index || term !== message.term || forWitness === true || !this.#retained.holds(to, index)) return false;
+    if (
+      index !== snapshot.index ||
+      term !== message.term ||
+      forWitness === true ||
+      !this.#retained.holds(to, index)
+    )
+      return false;
     this.#retained.hold(to, index);
     const source = this.#readOwn(index);
     const watchdog = this.#work.watchdog();
@@ -177,11 +208,23 @@ export class SnapshotSends {
     tries.omittedBytes = 0;
   }
 
-  async #deliver(message: InstallSnapshot, source: AsyncIterable<Uint8Array>, given: AbortSignal): Promise<void> {
+  async #deliver(
+    message: InstallSnapshot,
+    source: AsyncIterable<Uint8Array>,
+    given: AbortSignal,
+  ): Promise<void> {
     const watchdog = this.#work.watchdog();
     try {
-      const chunks = untilAborted(watchdog.watch(this.#work.throttle().limit(source, watchdog.signal)), given);
-      const sent = this.#work.ports.network.sendSnapshot(message.to, message, chunks, watchdog.signal);
+      const chunks = untilAborted(
+        watchdog.watch(this.#work.throttle().limit(source, watchdog.signal)),
+        given,
+      );
+      const sent = this.#work.ports.network.sendSnapshot(
+        message.to,
+        message,
+        chunks,
+        watchdog.signal,
+      );
       await orAborted(orAborted(sent, watchdog.signal), given);
     } finally {
       watchdog.end();
@@ -199,7 +242,8 @@ export class SnapshotSends {
       yield* this.#work.ports.storage.read(this.#work.ports.group, index);
     } catch (error) {
       // Nobody can go on with this one.
-      for (const [peer, { snapshot }] of this.#tries) if (snapshot.index === index) this.#retained.release(peer);
+      for (const [peer, { snapshot }] of this.#tries)
+        if (snapshot.index === index) this.#retained.release(peer);
       this.#events.unreadable(index);
       throw error;
     } finally {

@@ -51,7 +51,11 @@ export class SnapshotWork {
 
   watchdog(): Watchdog {
     const { snapshotStallMs, snapshotFlushMs } = this.config;
-    return new Watchdog(this.ports.scheduler, { stallMs: snapshotStallMs, flushMs: snapshotFlushMs }, this.stopping);
+    return new Watchdog(
+      this.ports.scheduler,
+      { stallMs: snapshotStallMs, flushMs: snapshotFlushMs },
+      this.stopping,
+    );
   }
 
   /** A storage that hangs is given up like a stream that does; what it makes after that is thrown away, which a close waits for. */

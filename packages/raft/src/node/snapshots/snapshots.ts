@@ -49,7 +49,12 @@ export class Snapshots {
   #unreadableIndex: Index = 0;
 
   /** @param lastIndex - of the newest snapshot; 0 for none. */
-  constructor(ports: SnapshotPorts, config: RaftNodeConfig, lastIndex: Index, events: SnapshotEvents) {
+  constructor(
+    ports: SnapshotPorts,
+    config: RaftNodeConfig,
+    lastIndex: Index,
+    events: SnapshotEvents,
+  ) {
     const limits = { maxBytes: config.maxCatchUpBytes, stallMs: config.snapshotStallMs };
     this.#work = new SnapshotWork(ports, config);
     this.receptions = new SnapshotReceptions(this.#work);
@@ -73,7 +78,10 @@ export class Snapshots {
     this.#retained.applied(bytes);
     if (this.#taking !== null || this.#work.ports.stateMachine.snapshot === undefined) return false;
     const { snapshotEntries, snapshotBytes } = this.#work.config;
-    return (snapshotEntries > 0 && this.#entriesSince >= snapshotEntries) || (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes);
+    return (
+      (snapshotEntries > 0 && this.#entriesSince >= snapshotEntries) ||
+      (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes)
+    );
   }
 
   /**
@@ -82,7 +90,8 @@ export class Snapshots {
    */
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
-    if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex) return Promise.resolve(metadata);
+    if (metadata.index === this.#lastIndex && metadata.index !== this.#unreadableIndex)
+      return Promise.resolve(metadata);
     this.#entriesSince = 0;
     this.#bytesSince = 0;
     this.#retained.snapshotAt(metadata.index);
@@ -127,8 +136,13 @@ export class Snapshots {
     if (this.#work.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
     const { tailEntries, snapshotBytes } = this.#work.config;
-    const wanted = Math.max(metadata.index - tailEntries, snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes));
-    const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) => this.#events.matchIndexOf(peer));
+    const wanted = Math.max(
+      metadata.index - tailEntries,
+      snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
+    );
+    const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) =>
+      this.#events.matchIndexOf(peer),
+    );
     this.#events.taken(metadata, compactTo);
     return metadata;
   }
@@ -153,8 +167,10 @@ export class Snapshots {
   /** What followers need of one that leads no more is another's to send, and who was taken out needs nothing. */
   observe(event: TraceEvent): void {
     this.receptions.observe(event);
-    if (event.type === "role" && event.role !== "leader") this.#sends.giveUp("this node does not lead any more");
-    else if (event.type === "configuration") this.#sends.keepOnly(new Set(membersOf(event.configuration)));
+    if (event.type === "role" && event.role !== "leader")
+      this.#sends.giveUp("this node does not lead any more");
+    else if (event.type === "configuration")
+      this.#sends.keepOnly(new Set(membersOf(event.configuration)));
   }
 
   /** The leader's snapshot of `index` took the place of the log. */
@@ -167,7 +183,10 @@ export class Snapshots {
 
   /** Drops what newer snapshots have replaced, but for those whose transfer may have to go on. */
   async removeBelow(index: Index): Promise<void> {
-    const below = this.#work.config.snapshotResumeMs === 0 ? index : Math.min(index, this.#retained.oldestUndelivered);
+    const below =
+      this.#work.config.snapshotResumeMs === 0
+        ? index
+        : Math.min(index, this.#retained.oldestUndelivered);
     const removed = this.#work.ports.storage.removeBelow(this.#work.ports.group, below);
     await this.#work.track(this.#work.ended(removed));
     return removed;
@@ -181,7 +200,11 @@ export class Snapshots {
     await this.#sends.readsEnded();
   }
 
-  async #fill(writer: SnapshotWriter, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void> {
+  async #fill(
+    writer: SnapshotWriter,
+    chunks: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): Promise<void> {
     try {
       for await (const chunk of chunks) {
         this.#work.stopping.throwIfAborted();

@@ -21,14 +21,24 @@ export class Throttle {
     this.#clock = clock;
     this.#scheduler = scheduler;
     this.#bytesPerSecond = bytesPerSecond;
-    this.#pieceBytes = bytesPerSecond === 0 ? Number.POSITIVE_INFINITY : Math.max(1, Math.floor((bytesPerSecond * burstMs) / 1_000));
+    this.#pieceBytes =
+      bytesPerSecond === 0
+        ? Number.POSITIVE_INFINITY
+        : Math.max(1, Math.floor((bytesPerSecond * burstMs) / 1_000));
   }
 
   /** The bytes of `source`, each when its turn has come. Ends with an error when `signal` is aborted. */
-  async *limit(source: AsyncIterable<Uint8Array>, signal: AbortSignal): AsyncGenerator<Uint8Array, void, void> {
-    for await (const chunk of takingTurns(source, { clock: this.#clock, scheduler: this.#scheduler })) {
+  async *limit(
+    source: AsyncIterable<Uint8Array>,
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array, void, void> {
+    for await (const chunk of takingTurns(source, {
+      clock: this.#clock,
+      scheduler: this.#scheduler,
+    })) {
       for (let at = 0; at < chunk.length; at += this.#pieceBytes) {
-        const piece = chunk.length <= this.#pieceBytes ? chunk : chunk.subarray(at, at + this.#pieceBytes);
+        const piece =
+          chunk.length <= this.#pieceBytes ? chunk : chunk.subarray(at, at + this.#pieceBytes);
         await this.#pass(piece.length, signal);
         yield piece;
       }

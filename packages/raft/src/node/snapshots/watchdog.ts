@@ -39,7 +39,10 @@ export class Watchdog {
       yield chunk;
     }
     const { flushMs } = this.#patience;
-    this.#rearm(flushMs, `All of it was there, and ${flushMs} ms later it was still not on stable storage.`);
+    this.#rearm(
+      flushMs,
+      `All of it was there, and ${flushMs} ms later it was still not on stable storage.`,
+    );
   }
 
   /** The transfer is over, one way or the other: whatever still waits in it is let go of. */
@@ -58,6 +61,8 @@ export class Watchdog {
   #rearm(delayMs: number, message: string): void {
     this.#timer?.cancel();
     if (this.signal.aborted) return;
-    this.#timer = this.#scheduler.setTimer(delayMs, () => this.#controller.abort(new Error(message)));
+    this.#timer = this.#scheduler.setTimer(delayMs, () =>
+      this.#controller.abort(new Error(message)),
+    );
   }
 }

@@ -10,7 +10,10 @@ export type AppendMapInput =
   | { readonly kind: "append"; readonly key: string; readonly value: string };
 
 /** The map's answer. */
-export type AppendMapOutput = { readonly kind: "get"; readonly value: string } | { readonly kind: "put" } | { readonly kind: "append" };
+export type AppendMapOutput =
+  | { readonly kind: "get"; readonly value: string }
+  | { readonly kind: "put" }
+  | { readonly kind: "append" };
 
 const NAME = "append map";
 
@@ -36,21 +39,34 @@ export function appendMapModel(): Model<Cell<string>, AppendMapInput, AppendMapO
 
 /** `get`, `put` and `append` with `[key value]`. */
 export const appendMapJepsen: JepsenCodec<AppendMapInput, AppendMapOutput> = {
-  invoke: (input) => ({ f: input.kind, value: [input.key, input.kind === "get" ? null : input.value] }),
+  invoke: (input) => ({
+    f: input.kind,
+    value: [input.key, input.kind === "get" ? null : input.value],
+  }),
   complete: (input, output) => ({
     type: "ok",
-    value: [input.key, output.kind === "get" ? output.value : input.kind === "get" ? null : input.value],
+    value: [
+      input.key,
+      output.kind === "get" ? output.value : input.kind === "get" ? null : input.value,
+    ],
   }),
 };
 
-function step(state: Cell<string>, input: AppendMapInput, output: AppendMapOutput | undefined): Cell<string> | null {
+function step(
+  state: Cell<string>,
+  input: AppendMapInput,
+  output: AppendMapOutput | undefined,
+): Cell<string> | null {
   if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
-  if (input.kind === "get") return output?.kind !== "get" || output.value === state.value ? state : null;
+  if (input.kind === "get")
+    return output?.kind !== "get" || output.value === state.value ? state : null;
   return { value: input.kind === "put" ? input.value : state.value + input.value };
 }
 
 /** Of one key: a value that stands in no answer was not written, or nobody looked before the next put; either way it may be left out. */
-function simplify(history: readonly Operation<AppendMapInput, AppendMapOutput>[]): readonly (AppendMapInput | undefined)[] {
+function simplify(
+  history: readonly Operation<AppendMapInput, AppendMapOutput>[],
+): readonly (AppendMapInput | undefined)[] {
   const answers = new Set<string>();
   for (const { output } of history) if (output?.kind === "get") answers.add(output.value);
   const shown = (value: string): boolean => [...answers].some((answer) => answer.includes(value));
@@ -61,6 +77,7 @@ function simplify(history: readonly Operation<AppendMapInput, AppendMapOutput>[]
 }
 
 function describe(input: AppendMapInput, output: AppendMapOutput | undefined): string {
-  if (input.kind === "get") return `get ${show(input.key)} -> ${output?.kind === "get" ? show(output.value) : "?"}`;
+  if (input.kind === "get")
+    return `get ${show(input.key)} -> ${output?.kind === "get" ? show(output.value) : "?"}`;
   return `${input.kind} ${show(input.key)} ${show(input.value)}${output === undefined ? " -> ?" : ""}`;
 }

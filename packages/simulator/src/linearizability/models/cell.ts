@@ -30,6 +30,12 @@ export function show(value: Scalar): string {
 }
 
 /** Programs in plain JavaScript can pair a call with another call's answer; say so instead of judging nonsense. */
-export function mismatch(model: string, input: { readonly kind: string }, output: { readonly kind: string }): TypeError {
-  return new TypeError(`Model ${model}: a ${input.kind} was given the answer of a ${output.kind}; record each answer with its own call.`);
+export function mismatch(
+  model: string,
+  input: { readonly kind: string },
+  output: { readonly kind: string },
+): TypeError {
+  return new TypeError(
+    `Model ${model}: a ${input.kind} was given the answer of a ${output.kind}; record each answer with its own call.`,
+  );
 }

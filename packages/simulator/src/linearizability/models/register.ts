@@ -18,7 +18,9 @@ export type RegisterOutput =
 const NAME = "register";
 
 /** One register with read, write and compare-and-set, as in Jepsen's etcd test. @param initial - default: `null`. */
-export function registerModel(initial: Scalar = null): Model<Cell<Scalar>, RegisterInput, RegisterOutput> {
+export function registerModel(
+  initial: Scalar = null,
+): Model<Cell<Scalar>, RegisterInput, RegisterOutput> {
   return {
     name: NAME,
     init: () => ({ value: initial }),
@@ -47,16 +49,23 @@ function argument(input: RegisterInput): Scalar | readonly Scalar[] {
   return input.kind === "write" ? input.value : [input.expected, input.value];
 }
 
-function step(state: Cell<Scalar>, input: RegisterInput, output: RegisterOutput | undefined): Cell<Scalar> | null {
+function step(
+  state: Cell<Scalar>,
+  input: RegisterInput,
+  output: RegisterOutput | undefined,
+): Cell<Scalar> | null {
   if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
-  if (input.kind === "read") return output?.kind !== "read" || output.value === state.value ? state : null;
+  if (input.kind === "read")
+    return output?.kind !== "read" || output.value === state.value ? state : null;
   if (input.kind === "write") return { value: input.value };
   const swaps = state.value === input.expected;
   if (output?.kind === "cas" && output.swapped !== swaps) return null;
   return swaps ? { value: input.value } : state;
 }
 
-function simplify(history: readonly Operation<RegisterInput, RegisterOutput>[]): readonly (RegisterInput | undefined)[] {
+function simplify(
+  history: readonly Operation<RegisterInput, RegisterOutput>[],
+): readonly (RegisterInput | undefined)[] {
   const seen = new Set<Scalar>();
   for (const { input, output } of history) {
     if (output?.kind === "read") seen.add(output.value);
@@ -76,6 +85,7 @@ function identity(value: Scalar): string {
 
 function describe(input: RegisterInput, output: RegisterOutput | undefined): string {
   if (input.kind === "read") return `read -> ${output?.kind === "read" ? show(output.value) : "?"}`;
-  if (input.kind === "write") return `write ${show(input.value)}${output === undefined ? " -> ?" : ""}`;
+  if (input.kind === "write")
+    return `write ${show(input.value)}${output === undefined ? " -> ?" : ""}`;
   return `cas ${show(input.expected)} to ${show(input.value)} -> ${output?.kind === "cas" ? (output.swapped ? "swapped" : "refused") : "?"}`;
 }

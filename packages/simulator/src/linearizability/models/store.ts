@@ -8,7 +8,12 @@ export type StoreInput =
   | { readonly kind: "get"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
   | { readonly kind: "delete"; readonly key: string }
-  | { readonly kind: "compare-and-set"; readonly key: string; readonly expected: string | null; readonly value: string | null };
+  | {
+      readonly kind: "compare-and-set";
+      readonly key: string;
+      readonly expected: string | null;
+      readonly value: string | null;
+    };
 
 /** The store's answer. */
 export type StoreOutput =
@@ -51,7 +56,12 @@ export const storeJepsen: JepsenCodec<StoreInput, StoreOutput> = {
   }),
 };
 
-const jepsenNames = { get: "read", put: "write", delete: "write", "compare-and-set": "cas" } as const;
+const jepsenNames = {
+  get: "read",
+  put: "write",
+  delete: "write",
+  "compare-and-set": "cas",
+} as const;
 
 function argument(input: StoreInput): JepsenValue {
   if (input.kind === "get") return null;
@@ -59,7 +69,11 @@ function argument(input: StoreInput): JepsenValue {
   return input.kind === "put" ? input.value : [input.expected ?? missing, input.value ?? missing];
 }
 
-function step(state: Cell<string | null>, input: StoreInput, output: StoreOutput | undefined): Cell<string | null> | null {
+function step(
+  state: Cell<string | null>,
+  input: StoreInput,
+  output: StoreOutput | undefined,
+): Cell<string | null> | null {
   if (output !== undefined && output.kind !== input.kind) throw mismatch(NAME, input, output);
   switch (input.kind) {
     case "get":
@@ -79,7 +93,9 @@ function step(state: Cell<string | null>, input: StoreInput, output: StoreOutput
 }
 
 /** Of one key: a delete that says whether there was something tells no two values apart. */
-function simplify(history: readonly Operation<StoreInput, StoreOutput>[]): readonly (StoreInput | undefined)[] {
+function simplify(
+  history: readonly Operation<StoreInput, StoreOutput>[],
+): readonly (StoreInput | undefined)[] {
   const seen = new Set<string | null>();
   for (const { input, output } of history) {
     if (output?.kind === "get") seen.add(output.value);
@@ -87,7 +103,9 @@ function simplify(history: readonly Operation<StoreInput, StoreOutput>[]): reado
   }
   return shareInputs(history, (input) => {
     if (input.kind === "get") return undefined;
-    return input.kind === "put" && !seen.has(input.value) ? unseen : JSON.stringify(argument(input));
+    return input.kind === "put" && !seen.has(input.value)
+      ? unseen
+      : JSON.stringify(argument(input));
   });
 }
 
@@ -100,10 +118,13 @@ function describe(input: StoreInput, output: StoreOutput | undefined): string {
       return `${call} ${show(input.value)}${output === undefined ? " -> ?" : ""}`;
     case "delete": {
       if (output?.kind !== "delete") return `${call} -> ?`;
-      return output.existed === undefined ? call : `${call} -> ${output.existed ? "deleted" : "nothing there"}`;
+      return output.existed === undefined
+        ? call
+        : `${call} -> ${output.existed ? "deleted" : "nothing there"}`;
     }
     case "compare-and-set": {
-      const answer = output?.kind === "compare-and-set" ? (output.swapped ? "swapped" : "refused") : "?";
+      const answer =
+        output?.kind === "compare-and-set" ? (output.swapped ? "swapped" : "refused") : "?";
       return `${call} ${show(input.expected)} to ${show(input.value)} -> ${answer}`;
     }
   }

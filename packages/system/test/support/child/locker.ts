@@ -25,4 +25,5 @@ async function answer(line: string): Promise<string> {
 }
 
 process.stdout.write("ready\n");
-for await (const line of createInterface({ input: process.stdin })) process.stdout.write(`${await answer(line)}\n`);
+for await (const line of createInterface({ input: process.stdin }))
+  process.stdout.write(`${await answer(line)}\n`);

@@ -70,9 +70,14 @@ class RunningProxy implements UdpProxy {
     this.#front = front;
     this.#target = target;
     this.#faults = faults;
-    this.#random = { toTarget: random.fork("to the target"), fromTarget: random.fork("from the target") };
+    this.#random = {
+      toTarget: random.fork("to the target"),
+      fromTarget: random.fork("from the target"),
+    };
     this.address = `127.0.0.1:${front.address().port}`;
-    front.on("message", (datagram, { address, port }) => this.#fromClient(datagram, { host: address, port }));
+    front.on("message", (datagram, { address, port }) =>
+      this.#fromClient(datagram, { host: address, port }),
+    );
   }
 
   get stats(): UdpProxyStats {
@@ -99,7 +104,11 @@ class RunningProxy implements UdpProxy {
     this.#closed = true;
     for (const timer of this.#timers) clearTimeout(timer);
     const sockets = await Promise.all(this.#clients.values());
-    await Promise.all([this.#front, ...sockets].map((socket) => new Promise<void>((resolve) => void socket.close(() => resolve()))));
+    await Promise.all(
+      [this.#front, ...sockets].map(
+        (socket) => new Promise<void>((resolve) => void socket.close(() => resolve())),
+      ),
+    );
   }
 
   #fromClient(datagram: Uint8Array, client: Place): void {

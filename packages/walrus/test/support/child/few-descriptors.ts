@@ -19,12 +19,19 @@ function takeAllDescriptors(): number[] {
   }
 }
 
-const told = ({ code, cause }: WalrusError): unknown => ({ code, cause: (cause as NodeJS.ErrnoException | undefined)?.code });
+const told = ({ code, cause }: WalrusError): unknown => ({
+  code,
+  cause: (cause as NodeJS.ErrnoException | undefined)?.code,
+});
 
-const [log, plain] = [await openWalrus(options), await openWalrus({ directory: `${options.directory}/plain` })];
+const [log, plain] = [
+  await openWalrus(options),
+  await openWalrus({ directory: `${options.directory}/plain` }),
+];
 const taken = takeAllDescriptors();
 // Short writes have the file filled ahead, and those without a flush go another way than the others.
-for (let at = 0; at < 10; at++) await plain.append("a", new Uint8Array(100), { flush: at % 4 !== 3 });
+for (let at = 0; at < 10; at++)
+  await plain.append("a", new Uint8Array(100), { flush: at % 4 !== 3 });
 await plain.flush();
 await log.append("a", new Uint8Array(100));
 const read = await log.read("a", 1).catch(told);
@@ -56,4 +63,6 @@ const reopened = await openWalrus(options);
 const found = (await reopened.read("a", 1, { maxEntries: 1e9, maxBytes: 1e9 })).length;
 const next = await reopened.append("a", new Uint8Array(5000));
 await reopened.close();
-process.stdout.write(JSON.stringify({ read, segments, written, acknowledged, found, next, withoutRolling }));
+process.stdout.write(
+  JSON.stringify({ read, segments, written, acknowledged, found, next, withoutRolling }),
+);

@@ -9,7 +9,10 @@ const [directory = "", length = ""] = process.argv.slice(2);
 const options = { directory, maxRecordBytes: Number(length) };
 const peak = (): number => process.resourceUsage().maxRSS * 1024;
 
-const payload = Buffer.alloc(Number(length), "not the same in any two places, for its length is odd");
+const payload = Buffer.alloc(
+  Number(length),
+  "not the same in any two places, for its length is odd",
+);
 payload.writeUInt32LE(payload.length, payload.length - 4);
 const before = peak();
 const log = await openWalrus(options);

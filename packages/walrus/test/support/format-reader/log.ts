@@ -1,4 +1,12 @@
-import { Corruption, type FormatRecord, type Frame, Segment, type Trailer, viewOf, type Xxh64 } from "./segment.js";
+import {
+  Corruption,
+  type FormatRecord,
+  type Frame,
+  Segment,
+  type Trailer,
+  viewOf,
+  type Xxh64,
+} from "./segment.js";
 
 /** A topic as docs/WALRUS-FORMAT.md has it read. */
 export interface FormatTopic {
@@ -6,7 +14,10 @@ export interface FormatTopic {
   first: number;
   next: number;
   /** What was last said of each index; only those from `first` to `next - 1` are live. */
-  readonly entries: Map<number, { readonly segment: bigint; readonly offset: number; readonly payload: Uint8Array }>;
+  readonly entries: Map<
+    number,
+    { readonly segment: bigint; readonly offset: number; readonly payload: Uint8Array }
+  >;
   readonly cursors: Map<string, number>;
 }
 
@@ -22,10 +33,17 @@ export type Directory = ReadonlyMap<string, Uint8Array>;
 
 function readMark(bytes: Uint8Array, xxh64: Xxh64): Mark {
   const view = viewOf(bytes);
-  const isRight = bytes.length === 64 && new TextDecoder().decode(bytes.subarray(0, 8)) === "OCTOCLSD";
-  if (!isRight || xxh64(0n, bytes.subarray(0, 56)) !== view.getBigUint64(56, true)) throw new Corruption("closed.mark", 0, "no valid mark");
+  const isRight =
+    bytes.length === 64 && new TextDecoder().decode(bytes.subarray(0, 8)) === "OCTOCLSD";
+  if (!isRight || xxh64(0n, bytes.subarray(0, 56)) !== view.getBigUint64(56, true))
+    throw new Corruption("closed.mark", 0, "no valid mark");
   const logId = Buffer.from(bytes.subarray(16, 32)).toString("hex");
-  return { logId, segment: view.getBigUint64(32, true), length: view.getBigUint64(40, true), last: view.getBigUint64(48, true) };
+  return {
+    logId,
+    segment: view.getBigUint64(32, true),
+    length: view.getBigUint64(40, true),
+    last: view.getBigUint64(48, true),
+  };
 }
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
@@ -40,13 +58,18 @@ export class FormatReader {
     const names = [...files.keys()].filter((name) => /^\d{16}\.wal$/.test(name)).sort();
     const mark = files.get("closed.mark");
     this.#mark = mark === undefined ? null : readMark(mark, xxh64);
-    this.#segments = names.map((name) => new Segment(name, files.get(name) ?? new Uint8Array(0), xxh64));
+    this.#segments = names.map(
+      (name) => new Segment(name, files.get(name) ?? new Uint8Array(0), xxh64),
+    );
     for (const [at, segment] of this.#segments.entries()) {
       const before = this.#segments[at - 1];
       if (before === undefined) continue;
-      if (segment.number !== before.number + 1n) throw new Corruption(segment.name, 16, "a segment is missing before it");
-      if (segment.logId !== before.logId) throw new Corruption(segment.name, 24, "another log's segment");
-      if (segment.previousSeal !== before.trailer().seal) throw new Corruption(segment.name, 40, "another seal before it");
+      if (segment.number !== before.number + 1n)
+        throw new Corruption(segment.name, 16, "a segment is missing before it");
+      if (segment.logId !== before.logId)
+        throw new Corruption(segment.name, 24, "another log's segment");
+      if (segment.previousSeal !== before.trailer().seal)
+        throw new Corruption(segment.name, 40, "another seal before it");
     }
   }
 
@@ -62,13 +85,18 @@ export class FormatReader {
     const last = this.#segments.at(-1);
     if (last === undefined) return this.readAll();
     const sealed = new Map<number, FormatTopic["entries"]>();
-    for (const segment of this.#segments.slice(0, -1)) this.#readDirectory(segment, segment.trailer(), sealed);
+    for (const segment of this.#segments.slice(0, -1))
+      this.#readDirectory(segment, segment.trailer(), sealed);
     this.#scan(last, true, sealed);
     this.#checkComplete();
     return this;
   }
 
-  #readDirectory(segment: Segment, { directoryAt }: Trailer, into: Map<number, FormatTopic["entries"]>): void {
+  #readDirectory(
+    segment: Segment,
+    { directoryAt }: Trailer,
+    into: Map<number, FormatTopic["entries"]>,
+  ): void {
     const limit = segment.bytes.length - 40;
     const directory = segment.record(directoryAt, limit);
     if (directory?.type !== 129 || directoryAt + 24 + directory.payload.length !== limit)
@@ -78,7 +106,8 @@ export class FormatReader {
       const topic = runs.getUint32(at, true);
       const first = Number(runs.getBigUint64(at + 8, true));
       const run = segment.record(runs.getUint32(at + 24, true), limit);
-      if (run?.type !== 128 || Number(run.index) !== first) throw new Corruption(segment.name, directoryAt, "no such run");
+      if (run?.type !== 128 || Number(run.index) !== first)
+        throw new Corruption(segment.name, directoryAt, "no such run");
       const entries = into.get(topic) ?? new Map();
       into.set(topic, entries);
       for (const [number, offset] of placesOf(run).entries()) {
@@ -90,18 +119,25 @@ export class FormatReader {
   }
 
   /** @param sealed - what the directories of the segments before it say, if those were not read in full. */
-  #scan(segment: Segment, isLast: boolean, sealed?: ReadonlyMap<number, FormatTopic["entries"]>): void {
+  #scan(
+    segment: Segment,
+    isLast: boolean,
+    sealed?: ReadonlyMap<number, FormatTopic["entries"]>,
+  ): void {
     const { name, bytes } = segment;
     let at = 64;
     let previous = segment.headerChecksum;
     for (let isHead = true; at < bytes.length || isHead; isHead = false) {
       const frame = segment.frame(at);
       if (typeof frame === "string") {
-        if (!isLast || isHead || this.#mark !== null || segment.wasDurable(at)) throw new Corruption(name, at, frame);
+        if (!isLast || isHead || this.#mark !== null || segment.wasDurable(at))
+          throw new Corruption(name, at, frame);
         return;
       }
-      if (frame.previous !== previous) throw new Corruption(name, at, "it does not follow the frame before it");
-      if ((frame.kind === 3) !== isHead) throw new Corruption(name, at, "a checkpoint elsewhere than at the head");
+      if (frame.previous !== previous)
+        throw new Corruption(name, at, "it does not follow the frame before it");
+      if ((frame.kind === 3) !== isHead)
+        throw new Corruption(name, at, "a checkpoint elsewhere than at the head");
       if (frame.kind === 2) return this.#seal(segment, frame, isLast);
       if (isHead) this.#checkpoint(segment, frame, sealed);
       else for (const record of frame.records) this.#apply(segment, record);
@@ -111,11 +147,19 @@ export class FormatReader {
     if (!isLast) throw new Corruption(name, at, "no seal, though another segment follows");
     const mark = this.#mark;
     if (mark === null) return;
-    const isRight = mark.logId === segment.logId && mark.segment === segment.number && mark.length === BigInt(at) && mark.last === previous;
+    const isRight =
+      mark.logId === segment.logId &&
+      mark.segment === segment.number &&
+      mark.length === BigInt(at) &&
+      mark.last === previous;
     if (!isRight) throw new Corruption(name, at, "it does not end as its mark says");
   }
 
-  #checkpoint(segment: Segment, { start, records }: Frame, sealed: ReadonlyMap<number, FormatTopic["entries"]> | undefined): void {
+  #checkpoint(
+    segment: Segment,
+    { start, records }: Frame,
+    sealed: ReadonlyMap<number, FormatTopic["entries"]> | undefined,
+  ): void {
     const held = sealed ?? new Map([...this.topics].map(([id, { entries }]) => [id, entries]));
     const before = this.#outline();
     this.topics.clear();
@@ -130,7 +174,15 @@ export class FormatReader {
 
   /** Topics and cursors, as a checkpoint restates them. */
   #outline(): string {
-    return JSON.stringify([...this.topics].map(([id, { name, first, next, cursors }]) => [id, name, first, next, [...cursors]]));
+    return JSON.stringify(
+      [...this.topics].map(([id, { name, first, next, cursors }]) => [
+        id,
+        name,
+        first,
+        next,
+        [...cursors],
+      ]),
+    );
   }
 
   /** "One record of type 128 for each run of its live entries in this segment, and at the end one of type 129." */
@@ -138,12 +190,16 @@ export class FormatReader {
     const fail = (problem: string): never => {
       throw new Corruption(segment.name, start, problem);
     };
-    if (isLast) return this.#mark === null ? undefined : fail("a closed log does not end with a seal");
+    if (isLast)
+      return this.#mark === null ? undefined : fail("a closed log does not end with a seal");
     const { sealAt, seal } = segment.trailer();
-    if (end + 40 !== segment.bytes.length || sealAt !== start || seal !== checksum) fail("another trailer behind it");
+    if (end + 40 !== segment.bytes.length || sealAt !== start || seal !== checksum)
+      fail("another trailer behind it");
     const listed = records.filter(({ type }) => type === 128);
     const said = listed.flatMap((run) =>
-      [...placesOf(run)].map((offset, number) => `${run.topic} ${Number(run.index) + number} ${offset}`),
+      [...placesOf(run)].map(
+        (offset, number) => `${run.topic} ${Number(run.index) + number} ${offset}`,
+      ),
     );
     const live = [...this.topics].flatMap(([id, topic]) =>
       liveIndexes(topic)
@@ -156,7 +212,8 @@ export class FormatReader {
 
   #checkDirectory(records: readonly FormatRecord[], fail: (problem: string) => never): void {
     const directory = records.at(-1);
-    if (directory?.type !== 129 || Number(directory.index) * 32 !== directory.payload.length) fail("no directory at its end");
+    if (directory?.type !== 129 || Number(directory.index) * 32 !== directory.payload.length)
+      fail("no directory at its end");
     const view = viewOf(directory?.payload ?? new Uint8Array(0));
     for (const [at, run] of records.slice(0, -1).entries()) {
       const same =
@@ -168,7 +225,11 @@ export class FormatReader {
     }
   }
 
-  #apply(segment: Segment, { type, topic: id, index: wide, payload, offset }: FormatRecord, atHead = false): void {
+  #apply(
+    segment: Segment,
+    { type, topic: id, index: wide, payload, offset }: FormatRecord,
+    atHead = false,
+  ): void {
     const fail = (problem: string): never => {
       throw new Corruption(segment.name, offset, problem);
     };
@@ -180,23 +241,40 @@ export class FormatReader {
     const { entries, cursors, first, next } = topic;
     if (type === 1 && index === next) topic.next++;
     else if (type === 2 && index >= first && index < next) topic.next = index;
-    else if (type === 3 && index > first) Object.assign(topic, { first: index, next: Math.max(index, next) });
+    else if (type === 3 && index > first)
+      Object.assign(topic, { first: index, next: Math.max(index, next) });
     else if (type === 6) cursors.set(utf8.decode(payload), index);
     else if (type === 7) cursors.delete(utf8.decode(payload));
-    else if (type !== 5 || index < first || index >= next) fail(`a record of type ${type} that does not fit`);
+    else if (type !== 5 || index < first || index >= next)
+      fail(`a record of type ${type} that does not fit`);
     if (type === 1 || type === 5) entries.set(index, { segment: segment.number, offset, payload });
-    for (const [cursor, place] of cursors) cursors.set(cursor, Math.min(Math.max(place, topic.first), topic.next));
+    for (const [cursor, place] of cursors)
+      cursors.set(cursor, Math.min(Math.max(place, topic.first), topic.next));
   }
 
-  #declare(id: number, first: number, payload: Uint8Array, atHead: boolean, fail: (problem: string) => never): void {
+  #declare(
+    id: number,
+    first: number,
+    payload: Uint8Array,
+    atHead: boolean,
+    fail: (problem: string) => never,
+  ): void {
     const next = Number(viewOf(payload).getBigUint64(0, true));
-    if (id !== this.topics.size + 1 || next < first || (!atHead && (first !== 1 || next !== 1))) fail("a topic that does not fit");
-    this.topics.set(id, { name: utf8.decode(payload.subarray(8)), first, next, entries: new Map(), cursors: new Map() });
+    if (id !== this.topics.size + 1 || next < first || (!atHead && (first !== 1 || next !== 1)))
+      fail("a topic that does not fit");
+    this.topics.set(id, {
+      name: utf8.decode(payload.subarray(8)),
+      first,
+      next,
+      entries: new Map(),
+      cursors: new Map(),
+    });
   }
 
   #checkComplete(): void {
     const { name } = this.#segments[0] ?? { name: "closed.mark" };
-    if (this.#segments.length === 0 && this.#mark !== null) throw new Corruption(name, 0, "no segment is left");
+    if (this.#segments.length === 0 && this.#mark !== null)
+      throw new Corruption(name, 0, "no segment is left");
     for (const topic of this.topics.values()) {
       if (liveIndexes(topic).some((index) => !topic.entries.has(index)))
         throw new Corruption(name, 0, `a segment before it is missing: ${topic.name}`);
@@ -210,5 +288,7 @@ function liveIndexes({ first, next }: FormatTopic): number[] {
 
 /** The offsets in the payload of a run. */
 function placesOf({ payload }: FormatRecord): number[] {
-  return Array.from({ length: payload.length / 8 }, (_, at) => viewOf(payload).getUint32(at * 8, true));
+  return Array.from({ length: payload.length / 8 }, (_, at) =>
+    viewOf(payload).getUint32(at * 8, true),
+  );
 }

@@ -32,10 +32,17 @@ export interface Frame {
 }
 
 const text = (bytes: Uint8Array): string => new TextDecoder("latin1").decode(bytes);
-export const viewOf = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+export const viewOf = (bytes: Uint8Array): DataView =>
+  new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** `xxh64` over `bytes` while the eight bytes at `field` hold `value`. */
-function hashWith(xxh64: Xxh64, seed: bigint, bytes: Uint8Array, field: number, value: number): bigint {
+function hashWith(
+  xxh64: Xxh64,
+  seed: bigint,
+  bytes: Uint8Array,
+  field: number,
+  value: number,
+): bigint {
   const copy = bytes.slice();
   viewOf(copy).setBigUint64(field, BigInt(value), true);
   return xxh64(seed, copy);
@@ -70,7 +77,8 @@ export class Segment {
     if (view.getUint16(8, true) !== 2) fail(8, "another version");
     if (view.getUint32(12, true) !== 0) fail(12, "an unknown feature");
     this.number = view.getBigUint64(16, true);
-    if (`${this.number.toString().padStart(16, "0")}.wal` !== name) fail(16, "another segment's name");
+    if (`${this.number.toString().padStart(16, "0")}.wal` !== name)
+      fail(16, "another segment's name");
     this.name = name;
     this.bytes = bytes;
     this.#xxh64 = xxh64;
@@ -108,7 +116,15 @@ export class Segment {
       return "other records than it was written with";
     const durable = view.getUint32(start + 16, true);
     const previous = view.getBigUint64(start + 24, true);
-    return { kind, start, end, durable, previous, checksum: view.getBigUint64(start + 40, true), records };
+    return {
+      kind,
+      start,
+      end,
+      durable,
+      previous,
+      checksum: view.getBigUint64(start + 40, true),
+      records,
+    };
   }
 
   /** The record at `at`, which has to end by `end`; null if its bytes are not right. */
@@ -118,7 +134,8 @@ export class Segment {
     const length = view.getUint32(at, true);
     if (at + 24 + length > end) return null;
     const bytes = this.bytes.subarray(at, at + 24 + length);
-    if (hashWith(this.#xxh64, this.#seed, bytes, 16, at) !== view.getBigUint64(at + 16, true)) return null;
+    if (hashWith(this.#xxh64, this.#seed, bytes, 16, at) !== view.getBigUint64(at + 16, true))
+      return null;
     if (bytes[15] !== 0) throw new Corruption(this.name, at, "an unknown encoding");
     const topic = view.getUint32(at + 4, true) >>> 8;
     const index = view.getBigUint64(at + 8, true) & 0xff_ffff_ffff_ffffn;
@@ -126,14 +143,23 @@ export class Segment {
   }
 
   #hasHeader(at: number): boolean {
-    if (at + 48 > this.bytes.length || text(this.bytes.subarray(at, at + 4)) !== "WLFR") return false;
-    return hashWith(this.#xxh64, this.#seed, this.bytes.subarray(at, at + 48), 40, at) === viewOf(this.bytes).getBigUint64(at + 40, true);
+    if (at + 48 > this.bytes.length || text(this.bytes.subarray(at, at + 4)) !== "WLFR")
+      return false;
+    return (
+      hashWith(this.#xxh64, this.#seed, this.bytes.subarray(at, at + 48), 40, at) ===
+      viewOf(this.bytes).getBigUint64(at + 40, true)
+    );
   }
 
   /** Whether something later was written when the byte at `start` was on stable storage. */
   wasDurable(start: number): boolean {
     for (let at = start + 1; at + 48 <= this.bytes.length; at++) {
-      if (this.bytes[at] === 0x57 && this.#hasHeader(at) && viewOf(this.bytes).getUint32(at + 16, true) > start) return true;
+      if (
+        this.bytes[at] === 0x57 &&
+        this.#hasHeader(at) &&
+        viewOf(this.bytes).getUint32(at + 16, true) > start
+      )
+        return true;
     }
     return false;
   }
@@ -142,9 +168,14 @@ export class Segment {
     const at = this.bytes.length - 40;
     const bytes = this.bytes.subarray(at);
     const view = viewOf(bytes);
-    const isRight = at >= 64 && text(bytes.subarray(0, 4)) === "WLTR" && view.getUint16(4, true) === 2;
+    const isRight =
+      at >= 64 && text(bytes.subarray(0, 4)) === "WLTR" && view.getUint16(4, true) === 2;
     if (!isRight || this.#xxh64(this.#seed, bytes.subarray(0, 32)) !== view.getBigUint64(32, true))
       throw new Corruption(this.name, at, "no trailer, though another segment follows");
-    return { sealAt: view.getUint32(8, true), directoryAt: view.getUint32(12, true), seal: view.getBigUint64(16, true) };
+    return {
+      sealAt: view.getUint32(8, true),
+      directoryAt: view.getUint32(12, true),
+      seal: view.getBigUint64(16, true),
+    };
   }
 }

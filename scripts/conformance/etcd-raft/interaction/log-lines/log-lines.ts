@@ -3,9 +3,30 @@ import { hexadecimal as hex } from "../describe.js";
 import type { LogLine } from "../printer.js";
 import type { Message, TraceEvent } from "../raft.js";
 import type { ReplicaView } from "../replica-view.js";
-import { ballots, countedLines, refusedCampaignLine, shieldedLine, timeoutNowLines, transferLines, voteLine } from "./elections.js";
-import { autoLeaveLine, configurationLine, refusedChangeLine, snapshotLines, voidChangeLine } from "./membership.js";
-import { appendRefusedLine, appendRejectedLine, droppedProposalLines, messageLines, progressLine, truncateLines } from "./replication.js";
+import {
+  ballots,
+  countedLines,
+  refusedCampaignLine,
+  shieldedLine,
+  timeoutNowLines,
+  transferLines,
+  voteLine,
+} from "./elections.js";
+import {
+  autoLeaveLine,
+  configurationLine,
+  refusedChangeLine,
+  snapshotLines,
+  voidChangeLine,
+} from "./membership.js";
+import {
+  appendRefusedLine,
+  appendRejectedLine,
+  droppedProposalLines,
+  messageLines,
+  progressLine,
+  truncateLines,
+} from "./replication.js";
 import { info, warn } from "./words.js";
 
 /**
@@ -15,17 +36,31 @@ import { info, warn } from "./words.js";
 export function logLinesOf(event: TraceEvent, view: ReplicaView, cause: Message | null): LogLine[] {
   switch (event.type) {
     case "restore":
-      return [info(`${hex(view.id)} switched to configuration ${describeConfiguration(view.configuration)}`), ...bootLines(view)];
+      return [
+        info(
+          `${hex(view.id)} switched to configuration ${describeConfiguration(view.configuration)}`,
+        ),
+        ...bootLines(view),
+      ];
     case "role":
       return [info(`${hex(view.id)} became ${roleWords[event.role]} at term ${event.term}`)];
     case "leader":
-      return event.leaderId === 0 ? [info(`${hex(view.id)} forgetting leader ${hex(view.leaderId)} at term ${view.term}`)] : [];
+      return event.leaderId === 0
+        ? [info(`${hex(view.id)} forgetting leader ${hex(view.leaderId)} at term ${view.term}`)]
+        : [];
     case "campaign":
-      return [...timeoutNowLines(view, cause), info(`${hex(view.id)} is starting a new election at term ${event.term}`)];
+      return [
+        ...timeoutNowLines(view, cause),
+        info(`${hex(view.id)} is starting a new election at term ${event.term}`),
+      ];
     case "campaignRefused":
       return [...timeoutNowLines(view, cause), refusedCampaignLine(event, view)];
     case "voteRequested":
-      return [info(`${hex(view.id)} ${lastOf(view)} sent ${ballots[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`)];
+      return [
+        info(
+          `${hex(view.id)} ${lastOf(view)} sent ${ballots[event.ballot]} request to ${hex(event.voter)} at term ${event.term}`,
+        ),
+      ];
     case "vote":
       return [voteLine(event, view)];
     case "voteCounted":
@@ -66,7 +101,12 @@ export function logLinesOf(event: TraceEvent, view: ReplicaView, cause: Message 
   }
 }
 
-const roleWords = { follower: "follower", preCandidate: "pre-candidate", candidate: "candidate", leader: "leader" } as const;
+const roleWords = {
+  follower: "follower",
+  preCandidate: "pre-candidate",
+  candidate: "candidate",
+  leader: "leader",
+} as const;
 
 function lastOf({ log }: ReplicaView): string {
   return `[logterm: ${log.last.term}, index: ${log.last.index}]`;
@@ -74,7 +114,12 @@ function lastOf({ log }: ReplicaView): string {
 
 function bootLines(view: ReplicaView): LogLine[] {
   const { id, term, commitIndex, appliedIndex, log, configuration } = view;
-  const peers = [...new Set([...configuration.voters, ...configuration.votersOutgoing])].sort((a, b) => a - b).map(hex);
+  const peers = [...new Set([...configuration.voters, ...configuration.votersOutgoing])]
+    .sort((a, b) => a - b)
+    .map(hex);
   const state = `term: ${term}, commit: ${commitIndex}, applied: ${appliedIndex}, lastindex: ${log.last.index}, lastterm: ${log.last.term}`;
-  return [info(`${hex(id)} became follower at term ${term}`), info(`newRaft ${hex(id)} [peers: [${peers.join(",")}], ${state}]`)];
+  return [
+    info(`${hex(id)} became follower at term ${term}`),
+    info(`newRaft ${hex(id)} [peers: [${peers.join(",")}], ${state}]`),
+  ];
 }

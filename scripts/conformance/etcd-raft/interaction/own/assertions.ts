@@ -15,11 +15,23 @@ function assert(environment: Environment, args: Arguments): void {
   const [what, ...ids] = args.words;
   switch (what) {
     case "commit":
-      return expectEqual("commit index", environment.node(args.required("id")).status.commitIndex, args.required("index"));
+      return expectEqual(
+        "commit index",
+        environment.node(args.required("id")).status.commitIndex,
+        args.required("index"),
+      );
     case "applied":
-      return expectEqual("applied index", environment.node(args.required("id")).status.appliedIndex, args.required("index"));
+      return expectEqual(
+        "applied index",
+        environment.node(args.required("id")).status.appliedIndex,
+        args.required("index"),
+      );
     case "content":
-      return expectEqual("content", environment.node(args.required("id")).parts.machine.content, args.text("text", ""));
+      return expectEqual(
+        "content",
+        environment.node(args.required("id")).parts.machine.content,
+        args.text("text", ""),
+      );
     case "same-log":
       return assertSame(environment, "log", ids, describeLog);
     case "same-state":
@@ -33,7 +45,9 @@ function assert(environment: Environment, args: Arguments): void {
 function assertLeader(environment: Environment, leaderId: number): void {
   const statuses = environment.nodes.map(({ status }) => status);
   const term = Math.max(...statuses.map(({ currentTerm }) => currentTerm));
-  const leaders = statuses.filter(({ role, currentTerm }) => role === "leader" && currentTerm === term).map(({ id }) => id);
+  const leaders = statuses
+    .filter(({ role, currentTerm }) => role === "leader" && currentTerm === term)
+    .map(({ id }) => id);
   expectEqual(`leader of term ${term}`, leaders.join(" and ") || "0", String(leaderId));
 }
 
@@ -42,10 +56,16 @@ function expectEqual(what: string, found: string | number, expected: string | nu
 }
 
 /** All nodes must give the same description. */
-function assertSame(environment: Environment, what: string, ids: readonly string[], describe: (node: ScenarioNode) => string): void {
+function assertSame(
+  environment: Environment,
+  what: string,
+  ids: readonly string[],
+  describe: (node: ScenarioNode) => string,
+): void {
   if (ids.length < 2) throw new Error(`name at least two nodes whose ${what} must be the same`);
   const found = new Set(ids.map((id) => describe(environment.node(Number(id)))));
-  if (found.size > 1) throw new Error(`the nodes differ in their ${what}: ${[...found].join(" / ")}`);
+  if (found.size > 1)
+    throw new Error(`the nodes differ in their ${what}: ${[...found].join(" / ")}`);
 }
 
 function describeLog({ parts: { storage } }: ScenarioNode): string {

@@ -22,8 +22,10 @@ function crash(environment: Environment, args: Arguments): void {
   const isLost = args.text("lose-unsynced", "true") !== "false";
   for (const write of node.unsynced) {
     const verb = isLost ? "lost" : "stored";
-    if (write.hardState !== null) environment.printer.line(`${verb} HardState ${describeHardState(write.hardState)}`);
-    if (write.snapshot !== null) environment.printer.line(`${verb} Snapshot ${describeSnapshot(write.snapshot)}`);
+    if (write.hardState !== null)
+      environment.printer.line(`${verb} HardState ${describeHardState(write.hardState)}`);
+    if (write.snapshot !== null)
+      environment.printer.line(`${verb} Snapshot ${describeSnapshot(write.snapshot)}`);
     for (const entry of write.entries) environment.printer.line(`${verb} ${describeEntry(entry)}`);
   }
   // Nobody is there any more to take the answers.
@@ -39,7 +41,8 @@ function restart(environment: Environment, args: Arguments): void {
 
 /** Those that are on their way between nodes, as the options say. */
 function selected(environment: Environment, args: Arguments): Parcel[] {
-  const matches = (key: string, value: string | number): boolean => !args.has(key) || args.text(key, "") === String(value);
+  const matches = (key: string, value: string | number): boolean =>
+    !args.has(key) || args.text(key, "") === String(value);
   return environment.inFlight.filter((parcel) => {
     const { from, to, type } = parcel;
     return !isLocal(parcel) && matches("from", from) && matches("to", to) && matches("type", type);
@@ -60,10 +63,12 @@ function reorder(environment: Environment, args: Arguments): void {
   const order = args.has("order") ? args.list("order") : before.map((_, at) => before.length - at);
   const after = order.map((place) => {
     const parcel = before[place - 1];
-    if (parcel === undefined) throw new Error(`there is no message ${place} among ${before.length}`);
+    if (parcel === undefined)
+      throw new Error(`there is no message ${place} among ${before.length}`);
     return parcel;
   });
-  if (new Set(after).size !== before.length) throw new Error(`the order must name each of the ${before.length} messages once`);
+  if (new Set(after).size !== before.length)
+    throw new Error(`the order must name each of the ${before.length} messages once`);
   const moved = new Set(before);
   environment.inFlight = [...environment.inFlight.filter((parcel) => !moved.has(parcel)), ...after];
   for (const parcel of after) environment.printer.line(describeParcel(parcel));
@@ -86,7 +91,9 @@ function failSnapshot(environment: Environment, args: Arguments): void {
   if (lost.length === 0) throw new Error(`no snapshot is on its way to ${to}`);
   for (const parcel of lost) environment.printer.line(`dropped: ${describeParcel(parcel)}`);
   environment.inFlight = environment.inFlight.filter((parcel) => !lost.includes(parcel));
-  environment.node(args.required("from")).step({ snapshotReports: [{ peer: to, delivered: false }] });
+  environment
+    .node(args.required("from"))
+    .step({ snapshotReports: [{ peer: to, delivered: false }] });
 }
 
 /** `report-snapshot from=ID to=ID [delivered=true]`: the sender learns what became of its snapshot. */

@@ -9,7 +9,10 @@ export function createOwnCommands(): Readonly<Record<string, Command>> {
   return {
     ...etcdCommands,
     ...faultCommands,
-    "add-nodes": { options: ownAddNodesOptions, run: (environment, args) => addNodes(environment, args, false) },
+    "add-nodes": {
+      options: ownAddNodesOptions,
+      run: (environment, args) => addNodes(environment, args, false),
+    },
     assert: assertCommand,
     /** `read-index ID [lease=true]`: asks for an index from which a read is linearizable. Reads are numbered through the scenario. */
     "read-index": {
@@ -22,7 +25,8 @@ export function createOwnCommands(): Readonly<Record<string, Command>> {
     tick: {
       options: ["ticks"],
       run: (environment, args) => {
-        for (const id of args.ids) for (let left = args.number("ticks", 1); left > 0; left--) environment.node(id).tick();
+        for (const id of args.ids)
+          for (let left = args.number("ticks", 1); left > 0; left--) environment.node(id).tick();
       },
     },
   };
