@@ -17,7 +17,7 @@ const resolve = {
 };
 
 const files = (suffix: string) =>
-  ["packages/*/test", "scripts/test", "examples/*/test"].map(
+  ["packages/*/test", "scripts/test", "tools/*/test", "examples/*/test"].map(
     (place) => `${place}/**/*.${suffix}.ts`,
   );
 // Node.js reads these authorities at each start, which takes a tenth of a second, and tests start hundreds of processes that reach this machine only.

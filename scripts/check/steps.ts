@@ -17,8 +17,8 @@ export const checkSteps: readonly Step[] = [
     ["ci", "--colors=off", "--error-on-warnings", "--max-diagnostics=100", "."],
   ]),
   step("build", [tool("turbo"), ["run", "build", "--output-logs=errors-only"]]),
-  step("arrows", script("scripts/check/arrows.ts")),
-  step("tidy", script("scripts/tidy.ts")),
+  step("arrows", script("tools/lint/dependency-rules.ts")),
+  step("tidy", script("tools/lint/main.ts")),
   step("unused code", [tool("knip"), ["--no-progress", "--no-config-hints"]]),
   // These two read the declarations that the compiler writes.
   step(

@@ -63,6 +63,6 @@ function conformance(root: string): Part[] {
     .map((name) => ({ name, directory: join(root, "../shared/conformance", name) }))
     .filter(({ directory }) => existsSync(directory))
     .map(({ name, directory }) =>
-      counting(`conformance ${name}`, "scripts/conformance.ts", [name, directory], 10 * minute),
+      counting(`conformance ${name}`, "tools/conformance/main.ts", [name, directory], 10 * minute),
     );
 }

@@ -1,4 +1,4 @@
-import { mutations } from "../../mutation/mutations.js";
+import { mutations } from "../../../tools/mutation/mutations.js";
 import type { Bug } from "../bug.js";
 
 /**

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { run } from "../conformance/porcupine.js";
-import { parseEdn } from "../conformance/porcupine-edn.js";
-import { parseEtcdLog, parseKeyValueLog } from "../conformance/porcupine-histories.js";
-import { CountingReport } from "../conformance/report.js";
+import { run } from "../porcupine.js";
+import { parseEdn } from "../porcupine-edn.js";
+import { parseEtcdLog, parseKeyValueLog } from "../porcupine-histories.js";
+import { CountingReport } from "../report.js";
 
 let dir = "";
 beforeEach(async () => {

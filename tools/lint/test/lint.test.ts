@@ -11,14 +11,14 @@ import {
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { repositoryRoot } from "../lib/root.js";
-import { bans, exceptions } from "../tidy/bans.js";
-import { inspectDeterminism } from "../tidy/determinism.js";
-import { catalogNames, inspectDependencies, inspectLinks } from "../tidy/documents.js";
-import { describe as line } from "../tidy/finding.js";
-import { inspectSource } from "../tidy/inspect.js";
-import { inspectPackages } from "../tidy/packages.js";
-import { inspectProse } from "../tidy/shape.js";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { bans, exceptions } from "../bans.js";
+import { inspectDeterminism } from "../determinism.js";
+import { catalogNames, inspectDependencies, inspectLinks } from "../documents.js";
+import { describe as line } from "../finding.js";
+import { inspectSource } from "../inspect.js";
+import { inspectPackages } from "../packages.js";
+import { inspectProse } from "../shape.js";
 
 const library = "packages/raft/src/seed.ts";
 

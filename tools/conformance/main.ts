@@ -1,8 +1,8 @@
 import { join } from "node:path";
-import { CountingReport, type Report } from "./conformance/report.js";
-import { commandLine } from "./lib/command-line.js";
-import { repositoryRoot } from "./lib/root.js";
-import { deliver } from "./lib/verdict.js";
+import { commandLine } from "../../scripts/lib/command-line.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { deliver } from "../../scripts/lib/verdict.js";
+import { CountingReport, type Report } from "./report.js";
 
 /** Replays one project's test data from `dir`. */
 interface Suite {
@@ -12,14 +12,14 @@ interface Suite {
 }
 
 const suites: Readonly<Record<string, () => Promise<Suite>>> = {
-  "etcd-raft": () => import("./conformance/etcd-raft.js"),
-  octopii: () => import("./conformance/octopii.js"),
-  porcupine: () => import("./conformance/porcupine.js"),
+  "etcd-raft": () => import("./etcd-raft.js"),
+  octopii: () => import("./octopii.js"),
+  porcupine: () => import("./porcupine.js"),
 };
 
 /** Suites that have data of their own. */
 const ownData: Readonly<Record<string, string>> = {
-  octopii: join(repositoryRoot, "scripts/conformance/scenarios"),
+  octopii: join(repositoryRoot, "tools/conformance/scenarios"),
 };
 
 const help = `Replays test data: other projects', which is read from DIR and never copied, and our own.

@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { repositoryRoot } from "../lib/root.js";
-import { mutations } from "../mutation/mutations.js";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { mutations } from "../mutations.js";
 
 it("has mutations that fit the sources as they are", () => {
   const stale = mutations.filter(

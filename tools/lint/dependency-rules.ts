@@ -4,9 +4,9 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { cruise, type ICruiseResult, type IFlattenedRuleSet } from "dependency-cruiser";
-import { isTypeScript, listFiles } from "../lib/files.js";
-import { repositoryRoot } from "../lib/root.js";
-import { builtEntries, sourceOf, workspacePackages } from "../lib/workspace.js";
+import { isTypeScript, listFiles } from "../../scripts/lib/files.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { builtEntries, sourceOf, workspacePackages } from "../../scripts/lib/workspace.js";
 
 /** An import that a rule forbids. */
 export interface Violation {

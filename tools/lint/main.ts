@@ -1,8 +1,8 @@
 /** `pnpm tidy`: the repository against its own rules: what library code may not touch, lengths, packages, documents. */
-import { commandLine } from "./lib/command-line.js";
-import { repositoryRoot } from "./lib/root.js";
-import { describe } from "./tidy/finding.js";
-import { inspectRepository } from "./tidy/inspect.js";
+import { commandLine } from "../../scripts/lib/command-line.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { describe } from "./finding.js";
+import { inspectRepository } from "./inspect.js";
 
 commandLine(
   `pnpm tidy: holds the repository against its own rules.

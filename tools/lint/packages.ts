@@ -2,13 +2,13 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { listFiles } from "../lib/files.js";
+import { listFiles } from "../../scripts/lib/files.js";
 import {
   type Manifest,
   readJson,
   type WorkspacePackage,
   workspacePackages,
-} from "../lib/workspace.js";
+} from "../../scripts/lib/workspace.js";
 import type { Finding } from "./finding.js";
 import { parse, walk } from "./syntax.js";
 

@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { commandLine } from "./lib/command-line.js";
-import { seconds } from "./lib/verdict.js";
-import { mutations } from "./mutation/mutations.js";
-import { type Fate, runAll } from "./mutation/run-all.js";
-import { failedTests, unloadable, Workbench } from "./mutation/workbench.js";
+import { commandLine } from "../../scripts/lib/command-line.js";
+import { seconds } from "../../scripts/lib/verdict.js";
+import { mutations } from "./mutations.js";
+import { type Fate, runAll } from "./run-all.js";
+import { failedTests, unloadable, Workbench } from "./workbench.js";
 
 const { values, positionals } = commandLine(
   `pnpm mutation [word…] [--list]: runs the tests of @octopii/raft against deliberate mistakes, each in a copy of the package.

@@ -9,8 +9,8 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join, sep } from "node:path";
-import { repositoryRoot } from "../lib/root.js";
-import { run, tool } from "../lib/run.js";
+import { repositoryRoot } from "../../scripts/lib/root.js";
+import { run, tool } from "../../scripts/lib/run.js";
 
 /** A deliberate mistake: one piece of a source file of @octopii/raft, and what stands there instead. */
 export interface Mutation {

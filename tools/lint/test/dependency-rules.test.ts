@@ -2,9 +2,9 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { type Arrows, inspectArrows } from "../check/arrows.js";
-import { repositoryRoot } from "../lib/root.js";
-import { builtEntries, sourceOf, workspacePackages } from "../lib/workspace.js";
+import { repositoryRoot } from "../../../scripts/lib/root.js";
+import { builtEntries, sourceOf, workspacePackages } from "../../../scripts/lib/workspace.js";
+import { type Arrows, inspectArrows } from "../dependency-rules.js";
 
 /** File → source and the rules that must refuse it; none for what is allowed. */
 interface Seed {

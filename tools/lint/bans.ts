@@ -26,7 +26,7 @@ export interface Exception {
   readonly reason: string;
 }
 
-/** Every ban. scripts/test/tidy.test.ts seeds a violation of each. */
+/** Every ban. tools/lint/test/lint.test.ts seeds a violation of each. */
 export const bans: readonly Ban[] = [
   { id: "date", instead: "Clock.wallTime() of @octopii/interfaces", globals: ["Date"] },
   {
