@@ -2,17 +2,17 @@ import type { CodedError, Outcome } from "@octopii/interfaces";
 
 /** Every condition that this package reports by a code. */
 export type WalrusErrorCode =
-  /** Bytes that were once durable are damaged or missing. Nothing was changed. `details`: `file`, `offset`, `problem`. */
+  /** Bytes that were once durable are corrupt or missing. Nothing was changed. `details`: `file`, `offset`, `problem`. */
   | "OCTOPII_WALRUS_CORRUPT"
   /** The files were written by a release that this one does not know. Nothing was changed. */
   | "OCTOPII_WALRUS_UNSUPPORTED_VERSION"
-  /** `expectedLogId` was given, and the directory holds no log or another one. Nothing was changed. `details`: `directory`, `expected`, `found`, `hasLost`. */
+  /** `expectedLogId` was given, and the directory holds no log or another one. Nothing was changed. `details`: `directory`, `expected`, `found`, `lostData`. */
   | "OCTOPII_WALRUS_WRONG_LOG"
   /** Another process, or another log in this one, has the directory. */
   | "OCTOPII_WALRUS_LOCKED"
   /** A file operation failed; `cause` is the system's error. `outcome` says whether the records may be on disk all the same. */
   | "OCTOPII_WALRUS_IO_FAILED"
-  /** An earlier write or flush failed, so the log takes nothing until it is opened anew. */
+  /** An earlier write or sync failed, so the log takes nothing until it is opened anew. */
   | "OCTOPII_WALRUS_POISONED"
   /** The log is closed or closing. */
   | "OCTOPII_WALRUS_CLOSED"
@@ -70,8 +70,8 @@ export function isWalrusError(error: unknown, code?: WalrusErrorCode): error is 
 const restore =
   "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
 
-/** Damage to what was once durable. */
-export function corrupt(
+/** Corruption to what was once durable. */
+export function corruptionError(
   file: string,
   offset: number,
   problem: string,
@@ -87,7 +87,7 @@ export function corrupt(
 }
 
 /** A segment that should be there and is not. @param why - how that is known; a clause without a full stop. */
-export function missing(file: string, why: string): WalrusError {
+export function missingFileError(file: string, why: string): WalrusError {
   const problem = `the file is missing: ${why}`;
   return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${restore}`, {
     details: { file, offset: 0, problem },
@@ -95,22 +95,22 @@ export function missing(file: string, why: string): WalrusError {
 }
 
 /** A file of a format that this release does not read. */
-export function unsupported(file: string, what: string): WalrusError {
+export function unsupportedVersionError(file: string, what: string): WalrusError {
   const message = `${file} has ${what}, which this release does not read; open it with the release that wrote it, or a newer one.`;
   return new WalrusError("OCTOPII_WALRUS_UNSUPPORTED_VERSION", message, { details: { file } });
 }
 
 /**
  * The log that was expected is not there.
- * @param found - the id of the one that is; null if there is none. @param hasLost - whether that one got its id from a repair that lost something.
+ * @param found - the id of the one that is; null if there is none. @param lostData - whether that one got its id from a repair that lost something.
  */
-export function wrongLog(
+export function wrongLogError(
   directory: string,
   expected: string,
   found: string | null,
-  hasLost = false,
+  lostData = false,
 ): WalrusError {
-  const why = hasLost ? ", since a repair has lost some of it" : "";
+  const why = lostData ? ", since a repair has lost some of it" : "";
   const fact =
     found === null
       ? `There is no log in ${directory}`
@@ -118,7 +118,7 @@ export function wrongLog(
   const message = `${fact}, but log ${expected} was expected. Nothing was changed; check the path and that its disk is mounted, or restore that log.`;
   return new WalrusError("OCTOPII_WALRUS_WRONG_LOG", message, {
     outcome: "failed",
-    details: { directory, expected, found, hasLost },
+    details: { directory, expected, found, lostData },
   });
 }
 
@@ -136,7 +136,7 @@ const remedies: ReadonlyMap<unknown, string> = new Map([
 ]);
 
 /** A file operation that failed. @param doing - what was tried, such as `write to`. */
-export function ioFailed(
+export function ioError(
   doing: string,
   path: string,
   cause: unknown,
@@ -159,10 +159,10 @@ export function ioFailed(
 
 /** Gives `error` on if it is ours, and otherwise says what failed. */
 export function asWalrusError(error: unknown, doing: string, path: string): WalrusError {
-  return isWalrusError(error) ? error : ioFailed(doing, path, error);
+  return isWalrusError(error) ? error : ioError(doing, path, error);
 }
 
-/** Null for bytes that are damaged. Anything else is thrown again: a read that failed says nothing of what is in the file. */
+/** Null for bytes that are corrupt. Anything else is thrown again: a read that failed says nothing of what is in the file. */
 export function nullIfCorrupt(error: unknown): null {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return null;
   throw error;

@@ -1,5 +1,5 @@
 /**
- * A write-ahead log of many topics in one sequence of segments: what was acknowledged survives a crash, what was damaged is reported.
+ * A write-ahead log of many topics in one sequence of segments: what was acknowledged survives a crash, what was corrupt is reported.
  *
  * @packageDocumentation
  */
@@ -21,15 +21,15 @@ export { readDefaults } from "./read/log-reader.js";
 export { type DumpOptions, type DumpReport, dumpWalrus } from "./tools/dump.js";
 export type { DumpedRecord } from "./tools/dumped-record.js";
 export { inspectWalrus, type LogSummary, type SegmentSummary } from "./tools/inspect.js";
-export { containsWalrus, type Progress, type ToolPorts } from "./tools/log-directory.js";
+export { containsWalrus, type Progress, type ToolDependencies } from "./tools/log-directory.js";
 export type { LostEntries } from "./tools/lost.js";
 export {
   type RepairOptions,
-  type RepairPorts,
+  type RepairDependencies,
   type RepairReport,
   repairWalrus,
 } from "./tools/repair.js";
-export { type TailLogOptions, type TailLogPorts, tailWalrus } from "./tools/tail-log.js";
+export { type TailLogOptions, type TailLogDependencies, tailWalrus } from "./tools/tail-log.js";
 export {
   type TopicSummary,
   type VerifyOptions,
@@ -41,12 +41,12 @@ export type {
   BatchOperation,
   Cursor,
   CursorOptions,
-  Damage,
+  Corruption,
   Entry,
   IndexRange,
   ReadOptions,
   TailOptions,
   Walrus,
-  WalrusPorts,
+  WalrusDependencies,
   WalrusStatus,
 } from "./types.js";

@@ -33,16 +33,16 @@ export interface WalrusOptions {
   /** How many cursors there may be, over all topics. Each costs about 60 bytes at the head of every segment. At most 1,000,000. Default 10,000. */
   readonly maxCursors?: number | undefined;
   /**
-   * When what a call wrote is flushed, where the call does not say so itself. `always`: before it resolves, so acknowledged means on stable
-   * storage. `interval`: `flushIntervalMs` after the first write that was not. `bytes`: when `flushBytes` wait for it. `never`: when
-   * `flush` is called, a segment is full, or the log is closed. Under the last three a power cut takes what was not flushed, from the end.
+   * When what a call wrote is synced, where the call does not say so itself. `always`: before it resolves, so acknowledged means on stable
+   * storage. `interval`: `syncIntervalMs` after the first write that was not. `bytes`: when `syncBytes` wait for it. `never`: when
+   * `sync` is called, a segment is full, or the log is closed. Under the last three a power cut takes what was not synced, from the end.
    * Default `always`.
    */
-  readonly flush?: "always" | "interval" | "bytes" | "never" | undefined;
-  /** For `flush: "interval"`. 1 to 3,600,000. Default 200. */
-  readonly flushIntervalMs?: number | undefined;
-  /** For `flush: "bytes"`. At least 1. Default 1 MiB. */
-  readonly flushBytes?: number | undefined;
+  readonly sync?: "always" | "interval" | "bytes" | "never" | undefined;
+  /** For `sync: "interval"`. 1 to 3,600,000. Default 200. */
+  readonly syncIntervalMs?: number | undefined;
+  /** For `sync: "bytes"`. At least 1. Default 1 MiB. */
+  readonly syncBytes?: number | undefined;
   /**
    * What the log's segments may take on disk, at least four segments. Default: no limit. What is filled ahead comes on top. So does what the end
    * of a segment adds: its index, 8 bytes for each entry, so a third of a segment where entries are empty, and the next one's head. So do the
@@ -71,8 +71,8 @@ export interface WalrusOptions {
    * live. Entries that went before their segment was sealed pass for truncated until the log is closed, and then for dead.
    */
   readonly rewriteAtDeadRatio?: number | undefined;
-  /** How far the segment that is written to is filled with zeros ahead of small flushed writes; 0 for never. At most 64 MiB. Default 1 MiB. */
-  readonly fillAheadBytes?: number | undefined;
+  /** How far the segment that is written to is filled with zeros ahead of small synced writes; 0 for never. At most 64 MiB. Default 1 MiB. */
+  readonly preallocateBytes?: number | undefined;
   /** How much memory may hold where the entries of sealed segments are, 8 bytes for each. At least 1 MiB. Default 64 MiB. */
   readonly indexCacheBytes?: number | undefined;
   /**
@@ -81,7 +81,7 @@ export interface WalrusOptions {
    */
   readonly verifyOnOpen?: "tail" | "all" | undefined;
   /**
-   * Files are written and read by calls that block the thread, which saves two hand-overs between threads per flush: for worker threads that
+   * Files are written and read by calls that block the thread, which saves two hand-overs between threads per sync: for worker threads that
    * do nothing else. Default false.
    */
   readonly blocking?: boolean | undefined;
@@ -97,15 +97,15 @@ export interface WalrusConfig {
   readonly maxQueuedBytes: number;
   readonly maxTopics: number;
   readonly maxCursors: number;
-  readonly flush: "always" | "interval" | "bytes" | "never";
-  readonly flushIntervalMs: number;
-  readonly flushBytes: number;
+  readonly sync: "always" | "interval" | "bytes" | "never";
+  readonly syncIntervalMs: number;
+  readonly syncBytes: number;
   /** Null: no limit. */
   readonly maxDiskBytes: number | null;
   readonly whenFull: "reject" | "wait" | "evict";
   readonly retention: "manual" | "consumed";
   readonly rewriteAtDeadRatio: number;
-  readonly fillAheadBytes: number;
+  readonly preallocateBytes: number;
   readonly indexCacheBytes: number;
   readonly verifyOnOpen: "tail" | "all";
   readonly blocking: boolean;
@@ -113,9 +113,9 @@ export interface WalrusConfig {
 
 /** The defaults, each with its reason. */
 export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expectedLogId">> = {
-  /** Large enough that sealing (three flushes) is rare, small enough that reclaim frees space in useful steps. */
+  /** Large enough that sealing (three syncs) is rare, small enough that reclaim frees space in useful steps. */
   segmentBytes: 64 * mib,
-  /** A flush carries whole records, so a longer one would hold everybody up; log a reference to a file instead. */
+  /** A sync carries whole records, so a longer one would hold everybody up; log a reference to a file instead. */
   maxRecordBytes: 64 * mib,
   /** Room for one record of the largest size and as much again behind it. */
   maxQueuedBytes: 128 * mib + 64 * kib,
@@ -124,19 +124,19 @@ export const walrusDefaults: Readonly<Omit<WalrusConfig, "directory" | "expected
   /** One for each topic, or as many for a few. */
   maxCursors: 10_000,
   /** The only one under which nothing that was acknowledged is ever lost to a power cut. */
-  flush: "always",
+  sync: "always",
   /** Long enough that the disk is idle most of the time. */
-  flushIntervalMs: 200,
-  /** A flush of so much takes hardly longer than one of nothing. */
-  flushBytes: mib,
+  syncIntervalMs: 200,
+  /** A sync of so much takes hardly longer than one of nothing. */
+  syncBytes: mib,
   maxDiskBytes: null,
   /** Nothing is dropped that nobody gave up. */
   whenFull: "reject",
   retention: "manual",
   /** Doubles the disk at most, and writes each live entry about twice. */
   rewriteAtDeadRatio: 0.5,
-  /** Thousands of small flushes per filling, and next to nothing on disk. */
-  fillAheadBytes: mib,
+  /** Thousands of small syncs per filling, and next to nothing on disk. */
+  preallocateBytes: mib,
   /** Eight million entries. */
   indexCacheBytes: 64 * mib,
   /** Nothing is given out unchecked, and who has a long log should not wait for all of it. */
@@ -156,15 +156,15 @@ const limits = {
   maxQueuedBytes: [1 + recordOverheadBytes, 2 * gib],
   maxTopics: [1, 1_000_000],
   maxCursors: [1, 1_000_000],
-  flushIntervalMs: [1, 3_600_000],
-  flushBytes: [1, gib],
-  fillAheadBytes: [0, 64 * mib],
+  syncIntervalMs: [1, 3_600_000],
+  syncBytes: [1, gib],
+  preallocateBytes: [0, 64 * mib],
   indexCacheBytes: [mib, 16 * gib],
 } as const;
 
 /** The options that are one of a few words. */
 const words = {
-  flush: ["always", "interval", "bytes", "never"],
+  sync: ["always", "interval", "bytes", "never"],
   whenFull: ["reject", "wait", "evict"],
   retention: ["manual", "consumed"],
   verifyOnOpen: ["tail", "all"],
@@ -186,14 +186,14 @@ export function resolveWalrusOptions(options: WalrusOptions): WalrusConfig {
       Math.max(walrusDefaults.maxQueuedBytes, maxRecordBytes + walrusDefaults.maxRecordBytes),
     maxTopics: options.maxTopics ?? walrusDefaults.maxTopics,
     maxCursors: options.maxCursors ?? walrusDefaults.maxCursors,
-    flush: options.flush ?? walrusDefaults.flush,
-    flushIntervalMs: options.flushIntervalMs ?? walrusDefaults.flushIntervalMs,
-    flushBytes: options.flushBytes ?? walrusDefaults.flushBytes,
+    sync: options.sync ?? walrusDefaults.sync,
+    syncIntervalMs: options.syncIntervalMs ?? walrusDefaults.syncIntervalMs,
+    syncBytes: options.syncBytes ?? walrusDefaults.syncBytes,
     maxDiskBytes: options.maxDiskBytes ?? null,
     whenFull: options.whenFull ?? walrusDefaults.whenFull,
     retention: options.retention ?? walrusDefaults.retention,
     rewriteAtDeadRatio: options.rewriteAtDeadRatio ?? walrusDefaults.rewriteAtDeadRatio,
-    fillAheadBytes: options.fillAheadBytes ?? walrusDefaults.fillAheadBytes,
+    preallocateBytes: options.preallocateBytes ?? walrusDefaults.preallocateBytes,
     indexCacheBytes: options.indexCacheBytes ?? walrusDefaults.indexCacheBytes,
     verifyOnOpen: options.verifyOnOpen ?? walrusDefaults.verifyOnOpen,
     blocking: options.blocking ?? walrusDefaults.blocking,

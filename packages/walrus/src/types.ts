@@ -1,7 +1,7 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 
 /** What the log needs from outside. Each defaults to the system's; the logger to silence. */
-export interface WalrusPorts {
+export interface WalrusDependencies {
   readonly fileSystem?: FileSystem | undefined;
   readonly logger?: Logger | undefined;
   /** Says when a log whose files block the thread lets others have a turn. */
@@ -39,8 +39,8 @@ export type BatchOperation =
 
 /** How one call is made durable. */
 export interface AppendOptions {
-  /** Whether the call resolves only when it is on stable storage. Default: what the log's `flush` option says. Calls that share a write share its flush. */
-  readonly flush?: boolean | undefined;
+  /** Whether the call resolves only when it is on stable storage. Default: what the log's `sync` option says. Calls that share a write share its sync. */
+  readonly sync?: boolean | undefined;
   /** Ends a wait for room in a full log: nothing is appended, and the call rejects with the signal's reason. What was taken before is written. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -62,12 +62,12 @@ export interface TailOptions extends ReadOptions {
 /** How a cursor keeps its place. */
 export interface CursorOptions {
   /**
-   * `strictly-at-once`: the place is on stable storage before `consume` gives the entries, so none is given twice; those that a crash caught
+   * `at-most-once`: the place is on stable storage before `consume` gives the entries, so none is given twice; those that a crash caught
    * between are not given again. `at-least-once`: the place is stored by the first `consume` after `persistEvery` entries were given, since whoever
    * asks for more has dealt with them, and sooner if a full log waits for their room; and at `checkpoint`. When the log is closed, the place before
-   * what was given last is stored, as its consumer may have failed. The entries behind the stored place are given again. Default `strictly-at-once`.
+   * what was given last is stored, as its consumer may have failed. The entries behind the stored place are given again. Default `at-most-once`.
    */
-  readonly mode?: "strictly-at-once" | "at-least-once" | undefined;
+  readonly mode?: "at-most-once" | "at-least-once" | undefined;
   /** For `at-least-once`: 1 to 1,000,000,000. Default 1,000. */
   readonly persistEvery?: number | undefined;
 }
@@ -98,8 +98,8 @@ export interface Cursor {
   seek(index: number): Promise<void>;
 }
 
-/** Damaged bytes. */
-export interface Damage {
+/** Corrupt bytes. */
+export interface Corruption {
   readonly file: string;
   readonly offset: number;
   readonly problem: string;
@@ -107,7 +107,7 @@ export interface Damage {
 
 /** What the log is doing. */
 export interface WalrusStatus {
-  /** `poisoned`: a write or flush failed; open the log anew. */
+  /** `poisoned`: a write or sync failed; open the log anew. */
   readonly state: "open" | "poisoned" | "closing" | "closed";
   readonly directory: string;
   /**
@@ -129,10 +129,10 @@ export interface WalrusStatus {
   readonly queuedBytes: number;
   /** The bytes of appends that wait for room because the log is at `maxDiskBytes`. */
   readonly waitingBytes: number;
-  /** The bytes that were written and are not flushed yet. */
-  readonly unflushedBytes: number;
-  /** Flushes since the log was opened. */
-  readonly flushes: number;
+  /** The bytes that were written and are not synced yet. */
+  readonly unsyncedBytes: number;
+  /** Syncs since the log was opened. */
+  readonly syncs: number;
   /** Records that were written, truncations, declarations, cursors and moved entries included. */
   readonly records: number;
   /** What opening found. */
@@ -141,25 +141,25 @@ export interface WalrusStatus {
     readonly clean: boolean;
     /**
      * The bytes that were cut from the end of a log that was not closed. Most likely a write that a crash interrupted, so never
-     * acknowledged; but damage to what the last flush carried, acknowledged or not, cannot be told from that.
+     * acknowledged; but corruption to what the last sync carried, acknowledged or not, cannot be told from that.
      */
     readonly tornBytes: number;
     /**
-     * Damage to what does not count any more, such as entries that were truncated: at most one place for each segment. Nothing is lost by it, but
+     * Corruption to what does not count any more, such as entries that were truncated: at most one place for each segment. Nothing is lost by it, but
      * the disk deserves a look. Found with `verifyOnOpen: "all"` only.
      */
-    readonly deadDamage: readonly Damage[];
+    readonly deadCorruption: readonly Corruption[];
   };
 }
 
 /**
  * A log of many topics. Entries of a topic have contiguous indexes; the first is 1.
  *
- * Under the default policy, `always`, whatever a call appends or truncates is durable when its promise resolves; see `flush` in the options
+ * Under the default policy, `always`, whatever a call appends or truncates is durable when its promise resolves; see `sync` in the options
  * for the others. Promises resolve in the order of the calls. Calls need not wait for one another: all that wait while a write is in
  * flight share the next one. Reads see what has been acknowledged.
  *
- * A call that is rejected before it was taken has the outcome `failed` and changed nothing. When a write or flush fails, its calls are
+ * A call that is rejected before it was taken has the outcome `failed` and changed nothing. When a write or sync fails, its calls are
  * rejected with `OCTOPII_WALRUS_IO_FAILED` and the outcome `unknown`, those that waited behind it with `failed`, and every later call with
  * `OCTOPII_WALRUS_POISONED`, until the log is opened anew.
  *
@@ -239,13 +239,13 @@ export interface Walrus {
    * read first: await those themselves.
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
-  flush(): Promise<void>;
+  sync(): Promise<void>;
   /** What the log is doing now. */
   status(): WalrusStatus;
   /**
    * Takes nothing more, makes everything durable, marks the log as closed and releases it. A poisoned log is released without the mark.
    * Repeating the call gives the same promise.
-   * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or something that was acknowledged without a flush may be lost; the
+   * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or something that was acknowledged without a sync may be lost; the
    * directory is released all the same.
    */
   close(): Promise<void>;

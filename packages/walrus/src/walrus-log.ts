@@ -1,6 +1,6 @@
 import type { Clock, FileLock, FileSystem, Logger, Scheduler } from "@octopii/interfaces";
-import { CursorBook } from "./cursors/cursor-book.js";
-import { ioFailed, WalrusError } from "./errors.js";
+import { CursorRegistry } from "./cursors/cursor-registry.js";
+import { ioError, WalrusError } from "./errors.js";
 import type { Hasher } from "./format/hasher.js";
 import type { WalrusConfig } from "./options.js";
 import { Changes } from "./read/changes.js";
@@ -25,22 +25,22 @@ import type {
   WalrusStatus,
 } from "./types.js";
 import type { ActiveSegment } from "./write/active-segment.js";
+import { AppendAdmission } from "./write/append-admission.js";
 import { checkIndex } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
-import type { DirectoryFlusher } from "./write/directory-flusher.js";
+import type { DirectorySyncer } from "./write/directory-syncer.js";
 import { DiskBudget } from "./write/disk-budget.js";
-import { FlushPolicy } from "./write/flush-policy.js";
-import { Intake } from "./write/intake.js";
 import { LogWriter } from "./write/log-writer.js";
 import type { SegmentWriter } from "./write/segment-writer.js";
-import { writeCleanMark } from "./write/whole-file.js";
+import { SyncPolicy } from "./write/sync-policy.js";
+import { writeCleanShutdownMarker } from "./write/whole-file.js";
 
 /** What opening has made ready. */
 export interface WalrusParts {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly names: DirectoryFlusher;
+  readonly names: DirectorySyncer;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
@@ -63,14 +63,14 @@ export class WalrusLog implements Walrus {
   readonly #parts: WalrusParts;
   readonly #queue = new CommitQueue();
   readonly #changes = new Changes();
-  readonly #policy: FlushPolicy;
+  readonly #policy: SyncPolicy;
   readonly #files: SegmentFiles;
   readonly #budget: DiskBudget;
-  readonly #intake: Intake;
+  readonly #admission: AppendAdmission;
   readonly #writer: LogWriter;
   readonly #reader: LogReader;
   readonly #reclaimer: Reclaimer;
-  readonly #cursors: CursorBook;
+  readonly #cursors: CursorRegistry;
   #closing: Promise<void> | null = null;
   #closed = false;
 
@@ -81,7 +81,7 @@ export class WalrusLog implements Walrus {
     this.#parts = parts;
     this.#files = new SegmentFiles(fileSystem, config.directory);
     const index = new IndexCache(this.#files, hasher, seed, config.indexCacheBytes);
-    this.#policy = new FlushPolicy(config, scheduler, () => this.#flushLater());
+    this.#policy = new SyncPolicy(config, scheduler, () => this.#syncLater());
     const checkOpen = (): void => this.#checkOpen();
     // Here and below what is named comes before what is spread: the other way round takes the engine twenty times as long.
     this.#budget = new DiskBudget({
@@ -94,7 +94,7 @@ export class WalrusLog implements Walrus {
       isReleasing: () => this.#cursors.isReleasing,
       ...parts,
     });
-    this.#intake = new Intake(state, this.#queue, config, this.#budget);
+    this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     const { segmentBytes, blocking } = config;
     const onSettled = (): void => this.#settled();
@@ -111,14 +111,14 @@ export class WalrusLog implements Walrus {
       },
       parts.active,
     );
-    const own = { intake: this.#intake, budget: this.#budget, kick };
+    const own = { admission: this.#admission, budget: this.#budget, kick };
     const isStopping = (): boolean =>
       this.#closing !== null || this.#writer.failure !== null || this.#budget.isOutrun;
-    this.#cursors = new CursorBook({ reader: this.#reader, checkOpen, ...own, ...parts });
+    this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...parts });
     this.#reclaimer = new Reclaimer({
       files: this.#files,
       index,
-      rewriter: new Rewriter(state, this.#reader, this.#intake, kick, isStopping),
+      rewriter: new Rewriter(state, this.#reader, this.#admission, kick, isStopping),
       isPoisoned: () => this.#writer.failure !== null,
       isClosing: () => this.#closing !== null,
       isSynced: () => this.#writer.active.unsyncedBytes === 0,
@@ -133,10 +133,10 @@ export class WalrusLog implements Walrus {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const appended = this.#intake.append(
+      const appended = this.#admission.append(
         topic,
         payload,
-        options?.flush ?? this.#policy.flushesEveryCall,
+        options?.sync ?? this.#policy.syncsEveryCall,
         options?.signal,
       );
       this.#writer.kick();
@@ -153,9 +153,9 @@ export class WalrusLog implements Walrus {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const appended = this.#intake.batch(
+      const appended = this.#admission.batch(
         operations,
-        options?.flush ?? this.#policy.flushesEveryCall,
+        options?.sync ?? this.#policy.syncsEveryCall,
         options?.signal,
       );
       this.#writer.kick();
@@ -178,9 +178,9 @@ export class WalrusLog implements Walrus {
     try {
       this.#checkOpen();
       options?.signal?.throwIfAborted();
-      const truncated = this.#intake.truncate(
+      const truncated = this.#admission.truncate(
         operation,
-        options?.flush ?? this.#policy.flushesEveryCall,
+        options?.sync ?? this.#policy.syncsEveryCall,
       );
       this.#writer.kick();
       return truncated;
@@ -245,7 +245,7 @@ export class WalrusLog implements Walrus {
   }
 
   bounds(topic: string): IndexRange {
-    const bounds = this.#intake.bounds(topic);
+    const bounds = this.#admission.bounds(topic);
     return bounds === undefined ? { ...unknownTopic } : { first: bounds.first, next: bounds.next };
   }
 
@@ -255,7 +255,7 @@ export class WalrusLog implements Walrus {
   }
 
   topics(): string[] {
-    return this.#intake.names();
+    return this.#admission.names();
   }
 
   cursor(topic: string, name: string, options: CursorOptions = {}): Cursor {
@@ -272,11 +272,11 @@ export class WalrusLog implements Walrus {
     await this.#cursors.drop(topic, name);
   }
 
-  async flush(): Promise<void> {
+  async sync(): Promise<void> {
     this.#checkOpen();
     const passed = this.#budget.passed();
     if (passed !== null) await passed;
-    const barrier = this.#intake.barrier(true);
+    const barrier = this.#admission.barrier(true);
     this.#writer.kick();
     await barrier;
   }
@@ -288,7 +288,7 @@ export class WalrusLog implements Walrus {
       state: this.#state(),
       directory: config.directory,
       logId: id,
-      topics: this.#intake.names().length,
+      topics: this.#admission.names().length,
       segments: segments.count,
       firstSegment: segments.first,
       lastSegment: segments.last,
@@ -296,8 +296,8 @@ export class WalrusLog implements Walrus {
       liveBytes: segments.liveBytes,
       queuedBytes: this.#queue.queuedBytes,
       waitingBytes: this.#budget.waitingBytes,
-      unflushedBytes: this.#writer.active.unsyncedBytes,
-      flushes: this.#writer.flushes,
+      unsyncedBytes: this.#writer.active.unsyncedBytes,
+      syncs: this.#writer.syncs,
       records: this.#writer.recordsWritten,
       recovery,
     };
@@ -323,8 +323,8 @@ export class WalrusLog implements Walrus {
   }
 
   /** The interval is over. Whoever calls next hears of a failure. */
-  #flushLater(): void {
-    this.#intake.barrier(true).catch(() => undefined);
+  #syncLater(): void {
+    this.#admission.barrier(true).catch(() => undefined);
     this.#writer.kick();
   }
 
@@ -345,7 +345,7 @@ export class WalrusLog implements Walrus {
     }
     const failure = this.#writer.failure;
     if (failure === null) return;
-    const message = `The log in ${directory} takes nothing since a write or flush failed; close it, check the disk, and open it again.`;
+    const message = `The log in ${directory} takes nothing since a write or sync failed; close it, check the disk, and open it again.`;
     throw new WalrusError("OCTOPII_WALRUS_POISONED", message, {
       outcome: "failed",
       cause: failure,
@@ -359,16 +359,16 @@ export class WalrusLog implements Walrus {
       this.#changes.notify();
       await this.#closeFiles();
       if (this.#writer.failure === null) await this.#writeMark();
-      // Whoever was told "written" and not "flushed" has nobody else to hear it from.
+      // Whoever was told "written" and not "synced" has nobody else to hear it from.
       else if (this.#writer.active.unsyncedBytes > 0)
         throw this.#writer.failure.cause ?? this.#writer.failure;
     } catch (error) {
-      throw ioFailed("close the log in", directory, error, "unknown");
+      throw ioError("close the log in", directory, error, "unknown");
     } finally {
       this.#policy.stop();
       this.#closed = true;
       await this.#parts.lock.release().catch((error: unknown) => {
-        throw ioFailed("give back the directory", directory, error, "unknown");
+        throw ioError("give back the directory", directory, error, "unknown");
       });
     }
   }
@@ -382,28 +382,28 @@ export class WalrusLog implements Walrus {
     }
   }
 
-  async #flushAll(): Promise<void> {
-    const barrier = this.#intake.barrier(true).catch(() => undefined);
+  async #syncAll(): Promise<void> {
+    const barrier = this.#admission.barrier(true).catch(() => undefined);
     this.#writer.kick();
     await barrier;
   }
 
   /** Everything that was taken is on stable storage, or its callers have heard why not. */
   async #settle(): Promise<void> {
-    await this.#flushAll();
+    await this.#syncAll();
     const checkpoints = this.#cursors.checkpointAll();
     this.#writer.kick();
     await checkpoints;
     await this.#reclaimer.settled();
     // What the last step of reclaiming had in hand.
-    await this.#flushAll();
+    await this.#syncAll();
     // That may have made a segment removable. Whoever opens the log next must not meet its removal.
     await this.#reclaimer.settled();
   }
 
   async #writeMark(): Promise<void> {
     const { number, end, previous } = this.#writer.active;
-    await writeCleanMark(this.#parts, {
+    await writeCleanShutdownMarker(this.#parts, {
       logId: this.#parts.logId,
       segment: number,
       end,

@@ -17,7 +17,7 @@ const maxTurns = 30_000;
 /** What the payload of the entry that stays for good is made of. */
 const idle = 7;
 
-function damageIdle(disk: CrashDisk): void {
+function corruptionIdle(disk: CrashDisk): void {
   for (const [path, bytes] of disk.files()) {
     const at = Buffer.from(bytes).indexOf(Buffer.alloc(20, idle));
     if (at >= 0) disk.overwrite(path, at, idle + 1);
@@ -35,8 +35,8 @@ class Traffic {
   /** The numbers of the appends that were called and have not settled. */
   readonly #unsettled = new Set<number>();
   readonly #keptSegments: number;
-  /** Whether an entry is damaged on the way that nobody reads and the log has to move. */
-  readonly #isDamaged: boolean;
+  /** Whether an entry is corrupt on the way that nobody reads and the log has to move. */
+  readonly #isCorrupt: boolean;
   #numbers = 0;
   #writing = 3;
 
@@ -45,13 +45,13 @@ class Traffic {
     this.#topics = ["a", "b", "c"].slice(0, this.#pick([1, 2, 3]));
     const segments = this.#pick([4, 5, 8, 16, 48]);
     this.#keptSegments = this.#pick([0, 0, segments - 4]);
-    this.#isDamaged = this.#random() < 0.2;
+    this.#isCorrupt = this.#random() < 0.2;
     this.#options = {
       ...{ directory: "/log", segmentBytes, whenFull: "wait", maxRecordBytes: 2_000 },
       maxDiskBytes: segments * segmentBytes,
       maxQueuedBytes: this.#pick([3_000, 20_000]),
       retention: this.#pick(["manual", "consumed"]),
-      flush: this.#pick(["always", "never", "bytes"]),
+      sync: this.#pick(["always", "never", "bytes"]),
       blocking: this.#pick([true, false, false]),
     };
   }
@@ -63,7 +63,7 @@ class Traffic {
     await log.append("idle", new Uint8Array(20).fill(idle));
     const kept = [{ topic: "kept", append: [new Uint8Array(1_200), new Uint8Array(1_200)] }];
     while (log.status().bytes < this.#keptSegments * segmentBytes) await log.appendBatch(kept);
-    if (this.#isDamaged) damageIdle(disk);
+    if (this.#isCorrupt) corruptionIdle(disk);
     disk.onIo = () => turns(Math.floor(this.#random() * 3));
     const writers = [1, 2, 3].map(() => this.#write(log));
     const readers = this.#topics.map((topic) =>
@@ -88,7 +88,7 @@ class Traffic {
       const taken = log.append(topic, payload, { signal: patience.signal });
       this.#unsettled.add(number);
       if (this.#random() < 0.1)
-        void this.#flush(log).catch((error: unknown) => this.#excuse(error));
+        void this.#sync(log).catch((error: unknown) => this.#excuse(error));
       // The caller's buffer is the caller's again.
       payload.fill(255);
       if (this.#random() < 0.15)
@@ -102,13 +102,13 @@ class Traffic {
     this.#writing--;
   }
 
-  async #flush(log: Walrus): Promise<void> {
+  async #sync(log: Walrus): Promise<void> {
     const before = [...this.#unsettled];
-    await log.flush();
+    await log.sync();
     // The writers hear of their appends a few steps after the log has settled them.
     await turns(1);
     if (before.some((number) => this.#unsettled.has(number)))
-      this.problems.add("a flush did not wait for an append that was called before it");
+      this.problems.add("a sync did not wait for an append that was called before it");
   }
 
   async #read(log: Walrus, cursor: Cursor): Promise<void> {
@@ -136,10 +136,10 @@ class Traffic {
 
   #excuse(error: unknown, signal?: AbortSignal): void {
     if (error === signal?.reason || isWalrusError(error, "OCTOPII_WALRUS_BUSY")) return;
-    const isOfDamage =
+    const isOfCorruption =
       isWalrusError(error, "OCTOPII_WALRUS_FULL") &&
       isWalrusError(error.cause, "OCTOPII_WALRUS_CORRUPT");
-    if (!this.#isDamaged || !isOfDamage) this.problems.add(String(error));
+    if (!this.#isCorrupt || !isOfCorruption) this.problems.add(String(error));
   }
 
   #pick<T>(choices: readonly T[]): T {

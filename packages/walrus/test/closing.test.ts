@@ -79,7 +79,7 @@ async function crowd(
       const index = await log.append(
         topic,
         new Uint8Array(Math.floor(random() * 900)),
-        random() < 0.3 ? { flush: false } : {},
+        random() < 0.3 ? { sync: false } : {},
       );
       acknowledged.set(topic, Math.max(acknowledged.get(topic) ?? 0, index + 1));
     } else if (dice < 0.6) await log.truncateFront(topic, Math.max(first, next - 3));

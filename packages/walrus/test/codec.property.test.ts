@@ -94,8 +94,8 @@ test("a frame that is written reads back, record for record, wherever it stands"
         position,
         read,
       );
-      expect(found).toMatchObject({ damaged: false, end: position + bytes.length });
-      if (!found.damaged)
+      expect(found).toMatchObject({ corrupt: false, end: position + bytes.length });
+      if (!found.corrupt)
         expect(found.header).toMatchObject({
           kind: FrameKind.commit,
           count: records.length,
@@ -124,14 +124,14 @@ test("a frame is not valid in another place, another segment, or with any bit ch
       const at = (position: number, content: Uint8Array) =>
         Buffer.concat([new Uint8Array(position), content]);
       const read = new FrameRecords();
-      expect((await scannerOver(at(100, bytes), 5n).read(100, read)).damaged).toBe(false);
-      expect((await scannerOver(at(100 + shift, bytes), 5n).read(100 + shift, read)).damaged).toBe(
+      expect((await scannerOver(at(100, bytes), 5n).read(100, read)).corrupt).toBe(false);
+      expect((await scannerOver(at(100 + shift, bytes), 5n).read(100 + shift, read)).corrupt).toBe(
         true,
       );
-      expect((await scannerOver(at(100, bytes), 6n).read(100, read)).damaged).toBe(true);
+      expect((await scannerOver(at(100, bytes), 6n).read(100, read)).corrupt).toBe(true);
       const flipped = Uint8Array.from(bytes);
       flipped[spot % flipped.length] = (flipped[spot % flipped.length] ?? 0) ^ (1 << bit);
-      expect((await scannerOver(at(100, flipped), 5n).read(100, read)).damaged).toBe(true);
+      expect((await scannerOver(at(100, flipped), 5n).read(100, read)).corrupt).toBe(true);
     }),
     { numRuns: 150 },
   );
@@ -151,7 +151,7 @@ test("no bytes make the scanner throw, and it finds a frame wherever one is", as
         after,
       ]);
       const read = new FrameRecords();
-      expect((await scannerOver(noise, 3n).read(0, read)).damaged).toBe(true);
+      expect((await scannerOver(noise, 3n).read(0, read)).corrupt).toBe(true);
       expect(await scannerOver(noise, 3n).find(0)).toBe(null);
       const { bytes } = build(
         [{ type: 1, topic: 1, index: 1, length: 3, fill: 1 }],

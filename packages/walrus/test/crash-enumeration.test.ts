@@ -74,7 +74,7 @@ class Enumeration {
       await describeLog(log),
       "all that was acknowledged, and whole calls only",
     );
-    await log.append("after the kill", payload("x"), { flush: true });
+    await log.append("after the kill", payload("x"), { sync: true });
     const acknowledged = await describeLog(log);
     for (const crashed of disk.crashes(this.#random, 4, 6)) {
       const reopened = await openWalrus(this.#options, { fileSystem: crashed });

@@ -61,9 +61,9 @@ test.each([
 
 describe("a cursor gives what replaced the entries that it was reading", () => {
   test.each([
-    ["strictly-at-once", 0],
-    ["strictly-at-once", 2],
-    ["strictly-at-once", 5],
+    ["at-most-once", 0],
+    ["at-most-once", 2],
+    ["at-most-once", 5],
     ["at-least-once", 0],
     ["at-least-once", 2],
     ["at-least-once", 5],
@@ -116,7 +116,7 @@ test("a cursor stays where it was when its place cannot be stored, and gives aga
   const disk = new CrashDisk();
   const log = await open({ maxRecordBytes: 2000, maxQueuedBytes: 3000, segmentBytes: 65536 }, disk);
   for (let i = 1; i <= 4; i++) await log.append("a", bytes(`e${i}`));
-  const cursor = log.cursor("a", "c", { mode: "strictly-at-once" });
+  const cursor = log.cursor("a", "c", { mode: "at-most-once" });
   let go: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
     go = resolve;

@@ -35,7 +35,7 @@ const replace = (log: Walrus) =>
     { topic: "a", append: numbered("new", 3, 10).map(bytes) },
   ]);
 
-test.each(["strictly-at-once", "at-least-once"] as const)(
+test.each(["at-most-once", "at-least-once"] as const)(
   "a cursor that is older than its topic goes back with the topic's end, %s",
   async (mode) => {
     const log = await open();

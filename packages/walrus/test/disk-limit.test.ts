@@ -118,7 +118,7 @@ describe("an append that finds the log full", () => {
     });
   });
 
-  it("hears why, if a damaged entry holds the room up, and gets it once that entry is gone", async () => {
+  it("hears why, if a corrupt entry holds the room up, and gets it once that entry is gone", async () => {
     const disk = new CrashDisk();
     const log = await open({ maxDiskBytes: 8 * segmentBytes }, disk);
     await log.append("idle", new Uint8Array(50).fill(7));
@@ -158,22 +158,22 @@ describe("an append that finds the log full", () => {
   });
 });
 
-describe("flush, while appends wait for room", () => {
+describe("sync, while appends wait for room", () => {
   const waiting = async (disk = new CrashDisk()) => {
-    const log = await open({ flush: "never" }, disk);
+    const log = await open({ sync: "never" }, disk);
     const append = await fill(log);
-    const flush = follow(log.flush().then(() => `flushed, and the append: ${append.outcome}`));
+    const sync = follow(log.sync().then(() => `synced, and the append: ${append.outcome}`));
     await rest();
-    expect([append.outcome, flush.outcome]).toEqual([null, null]);
-    return { log, append, flush };
+    expect([append.outcome, sync.outcome]).toEqual([null, null]);
+    return { log, append, sync };
   };
 
   it("waits for them, and not for those that came later", async () => {
-    const { log, append, flush } = await waiting();
+    const { log, append, sync } = await waiting();
     const later = Array.from({ length: 14 }, () => follow(log.append("a", new Uint8Array(1500))));
     await truncateAll(log);
     await rest();
-    expect(flush.outcome).toBe(`flushed, and the append: ${append.outcome}`);
+    expect(sync.outcome).toBe(`synced, and the append: ${append.outcome}`);
     expect(typeof append.outcome).toBe("number");
     expect(later.at(-1)?.outcome).toBe(null);
     await log.close();
@@ -182,7 +182,7 @@ describe("flush, while appends wait for room", () => {
   it("resolves when the log is closed and they are refused, and rejects when the log fails", async () => {
     const closed = await waiting();
     await closed.log.close();
-    expect(closed.flush.outcome).toBe("flushed, and the append: OCTOPII_WALRUS_CLOSED");
+    expect(closed.sync.outcome).toBe("synced, and the append: OCTOPII_WALRUS_CLOSED");
     const disk = new CrashDisk();
     const failed = await waiting(disk);
     disk.failWrites();
@@ -190,7 +190,7 @@ describe("flush, while appends wait for room", () => {
       code: "OCTOPII_WALRUS_IO_FAILED",
     });
     await rest();
-    expect(failed.flush.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
+    expect(failed.sync.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
     await failed.log.close().catch(() => undefined);
   });
 });
@@ -199,7 +199,7 @@ test.each([0.5, 0.9])(
   "reading alone takes a full log over its limit by little: rewriteAtDeadRatio %d",
   async (rewriteAtDeadRatio) => {
     const maxDiskBytes = 32 * segmentBytes;
-    const log = await open({ maxDiskBytes, rewriteAtDeadRatio, flush: "never" });
+    const log = await open({ maxDiskBytes, rewriteAtDeadRatio, sync: "never" });
     const batch = [{ topic: "a", append: Array.from({ length: 10 }, () => new Uint8Array(50)) }];
     while (log.status().bytes < maxDiskBytes - 1000) await log.appendBatch(batch);
     const reader = log.cursor("a", "reader");
@@ -216,7 +216,7 @@ test.each([0.5, 0.9])(
 
 test("a file that cannot be removed does not let the log take more disk than it says", async () => {
   const disk = new CrashDisk();
-  const log = await open({ fillAheadBytes: 0 }, disk);
+  const log = await open({ preallocateBytes: 0 }, disk);
   const onDisk = (): number =>
     [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
   disk.fault = (operation) =>

@@ -29,7 +29,7 @@ async function expectPoisoned(log: Walrus): Promise<void> {
     poisoned,
   );
   await expect(log.truncateFront("a", 2)).rejects.toMatchObject(poisoned);
-  await expect(log.flush()).rejects.toMatchObject(poisoned);
+  await expect(log.sync()).rejects.toMatchObject(poisoned);
   await expect(log.read("a", 1)).rejects.toMatchObject(poisoned);
   expect(log.status()).toMatchObject({ state: "poisoned", queuedBytes: 0 });
 }
@@ -41,7 +41,7 @@ test("a write that fails poisons the log: its callers cannot know, those behind 
   disk.onIo = async (operation) => {
     if (operation !== "write") return;
     disk.onIo = null;
-    behind.push(log.append("a", payload("behind")), log.truncateFront("a", 2), log.flush());
+    behind.push(log.append("a", payload("behind")), log.truncateFront("a", 2), log.sync());
   };
   const results = await Promise.allSettled([
     log.append("a", payload("a2")),
@@ -70,7 +70,7 @@ test("a write that fails poisons the log: its callers cannot know, those behind 
 
 test("what a failed write left behind is on stable storage before the reopened log says that it is there", async () => {
   const { disk, log } = await opened();
-  disk.flushesUntilFailure = 1;
+  disk.syncsUntilFailure = 1;
   await expect(log.append("a", payload("a2"))).rejects.toMatchObject({ outcome: "unknown" });
   await log.close();
   const reopened = await openWalrus(options, { fileSystem: disk });
@@ -84,10 +84,10 @@ test("what a failed write left behind is on stable storage before the reopened l
 test.each<[string, Operation, RegExp]>([
   ["the seal", "write", /1\.wal$/],
   ["the head of the next segment", "write", /2\.wal\.tmp$/],
-  ["the flush of the head", "sync", /2\.wal\.tmp$/],
+  ["the sync of the head", "sync", /2\.wal\.tmp$/],
   ["its creation", "open", /2\.wal\.tmp$/],
   ["its renaming", "rename", /2\.wal$/],
-  ["the flush of the directory", "syncDirectory", /./],
+  ["the sync of the directory", "syncDirectory", /./],
 ])(
   "a failure of %s while a segment rolls poisons the log, and nothing of the waiting calls was written",
   async (_, operation, path) => {
@@ -113,7 +113,7 @@ test.each<[string, Operation, RegExp]>([
   },
 );
 
-test("a segment that cannot be removed is tried again later; a removal that cannot be flushed poisons", async () => {
+test("a segment that cannot be removed is tried again later; a removal that cannot be synced poisons", async () => {
   const { disk, log } = await opened();
   await log.append("a", payload("a2", 3600));
   await log.append("a", payload("a3", 3000));
@@ -213,14 +213,14 @@ test("a close that cannot leave its mark rejects and releases the directory", as
 });
 
 test.each(["when it is closed", "before"])(
-  "a close says so if a flush that failed %s may have lost what was acknowledged without one",
+  "a close says so if a sync that failed %s may have lost what was acknowledged without one",
   async (when) => {
     const disk = new CrashDisk();
-    const log = await openWalrus({ ...options, flush: "never" }, { fileSystem: disk });
+    const log = await openWalrus({ ...options, sync: "never" }, { fileSystem: disk });
     await log.append("a", payload("a1"));
-    disk.flushesUntilFailure = 1;
+    disk.syncsUntilFailure = 1;
     if (when === "before")
-      await expect(log.flush()).rejects.toMatchObject({
+      await expect(log.sync()).rejects.toMatchObject({
         code: "OCTOPII_WALRUS_IO_FAILED",
         outcome: "unknown",
       });
@@ -234,7 +234,7 @@ test.each(["when it is closed", "before"])(
   },
 );
 
-test("a payload that was transferred away while it waited fails the flush instead of corrupting the log", async () => {
+test("a payload that was transferred away while it waited fails the sync instead of corrupting the log", async () => {
   const { disk, log } = await opened();
   const large = new Uint8Array(100_000);
   const appended = log.append("a", large);

@@ -109,7 +109,7 @@ test("a tail of a topic that is truncated below its place says so, and a poisone
   await expect(waiting).rejects.toMatchObject({ code: "OCTOPII_WALRUS_POISONED" });
 });
 
-test("a strictly-at-once cursor has stored its place before it gives entries; a peek moves nothing", async () => {
+test("a at-most-once cursor has stored its place before it gives entries; a peek moves nothing", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
   const cursor = log.cursor("a", "worker");
@@ -211,14 +211,14 @@ test("consumed entries go, if the log is told so, once every cursor has passed t
   expect(log.bounds("b").first).toBe(1);
 });
 
-test.each(["strictly-at-once", "at-least-once"] as const)(
+test.each(["at-most-once", "at-least-once"] as const)(
   "entries wait for an open cursor that stored no place yet, %s",
   async (mode) => {
     const log = await filled(60, { retention: "consumed" });
     const [quick, slow] = [log.cursor("a", "quick"), log.cursor("a", "slow", { mode })];
     await slow.peek();
     await quick.consume();
-    await log.flush();
+    await log.sync();
     const given: number[] = [];
     for (
       let some = await slow.consume({ maxEntries: 9 });
@@ -240,11 +240,17 @@ test.each(["strictly-at-once", "at-least-once"] as const)(
 );
 
 test.each(["never", "interval", "bytes"] as const)(
-  "under %s an append resolves with the write, a flush is a barrier, and a call may ask for its own",
-  async (flush) => {
+  "under %s an append resolves with the write, a sync is a barrier, and a call may ask for its own",
+  async (sync) => {
     const disk = new CrashDisk();
     const log = await open(
-      { flush, flushBytes: 5000, flushIntervalMs: 20, segmentBytes: 65536, fillAheadBytes: 0 },
+      {
+        sync,
+        syncBytes: 5000,
+        syncIntervalMs: 20,
+        segmentBytes: 65536,
+        preallocateBytes: 0,
+      },
       disk,
     );
     const lost = async (): Promise<number> => {
@@ -252,18 +258,18 @@ test.each(["never", "interval", "bytes"] as const)(
       return (await open({ segmentBytes: 65536 }, nothing ?? disk)).bounds("a").next;
     };
     await log.append("a", payload("1"));
-    expect(log.status()).toMatchObject({ flushes: 0 });
-    expect(log.status().unflushedBytes).toBeGreaterThan(0);
+    expect(log.status()).toMatchObject({ syncs: 0 });
+    expect(log.status().unsyncedBytes).toBeGreaterThan(0);
     expect(indexes(await log.read("a", 1))).toEqual([1]);
     expect(await lost()).toBe(1);
-    await log.flush();
+    await log.sync();
     expect(await lost()).toBe(2);
-    await log.append("a", payload("2"), { flush: true });
+    await log.append("a", payload("2"), { sync: true });
     expect(await lost()).toBe(3);
     await log.append("a", payload("3", 1000));
     expect(await lost()).toBe(3);
-    if (flush === "interval") await expect.poll(lost).toBe(4);
-    if (flush === "bytes") {
+    if (sync === "interval") await expect.poll(lost).toBe(4);
+    if (sync === "bytes") {
       await log.append("a", payload("4", 4500));
       expect(await lost()).toBe(5);
     }
@@ -325,22 +331,22 @@ test("an idle topic does not hold the disk: its entries are moved, more than onc
   }
 });
 
-test("a writer that never lets go of a blocking log leaves a turn to timers, so that what it wrote is flushed and signals are heard", async () => {
+test("a writer that never lets go of a blocking log leaves a turn to timers, so that what it wrote is synced and signals are heard", async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const log = await openWalrus({
       directory,
       blocking: true,
-      flush: "interval",
-      flushIntervalMs: 10,
+      sync: "interval",
+      syncIntervalMs: 10,
     });
-    const { flushes } = log.status();
+    const { syncs } = log.status();
     const signal = AbortSignal.timeout(20);
     const end = performance.now() + 10_000;
-    while ((log.status().flushes === flushes || !signal.aborted) && performance.now() < end)
+    while ((log.status().syncs === syncs || !signal.aborted) && performance.now() < end)
       await log.append("a", payload("a"));
     expect(signal.aborted).toBe(true);
-    expect(log.status().flushes).toBeGreaterThan(flushes);
+    expect(log.status().syncs).toBeGreaterThan(syncs);
     await log.close();
   } finally {
     await rm(directory, { recursive: true, force: true });

@@ -68,7 +68,7 @@ test.each(workloads)(
   },
 );
 
-test("the document tells damage from a torn write as walrus does, byte for byte", async () => {
+test("the document tells corruption from a torn write as walrus does, byte for byte", async () => {
   const verdicts = { corrupt: 0, torn: 0 };
   for (const isClosed of [true, false]) {
     const disk = new CrashDisk();
@@ -84,7 +84,7 @@ test("the document tells damage from a torn write as walrus does, byte for byte"
         flipped.overwrite(path, at, (bytes[at] ?? 0) ^ (1 << (at % 8)));
         // The document's reader reads everything, and does not ask what still counts.
         const report = await verifyWalrus("/log", {}, { fileSystem: flipped });
-        const sound = report.sound && report.deadDamage.length === 0;
+        const sound = report.sound && report.deadCorruption.length === 0;
         const read = readBy("readAll", directoryOf(flipped));
         if ((read !== "corrupt") !== sound)
           expect.fail(

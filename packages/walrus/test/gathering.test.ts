@@ -36,10 +36,10 @@ test("who was alone goes on without waiting for the turn to end, and takes along
   expect(turns.waiting).toBe(1);
   turns.pass();
   expect(await first).toBe(1);
-  const { flushes } = log.status();
+  const { syncs } = log.status();
   expect(await log.append("a", text("2"))).toBe(2);
   expect(turns.waiting).toBe(0);
-  expect(log.status().flushes).toBe(flushes + 1);
+  expect(log.status().syncs).toBe(syncs + 1);
   expect(
     await Promise.all([
       log.append("a", text("3")),
@@ -47,11 +47,11 @@ test("who was alone goes on without waiting for the turn to end, and takes along
       log.append("b", text("x")),
     ]),
   ).toEqual([3, 4, 1]);
-  expect(log.status().flushes).toBe(flushes + 2);
+  expect(log.status().syncs).toBe(syncs + 2);
   // Three were set free, and only one comes back: it waits for the others until the turn is over.
   const alone = log.append("a", text("5"));
   await settled();
-  expect(log.status().flushes).toBe(flushes + 2);
+  expect(log.status().syncs).toBe(syncs + 2);
   turns.pass();
   expect(await alone).toBe(5);
 });
@@ -89,7 +89,7 @@ test("what is long is written at once, one write at a time, and everybody hears 
   await Promise.all(calls);
   expect(heard).toEqual(Array.from({ length: 2000 }, (_, at) => at + 1));
   expect(most).toBe(1);
-  expect(log.status().flushes).toBeGreaterThan(1);
+  expect(log.status().syncs).toBeGreaterThan(1);
   const again = await openWalrus(
     { directory: "/log" },
     { fileSystem: new CrashDisk(disk.files()) },
@@ -145,14 +145,14 @@ function bound(disk: CrashDisk): FileSystem {
   };
 }
 
-test("a loop of flushes with nothing to flush lets the event loop turn", async () => {
+test("a loop of syncs with nothing to sync lets the event loop turn", async () => {
   const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });
-  await log.flush();
+  await log.sync();
   let hasTurned = false;
   setImmediate(() => {
     hasTurned = true;
   });
-  for (let round = 0; round < 10; round++) await log.flush();
+  for (let round = 0; round < 10; round++) await log.sync();
   expect(hasTurned).toBe(true);
   await log.close();
 });

@@ -71,7 +71,7 @@ describe("a log that gets full while its consumer asks for nothing", () => {
 });
 
 describe("a log that has rejected an append", () => {
-  it.each(["strictly-at-once", "at-least-once"] as const)(
+  it.each(["at-most-once", "at-least-once"] as const)(
     "takes it as soon as all is consumed, %s",
     async (mode) => {
       const disk = new CrashDisk();

@@ -5,7 +5,7 @@ import {
   dumpWalrus,
   inspectWalrus,
   openWalrus,
-  type ToolPorts,
+  type ToolDependencies,
   verifyWalrus,
   type Walrus,
 } from "../src/index.js";
@@ -14,22 +14,22 @@ import { CrashDisk } from "./support/crash-disk.js";
 const mib = 1024 * 1024;
 
 /** What a tool says of the log: its topics, or what is wrong. */
-type Look = (ports: ToolPorts) => Promise<unknown>;
+type Look = (dependencies: ToolDependencies) => Promise<unknown>;
 
 const looks: readonly (readonly [string, Look])[] = [
-  ["inspectWalrus", async (ports) => (await inspectWalrus("/log", ports))?.topics],
+  ["inspectWalrus", async (dependencies) => (await inspectWalrus("/log", dependencies))?.topics],
   [
     "verifyWalrus",
-    async (ports) => {
-      const { problem, topics } = await verifyWalrus("/log", {}, ports);
+    async (dependencies) => {
+      const { problem, topics } = await verifyWalrus("/log", {}, dependencies);
       return problem ?? topics;
     },
   ],
   [
     "dumpWalrus",
-    async (ports) => {
+    async (dependencies) => {
       const given: DumpedRecord[] = [];
-      await dumpWalrus("/log", (record) => void given.push(record), {}, ports);
+      await dumpWalrus("/log", (record) => void given.push(record), {}, dependencies);
       const places = given.map(({ segment, offset }) => segment * mib * 4 + offset);
       expect(places).toEqual([...new Set(places)].toSorted((a, b) => a - b));
       const last = given.findLast(({ type }) => type === "append");
@@ -72,7 +72,7 @@ async function lookBeside(
 const open = (disk: CrashDisk, segmentBytes?: number): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes }, { fileSystem: disk });
 
-describe.each(looks)("%s does not take for damage that a log", (_, look) => {
+describe.each(looks)("%s does not take for corruption that a log", (_, look) => {
   test("is written to, beyond what has been read", async () => {
     const found = await lookBeside(look, async (disk) => {
       const log = await open(disk);

@@ -23,7 +23,7 @@ const options = {
   segmentBytes: 16 * 1024,
   maxRecordBytes: 16 * 1024,
   maxQueuedBytes: 256 * 1024,
-  fillAheadBytes: 4_096,
+  preallocateBytes: 4_096,
 };
 const topics = ["log", "votes", "peers", "state"];
 /** A start that fails so often finds a disk that works, while it lasts: with 30 % of all operations failing it would take thousands. */
@@ -165,7 +165,7 @@ class History {
 
   /** Gives back the room of what was consumed. */
   async #tidy(name: string): Promise<void> {
-    await this.#opened.flush();
+    await this.#opened.sync();
     const { first, position } = this.#topic(name);
     if (position > first) await this.#write([{ topic: name, truncateFront: position }]);
   }

@@ -12,7 +12,7 @@ it("a log that evicts stays near its limit, however fast appends come while it m
     segmentBytes,
     maxDiskBytes: 4 * segmentBytes,
     whenFull: "evict",
-    flush: "never",
+    sync: "never",
   } as const;
   const log = await openWalrus(options, { fileSystem: new CrashDisk() });
   // The oldest segment is live, and behind it is nothing but what was consumed.

@@ -45,7 +45,7 @@ describe("a log that was opened anew, of which the long entries were truncated b
     await log.close();
   });
 
-  it("evicts all the same where a damaged index keeps it from counting", async () => {
+  it("evicts all the same where a corrupt index keeps it from counting", async () => {
     const disk = new CrashDisk();
     const log = await reopened(disk, evicting);
     const length = Buffer.from(new Uint32Array([20_000]).buffer);

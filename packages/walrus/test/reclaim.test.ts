@@ -101,13 +101,13 @@ describe("many topics in the oldest segment", () => {
     return { log, disk };
   };
 
-  it("are moved together, in a few flushes", async () => {
+  it("are moved together, in a few syncs", async () => {
     const { log } = await wasteful();
-    const before = log.status().flushes;
+    const before = log.status().syncs;
     await log.truncateFront("busy", 200);
     await rest();
     expect(log.status().firstSegment).toBeGreaterThan(1);
-    expect(log.status().flushes - before).toBeLessThan(20);
+    expect(log.status().syncs - before).toBeLessThan(20);
     for (const topic of topics(500)) expect(log.count(topic)).toBe(1);
     await log.close();
   });
@@ -115,9 +115,9 @@ describe("many topics in the oldest segment", () => {
   it("do not hold up a close", async () => {
     const { log, disk } = await wasteful();
     await log.truncateFront("busy", 200);
-    const before = log.status().flushes;
+    const before = log.status().syncs;
     await log.close();
-    expect(log.status().flushes - before).toBeLessThan(5);
+    expect(log.status().syncs - before).toBeLessThan(5);
     const again = await open(disk, { segmentBytes: 256 * 1024 });
     for (const topic of topics(500)) expect(again.count(topic)).toBe(1);
     await again.close();
@@ -207,7 +207,7 @@ it.each(["reject", "evict"] as const)(
     const disk = new CrashDisk();
     const onDisk = (): number =>
       [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
-    const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull, fillAheadBytes: 0 });
+    const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull, preallocateBytes: 0 });
     const rename = disk.rename.bind(disk);
     let lost = 0;
     vi.spyOn(disk, "rename").mockImplementation(async (from, to) => {
@@ -307,7 +307,7 @@ it("a log that evicts keeps to its disk, though its queue is always full and sho
 
 it("a log that evicts keeps to its disk, though each write is longer than a segment and another one waits behind it", async () => {
   const disk = new CrashDisk();
-  const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull: "evict", flush: "never" });
+  const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull: "evict", sync: "never" });
   disk.onIo = () => new Promise((resolve) => setImmediate(resolve));
   const batch = { topic: "a", append: Array.from({ length: 20 }, () => new Uint8Array(10_000)) };
   let most = 0;

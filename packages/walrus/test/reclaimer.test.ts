@@ -22,7 +22,7 @@ test("a segment that became removable while there was nothing to move goes as we
     },
     state: { segments },
     budget: { lackingBytes: 0, serve: () => undefined },
-    names: { flush: async () => undefined },
+    names: { sync: async () => undefined },
     fileSystem: {
       rename: async () => undefined,
       remove: async (path: string) => removed.push(path),
@@ -30,7 +30,7 @@ test("a segment that became removable while there was nothing to move goes as we
     files: { retire: async () => undefined, path: (number: number) => `/log/${number}` },
     rewriter: { rewrite: async () => 0 },
     // What kept the entries from being moved is applied now.
-    intake: { barrier: async () => (removable = 1) },
+    admission: { barrier: async () => (removable = 1) },
     kick: () => undefined,
     logger: null,
     ...{ isPoisoned: () => false, isClosing: () => false, isSynced: () => true },

@@ -36,11 +36,11 @@ const refusals: Record<
   string,
   { code: string; spoil: () => Promise<void>; options?: Partial<WalrusOptions> }
 > = {
-  "damage in the middle": {
+  "corruption in the middle": {
     code: "CORRUPT",
     spoil: () => edit(segment, (bytes) => void bytes.fill(0xee, 120, 124)),
   },
-  "a damaged mark": {
+  "a corrupt mark": {
     code: "CORRUPT",
     spoil: () => edit("closed.mark", (bytes) => void bytes.fill(7, 33, 40)),
   },

@@ -8,15 +8,15 @@ const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
 /** A log of several segments that was closed, with replaced entries and others after them in the last one. */
 async function replacedLog(
-  flush: "always" | "interval" | "bytes" | "never",
+  sync: "always" | "interval" | "bytes" | "never",
 ): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await openWalrus(
-    { directory: "/log", segmentBytes: 8192, flush },
+    { directory: "/log", segmentBytes: 8192, sync: sync },
     { fileSystem: disk },
   );
   for (let i = 1; i <= 30; i++) await log.append("a", text(`old${i}`.padEnd(400)));
-  for (const words of ["spoil me", "sound"]) await log.append("damaged", text(words));
+  for (const words of ["spoil me", "sound"]) await log.append("corrupt", text(words));
   await log.truncateBack("a", 28);
   await log.append("a", text("new28"));
   for (let i = 1; i <= 5; i++) await log.append("behind", text(`kept${i}`));
@@ -55,14 +55,14 @@ describe("a repair of a log that was closed", () => {
 
   describe.each(spoils)("of which an older segment %s", (_, spoil) => {
     it.each(["always", "interval", "bytes", "never"] as const)(
-      "keeps what is behind damage in the last one, with flush %s",
-      async (flush) => {
-        const files = await replacedLog(flush);
+      "keeps what is behind corruption in the last one, with sync %s",
+      async (sync) => {
+        const files = await replacedLog(sync);
         spoil(files);
         spoilLast(files);
         const fileSystem = new CrashDisk(files);
         const { lost } = await repairWalrus("/log", {}, { fileSystem });
-        expect(lost.map(({ topic }) => topic).sort()).toEqual(["a", "damaged"]);
+        expect(lost.map(({ topic }) => topic).sort()).toEqual(["a", "corrupt"]);
         expect(await contentsOf(fileSystem)).toEqual(kept);
       },
     );
@@ -138,7 +138,7 @@ it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([
   ["an entry", spoilLast],
   ["an index", (files) => files.get(segment(1))?.fill(0, -8)],
 ])(
-  "a repair of %s takes no read that fails for damage: it stops, and the next one loses no more for it",
+  "a repair of %s takes no read that fails for corruption: it stops, and the next one loses no more for it",
   async (_, spoil) => {
     const files = await replacedLog("never");
     spoil(files);

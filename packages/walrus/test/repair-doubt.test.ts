@@ -48,7 +48,7 @@ describe("the head of a segment", () => {
     return disk.files();
   };
 
-  it("is made anew wherever a byte of it is damaged, and the log keeps its id", async () => {
+  it("is made anew wherever a byte of it is corrupt, and the log keeps its id", async () => {
     const files = await twoSegments();
     const sound = files.get(second) as Uint8Array;
     // Up to where the next frame begins: by its whole mark, for among random bytes there is one of its letters now and then.
@@ -110,7 +110,7 @@ describe("a repair", () => {
       for (const words of range("new", 9, 12)) await log.append("a", text(words));
     });
 
-  it("finds what stands behind a record whose length is damaged, and serves nothing that it replaced", async () => {
+  it("finds what stands behind a record whose length is corrupt, and serves nothing that it replaced", async () => {
     // The truncation is the record before that of new5.
     const { lost, entries } = await repaired(await replaced(), "new5", 48);
     expect(entries).toEqual([...range("old", 1, 4), ...range("new", 5, 12)]);
@@ -124,10 +124,10 @@ describe("a repair", () => {
   });
 
   it.each(["never", "interval", "always"] as const)(
-    "keeps what follows damage in a log that was closed, with flush %s",
-    async (flush) => {
+    "keeps what follows corruption in a log that was closed, with sync %s",
+    async (sync) => {
       const disk = new CrashDisk();
-      const log = await openWalrus({ directory: "/log", flush }, { fileSystem: disk });
+      const log = await openWalrus({ directory: "/log", sync: sync }, { fileSystem: disk });
       for (const words of range("entry", 1, 9)) await log.append("a", text(words));
       await log.close();
       const { lost, entries } = await repaired(disk.files(), "entry4", 0);
@@ -138,7 +138,7 @@ describe("a repair", () => {
 
   it.each([
     [
-      "a bad byte in a log that was closed without a flush",
+      "a bad byte in a log that was closed without a sync",
       1024 * 1024,
       (files: Map<string, Uint8Array>) => files.get(segment)?.fill(1, 3200, 3201),
     ],
@@ -153,7 +153,7 @@ describe("a repair", () => {
     async (_, segmentBytes, spoil) => {
       const disk = new CrashDisk();
       const log = await openWalrus(
-        { directory: "/log", segmentBytes, flush: "never" },
+        { directory: "/log", segmentBytes, sync: "never" },
         { fileSystem: disk },
       );
       for (let i = 0; i < 40; i++) await log.append("a", new Uint8Array(400));

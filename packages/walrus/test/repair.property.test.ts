@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { openWalrus, repairWalrus, type Walrus } from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
-/** Random logs, damaged at random: whatever a repair leaves opens, is whole, and gives nothing that had been replaced. */
+/** Random logs, corrupt at random: whatever a repair leaves opens, is whole, and gives nothing that had been replaced. */
 
 const seeds = 80;
 const options = { directory: "/log", segmentBytes: 4096 };
@@ -53,7 +53,7 @@ function currentAt(
 }
 
 /** A bad byte, a bad sector, a file that is cut short, or one that is gone. */
-function damage(files: Map<string, Uint8Array>, below: (limit: number) => number): void {
+function corruption(files: Map<string, Uint8Array>, below: (limit: number) => number): void {
   const names = [...files.keys()].filter((name) => name.endsWith(".wal"));
   const name = names[below(names.length)] ?? "";
   const bytes = files.get(name) ?? new Uint8Array(0);
@@ -65,7 +65,7 @@ function damage(files: Map<string, Uint8Array>, below: (limit: number) => number
   else files.delete(name);
 }
 
-test("a log that is damaged at random and repaired is whole, and holds nothing that was replaced", {
+test("a log that is corrupt at random and repaired is whole, and holds nothing that was replaced", {
   timeout: 120_000,
 }, async () => {
   const outcomes = { refused: 0, lossy: 0, lossless: 0 };
@@ -78,7 +78,7 @@ test("a log that is damaged at random and repaired is whole, and holds nothing t
     for (let left = 20 + below(80); left > 0; left--) await step(log, below, history, 100 - left);
     await log.close();
     const files = disk.files();
-    for (let left = 1 + below(2); left > 0; left--) damage(files, below);
+    for (let left = 1 + below(2); left > 0; left--) corruption(files, below);
     const fileSystem = new CrashDisk(files);
     const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: Error) => error);
     if (report instanceof Error) {

@@ -114,13 +114,13 @@ describe("a repair", () => {
     };
     spoil(files, 2);
     files.delete("/log/closed.mark");
-    const damaged = new CrashDisk(files);
+    const corrupt = new CrashDisk(files);
     const states: CrashDisk[] = [];
     const random = seededRandom(5);
-    damaged.onIo = async (operation) => {
-      if (operation !== "read" && random() < 0.3) states.push(...damaged.crashes(random, 1, 1));
+    corrupt.onIo = async (operation) => {
+      if (operation !== "read" && random() < 0.3) states.push(...corrupt.crashes(random, 1, 1));
     };
-    await repairWalrus("/log", {}, { fileSystem: damaged });
+    await repairWalrus("/log", {}, { fileSystem: corrupt });
     let goneOn = 0;
     for (const state of states) {
       const disk = new CrashDisk(state.files());
@@ -192,7 +192,7 @@ describe("a repair", () => {
     return disk.files();
   }
 
-  it("keeps what is sound before the damage, though entries had been moved behind it", async () => {
+  it("keeps what is sound before the corruption, though entries had been moved behind it", async () => {
     const files = await movedLog();
     const names = segmentsOf(files);
     let dropped = 0;
@@ -202,9 +202,9 @@ describe("a repair", () => {
       const moved = bytes.lastIndexOf(Buffer.alloc(10, 9));
       for (let at = moved < 0 ? 70 : moved % 150; at < bytes.length; at += 150) {
         const disk = new CrashDisk(files);
-        const damaged = disk.files();
-        flip(damaged, name, at);
-        const spoilt = new CrashDisk(damaged);
+        const corrupt = disk.files();
+        flip(corrupt, name, at);
+        const spoilt = new CrashDisk(corrupt);
         const report = await repairWalrus("/log", {}, { fileSystem: spoilt }).catch(() => null);
         // Only the head of the one file that there is leaves nothing.
         if (report === null) expect([names.length, at < 300]).toEqual([1, true]);
@@ -336,7 +336,7 @@ describe("a repair", () => {
     ]);
   });
 
-  it("keeps the places of cursors that stand behind the damage", async () => {
+  it("keeps the places of cursors that stand behind the corruption", async () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
     for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(400));
@@ -365,7 +365,7 @@ describe("a repair", () => {
     ["at the end", false],
     ["before others", true],
   ])(
-    "names what is lost of a write that is damaged %s, and says that there may be more",
+    "names what is lost of a write that is corrupt %s, and says that there may be more",
     async (_, isFollowed) => {
       const disk = new CrashDisk();
       const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
@@ -551,7 +551,7 @@ describe("the id of a log that was repaired", () => {
         openWalrus({ directory: "/log", expectedLogId }, { fileSystem: disk }),
       ).rejects.toMatchObject({
         code: "OCTOPII_WALRUS_WRONG_LOG",
-        details: { found: newLogId, hasLost: true },
+        details: { found: newLogId, lostData: true },
       });
       // For good: opening and closing it changes nothing about that.
       for (let opened = 0; opened < 2; opened++) expect(await idOf(disk)).toBe(newLogId);
@@ -564,7 +564,7 @@ describe("the id of a log that was repaired", () => {
   it.each([
     ["the index of a segment", segment(1), -30],
     ["the mark of its close", "/log/closed.mark", 30],
-  ])("stays where only %s was damaged", async (_, name, at) => {
+  ])("stays where only %s was corrupt", async (_, name, at) => {
     const files = await closedLog();
     const id = await idOf(new CrashDisk(files));
     const disk = flipped(files, name, at);
@@ -579,7 +579,7 @@ describe("the id of a log that was repaired", () => {
     expect(await idOf(disk, { expectedLogId: id })).toBe(id);
   });
 
-  it("is another once more where the mark that keeps it is damaged", async () => {
+  it("is another once more where the mark that keeps it is corrupt", async () => {
     const disk = flipped(await closedLog(), segment(2), 1000);
     const { newLogId } = await repairWalrus("/log", {}, { fileSystem: disk });
     const spoilt = flipped(disk.files(), "/log/repaired.mark", 40);

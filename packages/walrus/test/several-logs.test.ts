@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { payload } from "./support/model.js";
 
-/** Several logs in one process share nothing: neither numbers, nor files, nor when they flush. */
+/** Several logs in one process share nothing: neither numbers, nor files, nor when they sync. */
 
 beforeAll(prepareWalrus);
 
@@ -42,17 +42,17 @@ test("each has its own segments, from 1 on, and what one gives up is nobody else
   for (const log of others) expect(await world.runUntilSettled(log.read("t", 1))).toHaveLength(60);
 });
 
-test("each flushes as its own options say, whichever was opened first", async () => {
+test("each syncs as its own options say, whichever was opened first", async () => {
   const world = createSimulation({ seed: 2, disk: {} });
   const process = world.process("n");
-  const lazy = await world.runUntilSettled(open(process, "lazy", { flush: "never" }));
-  const strict = await world.runUntilSettled(open(process, "strict", { flush: "always" }));
+  const lazy = await world.runUntilSettled(open(process, "lazy", { sync: "never" }));
+  const strict = await world.runUntilSettled(open(process, "strict", { sync: "always" }));
   for (let i = 1; i <= 20; i++) {
     await world.runUntilSettled(lazy.append("t", payload(`lazy ${i}`)));
     await world.runUntilSettled(strict.append("t", payload(`strict ${i}`)));
   }
-  expect(lazy.status().flushes).toBeLessThan(3);
-  expect(strict.status().flushes).toBeGreaterThanOrEqual(20);
+  expect(lazy.status().syncs).toBeLessThan(3);
+  expect(strict.status().syncs).toBeGreaterThanOrEqual(20);
   process.crash();
   const again = await world.runUntilSettled(open(process.restart(), "strict"));
   expect(again.count("t")).toBe(20);

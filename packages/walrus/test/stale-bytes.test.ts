@@ -12,7 +12,7 @@ import { FrameBuilder } from "../src/write/frame-builder.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 
-const options = { directory: "/log", fillAheadBytes: 0 };
+const options = { directory: "/log", preallocateBytes: 0 };
 const path = "/log/0000000000000001.wal";
 /** The head of a log without topics: its header and an empty checkpoint. */
 const head = segmentHeaderBytes + frameHeaderBytes;

@@ -46,7 +46,7 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     await log.close();
   });
 
-  it.each(["strictly-at-once", "at-least-once"] as const)(
+  it.each(["at-most-once", "at-least-once"] as const)(
     "a cursor gives the others, and they are dropped, %s",
     async (mode) => {
       const log = await begin({ retention: "consumed" });

@@ -63,7 +63,7 @@ describe("a payload whose buffer was transferred", () => {
     const log = await openWalrus({ directory });
     await log.append("a", payload("a1"));
     const long = new Uint8Array(300_000).fill(1);
-    // The write waits for zeros that are being flushed ahead of it.
+    // The write waits for zeros that are being synced ahead of it.
     const appended = log.append("b", long);
     structuredClone(long, { transfer: [long.buffer] });
     await expect(appended).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });

@@ -37,7 +37,7 @@ test("entries get contiguous indexes from 1, per topic, and come back as they we
   expect(log.topics()).not.toContain("nobody");
 });
 
-test("what is appended in one turn shares one flush, and what comes meanwhile shares the next", async () => {
+test("what is appended in one turn shares one sync, and what comes meanwhile shares the next", async () => {
   const log = await open();
   const order: number[] = [];
   const note = (index: number): void => void order.push(index);
@@ -45,7 +45,7 @@ test("what is appended in one turn shares one flush, and what comes meanwhile sh
   await new Promise((resolve) => setImmediate(resolve));
   const second = Array.from({ length: 500 }, () => log.append("a", payload("x")).then(note));
   await Promise.all([...first, ...second]);
-  expect(log.status()).toMatchObject({ flushes: 2, records: 1001, queuedBytes: 0 });
+  expect(log.status()).toMatchObject({ syncs: 2, records: 1001, queuedBytes: 0 });
   expect(order).toEqual(Array.from({ length: 1000 }, (_, at) => at + 1));
 });
 
@@ -257,17 +257,17 @@ test("bounds count what was taken; reads return what is durable", async () => {
   expect((await log.read("a", 1)).length).toBe(1);
 });
 
-test("flush resolves after everything that was taken before it, and at once if nothing waits", async () => {
+test("sync resolves after everything that was taken before it, and at once if nothing waits", async () => {
   const log = await open();
   let isAppended = false;
   void log.append("a", payload("1")).then(() => {
     isAppended = true;
   });
-  await log.flush();
+  await log.sync();
   expect(isAppended).toBe(true);
-  const { flushes } = log.status();
-  await log.flush();
-  expect(log.status().flushes).toBe(flushes);
+  const { syncs } = log.status();
+  await log.sync();
+  expect(log.status().syncs).toBe(syncs);
 });
 
 test("a queue that is full rejects, and takes again when it has drained", async () => {
@@ -368,7 +368,7 @@ test("close makes everything durable, refuses more, and may be called again", as
   expect(log.status().state).toBe("closing");
   const closed = { code: "OCTOPII_WALRUS_CLOSED", outcome: "failed" };
   await expect(log.append("a", payload("2"))).rejects.toMatchObject(closed);
-  await expect(log.flush()).rejects.toMatchObject(closed);
+  await expect(log.sync()).rejects.toMatchObject(closed);
   await expect(log.read("a", 1)).rejects.toMatchObject(closed);
   expect(await appended).toBe(1);
   await closing;

@@ -94,7 +94,7 @@ test("an expected log that is not there is not made, nor is its directory", asyn
   }
 });
 
-test("damage is reported as such, whatever log was expected", async () => {
+test("corruption is reported as such, whatever log was expected", async () => {
   const directory = `${root}/log`;
   await makeLog(directory);
   await unlink(`${directory}/${segment}`);

@@ -5,8 +5,8 @@ import { memoryFile } from "./support/memory-file.js";
 
 const kib = 1024;
 
-/** A file whose flushes end when they are told to. */
-function slowFile(): { readonly file: File; readonly written: string[]; flushed(): Promise<void> } {
+/** A file whose syncs end when they are told to. */
+function slowFile(): { readonly file: File; readonly written: string[]; synced(): Promise<void> } {
   const written: string[] = [];
   let finish = (): void => undefined;
   const file: File = {
@@ -23,7 +23,7 @@ function slowFile(): { readonly file: File; readonly written: string[]; flushed(
   return {
     file,
     written,
-    async flushed() {
+    async synced() {
       finish();
       // What follows is a few steps of promises, and nothing else.
       for (let step = 0; step < 10; step++) await Promise.resolve();
@@ -31,24 +31,24 @@ function slowFile(): { readonly file: File; readonly written: string[]; flushed(
   };
 }
 
-test("a file is filled piece by piece, so that appends hardly wait for a flush of zeros, and no further once somebody waits for it", async () => {
-  const { file, written, flushed } = slowFile();
+test("a file is filled piece by piece, so that appends hardly wait for a sync of zeros, and no further once somebody waits for it", async () => {
+  const { file, written, synced } = slowFile();
   const fill = new ZeroFill(1024 * kib, 4096 * kib, file);
   fill.keepAheadOf(0);
-  await flushed();
+  await synced();
   expect(written).toEqual(["256 to 384"]);
   expect([fill.isInTheWayOf(256 * kib), fill.isInTheWayOf(256 * kib + 1)]).toEqual([false, true]);
-  await flushed();
+  await synced();
   expect(written).toEqual(["256 to 384", "384 to 512"]);
   expect([fill.isInTheWayOf(384 * kib), fill.isInTheWayOf(384 * kib + 1)]).toEqual([false, true]);
   const settled = fill.settled();
-  await flushed();
+  await synced();
   await settled;
   expect(written).toHaveLength(2);
   expect(fill.isInTheWayOf(4096 * kib)).toBe(false);
   expect(fill.end).toBe(512 * kib);
   fill.keepAheadOf(300 * kib);
-  await flushed();
+  await synced();
   expect(written.at(-1)).toBe("512 to 640");
 });
 

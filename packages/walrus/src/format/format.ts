@@ -30,7 +30,7 @@ export const logIdBytes = 16;
 
 /** What a frame is. */
 export const FrameKind = {
-  /** One flush: everything that was appended since the flush before. */
+  /** One sync: everything that was appended since the sync before. */
   commit: 1,
   /** The end of a segment that is followed by another: where its live entries are. */
   seal: 2,
@@ -100,7 +100,7 @@ export function segmentNumber(name: string): number | null {
 export const markName = "closed.mark";
 
 /** The mark of a repair that lost something. */
-export const repairMarkName = "repaired.mark";
+export const repairMarkerName = "repaired.mark";
 
 /** What a file is called until it is whole and durable. */
 export const temporarySuffix = ".tmp";
@@ -109,5 +109,5 @@ export const temporarySuffix = ".tmp";
 export function isTemporaryName(name: string): boolean {
   if (!name.endsWith(temporarySuffix)) return false;
   const final = name.slice(0, -temporarySuffix.length);
-  return final === markName || final === repairMarkName || segmentNumber(final) !== null;
+  return final === markName || final === repairMarkerName || segmentNumber(final) !== null;
 }

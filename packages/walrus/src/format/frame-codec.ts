@@ -16,7 +16,7 @@ export interface FrameHeader {
   readonly count: number;
   /** The bytes of all records, headers included. */
   readonly bodyBytes: number;
-  /** Up to which offset of this segment everything was on stable storage when the frame was written: the proof that damage there is damage. */
+  /** Up to which offset of this segment everything was on stable storage when the frame was written: the proof that corruption there is corruption. */
   readonly durable: number;
   /** Links frames into a chain, so that none can be missing or stem from another time. */
   readonly previous: bigint;

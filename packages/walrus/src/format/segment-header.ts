@@ -1,4 +1,4 @@
-import { corrupt, unsupported } from "../errors.js";
+import { corruptionError, unsupportedVersionError } from "../errors.js";
 import { getUint64, setUint64, startsWith, viewOf } from "./bytes.js";
 import { formatVersion, logIdBytes, segmentHeaderBytes, segmentMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
@@ -6,7 +6,7 @@ import type { Hasher } from "./hasher.js";
 /*
  * A segment's header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log id (16), u64 checksum of the
  * previous segment's seal, u64 zero, u64 checksum of the 56 bytes before it with seed 0. Every later version keeps these 64 bytes' magic,
- * version, length and checksum, so that damage can always be told from a newer format.
+ * version, length and checksum, so that corruption can always be told from a newer format.
  */
 
 const checksumAt = 56;
@@ -49,22 +49,22 @@ export function decodeSegmentHeader(
   hasher: Hasher,
 ): SegmentHeader & { readonly checksum: bigint } {
   if (bytes.length < segmentHeaderBytes) {
-    throw corrupt(
+    throw corruptionError(
       file,
       0,
       `its header is cut short: ${bytes.length} of ${segmentHeaderBytes} bytes are there`,
     );
   }
   if (!startsWith(bytes, segmentMagic))
-    throw corrupt(file, 0, "it does not begin with the mark of a segment");
+    throw corruptionError(file, 0, "it does not begin with the mark of a segment");
   const view = viewOf(bytes);
   const checksum = view.getBigUint64(checksumAt, true);
   if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum)
-    throw corrupt(file, 0, "the checksum of its header does not match");
+    throw corruptionError(file, 0, "the checksum of its header does not match");
   const version = view.getUint16(8, true);
-  if (version !== formatVersion) throw unsupported(file, `format version ${version}`);
+  if (version !== formatVersion) throw unsupportedVersionError(file, `format version ${version}`);
   const features = view.getUint32(12, true);
-  if (features !== 0) throw unsupported(file, `features 0x${features.toString(16)}`);
+  if (features !== 0) throw unsupportedVersionError(file, `features 0x${features.toString(16)}`);
   return {
     number: getUint64(view, 16),
     logId: bytes.slice(logIdAt, logIdAt + logIdBytes),

@@ -1,4 +1,4 @@
-import { asWalrusError, corrupt } from "../errors.js";
+import { asWalrusError, corruptionError } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
@@ -84,10 +84,10 @@ export class IndexCache {
       recordType(view, 0) === RecordType.run &&
       recordIndex(view, 0) === first;
     if (!isOurs)
-      throw corrupt(
+      throw corruptionError(
         path,
         recordAt,
-        `the index of entries ${first} to ${first + count - 1} of a topic is damaged`,
+        `the index of entries ${first} to ${first + count - 1} of a topic is corrupt`,
         indexRemedy,
       );
     const places = decodePlaces(bytes.subarray(recordHeaderBytes));

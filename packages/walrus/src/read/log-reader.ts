@@ -1,4 +1,4 @@
-import { asWalrusError, corrupt, WalrusError } from "../errors.js";
+import { asWalrusError, corruptionError, WalrusError } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
@@ -172,13 +172,13 @@ export class LogReader {
       const payloadAt = at + recordHeaderBytes;
       const end = payloadAt + recordLength(view, at);
       if (end > bytes.length || !hasher.verify(at, end, offset))
-        throw corrupt(
+        throw corruptionError(
           this.#files.path(segment),
           offset,
           `the checksum of entry ${index} does not match`,
         );
       if (!isEntry(view, at, id, index))
-        throw corrupt(
+        throw corruptionError(
           this.#files.path(segment),
           offset,
           `there is another record where entry ${index} should be`,

@@ -2,8 +2,8 @@ import type { Logger } from "@octopii/interfaces";
 import { isWalrusError } from "../errors.js";
 import type { IndexCache } from "../read/index-cache.js";
 import type { LogState } from "../state/log-state.js";
+import type { AppendAdmission } from "../write/append-admission.js";
 import type { DiskBudget } from "../write/disk-budget.js";
-import type { Intake } from "../write/intake.js";
 import { isOldestWorthMoving } from "./oldest-segment.js";
 import type { Rewriter } from "./rewriter.js";
 import { SegmentRemover, type SegmentRemoverParts } from "./segment-remover.js";
@@ -17,7 +17,7 @@ const overRatio = 1 / 16;
 export interface ReclaimerParts extends SegmentRemoverParts {
   readonly logger: Logger | null;
   readonly index: IndexCache;
-  readonly intake: Intake;
+  readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly rewriter: Rewriter;
   /** Wakes the writer. */
@@ -150,20 +150,20 @@ export class Reclaimer {
     const number = state.segments.removable();
     if (number === null) return;
     await this.#remover.removeLeftOver();
-    if (number > this.#deadTo) await this.#flushDead();
+    if (number > this.#deadTo) await this.#syncDead();
     if (!(await this.#remover.removeOldest())) return;
     budget.serve();
     logger?.debug({ segment: number }, "walrus removed a segment");
   }
 
-  /** One flush for all that are dead by now: under load a segment may come with each. */
-  async #flushDead(): Promise<void> {
-    const { intake, kick, state, isSynced } = this.#parts;
+  /** One sync for all that are dead by now: under load a segment may come with each. */
+  async #syncDead(): Promise<void> {
+    const { admission, kick, state, isSynced } = this.#parts;
     const { deadTo } = state.segments;
     if (!isSynced()) {
-      const flushed = intake.barrier(true);
+      const synced = admission.barrier(true);
       kick();
-      await flushed;
+      await synced;
     }
     this.#deadTo = deadTo;
   }
@@ -187,16 +187,16 @@ export class Reclaimer {
 
   /** Drops the entries of as many of the oldest segments as are too many, all at once. */
   async #evict(): Promise<void> {
-    const { config, state, intake, kick, logger } = this.#parts;
+    const { config, state, admission, kick, logger } = this.#parts;
     const kept = state.segments.keptWithin(config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
     const places = [...state.topics()].flatMap((topic) => {
       const last = topic.runs.findLast(({ table }) => table.segment < kept);
-      const first = intake.bounds(topic.name)?.first ?? 0;
+      const first = admission.bounds(topic.name)?.first ?? 0;
       // An end that is being cut just now: what takes its place is new, and has the indexes of what is old.
-      const index = Math.min(last?.next ?? 0, intake.cuts.lowest(topic.name));
+      const index = Math.min(last?.next ?? 0, admission.cuts.lowest(topic.name));
       return index <= first ? [] : [{ topic: topic.name, index }];
     });
-    const evicted = intake.dropFront(places, true);
+    const evicted = admission.dropFront(places, true);
     kick();
     await evicted;
     logger?.info(
@@ -228,7 +228,7 @@ export class Reclaimer {
   }
 
   async #rewriteOldest(): Promise<void> {
-    const { intake, kick, state, rewriter, logger } = this.#parts;
+    const { admission, kick, state, rewriter, logger } = this.#parts;
     const oldest = state.segments.first;
     const moved = await rewriter.rewrite(oldest);
     if (moved > 0) {
@@ -239,15 +239,15 @@ export class Reclaimer {
       return;
     }
     // What is left there is being truncated just now.
-    const applied = intake.barrier(false);
+    const applied = admission.barrier(false);
     kick();
     await applied;
   }
 
   /** All that is dead is in the segment that is written to: it can go once there is another. */
   async #beginSegment(): Promise<void> {
-    const { intake, kick } = this.#parts;
-    const begun = intake.beginSegment();
+    const { admission, kick } = this.#parts;
+    const begun = admission.beginSegment();
     kick();
     await begun;
   }

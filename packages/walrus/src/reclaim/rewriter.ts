@@ -2,7 +2,7 @@ import { frameHeaderBytes, recordHeaderBytes } from "../format/format.js";
 import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import type { Intake, MovedEntry } from "../write/intake.js";
+import type { AppendAdmission, MovedEntry } from "../write/append-admission.js";
 
 /** How much is read and written at a time, over all topics, so that appends are hardly held up. */
 export const stepBytes: number = 1024 * 1024;
@@ -12,7 +12,7 @@ const stepEntries = 4096;
 export class Rewriter {
   readonly #state: LogState;
   readonly #reader: LogReader;
-  readonly #intake: Intake;
+  readonly #admission: AppendAdmission;
   readonly #kick: () => void;
   readonly #isStopping: () => boolean;
 
@@ -20,13 +20,13 @@ export class Rewriter {
   constructor(
     state: LogState,
     reader: LogReader,
-    intake: Intake,
+    admission: AppendAdmission,
     kick: () => void,
     isStopping: () => boolean,
   ) {
     this.#state = state;
     this.#reader = reader;
-    this.#intake = intake;
+    this.#admission = admission;
     this.#kick = kick;
     this.#isStopping = isStopping;
   }
@@ -39,7 +39,7 @@ export class Rewriter {
     return moved;
   }
 
-  /** One step of every topic that has something live in the segment; topics share flushes, of which a thousand small ones would need as many. */
+  /** One step of every topic that has something live in the segment; topics share syncs, of which a thousand small ones would need as many. */
   async #pass(segment: number): Promise<number> {
     let moved = 0;
     let step = new Step();
@@ -61,9 +61,9 @@ export class Rewriter {
 
   /** Takes some entries from `first` on into a step; gives 0 if that one is being truncated just now. */
   async #gather(topic: TopicIndex, first: number, next: number, step: Step): Promise<number> {
-    const { cuts } = this.#intake;
+    const { cuts } = this.#admission;
     // What was taken and is not applied yet may remove what would be read now.
-    if (cuts.lowest(topic.name) <= first || (this.#intake.bounds(topic.name)?.first ?? 0) > first)
+    if (cuts.lowest(topic.name) <= first || (this.#admission.bounds(topic.name)?.first ?? 0) > first)
       return 0;
     const limits = { maxEntries: Math.min(next - first, stepEntries), maxBytes: stepBytes };
     const cut = cuts.watch(topic.name);
@@ -71,7 +71,7 @@ export class Rewriter {
       const entries = (await this.#reader.read(topic.name, first, limits)).filter(
         ({ index }) => index < cut.lowest,
       );
-      const done = this.#intake.move(topic.name, entries);
+      const done = this.#admission.move(topic.name, entries);
       if (done === null) return 0;
       step.add(done, entries);
       return entries.length;

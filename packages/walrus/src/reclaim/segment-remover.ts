@@ -1,16 +1,16 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { ioFailed, type WalrusError } from "../errors.js";
+import { ioError, type WalrusError } from "../errors.js";
 import { segmentName, temporarySuffix } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
 import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
-import { type DirectoryFlusher, isShortOfDescriptors } from "../write/directory-flusher.js";
+import { type DirectorySyncer, isShortOfDescriptors } from "../write/directory-syncer.js";
 
 /** What the remover works with. */
 export interface SegmentRemoverParts {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
-  readonly names: DirectoryFlusher;
+  readonly names: DirectorySyncer;
   readonly state: LogState;
   readonly files: SegmentFiles;
   readonly poison: (error: WalrusError) => void;
@@ -36,10 +36,10 @@ export class SegmentRemover {
     await files.retire(number);
     const removed = await this.#takeName(number);
     try {
-      await names.flush();
+      await names.sync();
     } catch (error) {
       if (isShortOfDescriptors(error)) throw error;
-      poison(ioFailed("flush the directory", config.directory, error, "failed"));
+      poison(ioError("sync the directory", config.directory, error, "failed"));
       return false;
     }
     state.segments.removeFirst();

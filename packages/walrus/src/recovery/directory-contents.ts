@@ -1,4 +1,4 @@
-import { isTemporaryName, markName, repairMarkName, segmentNumber } from "../format/format.js";
+import { isTemporaryName, markName, repairMarkerName, segmentNumber } from "../format/format.js";
 
 /** The names in a log's directory that matter. */
 export interface DirectoryContents {
@@ -17,6 +17,6 @@ export function sortNames(names: readonly string[]): DirectoryContents {
     segments: segments.sort((a, b) => a - b),
     temporaries: names.filter(isTemporaryName),
     marked: names.includes(markName),
-    repaired: names.includes(repairMarkName),
+    repaired: names.includes(repairMarkerName),
   };
 }

@@ -32,21 +32,21 @@ const mismatch = "the checksum of a record does not match";
 /** What stands at one place of a segment. */
 export type ScannedFrame =
   /** A frame whose checksums are all right. */
-  | { readonly damaged: false; readonly header: FrameHeader; readonly end: number }
+  | { readonly corrupt: false; readonly header: FrameHeader; readonly end: number }
   /** Something else. `torn`: a write that was cut off could have left it; otherwise it was written like this, or is a mixture. */
   | {
-      readonly damaged: true;
+      readonly corrupt: true;
       readonly torn: boolean;
       readonly offset: number;
       readonly problem: string;
     };
 
 function torn(offset: number, problem: string): ScannedFrame {
-  return { damaged: true, torn: true, offset, problem };
+  return { corrupt: true, torn: true, offset, problem };
 }
 
 function impossible(offset: number, problem: string): ScannedFrame {
-  return { damaged: true, torn: false, offset, problem };
+  return { corrupt: true, torn: false, offset, problem };
 }
 
 /** Reads the frames of one segment and checks their checksums. What they mean is not its business. */
@@ -85,7 +85,7 @@ export class FrameScanner {
     if (failure !== null) return failure;
     if (this.#checksums.digest() !== header.digest)
       return torn(offset, "the records of a frame are not those that it was written with");
-    return { damaged: false, header, end };
+    return { corrupt: false, header, end };
   }
 
   async #readBody(

@@ -1,5 +1,5 @@
 import type { FileLock, FileSystem } from "@octopii/interfaces";
-import { ioFailed, isWalrusError, WalrusError } from "../errors.js";
+import { ioError, isWalrusError, WalrusError } from "../errors.js";
 
 /** Claims a log's directory, provisionally. @param prepare - done first. @throws {WalrusError} `OCTOPII_WALRUS_LOCKED`, `_IO_FAILED` */
 export async function lockLog(
@@ -13,7 +13,7 @@ export async function lockLog(
   } catch (error) {
     if (isWalrusError(error)) throw error;
     if (!(error instanceof Error && "code" in error && error.code === "ELOCKED"))
-      throw ioFailed("claim the directory", directory, error);
+      throw ioError("claim the directory", directory, error);
     throw new WalrusError(
       "OCTOPII_WALRUS_LOCKED",
       `The log cannot be opened: ${error.message.replace(/^ELOCKED: /, "")}.`,

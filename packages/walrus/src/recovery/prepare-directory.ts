@@ -1,7 +1,7 @@
 import type { FileSystem } from "@octopii/interfaces";
 import { markName, segmentNumber } from "../format/format.js";
 
-/** Directories that were there before us are flushed as far as we may; these say that we may not. */
+/** Directories that were there before us are synced as far as we may; these say that we may not. */
 const harmless: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS", "ENOTSUP"]);
 
 function codeOf(error: unknown): unknown {
@@ -41,12 +41,12 @@ export async function holdsLog(fileSystem: FileSystem, directory: string): Promi
 
 /**
  * Makes the directory, with its parents, and puts their names on stable storage: a log whose directory a power cut can take away is not
- * durable. Also done where the directory is there without a log, since whoever made it may have died before it was flushed.
+ * durable. Also done where the directory is there without a log, since whoever made it may have died before it was synced.
  */
 export async function prepareDirectory(fileSystem: FileSystem, directory: string): Promise<void> {
   if (await holdsLog(fileSystem, directory)) return;
   const parents: string[] = [];
-  /** Those that get a new entry: flushing them must succeed. */
+  /** Those that get a new entry: syncing them must succeed. */
   const changed = new Set<string>();
   let isMissing = !(await exists(fileSystem, directory));
   for (let parent = parentOf(directory); parent !== null; parent = parentOf(parent)) {

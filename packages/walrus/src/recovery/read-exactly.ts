@@ -1,5 +1,5 @@
 import type { File } from "@octopii/interfaces";
-import { ioFailed } from "../errors.js";
+import { ioError } from "../errors.js";
 
 /** Fills `bytes` or fails. */
 export async function readExactly(
@@ -10,7 +10,7 @@ export async function readExactly(
 ): Promise<void> {
   const got = await file.read(bytes, position);
   if (got !== bytes.length)
-    throw ioFailed(
+    throw ioError(
       "read",
       path,
       new Error(`only ${got} of ${bytes.length} bytes are there at ${position}`),

@@ -1,6 +1,6 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import { asWalrusError, corrupt, missing } from "../errors.js";
-import { type CleanMark, decodeCleanMark } from "../format/clean-mark.js";
+import { asWalrusError, corruptionError, missingFileError } from "../errors.js";
+import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import { markBytes, markName, segmentHeaderBytes, segmentName } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
@@ -9,9 +9,9 @@ import { FrameBuilder } from "../write/frame-builder.js";
 import { FrameRecords } from "../write/frame-records.js";
 import type { DirectoryContents } from "./directory-contents.js";
 import { FrameScanner } from "./frame-scanner.js";
-import { readHeader, readOutline, type SegmentOutline } from "./outline.js";
 import { readExactly } from "./read-exactly.js";
 import { ScanWindow, windowBytes } from "./scan-window.js";
+import { readHeader, readOutline, type SegmentMetadata } from "./segment-metadata.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
 
 /** Sealed segments whose ends are read at the same time. */
@@ -64,12 +64,12 @@ export async function readMark(
   fileSystem: FileSystem,
   directory: string,
   hasher: Hasher,
-): Promise<CleanMark> {
+): Promise<CleanShutdownMarker> {
   const path = `${directory}/${markName}`;
   return withFile(fileSystem, path, async (file, size) => {
     const bytes = new Uint8Array(Math.min(size, markBytes + 1));
     await readExactly(file, bytes, 0, path);
-    return decodeCleanMark(path, bytes, hasher);
+    return decodeCleanShutdownMarker(path, bytes, hasher);
   });
 }
 
@@ -77,19 +77,20 @@ export async function readMark(
 export function checkNumbers(
   directory: string,
   numbers: readonly number[],
-  mark: CleanMark | null,
+  mark: CleanShutdownMarker | null,
 ): void {
   const path = (number: number): string => `${directory}/${segmentName(number)}`;
   for (const [at, number] of numbers.entries()) {
     const due = (numbers[0] ?? 0) + at;
-    if (number !== due) throw missing(path(due), `${segmentName(number)} follows it`);
+    if (number !== due) throw missingFileError(path(due), `${segmentName(number)} follows it`);
   }
   if (mark === null) return;
   const last = numbers.at(-1) ?? 0;
   const { segment } = mark;
-  if (last < segment) throw missing(path(segment), "the log ended in it when it was closed");
+  if (last < segment)
+    throw missingFileError(path(segment), "the log ended in it when it was closed");
   if (last > segment)
-    throw corrupt(
+    throw corruptionError(
       path(segment + 1),
       0,
       `when the log was closed, it ended with ${segmentName(segment)}`,
@@ -97,17 +98,17 @@ export function checkNumbers(
 }
 
 /** The log must end as the mark of its close says. */
-export function checkMark(path: string, mark: CleanMark, logId: Uint8Array, end: LogEnd): void {
+export function checkMark(path: string, mark: CleanShutdownMarker, logId: Uint8Array, end: LogEnd): void {
   if (!mark.logId.every((byte, at) => logId[at] === byte))
-    throw corrupt(path, 24, "it belongs to another log than the mark of the close");
+    throw corruptionError(path, 24, "it belongs to another log than the mark of the close");
   if (mark.end !== end.end)
-    throw corrupt(
+    throw corruptionError(
       path,
       Math.min(mark.end, end.end),
       `it ended at ${mark.end} when the log was closed, and now at ${end.end}`,
     );
   if (mark.last !== end.previous)
-    throw corrupt(
+    throw corruptionError(
       path,
       end.lastFrame,
       "its last frame is not the one that it had when the log was closed",
@@ -122,16 +123,20 @@ export function checkFollows(
 ): void {
   if (before === null) return;
   if (!before.logId.every((byte, at) => header.logId[at] === byte))
-    throw corrupt(path, 24, "it belongs to another log than the segment before it");
+    throw corruptionError(path, 24, "it belongs to another log than the segment before it");
   if (header.previous !== before.seal)
-    throw corrupt(path, 40, "it does not follow the segment before it: that one's seal is another");
+    throw corruptionError(
+      path,
+      40,
+      "it does not follow the segment before it: that one's seal is another",
+    );
 }
 
 /** Every entry that should be there is in one of the segments. */
 export function checkComplete(directory: string, oldest: number, state: LogState): void {
   const topic = state.incompleteTopic();
   if (topic === null) return;
-  throw missing(
+  throw missingFileError(
     `${directory}/${segmentName(oldest - 1)}`,
     `entry ${topic.missing} of topic "${topic.name}" is in no other`,
   );
@@ -165,8 +170,8 @@ class Recovery {
     return `${this.#directory}/${segmentName(number)}`;
   }
 
-  async #readOutlines(numbers: readonly number[]): Promise<SegmentOutline[]> {
-    const outlines: SegmentOutline[] = [];
+  async #readOutlines(numbers: readonly number[]): Promise<SegmentMetadata[]> {
+    const outlines: SegmentMetadata[] = [];
     for (let at = 0; at < numbers.length; at += outlinesAtOnce) {
       const reads = numbers.slice(at, at + outlinesAtOnce).map((number) => {
         const path = this.#path(number);
@@ -190,7 +195,7 @@ class Recovery {
 
   async #scanLast(
     number: number,
-    outlines: readonly SegmentOutline[],
+    outlines: readonly SegmentMetadata[],
     clean: boolean,
   ): Promise<Omit<RecoveredLog, "state" | "clean">> {
     const path = this.#path(number);
@@ -243,7 +248,7 @@ class Recovery {
 }
 
 /** Counts segments that are known by their outlines. To be done before any that come after them. */
-export function addSealed(state: LogState, outlines: readonly SegmentOutline[]): void {
+export function addSealed(state: LogState, outlines: readonly SegmentMetadata[]): void {
   for (const { number, size, trailer } of outlines)
     state.segments.add(number, size, size - trailer.sealAt);
 }
@@ -251,7 +256,7 @@ export function addSealed(state: LogState, outlines: readonly SegmentOutline[]):
 /** Takes over what is live in sealed segments. @param last - the segment after them, whose head `state` has just been loaded from. */
 export function coverSealed(
   state: LogState,
-  outlines: readonly SegmentOutline[],
+  outlines: readonly SegmentMetadata[],
   last: number,
   pathOf: (number: number) => string,
 ): null {
@@ -263,7 +268,7 @@ export function coverSealed(
     state.segments.countFramework(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
     const problem = state.cover(number, runs);
     if (problem !== null)
-      throw corrupt(pathOf(number), trailer.directoryAt, `its directory names ${problem}`);
+      throw corruptionError(pathOf(number), trailer.directoryAt, `its directory names ${problem}`);
   }
   return null;
 }

@@ -1,4 +1,4 @@
-import { corrupt } from "../errors.js";
+import { corruptionError } from "../errors.js";
 import { FrameKind, segmentHeaderBytes, segmentName, trailerBytes } from "../format/format.js";
 import type { FrameHeader } from "../format/frame-codec.js";
 import type { Misfit } from "../state/log-state.js";
@@ -29,8 +29,8 @@ export interface FrameSink {
   commit(records: FrameRecords): Misfit | null;
   /** The seal, before it is known whether anything follows. */
   seal(end: LogEnd, header: FrameHeader): Misfit | null;
-  /** Bytes are damaged that were once durable. */
-  damaged?(): void;
+  /** Bytes are corrupt that were once durable. */
+  corrupt?(): void;
   /** All up to here is sound; a seal at the very end does not count. */
   reached?(end: LogEnd): void;
   /** Waited for before the next frame is read. */
@@ -82,7 +82,7 @@ export class SegmentScan {
     };
     while (end.end < this.#window.size || end.lastFrame === 0) {
       const read = await this.#scanner.read(end.end, this.#records);
-      const frame = read.damaged ? await this.#judge(end, read) : read;
+      const frame = read.corrupt ? await this.#judge(end, read) : read;
       if (frame === null) return end;
       this.#apply(end, frame.header);
       const { kind, checksum, durable } = frame.header;
@@ -100,7 +100,7 @@ export class SegmentScan {
       if (this.#sink.ready !== undefined) await this.#sink.ready();
     }
     if (!isLast)
-      throw corrupt(
+      throw corruptionError(
         path,
         end.end,
         `it ends without a seal, though ${segmentName(number + 1)} follows it`,
@@ -115,39 +115,48 @@ export class SegmentScan {
   #afterSeal(before: LogEnd, seal: LogEnd): LogEnd {
     const { path, isLast, clean } = this.#segment;
     if (isLast && clean)
-      throw corrupt(path, before.end, "it ends with a seal, though the log was closed properly");
+      throw corruptionError(
+        path,
+        before.end,
+        "it ends with a seal, though the log was closed properly",
+      );
     if (isLast) return before;
     if (this.#window.size !== seal.end + trailerBytes)
-      throw corrupt(path, seal.end, "it does not end right after its seal");
+      throw corruptionError(path, seal.end, "it does not end right after its seal");
     return seal;
   }
 
   /**
-   * Gives null if the damage at the end of the segment passes for a torn write; throws if it must be corruption. Tools read logs that are
+   * Gives null if the corruption at the end of the segment passes for a torn write; throws if it must be corruption. Tools read logs that are
    * being written, too: gives the frame if it has come meanwhile.
    */
   async #judge(
     end: LogEnd,
-    frame: ScannedFrame & { damaged: true },
-  ): Promise<(ScannedFrame & { damaged: false }) | null> {
+    frame: ScannedFrame & { corrupt: true },
+  ): Promise<(ScannedFrame & { corrupt: false }) | null> {
     const { offset, problem } = frame;
     const { path, number, isLast, clean } = this.#segment;
-    if (!frame.torn) throw corrupt(path, offset, problem);
-    if (!isLast) this.#sink.damaged?.();
+    if (!frame.torn) throw corruptionError(path, offset, problem);
+    if (!isLast) this.#sink.corrupt?.();
     if (end.lastFrame === 0)
-      throw corrupt(
+      throw corruptionError(
         path,
         offset,
         `${problem}, within its head, which was durable before the file had its name`,
       );
     if (!isLast)
-      throw corrupt(path, offset, `${problem}, though ${segmentName(number + 1)} follows it`);
-    if (clean) throw corrupt(path, offset, `${problem}, though the log was closed properly`);
+      throw corruptionError(
+        path,
+        offset,
+        `${problem}, though ${segmentName(number + 1)} follows it`,
+      );
+    if (clean)
+      throw corruptionError(path, offset, `${problem}, though the log was closed properly`);
     const later = await this.#scanner.find(end.end + 1, end.end + 1);
     if (later === null) return null;
     const again = await this.#scanner.read(end.end, this.#records);
-    if (!again.damaged) return again;
-    throw corrupt(
+    if (!again.corrupt) return again;
+    throw corruptionError(
       path,
       offset,
       `${problem}, though a valid frame follows at ${later}, so this was once durable`,
@@ -157,13 +166,13 @@ export class SegmentScan {
   #apply(end: LogEnd, header: FrameHeader): void {
     const { path } = this.#segment;
     if (header.previous !== end.previous)
-      throw corrupt(path, end.end, "a frame that does not follow the one before it");
+      throw corruptionError(path, end.end, "a frame that does not follow the one before it");
     const atHead = end.lastFrame === 0;
     if ((header.kind === FrameKind.checkpoint) !== atHead)
-      throw corrupt(path, end.end, `a frame of kind ${header.kind} where none may be`);
+      throw corruptionError(path, end.end, `a frame of kind ${header.kind} where none may be`);
     const misfit = this.#give(end, header, atHead);
     if (misfit !== null)
-      throw corrupt(path, misfit.offset === 0 ? end.end : misfit.offset, misfit.problem);
+      throw corruptionError(path, misfit.offset === 0 ? end.end : misfit.offset, misfit.problem);
   }
 
   #give(end: LogEnd, header: FrameHeader, atHead: boolean): Misfit | null {

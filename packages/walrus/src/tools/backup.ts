@@ -1,9 +1,9 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { temporarySuffix } from "../format/format.js";
 import { readExactly } from "../recovery/read-exactly.js";
-import { DirectoryFlusher } from "../write/directory-flusher.js";
+import { DirectorySyncer } from "../write/directory-syncer.js";
 import { removeIfThere, writeWholeFile } from "../write/whole-file.js";
-import { decodeAccount, encodeAccount, type RepairAccount } from "./repair-account.js";
+import { decodeAccount, encodeAccount, type RepairJournal } from "./repair-journal.js";
 
 const copyChunkBytes = 1024 * 1024;
 const accountName = "repair.json";
@@ -32,7 +32,7 @@ export class Backup {
    * Takes over what the newest account tells of a repair that was interrupted. @returns it; null if there is none. A backup without an account is of a
    * repair that had changed nothing yet.
    */
-  async resume(): Promise<RepairAccount | null> {
+  async resume(): Promise<RepairJournal | null> {
     for (const directory of await this.#directories()) {
       if (!(await this.#fileSystem.readDirectory(directory)).includes(accountName)) continue;
       const noted = decodeAccount(await this.#read(`${directory}/${accountName}`));
@@ -44,7 +44,7 @@ export class Backup {
   }
 
   /** Notes what is about to be done: it is on stable storage when this resolves. To be called before each change, and at the end. */
-  async note(account: RepairAccount, isFinished: boolean): Promise<void> {
+  async note(account: RepairJournal, isFinished: boolean): Promise<void> {
     // What is removed next must not go where a later repair sees no account.
     if (!isFinished) this.#directory ??= await this.#make();
     const { directory } = this;
@@ -53,7 +53,7 @@ export class Backup {
     await removeIfThere(this.#fileSystem, path + temporarySuffix);
     await writeWholeFile(
       this.#fileSystem,
-      new DirectoryFlusher(this.#fileSystem, directory),
+      new DirectorySyncer(this.#fileSystem, directory),
       path,
       [encodeAccount({ account, isFinished })],
     );

@@ -19,19 +19,19 @@ import type { LogDirectory } from "./log-directory.js";
 import { type LostEntries, unreadable } from "./lost.js";
 import { readAround } from "./read-around.js";
 import type { Replay } from "./replay.js";
-import { Rescue, type RescuedTopic } from "./rescue.js";
+import { Salvage, type RescuedTopic } from "./salvage.js";
 
 /** A commit that has reached this length is written. */
 const commitBytes = 4 * 1024 * 1024;
 
-/** What is behind damage, and can be told of it. */
+/** What is behind corruption, and can be told of it. */
 export interface Findings {
   readonly lost: readonly LostEntries[];
   /** Stretches that tell nothing any more, one sentence each. */
   readonly unread: readonly string[];
   readonly lostBytes: number;
   /**
-   * Puts what could be read, or nothing, in the place of all that is there from the damage on, in one step. @param note - told the checksum of the last
+   * Puts what could be read, or nothing, in the place of all that is there from the corruption on, in one step. @param note - told the checksum of the last
    * frame before that.
    */
   readonly write: (withRescued: boolean, note: (last: bigint) => Promise<void>) => Promise<void>;
@@ -76,7 +76,7 @@ export async function readBehind(
       unread.push(unreadable(segment, at, next));
     });
   }
-  const rescue = new Rescue(replay.state, names);
+  const rescue = new Salvage(replay.state, names);
   let due: number | null = end.segment;
   for (const segment of later) {
     if (segment !== due) rescue.passOver(Number.POSITIVE_INFINITY);

@@ -14,8 +14,8 @@ export function missingEntries({
 }: Pick<Replay, "state" | "unreadable">): LostEntries[] {
   const missing: LostEntries[] = [];
   for (const { name, first, wholeFrom } of state.topics()) {
-    const damaged = unreadable.find(({ topic }) => topic === name);
-    const next = Math.max(damaged === undefined ? first : damaged.index + 1, wholeFrom);
+    const corrupt = unreadable.find(({ topic }) => topic === name);
+    const next = Math.max(corrupt === undefined ? first : corrupt.index + 1, wholeFrom);
     if (next > first) missing.push({ topic: name, first, next });
   }
   return missing;

@@ -1,6 +1,6 @@
-import { corrupt } from "../errors.js";
+import { corruptionError } from "../errors.js";
 import { type DumpedRecord, RecordReceiver, recordsOf, TopicNames } from "./dumped-record.js";
-import { type LogDirectory, type Progress, readInUse, type ToolPorts } from "./log-directory.js";
+import { type LogDirectory, type Progress, readInUse, type ToolDependencies } from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** Options of {@link dumpWalrus}. */
@@ -17,15 +17,15 @@ export interface DumpReport {
 }
 
 /**
- * Gives every record of the log in a directory, in order, to `onRecord`. Where a sealed segment is damaged, it goes on with the next one. Changes
+ * Gives every record of the log in a directory, in order, to `onRecord`. Where a sealed segment is corrupt, it goes on with the next one. Changes
  * nothing and takes no lock: of a log that is in use, segments that are removed meanwhile are left out, and the report says so.
- * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if anything was damaged, even if it does not count any more, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
+ * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if anything was corrupt, even if it does not count any more, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function dumpWalrus(
   directory: string,
   onRecord: (record: DumpedRecord) => void,
   { onProgress, ready }: DumpOptions = {},
-  ports: ToolPorts = {},
+  dependencies: ToolDependencies = {},
 ): Promise<DumpReport> {
   const names = new TopicNames();
   const receiver = new RecordReceiver(onRecord);
@@ -40,14 +40,14 @@ export async function dumpWalrus(
   let lastBefore = last;
   let newest = 0;
   let isComplete = true;
-  const dump = async (log: LogDirectory): Promise<Pick<Replay, "problem" | "deadDamage">> => {
+  const dump = async (log: LogDirectory): Promise<Pick<Replay, "problem" | "deadCorruption">> => {
     lastBefore = last;
     receiver.rethrow();
     const { segments } = log.contents;
     if (last.segment === 0) newest = segments.at(-1) ?? 0;
     else if ((segments[0] ?? 0) > last.segment) isComplete = false;
     // All that was there at the beginning is gone. A slow receiver would never catch up with what has come since.
-    if ((segments[0] ?? 0) > newest) return { problem: null, deadDamage: [] };
+    if ((segments[0] ?? 0) > newest) return { problem: null, deadCorruption: [] };
     return new Replayer(log, {
       onFrame: (frame, segment, records) => {
         names.learn(records);
@@ -58,18 +58,18 @@ export async function dumpWalrus(
     }).run();
   };
   const gotOn = (): boolean => last !== lastBefore;
-  const dumped = readInUse(directory, ports, dump, (replay) => replay.problem === null, gotOn);
-  const { problem, deadDamage } = await dumped.catch((error: unknown) => {
+  const dumped = readInUse(directory, dependencies, dump, (replay) => replay.problem === null, gotOn);
+  const { problem, deadCorruption } = await dumped.catch((error: unknown) => {
     receiver.rethrow();
     throw error;
   });
   if (problem !== null) throw problem;
-  const [damage] = deadDamage;
-  if (damage !== undefined)
-    throw corrupt(
-      damage.file,
-      damage.offset,
-      damage.problem,
+  const [corruption] = deadCorruption;
+  if (corruption !== undefined)
+    throw corruptionError(
+      corruption.file,
+      corruption.offset,
+      corruption.problem,
       "What was left out does not count any more.",
     );
   return { isComplete };

@@ -1,8 +1,8 @@
 import { formatVersion } from "../format/format.js";
 import { readLogName } from "../recovery/log-name.js";
-import { readHeader, readOutline } from "../recovery/outline.js";
 import { recover, withFile } from "../recovery/recovery.js";
-import { type LogDirectory, readInUse, type ToolPorts } from "./log-directory.js";
+import { readHeader, readOutline } from "../recovery/segment-metadata.js";
+import { type LogDirectory, readInUse, type ToolDependencies } from "./log-directory.js";
 import { summarize, type TopicSummary } from "./verify.js";
 
 /** One segment of a log. */
@@ -36,9 +36,9 @@ export interface LogSummary {
  */
 export async function inspectWalrus(
   directory: string,
-  ports: ToolPorts = {},
+  dependencies: ToolDependencies = {},
 ): Promise<LogSummary | null> {
-  return readInUse(directory, ports, summarizeLog, () => true);
+  return readInUse(directory, dependencies, summarizeLog, () => true);
 }
 
 async function summarizeLog({

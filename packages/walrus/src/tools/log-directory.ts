@@ -7,7 +7,7 @@ import { type DirectoryContents, sortNames } from "../recovery/directory-content
 import { readMark } from "../recovery/recovery.js";
 
 /** What the tools need from outside. Each defaults to the system's; the logger to silence. */
-export interface ToolPorts {
+export interface ToolDependencies {
   readonly fileSystem?: FileSystem | undefined;
   readonly logger?: Logger | undefined;
 }
@@ -28,17 +28,17 @@ export interface LogDirectory {
 }
 
 /**
- * Whether there is a log in a directory, sound or damaged. Changes nothing.
+ * Whether there is a log in a directory, sound or corrupt. Changes nothing.
  * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, also if there is no such directory
  */
-export async function containsWalrus(directory: string, ports: ToolPorts = {}): Promise<boolean> {
-  const { contents } = await listLog(directory, ports);
+export async function containsWalrus(directory: string, dependencies: ToolDependencies = {}): Promise<boolean> {
+  const { contents } = await listLog(directory, dependencies);
   return contents.marked || contents.segments.length > 0;
 }
 
 /** Lists a log's directory. @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` */
-export async function listLog(directory: string, ports: ToolPorts): Promise<LogDirectory> {
-  const fileSystem = ports.fileSystem ?? nodeFileSystem;
+export async function listLog(directory: string, dependencies: ToolDependencies): Promise<LogDirectory> {
+  const fileSystem = dependencies.fileSystem ?? nodeFileSystem;
   try {
     const contents = sortNames(await fileSystem.readDirectory(directory));
     return {
@@ -69,17 +69,17 @@ const attempts = 5;
  */
 export async function readInUse<T>(
   directory: string,
-  ports: ToolPorts,
+  dependencies: ToolDependencies,
   read: (log: LogDirectory) => Promise<T>,
   isSound: (result: T) => boolean,
   gotOn: () => boolean = () => false,
 ): Promise<T> {
   let left = attempts;
   for (;;) {
-    const log = await listLog(directory, ports);
+    const log = await listLog(directory, dependencies);
     const closedAt = await closingOf(log);
     const triesAgain = async (): Promise<boolean> =>
-      (gotOn() || --left > 0) && hasLostFiles(log, closedAt, ports);
+      (gotOn() || --left > 0) && hasLostFiles(log, closedAt, dependencies);
     try {
       const result = await read(log);
       if (isSound(result) || !(await triesAgain())) return result;
@@ -92,9 +92,9 @@ export async function readInUse<T>(
 async function hasLostFiles(
   { directory, contents: before }: LogDirectory,
   closedAt: bigint | null,
-  ports: ToolPorts,
+  dependencies: ToolDependencies,
 ): Promise<boolean> {
-  const log = await listLog(directory, ports);
+  const log = await listLog(directory, dependencies);
   const { marked, segments } = log.contents;
   if (before.segments.some((number) => !segments.includes(number))) return true;
   return before.marked && (!marked || (await closingOf(log)) !== closedAt);

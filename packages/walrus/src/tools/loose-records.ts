@@ -18,7 +18,7 @@ import {
 import { readExactly } from "../recovery/read-exactly.js";
 import type { ScanWindow } from "../recovery/scan-window.js";
 import type { FrameRecords } from "../write/frame-records.js";
-import type { DamagedPart } from "./read-around.js";
+import type { CorruptPart } from "./read-around.js";
 
 /**
  * Looking at one place costs as much as hashing so many bytes, and all of a search may cost so much for each byte that it covers: numbers in a payload
@@ -30,7 +30,7 @@ const minSearchBytes = 64 * 1024 * 1024;
 
 /** The place of the first sound record at or after `from` that ends within `limit`, which is given if there is none, or the search takes too long. */
 export async function findRecord(
-  part: DamagedPart,
+  part: CorruptPart,
   window: ScanWindow,
   from: number,
   limit: number,
@@ -46,9 +46,9 @@ export async function findRecord(
   return limit;
 }
 
-/** Where the record at `at`, which is damaged, says that the next one is; null if that is beyond `limit`. */
+/** Where the record at `at`, which is corrupt, says that the next one is; null if that is beyond `limit`. */
 export async function placeBehind(
-  { file, path }: DamagedPart,
+  { file, path }: CorruptPart,
   at: number,
   limit: number,
 ): Promise<number | null> {
@@ -61,7 +61,7 @@ export async function placeBehind(
 
 /** Reads sound records that follow each other, whatever frame they were in, up to a seal's. Gives where they end. */
 export async function readRecords(
-  part: DamagedPart,
+  part: CorruptPart,
   from: number,
   limit: number,
   records: FrameRecords,
@@ -96,7 +96,7 @@ function isLikely(view: DataView, at: number, room: number): boolean {
 
 /** The record at `at`; null if there is none that is sound and makes sense. */
 async function soundRecord(
-  { file, path, seed, hasher }: DamagedPart,
+  { file, path, seed, hasher }: CorruptPart,
   at: number,
   limit: number,
 ): Promise<Uint8Array | null> {

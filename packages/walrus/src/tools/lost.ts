@@ -93,7 +93,7 @@ function lostPlaces(
   return sentences;
 }
 
-/** Gives every sound frame from a place on, of a damaged one the records before the damage, and says what it passed over. */
+/** Gives every sound frame from a place on, of a corrupt one the records before the corruption, and says what it passed over. */
 async function readTorn(
   scanner: FrameScanner,
   from: number,
@@ -105,9 +105,9 @@ async function readTorn(
   for (let at = from; at < end; ) {
     const frame = await scanner.read(at, records);
     give(records);
-    if (!frame.damaged && frame.header.kind === FrameKind.seal) return;
-    const next = frame.damaged ? ((await scanner.find(at + 1)) ?? end) : frame.end;
-    if (frame.damaged) pass(at, next);
+    if (!frame.corrupt && frame.header.kind === FrameKind.seal) return;
+    const next = frame.corrupt ? ((await scanner.find(at + 1)) ?? end) : frame.end;
+    if (frame.corrupt) pass(at, next);
     at = next;
   }
 }

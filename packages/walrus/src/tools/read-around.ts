@@ -11,8 +11,8 @@ import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { findRecord, placeBehind, readRecords } from "./loose-records.js";
 
-/** Part of a segment that is to be read though it is damaged. */
-export interface DamagedPart {
+/** Part of a segment that is to be read though it is corrupt. */
+export interface CorruptPart {
   readonly path: string;
   readonly file: File;
   readonly size: number;
@@ -43,7 +43,7 @@ interface Row {
  * whole or not at all. @param pass - told of stretches that cannot be read, between the records around them. @returns whether it came to the seal.
  */
 export async function readAround(
-  part: DamagedPart,
+  part: CorruptPart,
   give: (records: FrameRecords) => void,
   pass: (unread: Unread) => void,
 ): Promise<boolean> {
@@ -54,7 +54,7 @@ export async function readAround(
   const records = new FrameRecords();
   for (let at = from; at < end; ) {
     const frame = await scanner.read(at, records);
-    if (!frame.damaged) {
+    if (!frame.corrupt) {
       if (frame.header.kind === FrameKind.seal) return true;
       give(records);
       at = frame.end;
@@ -80,7 +80,7 @@ export async function readAround(
       ...body,
       count: isKnown ? header.count : null,
     });
-    // Of a seal only the header is damaged.
+    // Of a seal only the header is corrupt.
     if (isSeal && rows.length === 1 && rows[0]?.records.count === 0) return true;
     // A checkpoint only says again what is known from before.
     const count = at === segmentHeaderBytes ? 0 : (header?.count ?? 0);
@@ -102,24 +102,24 @@ export async function readAround(
   return false;
 }
 
-/** What of a segment a damaged frame takes up. */
-interface DamagedFrame {
+/** What of a segment a corrupt frame takes up. */
+interface CorruptFrame {
   /** What is before `from` and belongs to the first stretch that is unread. */
   readonly unreadFrom: number;
   readonly from: number;
   readonly limit: number;
-  /** How many records it has; null if its header is damaged. */
+  /** How many records it has; null if its header is corrupt. */
   readonly count: number | null;
 }
 
 /**
- * Reads what is sound of a damaged frame. Each record has its own checksum, and is looked for byte by byte: the length of a damaged one tells nothing,
+ * Reads what is sound of a corrupt frame. Each record has its own checksum, and is looked for byte by byte: the length of a corrupt one tells nothing,
  * unless it is the only one that is missing then.
  */
 async function readRows(
-  part: DamagedPart,
+  part: CorruptPart,
   window: ScanWindow,
-  { unreadFrom, from, limit, count }: DamagedFrame,
+  { unreadFrom, from, limit, count }: CorruptFrame,
 ) {
   const rows: Row[] = [];
   let isSeal = false;
@@ -139,8 +139,8 @@ async function readRows(
   return { rows, isSeal };
 }
 
-/** The records behind a damaged one, if they are as many as are missing yet, up to the end of their frame. */
-async function restBehind(part: DamagedPart, at: number, limit: number, count: number) {
+/** The records behind a corrupt one, if they are as many as are missing yet, up to the end of their frame. */
+async function restBehind(part: CorruptPart, at: number, limit: number, count: number) {
   const from = await placeBehind(part, at, limit);
   if (from === null) return null;
   const records = new FrameRecords();

@@ -22,7 +22,7 @@ export interface Head {
 }
 
 /**
- * The first bytes of a segment as they must have been, where the frames behind them prove it: a header in which one byte is damaged, and the first frame,
+ * The first bytes of a segment as they must have been, where the frames behind them prove it: a header in which one byte is corrupt, and the first frame,
  * which restates what the segments before have led to. Null if that cannot be known.
  * @param before - the log up to this segment, as far as it could be read; null if it begins here.
  */
@@ -45,7 +45,7 @@ export async function headOf(
     );
     const isFollowed = async (offset: number, previous: bigint): Promise<boolean> => {
       const frame = await scanner.read(offset, new FrameRecords());
-      return !frame.damaged && frame.header.previous === previous;
+      return !frame.corrupt && frame.header.previous === previous;
     };
     if (await isFollowed(segmentHeaderBytes, checksum))
       return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };

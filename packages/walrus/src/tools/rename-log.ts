@@ -1,9 +1,9 @@
-import { repairMarkName, temporarySuffix } from "../format/format.js";
-import { encodeRepairMark } from "../format/repair-mark.js";
-import { DirectoryFlusher } from "../write/directory-flusher.js";
+import { repairMarkerName, temporarySuffix } from "../format/format.js";
+import { encodeRepairMarker } from "../format/repair-marker.js";
+import { DirectorySyncer } from "../write/directory-syncer.js";
 import { removeIfThere, writeWholeFile } from "../write/whole-file.js";
+import { findForeignSegments } from "./foreign-segments.js";
 import type { LogDirectory } from "./log-directory.js";
-import { judgeBelonging } from "./strangers.js";
 
 /**
  * Has the log go by a new id, durably. The segments keep theirs, which is in all their checksums.
@@ -11,12 +11,12 @@ import { judgeBelonging } from "./strangers.js";
  */
 export async function renameLog(log: LogDirectory, newId: Uint8Array): Promise<boolean> {
   const { fileSystem, directory, hasher } = log;
-  const { logId } = await judgeBelonging(log);
+  const { logId } = await findForeignSegments(log);
   if (logId === null) return false;
-  const path = `${directory}/${repairMarkName}`;
+  const path = `${directory}/${repairMarkerName}`;
   await removeIfThere(fileSystem, path + temporarySuffix);
-  await writeWholeFile(fileSystem, new DirectoryFlusher(fileSystem, directory), path, [
-    encodeRepairMark({ logId, newId }, hasher),
+  await writeWholeFile(fileSystem, new DirectorySyncer(fileSystem, directory), path, [
+    encodeRepairMarker({ logId, newId }, hasher),
   ]);
   return true;
 }

@@ -1,36 +1,36 @@
 import type { FileSystem, Random } from "@octopii/interfaces";
 import { systemRandom } from "@octopii/system";
-import { asWalrusError, corrupt, nullIfCorrupt, type WalrusError } from "../errors.js";
+import { asWalrusError, corruptionError, nullIfCorrupt, type WalrusError } from "../errors.js";
 import { toHex } from "../format/bytes.js";
-import type { CleanMark } from "../format/clean-mark.js";
+import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import {
   logIdBytes,
   markName,
   maxSegmentBytes,
-  repairMarkName,
+  repairMarkerName,
   segmentHeaderBytes,
   segmentName,
   temporarySuffix,
 } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { lockLog } from "../recovery/lock-log.js";
-import { readHeader } from "../recovery/outline.js";
 import { readExactly } from "../recovery/read-exactly.js";
+import { recoverTail } from "../recovery/recover-tail.js";
 import { withFile } from "../recovery/recovery.js";
+import { readHeader } from "../recovery/segment-metadata.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
-import { settleTail } from "../recovery/settle-tail.js";
 import { buildSeal, type Seal } from "../write/seal.js";
 import { removeIfThere } from "../write/whole-file.js";
 import { Backup } from "./backup.js";
 import { readBehind } from "./carry-over.js";
 import { dropMissing, missingEntries } from "./drop-missing.js";
-import { type LogDirectory, listLog, type Progress, type ToolPorts } from "./log-directory.js";
+import { findForeignSegments } from "./foreign-segments.js";
+import { type LogDirectory, listLog, type Progress, type ToolDependencies } from "./log-directory.js";
 import { type LostEntries, type Survey, surveyLost } from "./lost.js";
 import { headOf } from "./rebuild-head.js";
 import { renameLog } from "./rename-log.js";
-import { addLost, addOtherLosses, emptyAccount, type RepairAccount } from "./repair-account.js";
+import { addLost, addOtherLosses, emptyAccount, type RepairJournal } from "./repair-journal.js";
 import { type Replay, Replayer } from "./replay.js";
-import { judgeBelonging } from "./strangers.js";
 
 /** What a repair has done. */
 export interface RepairReport {
@@ -61,15 +61,15 @@ export interface RepairOptions {
 }
 
 /** What repairing needs from outside. */
-export interface RepairPorts extends ToolPorts {
+export interface RepairDependencies extends ToolDependencies {
   /** Makes the id of a log that has lost something. */
   readonly random?: Random | undefined;
 }
 
 /**
- * Makes a log that is refused as corrupt one that opens: damaged heads, indexes and marks are made anew. Entries that are damaged, or that no file
+ * Makes a log that is refused as corrupt one that opens: corrupt heads, indexes and marks are made anew. Entries that are corrupt, or that no file
  * holds any more, or that may have been replaced by such, are dropped with those before them in their topics; what does not count any more is left as
- * it is. A damaged last commit is cut. A log whose end is missing is as it was before that: what was truncated or replaced later is there again. Files
+ * it is. A corrupt last commit is cut. A log whose end is missing is as it was before that: what was truncated or replaced later is there again. Files
  * are copied aside before they are changed. If anything may be lost, the log gets a new id first: whoever gives the old one as `expectedLogId` is
  * refused. A log that is sound is left alone. A repair that was interrupted is gone on with: its account stands beside the copies.
  * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED` if it is in use, `OCTOPII_WALRUS_CORRUPT` if there is nothing to keep,
@@ -78,12 +78,12 @@ export interface RepairPorts extends ToolPorts {
 export async function repairWalrus(
   directory: string,
   options: RepairOptions = {},
-  ports: RepairPorts = {},
+  dependencies: RepairDependencies = {},
 ): Promise<RepairReport> {
-  const { fileSystem } = await listLog(directory, ports);
+  const { fileSystem } = await listLog(directory, dependencies);
   const lock = await lockLog(fileSystem, directory, () => Promise.resolve());
   try {
-    return await new Repair(directory, fileSystem, options, ports, () => lock.confirm()).run();
+    return await new Repair(directory, fileSystem, options, dependencies, () => lock.confirm()).run();
   } catch (error) {
     throw asWalrusError(error, "repair the log in", directory);
   } finally {
@@ -95,14 +95,14 @@ class Repair {
   readonly #directory: string;
   readonly #fileSystem: FileSystem;
   readonly #options: RepairOptions;
-  readonly #ports: RepairPorts;
+  readonly #dependencies: RepairDependencies;
   readonly #confirm: () => Promise<void>;
   readonly #backup: Backup;
   /** Segments whose seal was found or made sound: what is wrong is not there. */
   readonly #sealed = new Set<number>();
   /** The checksums of frames behind which the log was written anew: whatever is wrong there again is not worth a second try. */
   readonly #rewritten = new Set<bigint>();
-  #account: RepairAccount = emptyAccount();
+  #account: RepairJournal = emptyAccount();
   /** Whether the log has got a new id. */
   #isRenamed = false;
 
@@ -110,13 +110,13 @@ class Repair {
     directory: string,
     fileSystem: FileSystem,
     options: RepairOptions,
-    ports: RepairPorts,
+    dependencies: RepairDependencies,
     confirm: () => Promise<void>,
   ) {
     this.#directory = directory;
     this.#fileSystem = fileSystem;
     this.#options = options;
-    this.#ports = ports;
+    this.#dependencies = dependencies;
     this.#confirm = confirm;
     this.#backup = new Backup(fileSystem, directory);
   }
@@ -124,7 +124,7 @@ class Repair {
   async run(): Promise<RepairReport> {
     this.#account = (await this.#backup.resume()) ?? this.#account;
     for (;;) {
-      const log = await listLog(this.#directory, this.#ports);
+      const log = await listLog(this.#directory, this.#dependencies);
       const { onProgress } = this.#options;
       const replay = await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run();
       if (replay.problem === null) {
@@ -133,7 +133,7 @@ class Repair {
         if (replay.end !== null) this.#lose(await surveyLost(log, replay, replay.end));
         await this.#confirm();
         const { newLogId } = this.#account;
-        // While every head was damaged nothing told whose log it was.
+        // While every head was corrupt nothing told whose log it was.
         if (newLogId !== null && !this.#isRenamed)
           await renameLog(log, Buffer.from(newLogId, "hex"));
         if (newLogId !== null) await this.#keepDropped(log, replay);
@@ -175,8 +175,8 @@ class Repair {
   /** The same where something may be lost by it. */
   async #announceLoss(log: LogDirectory, action: string): Promise<void> {
     if (this.#isRenamed) return this.#announce(action);
-    if (log.contents.repaired) await this.#backup.keep([repairMarkName]);
-    const newId = (this.#ports.random ?? systemRandom).bytes(logIdBytes);
+    if (log.contents.repaired) await this.#backup.keep([repairMarkerName]);
+    const newId = (this.#dependencies.random ?? systemRandom).bytes(logIdBytes);
     this.#account.newLogId = toHex(newId);
     await this.#announce(action);
     this.#isRenamed = await renameLog(log, newId);
@@ -196,7 +196,7 @@ class Repair {
     if (log.contents.marked && !(await this.#needsMark(log, replay)))
       await this.#unmark(log, replay);
     else if (end === null) await this.#dropOldest(log, oldest);
-    else if (problem.details?.file === `${this.#directory}/${repairMarkName}`)
+    else if (problem.details?.file === `${this.#directory}/${repairMarkerName}`)
       await this.#renameAgain(log);
     else if (replay.isWhole) await this.#dropMissing(log, replay, end);
     else if (await this.#isTooLong(log, end)) await this.#dropOldest(log, end.segment);
@@ -204,19 +204,19 @@ class Repair {
   }
 
   /**
-   * Whether the mark of a clean close still tells that all behind the damage was durable: without it, what was not flushed one by one passes for torn. So
-   * it stays until what is behind the damage is written anew.
+   * Whether the mark of a clean close still tells that all behind the corruption was durable: without it, what was not synced one by one passes for torn. So
+   * it stays until what is behind the corruption is written anew.
    */
   async #needsMark(log: LogDirectory, { isWhole, end }: Replay): Promise<boolean> {
     if (isWhole || (end !== null && (await this.#isMerged(log, end)))) return false;
-    const { mark, logId } = await judgeBelonging(log);
+    const { mark, logId } = await findForeignSegments(log);
     if (mark === null || logId === null || toHex(mark.logId) !== toHex(logId)) return false;
     return (log.contents.segments.at(-1) ?? 0) <= mark.segment;
   }
 
   /** Puts segments of other logs into the backup. What stood in this log's own files of those names is missing then, and judged as such. */
   async #removeStrangers(log: LogDirectory): Promise<boolean> {
-    const { strangers, mark } = await judgeBelonging(log);
+    const { strangers, mark } = await findForeignSegments(log);
     if (strangers.length === 0) return false;
     await this.#confirm();
     const names = strangers.map(({ number }) => segmentName(number));
@@ -238,7 +238,7 @@ class Repair {
     return true;
   }
 
-  /** Whether what is behind the damage may not fit in one segment with what is before it. */
+  /** Whether what is behind the corruption may not fit in one segment with what is before it. */
   async #isTooLong(log: LogDirectory, { segment }: LogEnd): Promise<boolean> {
     let bytes = 0;
     for (const number of log.contents.segments)
@@ -258,8 +258,8 @@ class Repair {
     await this.#backup.keep(last === undefined ? [markName] : [markName, segmentName(last)]);
     if (mark !== null && last !== undefined && !isMerged) await this.#missEnd(log, mark, last);
     const action = "Removed the mark of a clean close, so that the log is judged by its own bytes.";
-    const isOnlyDamage = mark === null && isWhole && tornBytes === 0;
-    await (isOnlyDamage ? this.#announce(action) : this.#announceLoss(log, action));
+    const isOnlyCorruption = mark === null && isWhole && tornBytes === 0;
+    await (isOnlyCorruption ? this.#announce(action) : this.#announceLoss(log, action));
     await this.#backup.take(markName);
   }
 
@@ -273,7 +273,7 @@ class Repair {
   }
 
   /** Once its mark is gone, nothing tells any more of an end that the log has lost. */
-  async #missEnd(log: LogDirectory, mark: CleanMark, last: number): Promise<void> {
+  async #missEnd(log: LogDirectory, mark: CleanShutdownMarker, last: number): Promise<void> {
     if (last < mark.segment) {
       const gone =
         mark.segment - last === 1
@@ -298,7 +298,7 @@ class Repair {
     this.#account.lostBytes += size;
     await this.#announceLoss(
       log,
-      `Removed all up to ${segmentName(last)}, which is damaged: ${size} bytes are gone.`,
+      `Removed all up to ${segmentName(last)}, which is corrupt: ${size} bytes are gone.`,
     );
     for (const number of numbers) await this.#backup.take(segmentName(number));
   }
@@ -332,7 +332,7 @@ class Repair {
     return true;
   }
 
-  /** Lets go of entries that are damaged, or that only a segment had which is not there any more or was cut. */
+  /** Lets go of entries that are corrupt, or that only a segment had which is not there any more or was cut. */
   async #dropMissing(log: LogDirectory, replay: Replay, end: LogEnd): Promise<void> {
     const name = segmentName(end.segment);
     const missing = missingEntries(replay);
@@ -344,12 +344,12 @@ class Repair {
     this.#lose(survey);
     await this.#announceLoss(
       log,
-      "Dropped entries that no file holds any more or that are damaged, and those before them in their topics.",
+      "Dropped entries that no file holds any more or that are corrupt, and those before them in their topics.",
     );
     const path = log.path(end.segment);
     await removeIfThere(this.#fileSystem, path + temporarySuffix);
-    // What follows calls all before it durable, and the last flush of whoever wrote it may have failed.
-    await settleTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0 }, null);
+    // What follows calls all before it durable, and the last sync of whoever wrote it may have failed.
+    await recoverTail(this.#fileSystem, this.#directory, path, { end, tornBytes: 0 }, null);
     const file = await this.#fileSystem.open(path, { mode: "readWrite" });
     try {
       await dropMissing(file, missing, replay, end, log.hasher);
@@ -481,8 +481,8 @@ function hopeless(problem: WalrusError, oldest: number, backup: string | null): 
   } = problem.details ?? {};
   const changed =
     backup === null ? "nothing was changed" : `what was changed before is in ${backup}`;
-  const remedy = `Nothing can be kept of a log of which every file has a damaged head, and ${changed}; restore a backup.`;
-  return corrupt(String(file), Number(offset), String(what), remedy);
+  const remedy = `Nothing can be kept of a log of which every file has a corrupt head, and ${changed}; restore a backup.`;
+  return corruptionError(String(file), Number(offset), String(what), remedy);
 }
 
 function concatenate(buffers: readonly Uint8Array[]): Uint8Array {

@@ -1,9 +1,8 @@
-import { corrupt, isWalrusError, nullIfCorrupt, type WalrusError } from "../errors.js";
-import type { CleanMark } from "../format/clean-mark.js";
+import { corruptionError, isWalrusError, nullIfCorrupt, type WalrusError } from "../errors.js";
+import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { readLogName } from "../recovery/log-name.js";
-import { readHeader, readOutline, type SegmentOutline } from "../recovery/outline.js";
 import {
   addSealed,
   checkComplete,
@@ -15,9 +14,10 @@ import {
   withFile,
 } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
+import { readHeader, readOutline, type SegmentMetadata } from "../recovery/segment-metadata.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
 import { LogState } from "../state/log-state.js";
-import type { Damage } from "../types.js";
+import type { Corruption } from "../types.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { buildSeal } from "../write/seal.js";
 import type { LogDirectory, Progress } from "./log-directory.js";
@@ -42,14 +42,14 @@ export interface Replay {
   /** Where the sound part ends, a seal at its end left out; null if there is none. */
   readonly end: LogEnd | null;
   readonly tornBytes: number;
-  readonly mark: CleanMark | null;
+  readonly mark: CleanShutdownMarker | null;
   /** Why it could not be read further, or all that was found wrong with its ends; null if it is sound. */
   readonly problem: WalrusError | null;
-  /** Damage to what does not count any more, at most one place for each segment. It is no problem, and is not looked for where there is one. */
-  readonly deadDamage: readonly Damage[];
-  /** Of each topic the last live entry that is damaged. */
+  /** Corruption to what does not count any more, at most one place for each segment. It is no problem, and is not looked for where there is one. */
+  readonly deadCorruption: readonly Corruption[];
+  /** Of each topic the last live entry that is corrupt. */
   readonly unreadable: readonly UnreadableEntry[];
-  /** Whether the log is one from end to end, damaged frames in sealed segments aside: a problem is then one of what is not there or not readable. */
+  /** Whether the log is one from end to end, corrupt frames in sealed segments aside: a problem is then one of what is not there or not readable. */
   readonly isWhole: boolean;
   readonly frames: number;
   readonly records: number;
@@ -64,17 +64,17 @@ export class Replayer {
   readonly #records = new FrameRecords();
   #buffer = new Uint8Array(0);
   #spare: Uint8Array | null = null;
-  #mark: CleanMark | null = null;
+  #mark: CleanShutdownMarker | null = null;
   #before: { logId: Uint8Array; seal: bigint } | null = null;
   #end: LogEnd | null = null;
   #tornBytes = 0;
   #isWhole = false;
-  readonly #outlines: SegmentOutline[] = [];
-  /** Damaged segments that were passed over, with what was found there first. */
-  readonly #damage = new Map<number, Damage>();
+  readonly #outlines: SegmentMetadata[] = [];
+  /** Corrupt segments that were passed over, with what was found there first. */
+  readonly #corruption = new Map<number, Corruption>();
   #unreadable: readonly UnreadableEntry[] = [];
-  /** Whether the segment that is being read has damaged bytes, rather than sound ones that make no sense. */
-  #isDamaged = false;
+  /** Whether the segment that is being read has corrupt bytes, rather than sound ones that make no sense. */
+  #isCorrupt = false;
   /** Whether what the log holds is to be taken from the next head, because frames before it could not be read. */
   #resumes = false;
   #frames = 0;
@@ -112,7 +112,7 @@ export class Replayer {
       tornBytes: this.#tornBytes,
       mark: this.#mark,
       problem,
-      deadDamage: problem === null ? [...this.#damage.values()] : [],
+      deadCorruption: problem === null ? [...this.#corruption.values()] : [],
       unreadable: this.#unreadable,
       isWhole: this.#isWhole,
       frames: this.#frames,
@@ -156,19 +156,19 @@ export class Replayer {
     this.#isWhole = true;
     if (markProblem !== null) throw markProblem;
     if (this.#end === null) return;
-    await this.#checkDamaged();
+    await this.#checkCorrupt();
     checkComplete(directory, numbers[0] ?? 0, this.#state);
     if (this.#mark !== null && this.#before !== null)
       checkMark(path(this.#end.segment), this.#mark, this.#before.logId, this.#end);
   }
 
   /**
-   * Frames of a sealed segment are needed for nothing but its live entries, which its index finds, so reading goes on with the next head. A damaged
+   * Frames of a sealed segment are needed for nothing but its live entries, which its index finds, so reading goes on with the next head. A corrupt
    * index is another matter: it can be made anew, as long as it is known what the frames before it led to.
    */
   async #passOver(number: number, error: unknown): Promise<boolean> {
-    if (!this.#isDamaged || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
-    let outline: SegmentOutline;
+    if (!this.#isCorrupt || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
+    let outline: SegmentMetadata;
     try {
       outline = await this.#outline(number);
     } catch (failure) {
@@ -177,7 +177,7 @@ export class Replayer {
     }
     if (this.#end?.segment === number && this.#end.end === outline.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
-    this.#damage.set(number, {
+    this.#corruption.set(number, {
       file: this.#log.path(number),
       offset: Number(offset),
       problem: String(problem),
@@ -189,21 +189,21 @@ export class Replayer {
     return true;
   }
 
-  #outline(number: number): Promise<SegmentOutline> {
+  #outline(number: number): Promise<SegmentMetadata> {
     const path = this.#log.path(number);
     return withFile(this.#log.fileSystem, path, (file, size) =>
       readOutline(path, file, size, number, this.#log.hasher),
     );
   }
 
-  /** Whether anything live is damaged in the segments that were passed over. */
-  async #checkDamaged(): Promise<void> {
-    if (this.#damage.size === 0 || this.#before === null) return;
+  /** Whether anything live is corrupt in the segments that were passed over. */
+  async #checkCorrupt(): Promise<void> {
+    if (this.#corruption.size === 0 || this.#before === null) return;
     this.#unreadable = await findUnreadable(
       this.#log,
       this.#state,
       this.#before.logId,
-      new Set(this.#damage.keys()),
+      new Set(this.#corruption.keys()),
     );
     const [first] = this.#unreadable;
     if (first !== undefined) throw first.error;
@@ -227,7 +227,7 @@ export class Replayer {
       const header = await readHeader(path, file, size, number, hasher);
       checkFollows(path, header, this.#before);
       const isOldest = this.#before === null;
-      this.#isDamaged = false;
+      this.#isCorrupt = false;
       this.#before = { logId: header.logId, seal: 0n };
       this.#state.segments.add(number, size, 0);
       if (this.#buffer.length < Math.min(size, windowBytes))
@@ -262,8 +262,8 @@ export class Replayer {
               offset: end.end,
             };
           },
-          damaged: () => {
-            this.#isDamaged = true;
+          corrupt: () => {
+            this.#isCorrupt = true;
           },
           ready: this.#watcher.ready,
           reached: (end) => {
@@ -285,7 +285,7 @@ export class Replayer {
     const outline = await this.#outline(number);
     const { trailer } = outline;
     if (trailer.sealAt !== end.lastFrame || trailer.seal !== end.previous)
-      throw corrupt(path, end.end, "its trailer is that of another seal");
+      throw corruptionError(path, end.end, "its trailer is that of another seal");
     this.#outlines.push(outline);
   }
 

@@ -4,13 +4,13 @@ import { isWalrusError } from "../errors.js";
 import { FrameKind, segmentHeaderBytes } from "../format/format.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { readHeader } from "../recovery/outline.js";
 import { withFile } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
-import { isShortOfDescriptors } from "../write/directory-flusher.js";
+import { readHeader } from "../recovery/segment-metadata.js";
+import { isShortOfDescriptors } from "../write/directory-syncer.js";
 import { FrameRecords } from "../write/frame-records.js";
 import { type DumpedRecord, RecordReceiver, recordsOf, TopicNames } from "./dumped-record.js";
-import { listLog, type ToolPorts } from "./log-directory.js";
+import { listLog, type ToolDependencies } from "./log-directory.js";
 
 /** Options of {@link tailWalrus}. */
 export interface TailLogOptions {
@@ -25,25 +25,25 @@ export interface TailLogOptions {
 }
 
 /** What following needs from outside. */
-export interface TailLogPorts extends ToolPorts {
+export interface TailLogDependencies extends ToolDependencies {
   readonly scheduler?: Scheduler | undefined;
 }
 
 /**
  * Gives the records of a log as they are written, by another process if need be: takes no lock and changes nothing. A frame is given once
  * all of it is in the file, which may be before it is on stable storage. Segments that are removed before their turn are left out, and so is
- * the rest of one that is damaged. Resolves when the signal says so.
+ * the rest of one that is corrupt. Resolves when the signal says so.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function tailWalrus(
   directory: string,
   onRecord: (record: DumpedRecord) => void,
   options: TailLogOptions = {},
-  ports: TailLogPorts = {},
+  dependencies: TailLogDependencies = {},
 ): Promise<void> {
   const { signal, pollIntervalMs = 200, onlyNew = true } = options;
-  const scheduler = ports.scheduler ?? systemScheduler;
-  const follower = new LogFollower(directory, ports, onRecord, options);
+  const scheduler = dependencies.scheduler ?? systemScheduler;
+  const follower = new LogFollower(directory, dependencies, onRecord, options);
   let silent = onlyNew;
   const advance = async (): Promise<void> => {
     if (await follower.advance(silent)) silent = false;
@@ -66,7 +66,7 @@ export async function tailWalrus(
 
 class LogFollower {
   readonly #directory: string;
-  readonly #ports: ToolPorts;
+  readonly #dependencies: ToolDependencies;
   readonly #receiver: RecordReceiver;
   readonly #options: TailLogOptions;
   readonly #names = new TopicNames();
@@ -76,12 +76,12 @@ class LogFollower {
 
   constructor(
     directory: string,
-    ports: ToolPorts,
+    dependencies: ToolDependencies,
     onRecord: (record: DumpedRecord) => void,
     options: TailLogOptions,
   ) {
     this.#directory = directory;
-    this.#ports = ports;
+    this.#dependencies = dependencies;
     this.#receiver = new RecordReceiver(onRecord);
     this.#options = options;
   }
@@ -91,7 +91,7 @@ class LogFollower {
    * @returns false if the process is short of descriptors: the next call reads what this one could not.
    */
   async advance(silent: boolean): Promise<boolean> {
-    const log = await listLog(this.#directory, this.#ports);
+    const log = await listLog(this.#directory, this.#dependencies);
     for (const number of log.contents.segments.slice(silent ? -1 : 0)) {
       if (this.#options.signal?.aborted === true) break;
       if (number < this.#segment) continue;
@@ -101,7 +101,7 @@ class LogFollower {
         await this.#read(number, log, silent);
       } catch (error) {
         this.#receiver.rethrow();
-        // It is damaged: that is for verify to say. Or it was removed meanwhile, as its entries are gone.
+        // It is corrupt: that is for verify to say. Or it was removed meanwhile, as its entries are gone.
         const { cause } = error as { readonly cause?: { readonly code?: unknown } };
         if (isShortOfDescriptors(cause)) return false;
         if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") && cause?.code !== "ENOENT")
@@ -124,7 +124,7 @@ class LogFollower {
       while (this.#offset < size && signal?.aborted !== true) {
         const frame = await scanner.read(this.#offset, this.#records);
         // A seal that no segment follows yet is cut when the log is opened anew, and commits come in its place.
-        if (frame.damaged || frame.header.kind === FrameKind.seal) return;
+        if (frame.corrupt || frame.header.kind === FrameKind.seal) return;
         this.#offset = frame.end;
         this.#names.learn(this.#records);
         if (silent || frame.header.kind !== FrameKind.commit) continue;

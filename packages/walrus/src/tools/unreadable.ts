@@ -18,7 +18,7 @@ export interface UnreadableEntry {
 const batchEntries = 1024;
 const indexCacheBytes = 16 * 1024 * 1024;
 
-/** Reads all live entries of some segments. Gives for each topic the last one that is damaged. */
+/** Reads all live entries of some segments. Gives for each topic the last one that is corrupt. */
 export async function findUnreadable(
   { fileSystem, directory, hasher }: LogDirectory,
   state: LogState,
@@ -59,7 +59,7 @@ async function indexFailure(
     await index.places(table);
     return null;
   } catch (error) {
-    return { topic, index: next - 1, error: damageOf(error) };
+    return { topic, index: next - 1, error: corruptionOf(error) };
   } finally {
     files.release(table.segment);
   }
@@ -80,14 +80,14 @@ async function lastFailure(
         })
       ).length;
     } catch (error) {
-      if (maxEntries === 1) return { topic, index: at, error: damageOf(error) };
+      if (maxEntries === 1) return { topic, index: at, error: corruptionOf(error) };
       maxEntries = 1;
     }
   }
   return null;
 }
 
-function damageOf(error: unknown): WalrusError {
+function corruptionOf(error: unknown): WalrusError {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return error;
   throw error;
 }

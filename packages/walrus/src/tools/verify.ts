@@ -1,6 +1,6 @@
 import type { WalrusError } from "../errors.js";
-import type { Damage } from "../types.js";
-import { type LogDirectory, type Progress, readInUse, type ToolPorts } from "./log-directory.js";
+import type { Corruption } from "../types.js";
+import { type LogDirectory, type Progress, readInUse, type ToolDependencies } from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** One topic of a log, as its files say. */
@@ -23,10 +23,10 @@ export interface VerifyReport {
   readonly clean: boolean;
   readonly tornBytes: number;
   /**
-   * Damage to what does not count any more, such as entries that were truncated: at most one place for each segment. The log is sound all the same.
+   * Corruption to what does not count any more, such as entries that were truncated: at most one place for each segment. The log is sound all the same.
    * Empty if there is a problem.
    */
-  readonly deadDamage: readonly Damage[];
+  readonly deadCorruption: readonly Corruption[];
   readonly segments: number;
   readonly bytes: number;
   readonly frames: number;
@@ -48,12 +48,12 @@ export interface VerifyOptions {
 export async function verifyWalrus(
   directory: string,
   options: VerifyOptions = {},
-  ports: ToolPorts = {},
+  dependencies: ToolDependencies = {},
 ): Promise<VerifyReport> {
   const { onProgress } = options;
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
     reportOf(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
-  return readInUse(directory, ports, verify, ({ sound }) => sound);
+  return readInUse(directory, dependencies, verify, ({ sound }) => sound);
 }
 
 function reportOf(log: LogDirectory, replay: Replay): VerifyReport {
@@ -63,7 +63,7 @@ function reportOf(log: LogDirectory, replay: Replay): VerifyReport {
     logId: replay.id,
     clean: log.contents.marked,
     tornBytes: replay.tornBytes,
-    deadDamage: replay.deadDamage,
+    deadCorruption: replay.deadCorruption,
     segments: log.contents.segments.length,
     bytes: replay.bytes,
     frames: replay.frames,

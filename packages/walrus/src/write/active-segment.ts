@@ -15,11 +15,11 @@ export interface ActiveSegmentParts {
   readonly previous: bigint;
   readonly used: boolean;
   /** How far ahead the file is filled with zeros, and how far at most. */
-  readonly fillAheadBytes: number;
+  readonly preallocateBytes: number;
   readonly segmentBytes: number;
 }
 
-/** The segment that is written to. One write or flush at a time; filling ahead goes on beside them. */
+/** The segment that is written to. One write or sync at a time; filling ahead goes on beside them. */
 export class ActiveSegment {
   readonly number: number;
   readonly path: string;
@@ -40,7 +40,7 @@ export class ActiveSegment {
     this.seed = parts.seed;
     this.#durable = durable;
     this.#plain = plain;
-    this.#fill = new ZeroFill(parts.fillAheadBytes, parts.segmentBytes, plain);
+    this.#fill = new ZeroFill(parts.preallocateBytes, parts.segmentBytes, plain);
     this.#end = parts.end;
     this.#durableEnd = parts.end;
     this.#previous = parts.previous;
@@ -99,7 +99,7 @@ export class ActiveSegment {
     if (this.#fill.isInTheWayOf(this.#end + byteLength)) await this.#fill.settled();
     if (durable && this.#durableEnd === this.#end) {
       await this.#durable.write(buffers, this.#end);
-      // As in #syncPlain: a flush of zeros may have been under way since before this was written, and fail only now.
+      // As in #syncPlain: a sync of zeros may have been under way since before this was written, and fail only now.
       if (this.#fill.isUnsettled) await this.#fill.settled();
     } else {
       await this.#plain.write(buffers, this.#end);
@@ -120,7 +120,7 @@ export class ActiveSegment {
     this.#durableEnd = end;
   }
 
-  /** A flush of zeros that fails may take for clean what was written beside them, and the next one would succeed without it. */
+  /** A sync of zeros that fails may take for clean what was written beside them, and the next one would succeed without it. */
   async #syncPlain(): Promise<void> {
     await this.#fill.settled();
     await this.#plain.sync();

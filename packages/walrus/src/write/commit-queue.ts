@@ -1,6 +1,6 @@
 import { Group } from "./group.js";
 
-/** A group that has reached this length takes nothing more: what comes next goes into the next flush. */
+/** A group that has reached this length takes nothing more: what comes next goes into the next sync. */
 const groupBytes = 4 * 1024 * 1024;
 /** Spare groups that are kept, with their buffers: one to gather in while another is written. */
 const spareGroups = 2;
@@ -28,7 +28,7 @@ export class CommitQueue {
 
   /**
    * The group that takes the records of one call, all of them.
-   * @param bytes - what they count for. @param durable - to be flushed. @param isOwn - no caller asked for it.
+   * @param bytes - what they count for. @param durable - to be synced. @param isOwn - no caller asked for it.
    */
   gather(bytes: number, durable: boolean, isOwn = false): Group {
     let group = this.#groups[this.#groups.length - 1];

@@ -23,7 +23,7 @@ import { FrameRecords } from "./frame-records.js";
 export const vectoredFromBytes: number = 64 * 1024;
 
 const startBytes = 4 * 1024;
-/** A buffer that one large flush has made longer than this is given back to the garbage collector afterwards. */
+/** A buffer that one large sync has made longer than this is given back to the garbage collector afterwards. */
 const keepBytes = 8 * 1024 * 1024;
 /** Likewise for the list of checksums. */
 const keepChecksumBytes = 1024 * 1024;

@@ -1,15 +1,15 @@
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import { ioFailed, WalrusError } from "../errors.js";
+import { ioError, WalrusError } from "../errors.js";
 import { FrameKind } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { ActiveSegment } from "./active-segment.js";
 import type { CommitQueue } from "./commit-queue.js";
-import type { FlushPolicy } from "./flush-policy.js";
 import type { FinishedFrame } from "./frame-builder.js";
 import type { Group } from "./group.js";
 import type { SegmentWriter } from "./segment-writer.js";
+import type { SyncPolicy } from "./sync-policy.js";
 
 const settled: Promise<void> = Promise.resolve();
 
@@ -36,7 +36,7 @@ export interface LogWriterParts {
   readonly state: LogState;
   readonly queue: CommitQueue;
   readonly segments: SegmentWriter;
-  readonly policy: FlushPolicy;
+  readonly policy: SyncPolicy;
   /** Called with the tables of each segment that was sealed. */
   readonly onSealed: (tables: readonly EntryTable[]) => void;
   /** Called when a group is written and its callers are settled, and when the log is poisoned. */
@@ -57,7 +57,7 @@ export class LogWriter {
   #lastBytes = 0;
   #lastWaiting = 0;
   #failure: WalrusError | null = null;
-  #flushes = 0;
+  #syncs = 0;
   #recordsWritten = 0;
 
   constructor(parts: LogWriterParts, active: ActiveSegment) {
@@ -74,8 +74,8 @@ export class LogWriter {
     return this.#failure;
   }
 
-  get flushes(): number {
-    return this.#flushes;
+  get syncs(): number {
+    return this.#syncs;
   }
 
   get recordsWritten(): number {
@@ -91,13 +91,13 @@ export class LogWriter {
     if (next === undefined) return;
     if (this.#writing) this.#sealAhead(next);
     else if (this.#isTurnDue()) this.#startLater();
-    else if (this.#isWorthAFlush(next)) this.#start();
+    else if (this.#isWorthASync(next)) this.#start();
     else if (next.waiting === this.#lastWaiting && this.#needsDisk(next))
       void settled.then(this.#onSoon);
     else this.#startLater();
   }
 
-  /** What does not would be done without a turn of the event loop, and a loop of flushes would keep everybody else from running. */
+  /** What does not would be done without a turn of the event loop, and a loop of syncs would keep everybody else from running. */
   #needsDisk({ frame }: Group): boolean {
     return frame.count > 0 || this.#active.unsyncedBytes > 0;
   }
@@ -132,7 +132,7 @@ export class LogWriter {
    * Whether it pays to write what has been gathered by itself, so that the disk and the makers of what comes next work side by side: it is
    * long enough for its own time on disk not to matter, and no small rest of what was written last.
    */
-  #isWorthAFlush(group: Group): boolean {
+  #isWorthASync(group: Group): boolean {
     return group.frame.byteLength >= Math.max(splitBytes, this.#lastBytes / 2);
   }
 
@@ -171,7 +171,7 @@ export class LogWriter {
     this.#lastBytes = group.frame.byteLength;
     this.#lastWaiting = group.waiting;
     const { next } = queue;
-    if (next !== undefined && overlaps && this.#isWorthAFlush(next)) this.#start();
+    if (next !== undefined && overlaps && this.#isWorthASync(next)) this.#start();
     group.resolve();
     queue.done(group);
     onSettled();
@@ -183,9 +183,9 @@ export class LogWriter {
     try {
       await this.#active.sync();
     } catch (error) {
-      return ioFailed("flush", this.#active.path, error, "unknown");
+      return ioError("sync", this.#active.path, error, "unknown");
     }
-    this.#flushes++;
+    this.#syncs++;
     return null;
   }
 
@@ -199,9 +199,9 @@ export class LogWriter {
       )
         await this.#roll();
     } catch (error) {
-      return ioFailed("begin a new segment in", this.#parts.directory, error, "failed");
+      return ioError("begin a new segment in", this.#parts.directory, error, "failed");
     }
-    // The flush behind a removal may have failed beside that.
+    // The sync behind a removal may have failed beside that.
     if (this.#failure !== null || group.frame.count === 0) return this.#failure;
     const active = this.#active;
     let frame: FinishedFrame;
@@ -215,7 +215,7 @@ export class LogWriter {
     try {
       await active.write(frame.buffers, frame.byteLength, frame.checksum, durable);
     } catch (error) {
-      return ioFailed("write to", active.path, error, "unknown");
+      return ioError("write to", active.path, error, "unknown");
     }
     try {
       // One that was transferred while it was written is missing in the file, and what stands behind it is out of place.
@@ -223,7 +223,7 @@ export class LogWriter {
     } catch (error) {
       return lostPayload(active.path, error, "unknown");
     }
-    if (durable) this.#flushes++;
+    if (durable) this.#syncs++;
     state.segments.lengthen(frame.byteLength);
     const misfit = state.applyCommit(group.frame.records, active.number);
     return misfit === null ? null : brokenInvariant(active.path, misfit.problem);
@@ -241,13 +241,13 @@ export class LogWriter {
     );
   }
 
-  /** A failed write or flush is final: nothing that was not acknowledged yet ever will be, and nothing more is taken. */
+  /** A failed write or sync is final: nothing that was not acknowledged yet ever will be, and nothing more is taken. */
   poison(error: WalrusError): void {
     if (this.#failure !== null) return;
     this.#failure = error;
     const { logger, directory, policy, onSettled } = this.#parts;
     policy.stop();
-    logger?.error({ error, directory }, "walrus is poisoned: a write or flush failed");
+    logger?.error({ error, directory }, "walrus is poisoned: a write or sync failed");
     if (!this.#writing) this.#rejectQueued();
     onSettled();
   }
@@ -255,7 +255,7 @@ export class LogWriter {
   /** Rejects all that was never written. */
   #rejectQueued(): void {
     const { queue, directory } = this.#parts;
-    const error = ioFailed(
+    const error = ioError(
       "write, after an earlier failure, to",
       directory,
       this.#failure?.cause ?? this.#failure,
@@ -283,7 +283,7 @@ function lostPayload(file: string, cause: unknown, outcome: "failed" | "unknown"
   });
 }
 
-/** The state refused what the intake had let through. It is on disk already, so nobody can tell what it is worth. */
+/** The state refused what the admission had let through. It is on disk already, so nobody can tell what it is worth. */
 function brokenInvariant(file: string, problem: string): WalrusError {
   const message = `The log took what does not fit: ${problem}. This is a bug in @octopii/walrus; report it, and open the log again.`;
   return new WalrusError("OCTOPII_WALRUS_CORRUPT", message, {

@@ -5,7 +5,7 @@ import { encodeSegmentHeader, segmentSeed } from "../format/segment-header.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import { ActiveSegment } from "./active-segment.js";
-import type { DirectoryFlusher } from "./directory-flusher.js";
+import type { DirectorySyncer } from "./directory-syncer.js";
 import { FrameBuilder } from "./frame-builder.js";
 import { buildSeal } from "./seal.js";
 import { writeWholeFile } from "./whole-file.js";
@@ -14,11 +14,11 @@ import { writeWholeFile } from "./whole-file.js";
 export interface SegmentWriterParts {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly names: DirectoryFlusher;
+  readonly names: DirectorySyncer;
   readonly logId: Uint8Array;
   readonly hasher: Hasher;
   readonly segmentBytes: number;
-  readonly fillAheadBytes: number;
+  readonly preallocateBytes: number;
 }
 
 /** Makes and seals segments. */
@@ -39,7 +39,7 @@ export class SegmentWriter {
 
   /** Opens an existing segment for writing at its end. */
   open(number: number, end: number, previous: bigint, used: boolean): Promise<ActiveSegment> {
-    const { fileSystem, fillAheadBytes, segmentBytes } = this.#parts;
+    const { fileSystem, preallocateBytes, segmentBytes } = this.#parts;
     const path = this.path(number);
     return ActiveSegment.open({
       fileSystem,
@@ -49,14 +49,14 @@ export class SegmentWriter {
       end,
       previous,
       used,
-      fillAheadBytes,
+      preallocateBytes,
       segmentBytes,
     });
   }
 
   /**
    * Makes segment `number`, whose head restates `state`. It gets its name only when its head is durable, so a segment whose head is bad
-   * was damaged later.
+   * was corrupt later.
    */
   async create(number: number, previousSeal: bigint, state: LogState): Promise<ActiveSegment> {
     const { fileSystem, names, hasher, logId } = this.#parts;

@@ -1,8 +1,8 @@
 import type { FileSystem } from "@octopii/interfaces";
-import { type CleanMark, encodeCleanMark } from "../format/clean-mark.js";
+import { type CleanShutdownMarker, encodeCleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import { markName, temporarySuffix } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
-import type { DirectoryFlusher } from "./directory-flusher.js";
+import type { DirectorySyncer } from "./directory-syncer.js";
 
 /** What a crash may have left half made. */
 export async function removeIfThere(fileSystem: FileSystem, path: string): Promise<void> {
@@ -16,7 +16,7 @@ export async function removeIfThere(fileSystem: FileSystem, path: string): Promi
 /** Makes a file that after a crash is there whole, or not at all. @param names - of its directory. */
 export async function writeWholeFile(
   fileSystem: FileSystem,
-  names: DirectoryFlusher,
+  names: DirectorySyncer,
   path: string,
   buffers: readonly Uint8Array[],
 ): Promise<void> {
@@ -29,23 +29,23 @@ export async function writeWholeFile(
     await file.close();
   }
   await fileSystem.rename(temporary, path);
-  await names.flush();
+  await names.sync();
 }
 
 /** What leaving a mark takes. */
-export interface MarkPorts {
+export interface MarkDependencies {
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly names: DirectoryFlusher;
+  readonly names: DirectorySyncer;
   readonly hasher: Hasher;
 }
 
 /** Says that the log ends as `mark` says, and is on stable storage to its last byte. */
-export function writeCleanMark(
-  { fileSystem, directory, names, hasher }: MarkPorts,
-  mark: CleanMark,
+export function writeCleanShutdownMarker(
+  { fileSystem, directory, names, hasher }: MarkDependencies,
+  mark: CleanShutdownMarker,
 ): Promise<void> {
   return writeWholeFile(fileSystem, names, `${directory}/${markName}`, [
-    encodeCleanMark(mark, hasher),
+    encodeCleanShutdownMarker(mark, hasher),
   ]);
 }

@@ -2,15 +2,15 @@ import type { File } from "@octopii/interfaces";
 
 const ZEROS = new Uint8Array(64 * 1024);
 
-/** So much is written and flushed at a time: appends wait for the flush of it, for a whole filling of a MiB three times as long. */
+/** So much is written and synced at a time: appends wait for the sync of it, for a whole filling of a MiB three times as long. */
 const pieceBytes = 128 * 1024;
 
 /** A full disk is not the filler's business: the append that needs the room says so. */
 const harmless: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
 
 /**
- * Keeps the file of a segment filled with zeros, on stable storage, some way ahead of where the log ends. A small write that is flushed
- * then changes bytes only, not the file's length and blocks, which on ext4 and XFS spares a commit of the file system's journal per flush.
+ * Keeps the file of a segment filled with zeros, on stable storage, some way ahead of where the log ends. A small write that is synced
+ * then changes bytes only, not the file's length and blocks, which on ext4 and XFS spares a commit of the file system's journal per sync.
  */
 export class ZeroFill {
   readonly #aheadBytes: number;
@@ -45,12 +45,12 @@ export class ZeroFill {
     return this.#failure !== null || (this.#filling !== null && end > this.#start);
   }
 
-  /** Whether anybody has to wait for {@link settled} to know that no flush of zeros failed. */
+  /** Whether anybody has to wait for {@link settled} to know that no sync of zeros failed. */
   get isUnsettled(): boolean {
     return this.#filling !== null || this.#failure !== null;
   }
 
-  /** Resolves when nothing is being filled, which is soon. Rejects if a flush failed: then nobody knows what else it was to flush. */
+  /** Resolves when nothing is being filled, which is soon. Rejects if a sync failed: then nobody knows what else it was to sync. */
   async settled(): Promise<void> {
     this.#isAwaited = true;
     await this.#filling;
@@ -72,20 +72,20 @@ export class ZeroFill {
   }
 
   async #fill(from: number, to: number): Promise<void> {
-    let isFlushing = false;
+    let isSyncing = false;
     try {
       for (let start = from; start < to && !this.#isAwaited; start = this.#end) {
-        isFlushing = false;
+        isSyncing = false;
         this.#start = start;
         this.#end = Math.min(to, start + pieceBytes);
         await this.#file.write(zeros(this.#end - start), start);
-        isFlushing = true;
+        isSyncing = true;
         await this.#file.sync();
       }
     } catch (error) {
       this.#stopped = true;
       const code = error instanceof Error && "code" in error ? error.code : undefined;
-      if (isFlushing || !harmless.has(code)) this.#failure = error;
+      if (isSyncing || !harmless.has(code)) this.#failure = error;
     }
   }
 }

@@ -1,6 +1,6 @@
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
 import { viewOf } from "../../src/format/bytes.js";
-import { decodeCleanMark, encodeCleanMark } from "../../src/format/clean-mark.js";
+import { decodeCleanShutdownMarker, encodeCleanShutdownMarker } from "../../src/format/clean-shutdown-marker.js";
 import { FrameKind, RecordType } from "../../src/format/format.js";
 import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.js";
 import { type Hasher, openHasher } from "../../src/format/hasher.js";
@@ -19,8 +19,8 @@ import {
 import { decodeSegmentHeader, encodeSegmentHeader } from "../../src/format/segment-header.js";
 import { isWalrusError } from "../../src/index.js";
 import { FrameScanner } from "../../src/recovery/frame-scanner.js";
-import { readOutline } from "../../src/recovery/outline.js";
 import { ScanWindow } from "../../src/recovery/scan-window.js";
+import { readOutline } from "../../src/recovery/segment-metadata.js";
 import { LogState } from "../../src/state/log-state.js";
 import { FrameBuilder } from "../../src/write/frame-builder.js";
 import { FrameRecords } from "../../src/write/frame-records.js";
@@ -110,7 +110,7 @@ function decoders(): [Uint8Array, Decode][] {
       encodeSegmentHeader(header, hasher).bytes,
       (bytes) => decodeSegmentHeader("file", bytes, hasher),
     ],
-    [encodeCleanMark(mark, hasher), (bytes) => decodeCleanMark("file", bytes, hasher)],
+    [encodeCleanShutdownMarker(mark, hasher), (bytes) => decodeCleanShutdownMarker("file", bytes, hasher)],
     [encodeTrailer(seal, SEED, hasher), (bytes) => decodeTrailer(bytes, SEED, hasher)],
     [encodeDirectory([run]), decodeDirectory],
     [encodeDirectory([run]), decodePlaces],
@@ -191,7 +191,7 @@ test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and 
   const random = seededRandom(6);
   const window = new Uint8Array(WINDOW);
   const records = new FrameRecords();
-  const outcomes = { damaged: 0, misfits: 0, applied: 0 };
+  const outcomes = { corrupt: 0, misfits: 0, applied: 0 };
   const example = exampleFrame();
   for (let input = 0; input < factor * 60_000; input++) {
     const bytes = input % 2 === 0 ? forged(random) : spoil(random, example.slice());
@@ -201,8 +201,8 @@ test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and 
       hasher,
     );
     const frame = await scanner.read(0, records);
-    if (frame.damaged) {
-      outcomes.damaged++;
+    if (frame.corrupt) {
+      outcomes.corrupt++;
       continue;
     }
     const state = new LogState();

@@ -110,10 +110,10 @@ export class CrashDisk implements FileSystem {
   fault: ((operation: Operation, path: string) => Error | null) | null = null;
 
   /**
-   * The number of the flush, of files or names, that fails. What it was to flush counts as clean from then on, as on some systems: readers
-   * see it, and no later flush makes it durable.
+   * The number of the sync, of files or names, that fails. What it was to sync counts as clean from then on, as on some systems: readers
+   * see it, and no later sync makes it durable.
    */
-  flushesUntilFailure: number = Number.POSITIVE_INFINITY;
+  syncsUntilFailure: number = Number.POSITIVE_INFINITY;
 
   constructor(files: ReadonlyMap<string, Uint8Array> = new Map(), pieces = 4) {
     this.#pieces = pieces;
@@ -169,7 +169,7 @@ export class CrashDisk implements FileSystem {
     return disk;
   }
 
-  /** Damages a byte behind everybody's back. */
+  /** Corruptions a byte behind everybody's back. */
   overwrite(path: string, at: number, byte: number): void {
     const inode = this.#inode(path);
     inode.current = inode.current.with(at, byte);
@@ -246,7 +246,7 @@ export class CrashDisk implements FileSystem {
         const parts = this.#torn(inode, position, bytes);
         this.#pending.push(...parts);
         await this.#io("write", path);
-        if (options.durableWrites === true) this.#flush(path, (change) => parts.includes(change));
+        if (options.durableWrites === true) this.#sync(path, (change) => parts.includes(change));
       },
       read: async (buffer, position) => {
         check(false);
@@ -258,7 +258,7 @@ export class CrashDisk implements FileSystem {
       sync: async () => {
         check(true);
         await this.#io("sync", path);
-        this.#flush(
+        this.#sync(
           path,
           (change) =>
             (change.kind === "write" || change.kind === "truncate") && change.inode === inode,
@@ -294,8 +294,8 @@ export class CrashDisk implements FileSystem {
     });
   }
 
-  #flush(path: string, isCovered: (change: Pending) => boolean): void {
-    if (--this.flushesUntilFailure !== 0) return this.#settle(isCovered);
+  #sync(path: string, isCovered: (change: Pending) => boolean): void {
+    if (--this.syncsUntilFailure !== 0) return this.#settle(isCovered);
     this.#pending = this.#pending.filter((change) => !isCovered(change));
     throw osError("EIO", path);
   }
@@ -343,7 +343,7 @@ export class CrashDisk implements FileSystem {
 
   async syncDirectory(path: string): Promise<void> {
     await this.#io("syncDirectory", path);
-    this.#flush(
+    this.#sync(
       path,
       (change) => change.kind === "link" || change.kind === "unlink" || change.kind === "rename",
     );

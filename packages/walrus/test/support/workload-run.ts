@@ -38,7 +38,7 @@ export class WorkloadRun {
   async run(bursts: readonly Burst[]): Promise<void> {
     let log = await this.#open();
     for (const burst of bursts) {
-      if (burst === "flush") await log.flush();
+      if (burst === "sync") await log.sync();
       else if (isConsumption(burst)) await this.#consume(log, burst);
       else if (burst === "reopen") {
         await log.close();
@@ -80,6 +80,6 @@ export class WorkloadRun {
     await log.appendBatch(operations);
     expect(this.#made, "promises resolve in the order of the calls").toBe(number - 1);
     this.#made = number;
-    if (this.#options.flush === undefined) this.#acknowledged = number;
+    if (this.#options.sync === undefined) this.#acknowledged = number;
   }
 }

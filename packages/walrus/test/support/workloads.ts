@@ -9,8 +9,8 @@ export interface Consumption {
   readonly count: number;
 }
 
-/** Calls that are made without waiting for one another; `reopen` closes the log and opens it again; `flush` is a barrier. */
-export type Burst = readonly (readonly BatchOperation[])[] | "reopen" | "flush" | Consumption;
+/** Calls that are made without waiting for one another; `reopen` closes the log and opens it again; `sync` is a barrier. */
+export type Burst = readonly (readonly BatchOperation[])[] | "reopen" | "sync" | Consumption;
 
 /** Many topics, batches over several of them, entries short and long, segments that fill up. */
 const manyTopics: readonly Burst[] = [
@@ -128,12 +128,12 @@ const consumers: readonly Burst[] = [
   { topic: "jobs", cursor: "fast", count: 1 },
 ];
 
-/** For the policies that flush later: several writes between barriers, over the ends of segments. */
+/** For the policies that sync later: several writes between barriers, over the ends of segments. */
 const relaxed: readonly Burst[] = [
   [[{ topic: "a", append: [payload("a1", 100)] }]],
   [[{ topic: "a", append: [payload("a2", 600)] }]],
   [[{ topic: "b", append: [payload("b1", 40)] }]],
-  "flush",
+  "sync",
   [[{ topic: "a", append: [payload("a3", 30)] }]],
   [
     [
@@ -143,7 +143,7 @@ const relaxed: readonly Burst[] = [
   ],
   [[{ topic: "a", append: [payload("a2 again", 2500)] }]],
   [[{ topic: "b", append: [payload("b3", 1500)] }]],
-  "flush",
+  "sync",
   [[{ topic: "b", truncateFront: 3 }]],
   [[{ topic: "a", truncateFront: 3 }]],
   [[{ topic: "a", append: [payload("a3 again", 2200)] }]],
@@ -171,7 +171,7 @@ export const smallLog: WalrusOptions = {
   segmentBytes: 4096,
   maxRecordBytes: 8192,
   maxQueuedBytes: 65536,
-  fillAheadBytes: 1024,
+  preallocateBytes: 1024,
 };
 
 /** The reference workloads, each with the options that it needs. */
@@ -180,7 +180,7 @@ export const workloads: readonly (readonly [string, readonly Burst[], Partial<Wa
   ["a Raft node's log", raftLike, {}],
   ["a slow topic beside a busy one", slowAndBusy, {}],
   ["two consumers", consumers, {}],
-  ["a log that is flushed by barriers", relaxed, { flush: "never" }],
+  ["a log that is synced by barriers", relaxed, { sync: "never" }],
   ["one writer", oneWriter, {}],
 ];
 

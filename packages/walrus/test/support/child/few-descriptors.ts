@@ -29,10 +29,10 @@ const [log, plain] = [
   await openWalrus({ directory: `${options.directory}/plain` }),
 ];
 const taken = takeAllDescriptors();
-// Short writes have the file filled ahead, and those without a flush go another way than the others.
+// Short writes have the file filled ahead, and those without a sync go another way than the others.
 for (let at = 0; at < 10; at++)
-  await plain.append("a", new Uint8Array(100), { flush: at % 4 !== 3 });
-await plain.flush();
+  await plain.append("a", new Uint8Array(100), { sync: at % 4 !== 3 });
+await plain.sync();
 await log.append("a", new Uint8Array(100));
 const read = await log.read("a", 1).catch(told);
 // A new segment needs no more descriptors than the one before it has given back.

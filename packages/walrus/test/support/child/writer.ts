@@ -1,5 +1,5 @@
 /**
- * A process that appends to a log until it is killed. Eight writers share one flush; every acknowledgement goes to standard output, in
+ * A process that appends to a log until it is killed. Eight writers share one sync; every acknowledgement goes to standard output, in
  * one system call, before the next append of that writer. Arguments: the directory.
  */
 import { writeSync } from "node:fs";

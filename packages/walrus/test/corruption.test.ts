@@ -68,7 +68,7 @@ afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-/** `isWarned`: opening told of damage to what does not count any more. */
+/** `isWarned`: opening told of corruption to what does not count any more. */
 type Outcome =
   | { readonly opened: string; readonly isWarned: boolean }
   | { readonly refused: WalrusErrorCode; readonly message: string }
@@ -104,7 +104,7 @@ async function tryOpen(
   try {
     return {
       opened: await describeLog(log),
-      isWarned: log.status().recovery.deadDamage.length > 0,
+      isWarned: log.status().recovery.deadCorruption.length > 0,
     };
   } catch (error) {
     if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
@@ -176,7 +176,7 @@ const seen = { refused: 0, unread: 0, harmless: 0 };
 
 async function expectFound(files: ReadonlyMap<string, Uint8Array>, what: string): Promise<void> {
   const report = await verifyWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-  if (report.sound === (report.deadDamage.length === 0))
+  if (report.sound === (report.deadCorruption.length === 0))
     expect.fail(`${what}: verify found nothing`);
 }
 
@@ -251,7 +251,7 @@ function entriesOf(description: string): Map<string, string> {
   return entries;
 }
 
-test("a repair of any flipped byte leaves a log that opens, without what was damaged and what was before that in its topic, and keeps a copy of what it changed", {
+test("a repair of any flipped byte leaves a log that opens, without what was corrupt and what was before that in its topic, and keeps a copy of what it changed", {
   timeout: 120_000,
 }, async () => {
   const counts = { untouched: 0, whole: 0, less: 0 };
@@ -271,7 +271,7 @@ test("a repair of any flipped byte leaves a log that opens, without what was dam
         await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem: disk }),
       ),
     );
-    // An entry comes back only if the truncation that took it away is what was damaged.
+    // An entry comes back only if the truncation that took it away is what was corrupt.
     for (const [entry, payload] of found) {
       if (payload === right.get(entry) || (entry === "a 1" && path === SECOND)) continue;
       expect.fail(`${what}: ${entry} is ${payload}`);
@@ -362,7 +362,7 @@ test("a frame of an older state of the log, put in its place, is refused", async
   expect(await tryOpen(swapped)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
 });
 
-test("a damaged byte before the last commit is reported with file, offset and what is wrong", async () => {
+test("a corrupt byte before the last commit is reported with file, offset and what is wrong", async () => {
   const bytes = fileOf(openLog, SECOND).slice();
   const at = Buffer.from(bytes).indexOf("<c1>");
   bytes[at] = 0;
@@ -391,16 +391,16 @@ test("a cut tail is logged with its place, and without a claim about where it ca
   const { start } = openLog.lastCommit;
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: bytes.length - start });
   const words = expect.stringMatching(
-    /an interrupted write, or damage within the last flush, which looks the same$/,
+    /an interrupted write, or corruption within the last sync, which looks the same$/,
   );
   expect(lines).toEqual([[{ file: SECOND, offset: start, bytes: bytes.length - start }, words]]);
 });
 
-test("under a policy that flushes later, the last commit is all that the last flush carried, until anything is written behind it", async () => {
+test("under a policy that syncs later, the last commit is all that the last sync carried, until anything is written behind it", async () => {
   const disk = new CrashDisk();
-  const relaxed = { directory: "/log", flush: "never" } as const;
+  const relaxed = { directory: "/log", sync: "never" } as const;
   const log = await openWalrus(relaxed, { fileSystem: disk });
-  const openDamaged = (): Promise<unknown> => {
+  const openCorrupt = (): Promise<unknown> => {
     const files = disk.files();
     const bytes = files.get("/log/0000000000000001.wal") as Uint8Array;
     bytes[Buffer.from(bytes).indexOf(Buffer.alloc(20, 7))] = 6;
@@ -410,9 +410,9 @@ test("under a policy that flushes later, the last commit is all that the last fl
     );
   };
   for (let at = 0; at < 100; at++) await log.append("a", new Uint8Array(20).fill(7));
-  await log.flush();
-  expect(await openDamaged()).toEqual({ count: 0, isCut: true });
+  await log.sync();
+  expect(await openCorrupt()).toEqual({ count: 0, isCut: true });
   await log.append("b", new Uint8Array(0));
-  expect(await openDamaged()).toBe("OCTOPII_WALRUS_CORRUPT");
+  expect(await openCorrupt()).toBe("OCTOPII_WALRUS_CORRUPT");
   await log.close();
 });

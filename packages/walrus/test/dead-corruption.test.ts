@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { openWalrus, repairWalrus, verifyWalrus, type Walrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-/** Damage to what counts, and to what does not count any more, in a log of several segments. */
+/** Corruption to what counts, and to what does not count any more, in a log of several segments. */
 
 const segment = (number: number): string => `/log/${String(number).padStart(16, "0")}.wal`;
 const open = (fileSystem: CrashDisk, options = {}): Promise<Walrus> =>
@@ -34,7 +34,7 @@ async function makeLog(): Promise<Map<string, Uint8Array>> {
   }
   await log.truncateFront("raft", 10);
   await log.close();
-  expect(log.status()).toMatchObject({ firstSegment: 1, recovery: { deadDamage: [] } });
+  expect(log.status()).toMatchObject({ firstSegment: 1, recovery: { deadCorruption: [] } });
   expect(log.status().segments).toBeGreaterThan(3);
   return disk.files();
 }
@@ -48,7 +48,7 @@ async function contentsOf(log: Walrus): Promise<Record<string, number[]>> {
 const upTo = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
-describe("damage to entries that were truncated", () => {
+describe("corruption to entries that were truncated", () => {
   it("is told by verify beside its verdict, and no reason for a repair to change anything", async () => {
     const files = await makeLog();
     const disk = flip(files, segment(1), placeOf(files, segment(1), 5, 200));
@@ -59,7 +59,7 @@ describe("damage to entries that were truncated", () => {
       { name: "idle", first: 1, next: 3 },
       { name: "raft", first: 10, next: 61 },
     ]);
-    expect(report.deadDamage).toEqual([
+    expect(report.deadCorruption).toEqual([
       {
         file: segment(1),
         offset: expect.any(Number),
@@ -87,15 +87,15 @@ describe("damage to entries that were truncated", () => {
       { fileSystem, logger },
     );
     expect(await contentsOf(log)).toEqual({ raft: upTo(10, 60), idle: [201, 202] });
-    expect(log.status().recovery.deadDamage).toEqual([
+    expect(log.status().recovery.deadCorruption).toEqual([
       expect.objectContaining({ file: segment(1) }),
     ]);
-    expect(warnings).toEqual(log.status().recovery.deadDamage);
+    expect(warnings).toEqual(log.status().recovery.deadCorruption);
     await log.close();
   });
 });
 
-describe("damage to entries that count", () => {
+describe("corruption to entries that count", () => {
   it.each([
     {
       name: "takes those before them in their topic along, and nothing else",
@@ -151,7 +151,7 @@ describe("damage to entries that count", () => {
   });
 });
 
-describe("damage in the last segment", () => {
+describe("corruption in the last segment", () => {
   it("costs one topic what was before it, and the other nine nothing", async () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });

@@ -1,7 +1,7 @@
 import type { LostEntries } from "./lost.js";
 
 /** What a repair has found, done, and could not save. */
-export interface RepairAccount {
+export interface RepairJournal {
   readonly problems: string[];
   readonly actions: string[];
   lost: LostEntries[];
@@ -16,7 +16,7 @@ export interface RepairAccount {
 const FORMAT = 1;
 
 /** An account that says nothing yet. */
-export function emptyAccount(): RepairAccount {
+export function emptyAccount(): RepairJournal {
   return {
     problems: [],
     actions: [],
@@ -30,7 +30,7 @@ export function emptyAccount(): RepairAccount {
 
 /** Adds entries that are gone. @param isEnd - they are the end of their topics: whatever was lost before behind them was next to them. */
 export function addLost(
-  account: RepairAccount,
+  account: RepairJournal,
   more: readonly LostEntries[],
   isEnd: boolean,
 ): void {
@@ -48,13 +48,13 @@ export function addLost(
 }
 
 /** Adds sentences on what else is gone, each once: a repair that goes on after an interruption may come to the same again. */
-export function addOtherLosses({ otherLosses }: RepairAccount, sentences: readonly string[]): void {
+export function addOtherLosses({ otherLosses }: RepairJournal, sentences: readonly string[]): void {
   otherLosses.push(...sentences.filter((sentence) => !otherLosses.includes(sentence)));
 }
 
 /** How an account is kept beside the copies, so that a repair that was interrupted still says in the end what is lost. */
 export interface KeptAccount {
-  readonly account: RepairAccount;
+  readonly account: RepairJournal;
   readonly isFinished: boolean;
 }
 

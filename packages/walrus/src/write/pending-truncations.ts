@@ -20,7 +20,7 @@ interface TakenCuts {
  * Where calls cut the ends of topics. What lies below a cut is not touched by it, and can be read, moved and dropped meanwhile: whoever waited
  * until no cut is under way would wait for ever beside a writer that keeps replacing the last entry.
  */
-export class EndCuts {
+export class PendingTruncations {
   readonly #state: LogState;
   readonly #taken = new Map<string, TakenCuts>();
   readonly #watches = new Set<{ readonly topic: string; lowest: number }>();

@@ -5,18 +5,18 @@ import type { LogReader } from "../read/log-reader.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { CursorOptions, Entry, ReadOptions } from "../types.js";
+import type { AppendAdmission } from "../write/append-admission.js";
 import { checkTopicName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
-import type { Intake } from "../write/intake.js";
 import { type CursorHost, LogCursor, type Take } from "./log-cursor.js";
 
 const defaultPersistEvery = 1000;
 
 /** What the cursors of a log work with. */
-export interface CursorBookParts {
+export interface CursorRegistryParts {
   readonly config: WalrusConfig;
   readonly state: LogState;
-  readonly intake: Intake;
+  readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly reader: LogReader;
   readonly checkOpen: () => void;
@@ -24,8 +24,8 @@ export interface CursorBookParts {
 }
 
 /** The cursors of a log. */
-export class CursorBook {
-  readonly #parts: CursorBookParts;
+export class CursorRegistry {
+  readonly #parts: CursorRegistryParts;
   readonly #open = new Map<string, LogCursor>();
   readonly #host: CursorHost;
   /** The keys of all there are, stored or open. */
@@ -34,7 +34,7 @@ export class CursorBook {
   readonly #dropping = new Map<string, Promise<unknown>>();
   #releases = 0;
 
-  constructor(parts: CursorBookParts) {
+  constructor(parts: CursorRegistryParts) {
     this.#parts = parts;
     const { state, budget } = parts;
     for (const { name: topic, cursors } of state.topics()) {
@@ -55,11 +55,11 @@ export class CursorBook {
   open(
     topic: string,
     name: string,
-    { mode = "strictly-at-once", persistEvery = defaultPersistEvery }: CursorOptions,
+    { mode = "at-most-once", persistEvery = defaultPersistEvery }: CursorOptions,
   ): LogCursor {
     checkName(name);
-    if (mode !== "strictly-at-once" && mode !== "at-least-once")
-      throw new TypeError(`mode must be strictly-at-once or at-least-once.`);
+    if (mode !== "at-most-once" && mode !== "at-least-once")
+      throw new TypeError(`mode must be at-most-once or at-least-once.`);
     if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
       throw new RangeError(
         `persistEvery must be a whole number from 1 to 1000000000, not ${String(persistEvery)}.`,
@@ -77,7 +77,7 @@ export class CursorBook {
       topic,
       name,
       position,
-      mode === "strictly-at-once" ? 0 : persistEvery,
+      mode === "at-most-once" ? 0 : persistEvery,
     );
     this.#open.set(key, cursor);
     for (const place of [cursor, cursor.handled]) this.#parts.state.watch(topic, place);
@@ -96,8 +96,8 @@ export class CursorBook {
 
   /** Resolves when all that was taken so far has been written. */
   async #applied(): Promise<void> {
-    const { intake, kick, checkOpen } = this.#parts;
-    const barrier = intake.barrier(false);
+    const { admission, kick, checkOpen } = this.#parts;
+    const barrier = admission.barrier(false);
     kick();
     await barrier;
     checkOpen();
@@ -111,7 +111,7 @@ export class CursorBook {
       for (const place of [cursor, cursor.handled]) this.#parts.state.unwatch(topic, place);
     this.#open.delete(key);
     this.#known.delete(key);
-    const dropped = this.#parts.intake.dropCursor(topic, name, true);
+    const dropped = this.#parts.admission.dropCursor(topic, name, true);
     this.#dropping.set(key, dropped);
     this.#parts.kick();
     try {
@@ -128,10 +128,12 @@ export class CursorBook {
    * before to be applied.
    */
   checkpointAll(): Promise<unknown> {
-    const { intake } = this.#parts;
+    const { admission } = this.#parts;
     const ahead = [...this.#open.values()].filter((cursor) => cursor.isAhead);
     return Promise.allSettled(
-      ahead.map(({ topic, name, handled }) => intake.cursor(topic, name, handled.position, true)),
+      ahead.map(({ topic, name, handled }) =>
+        admission.cursor(topic, name, handled.position, true),
+      ),
     );
   }
 
@@ -171,15 +173,15 @@ export class CursorBook {
   }
 
   async #read(cursor: LogCursor, options: ReadOptions, take?: Take): Promise<Entry[]> {
-    const { budget, intake, reader } = this.#parts;
+    const { budget, admission, reader } = this.#parts;
     const { topic } = cursor;
     for (let isRepeated = false; ; isRepeated = true) {
       this.#checkKnown(cursor);
       // What could not be dropped when the log got full may still be there.
       if (budget.lacksRoom) this.#dropConsumed(topic);
       // What would be read is about to be replaced.
-      if (Number.isFinite(intake.cuts.lowest(topic))) await this.#applied();
-      const cut = intake.cuts.watch(topic);
+      if (Number.isFinite(admission.cuts.lowest(topic))) await this.#applied();
+      const cut = admission.cuts.watch(topic);
       try {
         const read = await reader.read(topic, this.#host.clamp(topic, cursor.position), options);
         const isCut = Number.isFinite(cut.lowest);
@@ -195,14 +197,14 @@ export class CursorBook {
   }
 
   async #store(cursor: LogCursor, placeNow: () => number): Promise<void> {
-    const { intake, kick } = this.#parts;
+    const { admission, kick } = this.#parts;
     const { topic, name } = cursor;
     this.#checkKnown(cursor);
-    while (placeNow() > intake.cuts.lowest(topic)) {
+    while (placeNow() > admission.cuts.lowest(topic)) {
       await this.#applied();
       this.#checkKnown(cursor);
     }
-    const stored = intake.cursor(topic, name, placeNow(), false);
+    const stored = admission.cursor(topic, name, placeNow(), false);
     kick();
     await stored;
     this.#dropConsumed(topic);
@@ -218,7 +220,7 @@ export class CursorBook {
 
   /** Drops what all cursors of the topic have passed, if the log is told so, where that empties a run: for less it is not worth a record. */
   #dropConsumed(name: string): void {
-    const { config, state, intake, kick } = this.#parts;
+    const { config, state, admission, kick } = this.#parts;
     const topic = state.topic(name);
     const run = topic?.runs[0];
     if (
@@ -229,16 +231,16 @@ export class CursorBook {
     )
       return;
     // Nobody has passed what takes the place of the old end.
-    let passed = intake.cuts.lowest(name);
+    let passed = admission.cuts.lowest(name);
     for (const position of topic.cursors.values()) passed = Math.min(passed, position);
     if (
       passed < run.next ||
-      passed <= (intake.bounds(name)?.first ?? 0) ||
+      passed <= (admission.bounds(name)?.first ?? 0) ||
       this.#hasUnstored(topic)
     )
       return;
     // The place is stored, whatever becomes of this.
-    this.#release(intake.dropFront([{ topic: name, index: passed }], false));
+    this.#release(admission.dropFront([{ topic: name, index: passed }], false));
     kick();
   }
 }

@@ -1,11 +1,11 @@
 import type { File, FileSystem, Logger } from "@octopii/interfaces";
-import { ioFailed, isWalrusError } from "../errors.js";
+import { ioError, isWalrusError } from "../errors.js";
 import { segmentHeaderBytes, temporarySuffix } from "../format/format.js";
 import { readExactly } from "./read-exactly.js";
 import type { RecoveredLog } from "./recovery.js";
 
 const tailCut =
-  "walrus cut the bad tail of a log that was not closed: an interrupted write, or damage within the last flush, which looks the same";
+  "walrus cut the bad tail of a log that was not closed: an interrupted write, or corruption within the last sync, which looks the same";
 
 /** How much of what is written anew is held at a time. */
 const rewriteBytes = 1024 * 1024;
@@ -13,10 +13,10 @@ const rewriteBytes = 1024 * 1024;
 /**
  * Makes certain that what recovery found is on stable storage before anybody builds on it. A torn tail is cut, durably, so that nothing of
  * it can come back behind later frames. All from the point that the last frame calls durable is written anew: whoever wrote it may have
- * died before it was flushed, or been told that the flush failed, and after a failed flush a system may take for clean what is not on disk.
+ * died before it was synced, or been told that the sync failed, and after a failed sync a system may take for clean what is not on disk.
  * For the same reason a segment in which nothing was committed yet is made anew, so that its name is, too.
  */
-export async function settleTail(
+export async function recoverTail(
   fileSystem: FileSystem,
   directory: string,
   path: string,
@@ -36,12 +36,12 @@ export async function settleTail(
       }
       await fileSystem.rename(path + temporarySuffix, path);
     } else {
-      // Even if it seems to end there: the flush of an earlier cut may have failed.
+      // Even if it seems to end there: the sync of an earlier cut may have failed.
       await file.truncate(end);
       await writeAnew(file, path, Math.min(lastFrame, durable), end, file);
     }
   } catch (error) {
-    throw isWalrusError(error) ? error : ioFailed("settle the tail of", path, error);
+    throw isWalrusError(error) ? error : ioError("settle the tail of", path, error);
   } finally {
     await file.close();
   }

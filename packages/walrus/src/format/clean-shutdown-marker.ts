@@ -1,7 +1,7 @@
 import { getUint64, setUint64 } from "./bytes.js";
 import { logIdBytes, markMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
-import { checkMarkBytes, encodeMark } from "./mark.js";
+import { checkMarkBytes, encodeMark } from "./marker.js";
 
 /*
  * The mark of a clean close has of its own: log id (16), u64 last segment, u64 its length, u64 checksum of the last frame. While it is
@@ -12,7 +12,7 @@ const remedy =
   "Nothing was changed; restore the directory from a backup, or remove this file to have the log checked as after a crash.";
 
 /** How a log ended when it was closed. */
-export interface CleanMark {
+export interface CleanShutdownMarker {
   readonly logId: Uint8Array;
   readonly segment: number;
   /** The length of that segment. */
@@ -21,7 +21,7 @@ export interface CleanMark {
   readonly last: bigint;
 }
 
-export function encodeCleanMark(mark: CleanMark, hasher: Hasher): Uint8Array {
+export function encodeCleanShutdownMarker(mark: CleanShutdownMarker, hasher: Hasher): Uint8Array {
   return encodeMark(markMagic, hasher, (bytes, view) => {
     bytes.set(mark.logId, 16);
     setUint64(view, 32, mark.segment);
@@ -31,7 +31,7 @@ export function encodeCleanMark(mark: CleanMark, hasher: Hasher): Uint8Array {
 }
 
 /** @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION` */
-export function decodeCleanMark(file: string, bytes: Uint8Array, hasher: Hasher): CleanMark {
+export function decodeCleanShutdownMarker(file: string, bytes: Uint8Array, hasher: Hasher): CleanShutdownMarker {
   const view = checkMarkBytes(file, bytes, markMagic, hasher, "the mark of a clean close", remedy);
   return {
     logId: bytes.slice(16, 16 + logIdBytes),

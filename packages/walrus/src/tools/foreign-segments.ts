@@ -1,8 +1,8 @@
 import { nullIfCorrupt } from "../errors.js";
 import { toHex } from "../format/bytes.js";
-import type { CleanMark } from "../format/clean-mark.js";
-import { readHeader } from "../recovery/outline.js";
+import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import { readMark, withFile } from "../recovery/recovery.js";
+import { readHeader } from "../recovery/segment-metadata.js";
 import type { LogDirectory } from "./log-directory.js";
 
 /** A segment whose header is sound. */
@@ -18,11 +18,11 @@ export interface Belonging {
   readonly logId: Uint8Array | null;
   /** Segments of other logs: somebody has put their files there. */
   readonly strangers: readonly Named[];
-  readonly mark: CleanMark | null;
+  readonly mark: CleanShutdownMarker | null;
 }
 
 /** Judges by the mark of a clean close; without one by how many segments name a log, and if that is no help, by their bytes. */
-export async function judgeBelonging(log: LogDirectory): Promise<Belonging> {
+export async function findForeignSegments(log: LogDirectory): Promise<Belonging> {
   const { fileSystem, directory, hasher, contents, path } = log;
   const segments: Named[] = [];
   for (const number of contents.segments) {
@@ -44,7 +44,7 @@ export async function judgeBelonging(log: LogDirectory): Promise<Belonging> {
   };
 }
 
-function ownId(segments: readonly Named[], mark: CleanMark | null): Uint8Array | null {
+function ownId(segments: readonly Named[], mark: CleanShutdownMarker | null): Uint8Array | null {
   if (mark !== null && segments.some(({ logId }) => isSame(logId, mark.logId))) return mark.logId;
   const weigh = (id: Uint8Array): readonly [number, number] => {
     const same = segments.filter(({ logId }) => isSame(logId, id));

@@ -13,11 +13,11 @@ import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
 /*
- * A flush that fails once and then lies: after a failed flush some systems take what was to be flushed for clean. It stays visible, and
- * no later flush puts it on stable storage.
+ * A sync that fails once and then lies: after a failed sync some systems take what was to be synced for clean. It stays visible, and
+ * no later sync puts it on stable storage.
  */
 
-/** Opens it again, as often as that needs: the flush may have failed while the log was opened before. */
+/** Opens it again, as often as that needs: the sync may have failed while the log was opened before. */
 async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<typeof openWalrus> {
   return openWalrus(options, { fileSystem: disk }).catch(() =>
     openWalrus(options, { fileSystem: disk }),
@@ -25,7 +25,7 @@ async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<ty
 }
 
 test.each(workloads)(
-  "whichever flush of %s fails and is lied about later, nothing acknowledged is lost",
+  "whichever sync of %s fails and is lied about later, nothing acknowledged is lost",
   async (_, bursts, changes) => {
     const options = { ...smallLog, ...changes };
     const random = seededRandom(13);
@@ -34,22 +34,22 @@ test.each(workloads)(
       const disk = new CrashDisk();
       const run = new WorkloadRun(options, disk);
       run.closesCleanly = false;
-      disk.flushesUntilFailure = nth;
+      disk.syncsUntilFailure = nth;
       await run.run(bursts).catch((error: unknown) => {
         if (!isWalrusError(error)) throw error;
       });
-      if (disk.flushesUntilFailure > 0) break;
+      if (disk.syncsUntilFailure > 0) break;
       await run.log?.close().catch(() => undefined);
       failures++;
       const log = await openAgain(options, disk);
       const found = await describeLog(log);
       if (!run.allowed.includes(found))
-        expect.fail(`flush ${nth}: found\n${found}\nallowed\n${run.allowed.join("\nor\n")}`);
-      await log.append("after the failure", payload("x"), { flush: true });
+        expect.fail(`sync ${nth}: found\n${found}\nallowed\n${run.allowed.join("\nor\n")}`);
+      await log.append("after the failure", payload("x"), { sync: true });
       // What is dead goes now, behind the segment whose removal may have been lied about.
       for (let at = 0; at < 3; at++)
-        await log.append("busy", payload("more", 3000), { flush: true });
-      await log.truncateFront("busy", log.bounds("busy").next, { flush: true });
+        await log.append("busy", payload("more", 3000), { sync: true });
+      await log.truncateFront("busy", log.bounds("busy").next, { sync: true });
       const acknowledged = await describeLog(log);
       for (const crashed of disk.crashes(random, 4, 8)) {
         const left = await openWalrus(options, { fileSystem: crashed }).then(
@@ -58,7 +58,7 @@ test.each(workloads)(
         );
         if (left !== acknowledged)
           expect.fail(
-            `flush ${nth}: after a power cut there is\n${left}\ninstead of\n${acknowledged}`,
+            `sync ${nth}: after a power cut there is\n${left}\ninstead of\n${acknowledged}`,
           );
       }
     }
@@ -66,12 +66,12 @@ test.each(workloads)(
   },
 );
 
-test("a repair flushes anew what it leaves, for the last flush of who wrote it may have failed", async () => {
+test("a repair syncs anew what it leaves, for the last sync of who wrote it may have failed", async () => {
   const disk = new CrashDisk();
-  const log = await openWalrus({ ...smallLog, fillAheadBytes: 0 }, { fileSystem: disk });
+  const log = await openWalrus({ ...smallLog, preallocateBytes: 0 }, { fileSystem: disk });
   while (log.status().segments < 3) await log.append("a", payload("full", 500));
   await log.append("b", payload("sound", 100));
-  disk.flushesUntilFailure = 1;
+  disk.syncsUntilFailure = 1;
   await expect(log.append("b", payload("doubtful", 100))).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_IO_FAILED",
   });
@@ -82,7 +82,7 @@ test("a repair flushes anew what it leaves, for the last flush of who wrote it m
   await sealed.close();
   expect((await repairWalrus("/log", {}, { fileSystem: disk })).lost).not.toEqual([]);
   const repaired = await openWalrus(smallLog, { fileSystem: disk });
-  await repaired.append("b", payload("after", 100), { flush: true });
+  await repaired.append("b", payload("after", 100), { sync: true });
   const acknowledged = await describeLog(repaired);
   for (const crashed of disk.crashes(seededRandom(14), 8, 16)) {
     expect(
@@ -93,24 +93,24 @@ test("a repair flushes anew what it leaves, for the last flush of who wrote it m
   }
 });
 
-test("an entry in a new segment is not acknowledged if the flush behind a removal failed beside, and took the segment's name for clean", async () => {
+test("an entry in a new segment is not acknowledged if the sync behind a removal failed beside, and took the segment's name for clean", async () => {
   const disk = new CrashDisk();
-  const log = await openWalrus({ ...smallLog, fillAheadBytes: 0 }, { fileSystem: disk });
+  const log = await openWalrus({ ...smallLog, preallocateBytes: 0 }, { fileSystem: disk });
   while (log.status().segments < 2) await log.append("a", payload("full", 500));
   await log.append("a", payload("last", 900));
-  const flushNames = disk.syncDirectory.bind(disk);
-  let flushes = 0;
+  const syncNames = disk.syncDirectory.bind(disk);
+  let syncs = 0;
   vi.spyOn(disk, "syncDirectory").mockImplementation(async (path) => {
-    if (++flushes > 1) return flushNames(path);
-    // The next segment has its name by now, and whoever made it hears of its own flush first.
+    if (++syncs > 1) return syncNames(path);
+    // The next segment has its name by now, and whoever made it hears of its own sync first.
     while (![...disk.files().keys()].some((name) => name.endsWith("3.wal"))) await rest(1);
-    disk.flushesUntilFailure = 1;
-    const failed = flushNames(path);
+    disk.syncsUntilFailure = 1;
+    const failed = syncNames(path);
     await failed.catch(() => rest());
     return failed;
   });
   await log.truncateFront("a", log.bounds("a").next - 1);
-  await expect.poll(() => flushes).toBe(1);
+  await expect.poll(() => syncs).toBe(1);
   const append = follow(log.append("a", payload("lost", 3000)));
   await rest(500);
   expect(append.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
@@ -118,9 +118,9 @@ test("an entry in a new segment is not acknowledged if the flush behind a remova
   await log.close().catch(() => undefined);
 });
 
-/** A log whose file is being filled with zeros, the flush of which has yet to fail: it is heard of later than a flush behind it could be. */
+/** A log whose file is being filled with zeros, the sync of which has yet to fail: it is heard of later than a sync behind it could be. */
 async function beingFilled(
-  flush: "always" | "never",
+  sync: "always" | "never",
 ): Promise<{ log: Walrus; disk: CrashDisk; fail: () => void }> {
   const disk = new CrashDisk();
   const open = disk.open.bind(disk);
@@ -133,7 +133,7 @@ async function beingFilled(
       if (!isArmed) return sync();
       isArmed = false;
       await new Promise<void>((resolve) => (fail = resolve));
-      disk.flushesUntilFailure = 1;
+      disk.syncsUntilFailure = 1;
       await sync().catch(async (error: unknown) => {
         await rest(30);
         throw error;
@@ -142,24 +142,24 @@ async function beingFilled(
     return file;
   });
   const log = await openWalrus(
-    { directory: "/log", segmentBytes: 1024 * 1024, flush },
+    { directory: "/log", segmentBytes: 1024 * 1024, sync },
     { fileSystem: disk },
   );
   isArmed = true;
-  await log.append("a", payload("its segment is filled ahead from now on"), { flush: true });
+  await log.append("a", payload("its segment is filled ahead from now on"), { sync: true });
   await expect.poll(() => fail).not.toBeNull();
   return { log, disk, fail: () => fail?.() };
 }
 
-test.each(["a barrier", "an append that is flushed"])(
-  "%s fails if a flush of zeros has, and took what was written before for clean",
+test.each(["a barrier", "an append that is synced"])(
+  "%s fails if a sync of zeros has, and took what was written before for clean",
   async (what) => {
     const { log, fail } = await beingFilled("never");
-    await log.append("a", payload("written, not flushed"));
+    await log.append("a", payload("written, not synced"));
     fail();
     await rest(5);
     const promised = follow(
-      what === "a barrier" ? log.flush() : log.append("a", payload("more"), { flush: true }),
+      what === "a barrier" ? log.sync() : log.append("a", payload("more"), { sync: true }),
     );
     await rest(100);
     expect(promised.outcome).toBe("OCTOPII_WALRUS_IO_FAILED");
@@ -168,7 +168,7 @@ test.each(["a barrier", "an append that is flushed"])(
   },
 );
 
-test("an append fails if a flush of zeros does while it is written, and takes it for clean", async () => {
+test("an append fails if a sync of zeros does while it is written, and takes it for clean", async () => {
   const { log, disk, fail } = await beingFilled("always");
   disk.onIo = async (operation) => {
     if (operation !== "write") return;
@@ -182,15 +182,15 @@ test("an append fails if a flush of zeros does while it is written, and takes it
   await log.close().catch(() => undefined);
 });
 
-test("the zeros behind the end do not come back in a closed log, though the flush of their cut failed at an earlier close", async () => {
+test("the zeros behind the end do not come back in a closed log, though the sync of their cut failed at an earlier close", async () => {
   const disk = new CrashDisk();
   const open = (fileSystem: CrashDisk): Promise<Walrus> =>
-    openWalrus({ directory: "/log", fillAheadBytes: 1024 }, { fileSystem });
+    openWalrus({ directory: "/log", preallocateBytes: 1024 }, { fileSystem });
   const log = await open(disk);
   await log.append("a", payload("kept"));
   const acknowledged = await describeLog(log);
   await rest(5);
-  disk.flushesUntilFailure = 1;
+  disk.syncsUntilFailure = 1;
   await expect(log.close()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
   await (await open(disk)).close();
   for (const crashed of disk.crashes(seededRandom(15)))

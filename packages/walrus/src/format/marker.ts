@@ -1,4 +1,4 @@
-import { corrupt, unsupported } from "../errors.js";
+import { corruptionError, unsupportedVersionError } from "../errors.js";
 import { startsWith, viewOf } from "./bytes.js";
 import { formatVersion, markBytes } from "./format.js";
 import type { Hasher } from "./hasher.js";
@@ -25,7 +25,7 @@ export function encodeMark(
 }
 
 /**
- * Checks a mark. @param what - it is, for the error. @param remedy - what to do if it is damaged.
+ * Checks a mark. @param what - it is, for the error. @param remedy - what to do if it is corrupt.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
 export function checkMarkBytes(
@@ -42,8 +42,8 @@ export function checkMarkBytes(
     !whole ||
     hasher.hash(bytes.subarray(0, checksumAt), 0n) !== view.getBigUint64(checksumAt, true)
   )
-    throw corrupt(file, 0, `${what} is damaged`, remedy);
+    throw corruptionError(file, 0, `${what} is corrupt`, remedy);
   const version = view.getUint16(8, true);
-  if (version !== formatVersion) throw unsupported(file, `format version ${version}`);
+  if (version !== formatVersion) throw unsupportedVersionError(file, `format version ${version}`);
   return view;
 }

@@ -5,10 +5,10 @@ import type { TopicIndex } from "../state/topic-index.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import type { LostEntries } from "./lost.js";
 
-/** A topic as it was before the damage, and what has become of it. */
+/** A topic as it was before the corruption, and what has become of it. */
 export interface RescuedTopic {
   readonly topic: TopicIndex;
-  /** Null if it was declared behind the damage. */
+  /** Null if it was declared behind the corruption. */
   readonly before: {
     readonly first: number;
     readonly next: number;
@@ -31,15 +31,15 @@ export interface RescuedTopic {
 const replacingRecords = 2;
 
 /**
- * Takes what can still be read behind damage into a log's state. Where entries of a topic are missing, or may have been replaced, it begins behind them;
+ * Takes what can still be read behind corruption into a log's state. Where entries of a topic are missing, or may have been replaced, it begins behind them;
  * every truncation that is known of counts.
  */
-export class Rescue {
+export class Salvage {
   readonly #state: LogState;
   readonly #names: ReadonlyMap<number, string>;
   readonly #topics = new Map<number, RescuedTopic>();
 
-  /** @param state - of the log up to the damage. It is changed. @param names - of the topics that are declared anywhere behind it, by their ids. */
+  /** @param state - of the log up to the corruption. It is changed. @param names - of the topics that are declared anywhere behind it, by their ids. */
   constructor(state: LogState, names: ReadonlyMap<number, string>) {
     this.#state = state;
     this.#names = names;
@@ -158,7 +158,7 @@ export class Rescue {
     for (;;) {
       const known = this.#topics.get(id);
       if (known !== undefined) return known;
-      // Ids are given without gaps: a topic whose declaration is damaged comes before the next one that is known.
+      // Ids are given without gaps: a topic whose declaration is corrupt comes before the next one that is known.
       const next = this.#topics.size + 1;
       let name = this.#names.get(next) ?? `(topic ${next})`;
       while (this.#state.topic(name) !== undefined) name += "'";

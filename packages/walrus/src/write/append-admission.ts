@@ -7,9 +7,9 @@ import type { BatchOperation, IndexRange } from "../types.js";
 import { checkPayload, checkRoom, checkTopicName, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
-import { EndCuts } from "./end-cuts.js";
 import { vectoredFromBytes } from "./frame-builder.js";
 import type { Group, Settle } from "./group.js";
+import { PendingTruncations } from "./pending-truncations.js";
 
 /** Where a topic will stand once everything that was taken is written. */
 interface TakenTopic {
@@ -39,8 +39,8 @@ function keepAll(operations: readonly BatchOperation[]): BatchOperation[] {
  * Takes calls: gives them their indexes, and puts their records into the queue. Synchronous, unless an append has to wait for room on the disk;
  * either all of a call is taken or nothing.
  */
-export class Intake {
-  readonly cuts: EndCuts;
+export class AppendAdmission {
+  readonly cuts: PendingTruncations;
   readonly #topics = new Map<string, TakenTopic>();
   readonly #queue: CommitQueue;
   readonly #config: WalrusConfig;
@@ -49,7 +49,7 @@ export class Intake {
   constructor(state: LogState, queue: CommitQueue, config: WalrusConfig, budget: DiskBudget) {
     for (const { id, name, first, next } of state.topics())
       this.#topics.set(name, { id, first, next });
-    this.cuts = new EndCuts(state);
+    this.cuts = new PendingTruncations(state);
     this.#queue = queue;
     this.#config = config;
     this.#budget = budget;

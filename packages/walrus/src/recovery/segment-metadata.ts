@@ -1,5 +1,5 @@
 import type { File } from "@octopii/interfaces";
-import { corrupt } from "../errors.js";
+import { corruptionError } from "../errors.js";
 import { viewOf } from "../format/bytes.js";
 import {
   maxSegmentBytes,
@@ -23,7 +23,7 @@ import { readExactly } from "./read-exactly.js";
 const tailBytes = 16 * 1024;
 
 /** What a sealed segment says of itself at its head and its end. */
-export interface SegmentOutline {
+export interface SegmentMetadata {
   readonly number: number;
   readonly size: number;
   readonly header: SegmentHeader;
@@ -40,12 +40,12 @@ export async function readHeader(
   hasher: Hasher,
 ): Promise<SegmentHeader & { readonly checksum: bigint }> {
   if (size > maxSegmentBytes)
-    throw corrupt(path, maxSegmentBytes, `it is ${size} bytes long, more than any segment`);
+    throw corruptionError(path, maxSegmentBytes, `it is ${size} bytes long, more than any segment`);
   const bytes = new Uint8Array(Math.min(size, segmentHeaderBytes));
   await readExactly(file, bytes, 0, path);
   const header = decodeSegmentHeader(path, bytes, hasher);
   if (header.number !== number)
-    throw corrupt(
+    throw corruptionError(
       path,
       16,
       `it is segment ${header.number} by its header, but ${number} by its name`,
@@ -60,7 +60,7 @@ export async function readOutline(
   size: number,
   number: number,
   hasher: Hasher,
-): Promise<SegmentOutline> {
+): Promise<SegmentMetadata> {
   const header = await readHeader(path, file, size, number, hasher);
   const seed = segmentSeed(header.logId, number, hasher);
   const tail = new Uint8Array(Math.min(size - segmentHeaderBytes, tailBytes));
@@ -72,7 +72,7 @@ export async function readOutline(
   );
   const trailerAt = Math.max(segmentHeaderBytes, size - trailerBytes);
   if (trailer === null)
-    throw corrupt(
+    throw corruptionError(
       path,
       trailerAt,
       "its end is not that of a sealed segment, though another one follows it",
@@ -80,7 +80,7 @@ export async function readOutline(
   const { directoryAt } = trailer;
   const length = trailerAt - directoryAt;
   if (directoryAt < segmentHeaderBytes || length < recordHeaderBytes)
-    throw corrupt(path, trailerAt, "its trailer makes no sense");
+    throw corruptionError(path, trailerAt, "its trailer makes no sense");
   let record = tail.subarray(
     Math.max(0, tail.length - trailerBytes - length),
     tail.length - trailerBytes,
@@ -114,6 +114,10 @@ function directoryOf(
       ? decodeDirectory(record.subarray(recordHeaderBytes))
       : null;
   if (runs === null)
-    throw corrupt(path, directoryAt, "its directory is damaged, though another segment follows it");
+    throw corruptionError(
+      path,
+      directoryAt,
+      "its directory is corrupt, though another segment follows it",
+    );
   return runs;
 }
