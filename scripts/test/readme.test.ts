@@ -56,7 +56,7 @@ async function runExample(
 }
 
 describe("the README of @octopii/raft", () => {
-  const [group = "", witness = "", suite = ""] = examplesOf("packages/raft/README.md");
+  const [group = "", suite = ""] = examplesOf("packages/raft/README.md");
 
   it("has an example of three replicas that runs as it stands", async () => {
     const printed = await runExample(group, {
@@ -64,15 +64,6 @@ describe("the README of @octopii/raft", () => {
       "@octopii/raft/conformance": conformance,
     });
     expect(printed).toEqual([7]);
-  });
-
-  it("has an example of a witness that runs as it stands", async () => {
-    expect(
-      await runExample(witness, {
-        "@octopii/raft": raft,
-        "@octopii/raft/conformance": conformance,
-      }),
-    ).toEqual([1]);
   });
 
   it("has an example of a suite whose cases pass", async () => {

@@ -1,5 +1,6 @@
 /**
- * Raft consensus for Node.js: a pure core that turns inputs into outputs, and a driver that runs it over ports.
+ * Raft consensus for Node.js: a pure core that turns inputs into outputs, and a driver that runs it
+ * over ports.
  *
  * @packageDocumentation
  */
@@ -45,7 +46,6 @@ export {
 } from "./node/node-options.js";
 export type { RaftNodeEvent, RaftNodeIdentity, RaftNodePorts } from "./node/node-ports.js";
 export { openRaftNode } from "./node/open-raft-node.js";
-export { openRaftWitness, type RaftWitness } from "./node/open-raft-witness.js";
 export type { RaftNode } from "./node/raft-node.js";
 export {
   type GroupStorage,
@@ -82,7 +82,6 @@ export {
   majorityCommittedIndex,
   majorityVoteResult,
   type VoteResult,
-  type Zones,
 } from "./quorum/index.js";
 export type * from "./trace.js";
 export type {

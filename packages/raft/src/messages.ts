@@ -2,7 +2,9 @@ import type { NodeId } from "@octopii/interfaces";
 import type { ProposalRefusal, ReadRefusal } from "./core/input-output.js";
 import type { Entry, GroupId, Index, SnapshotMetadata, Term } from "./types.js";
 
-/** What every message carries. `term` is the sender's; for `PreVote` the one it would campaign in. */
+/**
+ * What every message carries. `term` is the sender's; for `PreVote` the one it would campaign in.
+ */
 interface Envelope {
   readonly group: GroupId;
   readonly from: NodeId;
@@ -17,25 +19,30 @@ export interface AppendEntries extends Envelope {
   readonly prevLogTerm: Term;
   readonly entries: readonly Entry[];
   readonly leaderCommit: Index;
-  /** Each command is replaced by a `noop`. Only a witness takes that, and it takes nothing else. */
-  readonly forWitness?: true;
 }
 
 /** Answers {@link AppendEntries}. Sent only when what it acknowledges is on stable storage. */
 export interface AppendEntriesResponse extends Envelope {
   readonly type: "AppendEntriesResponse";
   readonly rejected: boolean;
-  /** Accepted: the last index known to match the leader's log. Rejected: the `prevLogIndex` that did not match. */
+  /**
+   * Accepted: the last index known to match the leader's log. Rejected: the `prevLogIndex` that did
+   * not match.
+   */
   readonly index: Index;
-  /** Rejected: the largest index at which the logs might match, and our term there, so that the leader skips whole terms. */
+  /**
+   * Rejected: the largest index at which the logs might match, and our term there, so that the
+   * leader skips whole terms.
+   */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
 }
 
 /**
- * How far the sender knows the log to be committed; absent: not at all. Who holds that very entry, and has no leader to hear it from, may commit
- * as far: otherwise voters of which one knows that a change of the membership is committed, and the other does not, could refuse each other for
- * ever. Source: etcd-io/etcd#12359 and tikv/raft-rs#411.
+ * How far the sender knows the log to be committed; absent: not at all. Who holds that very entry,
+ * and has no leader to hear it from, may commit as far: otherwise voters of which one knows that a
+ * change of the membership is committed, and the other does not, could refuse each other for ever.
+ * Source: etcd-io/etcd#12359 and tikv/raft-rs#411.
  */
 interface KnownCommit {
   readonly commitIndex?: Index;
@@ -48,7 +55,10 @@ export interface RequestVote extends Envelope, KnownCommit {
   readonly type: "RequestVote";
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
-  /** The old leader asked for this election: voters ignore that they heard from it lately. Source: thesis §4.2.3. */
+  /**
+   * The old leader asked for this election: voters ignore that they heard from it lately. Source:
+   * thesis §4.2.3.
+   */
   readonly leadershipTransfer: boolean;
 }
 
@@ -70,14 +80,12 @@ export interface PreVoteResponse extends Envelope, KnownCommit {
 }
 
 /**
- * Offers a snapshot in place of entries that the leader has compacted away. It is given to the core once the data has arrived in full and is
- * safe in storage. Source: Raft §7.
+ * Offers a snapshot in place of entries that the leader has compacted away. It is given to the core
+ * once the data has arrived in full and is safe in storage. Source: Raft §7.
  */
 export interface InstallSnapshot extends Envelope {
   readonly type: "InstallSnapshot";
   readonly snapshot: SnapshotMetadata;
-  /** It comes without data. Only a witness takes that, and it takes nothing else. */
-  readonly forWitness?: true;
   /** The data goes on behind this, which the receiver has kept. */
   readonly omitted?: SnapshotPrefix;
 }
@@ -88,7 +96,10 @@ export interface SnapshotPrefix {
   readonly sha256: Uint8Array;
 }
 
-/** A follower has kept so much of the snapshot of `index`, which broke off. Drivers exchange it; the core knows nothing of it. */
+/**
+ * A follower has kept so much of the snapshot of `index`, which broke off. Drivers exchange it; the
+ * core knows nothing of it.
+ */
 export interface SnapshotKept extends Envelope {
   readonly type: "SnapshotKept";
   readonly index: Index;
@@ -102,7 +113,10 @@ export interface SnapshotKept extends Envelope {
 export interface Heartbeat extends Envelope {
   readonly type: "Heartbeat";
   readonly commitIndex: Index;
-  /** The leader's read round; the echo confirms that it was still leader when the round began. Source: thesis §6.4. */
+  /**
+   * The leader's read round; the echo confirms that it was still leader when the round began.
+   * Source: thesis §6.4.
+   */
   readonly readRound: number;
 }
 
@@ -120,7 +134,10 @@ export interface HeartbeatResponse extends Envelope {
   readonly readRound: number;
 }
 
-/** A follower asks the leader for a read index. `requestId` is the follower's own. Source: thesis §6.4. */
+/**
+ * A follower asks the leader for a read index. `requestId` is the follower's own. Source: thesis
+ * §6.4.
+ */
 export interface ReadIndexRequest extends Envelope {
   readonly type: "ReadIndex";
   readonly requestId: number;
@@ -141,7 +158,10 @@ export interface TimeoutNow extends Envelope {
   readonly type: "TimeoutNow";
 }
 
-/** No heartbeats follow until something is asked: every member holds the whole log, which ends at `commitIndex`. Gets no answer. */
+/**
+ * No heartbeats follow until something is asked: every member holds the whole log, which ends at
+ * `commitIndex`. Gets no answer.
+ */
 export interface Quiesce extends Envelope {
   readonly type: "Quiesce";
   readonly commitIndex: Index;
@@ -153,8 +173,8 @@ export interface Wake extends Envelope {
 }
 
 /**
- * A follower passes its callers' commands on to the leader. Drivers exchange it; the core knows nothing of it. The follower learns the
- * results from its own state machine.
+ * A follower passes its callers' commands on to the leader. Drivers exchange it; the core knows
+ * nothing of it. The follower learns the results from its own state machine.
  */
 export interface ForwardProposals extends Envelope {
   readonly type: "ForwardProposals";
@@ -162,10 +182,16 @@ export interface ForwardProposals extends Envelope {
   readonly commands: readonly Uint8Array[];
 }
 
-/** Commands that a node passes on in one turn, and so in one frame. An empty one takes four bytes there, and a hundred in memory. */
+/**
+ * Commands that a node passes on in one turn, and so in one frame. An empty one takes four bytes
+ * there, and a hundred in memory.
+ */
 export const maxForwardedCommands = 65_536;
 
-/** Why a leader did not take all commands that were forwarded to it: the core's reasons, a full queue, and a sender that it has removed. */
+/**
+ * Why a leader did not take all commands that were forwarded to it: the core's reasons, a full
+ * queue, and a sender that it has removed.
+ */
 export type ForwardRefusal = ProposalRefusal | "busy" | "notMember";
 
 /** All reasons there are. Position in the list plus one is the number on the wire: append only. */
@@ -181,7 +207,10 @@ export const forwardRefusals: readonly ForwardRefusal[] = [
 /** Likewise. */
 export const readRefusals: readonly ReadRefusal[] = ["noLeader", "tooManyReads"];
 
-/** Where the forwarded commands stand in the log: the first `count` at `[firstIndex, firstIndex + count)`, in `entryTerm`; the rest were refused. */
+/**
+ * Where the forwarded commands stand in the log: the first `count` at
+ * `[firstIndex, firstIndex + count)`, in `entryTerm`; the rest were refused.
+ */
 export interface ForwardProposalsResponse extends Envelope {
   readonly type: "ForwardProposalsResponse";
   readonly requestId: number;
@@ -212,8 +241,3 @@ export type Message =
   | ForwardProposalsResponse;
 
 export type MessageType = Message["type"];
-
-/** Whether it brings entries, or what takes their place. */
-export function isReplicating(message: Message): message is AppendEntries | InstallSnapshot {
-  return message.type === "AppendEntries" || message.type === "InstallSnapshot";
-}

@@ -1,97 +1,112 @@
-import { areZones, type Zones } from "./quorum/index.js";
-
 /** Settings of the core. Every time is counted in ticks, whose length the driver chooses. */
 export interface RaftCoreOptions {
   /**
-   * Ticks without a leader's word before a follower campaigns; the real timeout is random in `[n, 2n)`. While nobody leads it is longer on a
-   * node whose writes take more than a tick.
+   * Ticks without a leader's word before a follower campaigns; the real timeout is random in
+   * `[n, 2n)`. While nobody leads it is longer on a node whose writes take more than a tick.
    */
   readonly electionTicks?: number;
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks?: number;
   /**
-   * Asks for a vote first without raising the term, so that a node that was cut off does not depose a working leader. Where this is off, a node
-   * does so all the same once it has campaigned three times in vain, until it knows of a leader.
+   * Asks for a vote first without raising the term, so that a node that was cut off does not depose
+   * a working leader. Where this is off, a node does so all the same once it has campaigned three
+   * times in vain, until it knows of a leader.
    */
   readonly preVote?: boolean;
-  /** A leader that has not heard from a quorum for an election timeout steps down, and voters shield a live leader. */
+  /**
+   * A leader that has not heard from a quorum for an election timeout steps down, and voters shield
+   * a live leader.
+   */
   readonly checkQuorum?: boolean;
   /**
-   * Ticks that this node waits on top of its election timeout before it campaigns: the lower its priority, the more. It orders elections
-   * among nodes that could all win, and can neither prevent one nor stop one. At most 1,000.
+   * Ticks that this node waits on top of its election timeout before it campaigns: the lower its
+   * priority, the more. It orders elections among nodes that could all win, and can neither prevent
+   * one nor stop one. At most 1,000.
    */
   readonly electionDelayTicks?: number;
   /**
-   * After so many ticks in which nothing was asked, and all members were there and up to date, the group stops its heartbeats and timers until
-   * something is. For processes with many groups, most of them idle. A leader that dies meanwhile is missed only then, or when the network tells.
-   * At least twice `electionTicks`, the same on every member, and needs `preVote`. 0: never.
+   * After so many ticks in which nothing was asked, and all members were there and up to date, the
+   * group stops its heartbeats and timers until something is. For processes with many groups, most
+   * of them idle. A leader that dies meanwhile is missed only then, or when the network tells. At
+   * least twice `electionTicks`, the same on every member, and needs `preVote`. 0: never.
    */
   readonly quiesceTicks?: number;
   /**
-   * A leader answers `lease` reads from its own state while a quorum shields it from rivals. Must be the same on every member, with the same
-   * ticks, and needs `checkQuorum`. A node that starts then grants no vote for an election timeout, since it may have promised the shield.
+   * A leader answers `lease` reads from its own state while a quorum shields it from rivals. Must
+   * be the same on every member, with the same ticks, and needs `checkQuorum`. A node that starts
+   * then grants no vote for an election timeout, since it may have promised the shield.
    */
   readonly leaseReads?: boolean;
-  /** By how much two members' clocks may differ in rate: the lease is shortened by this share. In `[0, 0.5]`. */
+  /**
+   * By how much two members' clocks may differ in rate: the lease is shortened by this share. In
+   * `[0, 0.5]`.
+   */
   readonly maxClockDrift?: number;
   /**
-   * When a change of the voters is in effect on the leader, it has one entry more committed: then a quorum of the new voters holds on disk that
-   * the change is committed, and needs nobody who was taken out. A leader that votes no more leads until then, and hands over. Only the
-   * conformance tests turn it off.
+   * When a change of the voters is in effect on the leader, it has one entry more committed: then a
+   * quorum of the new voters holds on disk that the change is committed, and needs nobody who was
+   * taken out. A leader that votes no more leads until then, and hands over. Only the conformance
+   * tests turn it off.
    */
   readonly settleChanges?: boolean;
-  /** Without `settleChanges`: a leader that a change has removed, or made a learner, steps down at once. For the conformance tests. */
+  /**
+   * Without `settleChanges`: a leader that a change has removed, or made a learner, steps down at
+   * once. For the conformance tests.
+   */
   readonly stepDownOnRemoval?: boolean;
-  /** A change waits for the one before it, and must fit the configuration it is proposed in. Only the conformance tests turn it off. */
+  /**
+   * A change waits for the one before it, and must fit the configuration it is proposed in. Only
+   * the conformance tests turn it off.
+   */
   readonly validateChanges?: boolean;
   /** Data bytes in one AppendEntries; a larger single entry is sent alone. */
   readonly maxAppendBytes?: number;
   /** AppendEntries on their way to one follower. */
   readonly maxInflightMessages?: number;
   /**
-   * With this many AppendEntries on their way to a follower, the next waits until it is full or an answer comes. So what arrives meanwhile
-   * goes out in one message: deep pipelines of small messages cost more than the wait.
+   * With this many AppendEntries on their way to a follower, the next waits until it is full or an
+   * answer comes. So what arrives meanwhile goes out in one message: deep pipelines of small
+   * messages cost more than the wait.
    */
   readonly maxEagerAppends?: number;
   /**
-   * A new commit index goes out at once, if need be in a message of its own. Otherwise it waits for the next step, which under load has entries
-   * to go with it. Only the conformance tests turn it on.
+   * A new commit index goes out at once, if need be in a message of its own. Otherwise it waits for
+   * the next step, which under load has entries to go with it. Only the conformance tests turn it
+   * on.
    */
   readonly eagerCommits?: boolean;
   /** Data bytes on their way to one follower. */
   readonly maxInflightBytes?: number;
   /**
-   * Bytes of entries not yet committed, or committed and not yet applied here, some 256 for each besides its data, beyond which a leader refuses
-   * proposals: so slow followers, a slow disk and a slow state machine all hold it back.
+   * Bytes of entries not yet committed, or committed and not yet applied here, some 256 for each
+   * besides its data, beyond which a leader refuses proposals: so slow followers, a slow disk and a
+   * slow state machine all hold it back.
    */
   readonly maxUncommittedBytes?: number;
   /** Data bytes in one entry. */
   readonly maxEntryBytes?: number;
-  /** Bytes of recent entries kept in memory, some 256 for each besides its data. What is not durable and applied stays regardless. */
+  /**
+   * Bytes of recent entries kept in memory, some 256 for each besides its data. What is not durable
+   * and applied stays regardless.
+   */
   readonly maxCacheBytes?: number;
-  /** Data bytes of committed entries given to the state machine at once, which never are more than 1,024. */
+  /**
+   * Data bytes of committed entries given to the state machine at once, which never are more than
+   * 1,024.
+   */
   readonly maxApplyBytes?: number;
   /**
-   * Commands that the disks of others have committed are applied, and their callers answered, while this node's own disk lacks no more than so many
-   * bytes of them, some 256 for each besides its data: a hiccup of the leader's disk then delays nobody, and one of a follower's delays its callers only
-   * after `maxEagerAppends` messages, when the leader waits for its answers. After a crash the node has applied less than before, until it hears from a
-   * leader. 0: only what the own disk has is applied. Source: `max_apply_unpersisted_log_limit` of raft-rs.
-   */
-  readonly maxApplyAheadBytes?: number;
-  /**
-   * For how many election timeouts storage, or the state machine, may work without bringing anything to an end. After that a leader steps down,
-   * and nobody campaigns. Raise it if a batch of your commands takes longer to apply.
+   * For how many election timeouts storage, or the state machine, may work without bringing
+   * anything to an end. After that a leader steps down, and nobody campaigns. Raise it if a batch
+   * of your commands takes longer to apply.
    */
   readonly stallTimeouts?: number;
   /** Questions for a confirmation of reads that wait. The reads of one turn share one. */
   readonly maxPendingReads?: number;
   /**
-   * Where the nodes stand, such as `{ 1: "east", 2: "east", 3: "west" }`. As leader, this node commits only what
-   * a quorum holds, and voters in two zones: so nothing that was acknowledged is lost with one zone. A voter that is not named counts for
-   * no zone. Give every member the same. Null: a quorum will do.
+   * Every message, write and step is an event too, as `createStateTrace` needs it. Off by default:
+   * these are several for each command.
    */
-  readonly zones?: Zones | null;
-  /** Every message, write and step is an event too, as `createStateTrace` needs it. Off by default: these are several for each command. */
   readonly traceSteps?: boolean;
 }
 
@@ -102,26 +117,32 @@ const mebibyte = 1024 * 1024;
 
 /** Why each value: see the comments. */
 export const raftCoreDefaults: RaftCoreConfig = {
-  // Ten heartbeats may be lost before anyone campaigns: the ratio that etcd has proven in the field.
+  // Ten heartbeats may be lost before anyone campaigns: the ratio that etcd has proven in the
+  // field.
   electionTicks: 10,
   heartbeatTicks: 1,
   preVote: true,
   checkQuorum: true,
   electionDelayTicks: 0,
-  // The heartbeats of one group cost next to nothing, and have a dead leader replaced before anybody needs it.
+  // The heartbeats of one group cost next to nothing, and have a dead leader replaced before
+  // anybody needs it.
   quiesceTicks: 0,
-  // Reads then depend on clocks; ReadIndex does not, and costs one round trip that all waiting reads share.
+  // Reads then depend on clocks; ReadIndex does not, and costs one round trip that all waiting
+  // reads share.
   leaseReads: false,
-  // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a time server.
+  // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a
+  // time server.
   maxClockDrift: 0.1,
   settleChanges: true,
   stepDownOnRemoval: true,
   validateChanges: true,
-  // Large enough to fill a fast link per message, small enough that a heartbeat never waits long behind one.
+  // Large enough to fill a fast link per message, small enough that a heartbeat never waits long
+  // behind one.
   maxAppendBytes: mebibyte,
   // Bytes bound memory; the count only bounds bookkeeping.
   maxInflightMessages: 256,
-  // Two keep a link busy while the follower writes; from there on batches pay. Measured by `pnpm bench raft`.
+  // Two keep a link busy while the follower writes; from there on batches pay. Measured by
+  // `pnpm bench raft`.
   maxEagerAppends: 4,
   // Under load one message then does for two, and one step of the follower for two.
   eagerCommits: false,
@@ -131,19 +152,17 @@ export const raftCoreDefaults: RaftCoreConfig = {
   maxEntryBytes: 16 * mebibyte,
   maxCacheBytes: 64 * mebibyte,
   maxApplyBytes: 4 * mebibyte,
-  // A state machine that keeps something on disk by itself may count on the log to hold all that it was ever given.
-  maxApplyAheadBytes: 0,
-  // Ten seconds at the driver's default tick: no disk that works takes so long, and callers wait no longer either.
+  // Ten seconds at the driver's default tick: no disk that works takes so long, and callers wait no
+  // longer either.
   stallTimeouts: 10,
   maxPendingReads: 65_536,
-  zones: null,
 };
 
 const booleans: readonly string[] = [
   ...["preVote", "checkQuorum", "leaseReads", "traceSteps"],
   ...["settleChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"],
 ];
-const mayBeZero: readonly string[] = ["maxApplyAheadBytes", "quiesceTicks"];
+const mayBeZero: readonly string[] = ["quiesceTicks"];
 const maxElectionDelayTicks = 1_000;
 const clockDriftLimit = 0.5;
 
@@ -168,10 +187,6 @@ function valueProblems(config: RaftCoreConfig): string[] {
 /** What `value` should be; null if it is that. */
 function problemOf(name: string, value: unknown): string | null {
   if (booleans.includes(name)) return typeof value === "boolean" ? null : "true or false";
-  if (name === "zones")
-    return value === null || areZones(value)
-      ? null
-      : 'null, or put nodes into two zones at least, as in { 1: "east", 2: "west" }';
   const isWhole = Number.isSafeInteger(value);
   const number = value as number;
   if (name === "maxClockDrift")

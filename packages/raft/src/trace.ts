@@ -21,10 +21,11 @@ export type DropReason =
   | "unexpected"
   /** It would replace entries that are committed. */
   | "contradictsCommitted"
-  /** It holds a change of the membership that only a later version of this software can read: update this node. */
+  /**
+   * It holds a change of the membership that only a later version of this software can read: update
+   * this node.
+   */
   | "unknownFormat"
-  /** The leader takes this node for a witness and it is none, or the other way round. */
-  | "witnessMismatch"
   /** This node knows another leader of that term. */
   | "secondLeader";
 
@@ -47,7 +48,6 @@ export type ProgressCause =
 export type CampaignObstacle =
   | "leader"
   | "notVoter"
-  | "witness"
   | "restoring"
   | "shielding"
   | "stalled"
@@ -56,16 +56,16 @@ export type CampaignObstacle =
 /** What of a node may hang while its heartbeats go on. */
 export type StallingPart = "storage" | "stateMachine";
 
-/** `oneZone`: nothing is committed, for lack of a second zone. `witnessStandsIn`: fewer than a quorum hold the commands that are committed now. */
-export type Degradation = "oneZone" | "witnessStandsIn";
-
 /** Elections. */
 export type ElectionEvent =
   /** The node changed its part, or its term. `leaderId` is 0 while nobody is known to lead. */
   | { readonly type: "role"; readonly role: Role; readonly term: Term; readonly leaderId: NodeId }
   /** A follower heard of, or forgot (0), the leader of its term. */
   | { readonly type: "leader"; readonly term: Term; readonly leaderId: NodeId }
-  /** This node stands for election: by itself, or because the leader told it to. `term` is the one that it is in before that. */
+  /**
+   * This node stands for election: by itself, or because the leader told it to. `term` is the one
+   * that it is in before that.
+   */
   | {
       readonly type: "campaign";
       readonly kind: "timeout" | "transfer";
@@ -93,7 +93,10 @@ export type ElectionEvent =
       readonly lastLogTerm: Term;
       readonly votedFor: NodeId;
     }
-  /** A candidate was not even judged: for so many ticks more, this node shields the leader that it heard from. */
+  /**
+   * A candidate was not even judged: for so many ticks more, this node shields the leader that it
+   * heard from.
+   */
   | {
       readonly type: "shielded";
       readonly message: RequestVote | PreVote;
@@ -111,11 +114,19 @@ export type ElectionEvent =
     }
   /** A leader has not heard from a quorum for an election timeout and steps down. */
   | { readonly type: "quorumLost"; readonly term: Term }
-  /** This node's storage or state machine has brought nothing to an end for `stallTimeouts`. Until it does, it neither leads nor campaigns. */
+  /**
+   * This node's storage or state machine has brought nothing to an end for `stallTimeouts`. Until
+   * it does, it neither leads nor campaigns.
+   */
   | { readonly type: "stalled"; readonly part: StallingPart; readonly term: Term }
-  /** This node has stopped its clocks, since the group has nothing to do, or has started them again. */
+  /**
+   * This node has stopped its clocks, since the group has nothing to do, or has started them again.
+   */
   | { readonly type: "quiescence"; readonly isQuiescent: boolean }
-  /** How far a leader has come with handing over to `target`. `timeoutNow`: it was told to campaign, and may win from then on. */
+  /**
+   * How far a leader has come with handing over to `target`. `timeoutNow`: it was told to campaign,
+   * and may win from then on.
+   */
   | {
       readonly type: "transfer";
       readonly phase: "started" | "repeated" | "replaced" | "timeoutNow" | "aborted" | "refused";
@@ -157,8 +168,8 @@ export type ReplicationEvent =
   /** On a leader: how a follower is fed from now on. */
   | { readonly type: "progress"; readonly cause: ProgressCause; readonly progress: PeerProgress }
   /**
-   * This follower has acknowledged entries to the leader that it does not hold any more: its disk was wiped, or is another's. Nothing is sent to
-   * it in their place; once per term.
+   * This follower has acknowledged entries to the leader that it does not hold any more: its disk
+   * was wiped, or is another's. Nothing is sent to it in their place; once per term.
    */
   | {
       readonly type: "entriesLost";
@@ -167,8 +178,6 @@ export type ReplicationEvent =
       readonly acknowledgedIndex: Index;
       readonly lastIndex: Index;
     }
-  /** On a leader: so it is from now on, and at most until its role changes; null: all is well again. */
-  | { readonly type: "degraded"; readonly cause: Degradation | null }
   /** So many commands, or a change, were not taken: by the core, or before that by its driver. */
   | {
       readonly type: "proposalsDropped";
@@ -181,7 +190,10 @@ export type ReplicationEvent =
 export type MembershipEvent =
   /** The configuration of the entry, or snapshot, at `index` is in effect from now on. */
   | { readonly type: "configuration"; readonly index: Index; readonly configuration: Configuration }
-  /** On a leader: the voters can go on without whoever the configuration from `index` has left out, and without any minority. */
+  /**
+   * On a leader: the voters can go on without whoever the configuration from `index` has left out,
+   * and without any minority.
+   */
   | { readonly type: "changeSettled"; readonly index: Index }
   /** A committed change that cannot be carried out; it has no effect on any replica. */
   | { readonly type: "changeVoid"; readonly index: Index; readonly reason: string }
@@ -198,7 +210,10 @@ export type MembershipEvent =
   | { readonly type: "autoLeave"; readonly index: Index; readonly configuration: Configuration }
   | {
       readonly type: "snapshot";
-      /** `fastForwarded`: the log held the snapshot's last entry already. `ignored`: it was stale, or not for us. */
+      /**
+       * `fastForwarded`: the log held the snapshot's last entry already. `ignored`: it was stale,
+       * or not for us.
+       */
       readonly phase: "available" | "restoring" | "restored" | "fastForwarded" | "ignored";
       readonly snapshot: SnapshotMetadata;
     }
@@ -207,14 +222,23 @@ export type MembershipEvent =
 
 /** Told only with `traceSteps`: there are several for each command. */
 export type StepEvent =
-  /** `sent`: it was made; if it promises something, it leaves when that is durable. `received`: it is about to be handled. */
+  /**
+   * `sent`: it was made; if it promises something, it leaves when that is durable. `received`: it
+   * is about to be handled.
+   */
   | { readonly type: "message"; readonly way: "sent" | "received"; readonly message: Message }
   /** Storage has reported every write up to `sequence`. */
   | { readonly type: "durable"; readonly sequence: number }
-  /** A step ends. `sequence` is that of its write, 0 for none; `isApplying`: it gives the state machine something. */
+  /**
+   * A step ends. `sequence` is that of its write, 0 for none; `isApplying`: it gives the state
+   * machine something.
+   */
   | { readonly type: "stepped"; readonly sequence: number; readonly isApplying: boolean };
 
-/** What a replica tells of itself, in the order in which it happens. Logs, metrics and test oracles are made from these. */
+/**
+ * What a replica tells of itself, in the order in which it happens. Logs, metrics and test oracles
+ * are made from these.
+ */
 export type TraceEvent =
   /** The first of all: what this node found in its storage. */
   | {

@@ -7,13 +7,18 @@ export type Term = number;
 /** A position in the log: a safe integer; the first entry has index 1. */
 export type Index = number;
 
-/** Names one Raft group among those that share a node's storage and network: a safe integer, 0 where there is just one. */
+/**
+ * Names one Raft group among those that share a node's storage and network: a safe integer, 0 where
+ * there is just one.
+ */
 export type GroupId = number;
 
 /**
- * What an entry is for. `command`: an application's. `noop`: the entry by which a new leader commits its predecessors' (Raft §8).
- * `configuration`: a membership change, encoded by `encodeConfigurationChange`. `founding`: the first entry of a group, in the place of a
- * noop; it holds the founders' configuration by `encodeConfiguration`, so that whoever joins later learns it from the log. A later one is `recoverGroup`'s.
+ * What an entry is for. `command`: an application's. `noop`: the entry by which a new leader
+ * commits its predecessors' (Raft §8). `configuration`: a membership change, encoded by
+ * `encodeConfigurationChange`. `founding`: the first entry of a group, in the place of a noop; it
+ * holds the founders' configuration by `encodeConfiguration`, so that whoever joins later learns it
+ * from the log. A later one is `recoverGroup`'s.
  */
 export type EntryKind = "command" | "noop" | "configuration" | "founding";
 
@@ -26,26 +31,34 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/** What an entry costs in memory besides its data, roughly: small entries count too, or a million of them would be free. */
+/**
+ * What an entry costs in memory besides its data, roughly: small entries count too, or a million of
+ * them would be free.
+ */
 export const entryMemoryBytes = 256;
 
 /** What an entry costs in a message besides its data: a bound. */
 export const entryWireBytes = 16;
 
-/** What must be on stable storage before a node answers in a term. Source: Raft figure 2, "persistent state". */
+/**
+ * What must be on stable storage before a node answers in a term. Source: Raft figure 2,
+ * "persistent state".
+ */
 export interface HardState {
   readonly currentTerm: Term;
   /** Whom this node voted for in `currentTerm`; 0 for nobody. */
   readonly votedFor: NodeId;
-  /** How far the log was known to be committed. It may lag behind: it spares work at a restart, safety does not need it. */
+  /**
+   * How far the log was known to be committed. It may lag behind: it spares work at a restart,
+   * safety does not need it.
+   */
   readonly commitIndex: Index;
   /**
-   * On a node that has joined with empty storage: it has no vote until it knows the log to be committed up to here, whatever older configurations say.
-   * Default 0: nothing keeps it from voting.
+   * On a node that has joined with empty storage: it has no vote until it knows the log to be
+   * committed up to here, whatever older configurations say. Default 0: nothing keeps it from
+   * voting.
    */
   readonly votelessUntil?: Index;
-  /** True in the storage of a witness, whose log must never pass for one with commands in it. Otherwise absent. */
-  readonly isWitness?: true;
 }
 
 /** A replica's part at present. Source: Raft §5.1; preCandidate: thesis §9.6. */
@@ -57,7 +70,10 @@ export interface TermRun {
   readonly term: Term;
 }
 
-/** What a snapshot stands for: the state after the entry at `index`. The data itself never passes through the core. */
+/**
+ * What a snapshot stands for: the state after the entry at `index`. The data itself never passes
+ * through the core.
+ */
 export interface SnapshotMetadata {
   readonly index: Index;
   readonly term: Term;

@@ -374,7 +374,6 @@ describe("what the replay keeps besides the core", () => {
       configurationIndex: 10,
       transferTarget: 0,
       isQuiescent: false,
-      isWitness: false,
       progress: [],
     };
     expect(() => view.compare(status)).not.toThrow();

@@ -14,7 +14,7 @@ import {
  *
  * | bytes | what |
  * | --- | --- |
- * | 1 | format version: 1, or 2 if a step is `addWitness`, which a reader of format 1 must not take for damage |
+ * | 1 | format version: 1 |
  * | 1 | transition: 0 auto, 1 implicit, 2 explicit |
  * | 2 | how many steps |
  *
@@ -23,13 +23,12 @@ import {
  * | bytes | what |
  * | --- | --- |
  * | 8 | node id |
- * | 1 | type: 1 addVoter, 2 addLearner, 3 removeNode, 4 updateNode, 5 addWitness |
+ * | 1 | type: 1 addVoter, 2 addLearner, 3 removeNode, 4 updateNode |
  * | 1 | 1 if it has a context, otherwise 0 |
  * | 2 | the context's length |
  * | … | the context |
  */
 const version = 1;
-const witnessVersion = 2;
 const headerBytes = 4;
 const stepBytes = 12;
 const what = "configuration change";
@@ -41,7 +40,6 @@ const typeCodes: Readonly<Record<MemberChangeType, number>> = {
   addLearner: 2,
   removeNode: 3,
   updateNode: 4,
-  addWitness: 5,
 };
 const typeOf: readonly (MemberChangeType | undefined)[] = [
   undefined,
@@ -49,15 +47,12 @@ const typeOf: readonly (MemberChangeType | undefined)[] = [
   "addLearner",
   "removeNode",
   "updateNode",
-  "addWitness",
 ];
-
-const versionOf = (changes: readonly MemberChange[]): number =>
-  changes.some(({ type }) => type === "addWitness") ? witnessVersion : version;
 
 /**
  * A change as the data of an entry of kind `configuration`.
- * @throws RangeError if it is malformed or over a limit: ask {@link validateConfigurationChange} first.
+ * @throws RangeError if it is malformed or over a limit: ask {@link validateConfigurationChange}
+ *   first.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
   const problem = validateConfigurationChange(change);
@@ -65,7 +60,7 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
   let length = headerBytes;
   for (const { context } of change.changes) length += stepBytes + (context?.length ?? 0);
   const writer = new ByteWriter(length);
-  writer.u8(versionOf(change.changes));
+  writer.u8(version);
   writer.u8(transitionCodes[change.transition]);
   writer.u16(change.changes.length);
   for (const { type, nodeId, context } of change.changes) {
@@ -78,12 +73,15 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
   return writer.bytes;
 }
 
-/** Reads a change back. Never throws. The contexts are views into `bytes`, which nobody may change any more. */
+/**
+ * Reads a change back. Never throws. The contexts are views into `bytes`, which nobody may change
+ * any more.
+ */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
   const reader = new ByteReader(bytes);
   if (reader.remaining < 1) return malformed(what, "they are empty");
   const found = reader.u8();
-  if (found !== version && found !== witnessVersion) return unknownVersion(what, found);
+  if (found !== version) return unknownVersion(what, found);
   if (bytes.length < headerBytes)
     return malformed(what, `${bytes.length} bytes are less than a header`);
   const transitionCode = reader.u8();
@@ -99,8 +97,6 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
     if (typeof step === "string") return malformed(what, `step ${read + 1} of ${count} ${step}`);
     changes.push(step);
   }
-  if (found !== versionOf(changes))
-    return malformed(what, `their steps are not those of format ${found}`);
   return reader.remaining === 0
     ? { accepted: true, value: { transition, changes } }
     : malformed(what, `${reader.remaining} bytes follow the last step`);

@@ -3,34 +3,39 @@ import { type MembershipRefusal, refuse } from "./refusal.js";
 import { isNodeId } from "./validate.js";
 
 /**
- * What happens to one node. `addVoter` also promotes a learner; `addLearner` also demotes a voter; `removeNode` takes it out
- * whichever it was; `updateNode` changes no membership and only carries its context to whoever applies it. `addWitness` adds a
- * learner that is a witness, and stays one when `addVoter` promotes it.
+ * What happens to one node. `addVoter` also promotes a learner, and `addLearner` also demotes a
+ * voter. `removeNode` removes a voter or a learner. `updateNode` changes no membership and only
+ * delivers its context to the state machine.
  */
-export type MemberChangeType =
-  | "addVoter"
-  | "addLearner"
-  | "removeNode"
-  | "updateNode"
-  | "addWitness";
+export type MemberChangeType = "addVoter" | "addLearner" | "removeNode" | "updateNode";
 
 /** One step of a {@link ConfigurationChange}. */
 export interface MemberChange {
   readonly type: MemberChangeType;
-  /** Whom it concerns. 0 names nobody: the step is skipped, by which a proposed step can be made void in place. */
+  /**
+   * Whom it concerns. 0 names nobody: the step is skipped, by which a proposed step can be made
+   * void in place.
+   */
   readonly nodeId: NodeId;
-  /** The application's, such as the node's address; at most {@link maxChangeContextBytes}. Default: none. */
+  /**
+   * The application's, such as the node's address; at most {@link maxChangeContextBytes}. Default:
+   * none.
+   */
   readonly context?: Uint8Array;
 }
 
 /**
- * How the change is carried out. `auto`: in one step if it is a single one, otherwise through a joint configuration that the leader
- * leaves by itself. `implicit`: through a joint configuration, left by itself. `explicit`: through a joint configuration that
- * stays until {@link leaveJointChange} is proposed.
+ * How the change is carried out. `auto`: in one step if it is a single one, otherwise through a
+ * joint configuration that the leader leaves by itself. `implicit`: through a joint configuration,
+ * left by itself. `explicit`: through a joint configuration that stays until
+ * {@link leaveJointChange} is proposed.
  */
 export type Transition = "auto" | "implicit" | "explicit";
 
-/** What an entry of kind `configuration` holds. Source: thesis §4.1 (one voter at a time), §4.3 (joint). */
+/**
+ * What an entry of kind `configuration` holds. Source: thesis §4.1 (one voter at a time), §4.3
+ * (joint).
+ */
 export interface ConfigurationChange {
   readonly transition: Transition;
   /** Carried out in order, all or none; at most {@link maxConfigurationChanges}. */
@@ -66,11 +71,11 @@ const changeTypes: readonly string[] = [
   "addLearner",
   "removeNode",
   "updateNode",
-  "addWitness",
 ] satisfies MemberChangeType[];
 
 /**
- * Checks a change on its own, before it is proposed: types, ids and limits. Whether the membership admits it, the changer says.
+ * Checks a change on its own, before it is proposed: types, ids and limits. Whether the membership
+ * admits it, the changer says.
  * @returns null if it can be encoded, otherwise the first thing wrong.
  */
 export function validateConfigurationChange(change: ConfigurationChange): MembershipRefusal | null {
@@ -96,7 +101,7 @@ function validateStep({ type, nodeId, context }: MemberChange): MembershipRefusa
   if (!changeTypes.includes(type))
     return refuse(
       "unknownChange",
-      `${type} is no change: use addVoter, addLearner, addWitness, removeNode or updateNode`,
+      `Unknown change type ${type}: use addVoter, addLearner, removeNode or updateNode`,
     );
   if (nodeId !== 0 && !isNodeId(nodeId))
     return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [

@@ -11,7 +11,7 @@ import { type Configuration, emptyConfiguration, isJoint, membersOf } from "./co
 import type { Membership, MembershipOutcome } from "./membership.js";
 import { type MembershipRefusal, type MembershipRefusalCode, refuse } from "./refusal.js";
 import { Roster } from "./roster.js";
-import { checkSize, checkWitnesses, validateConfiguration } from "./validate.js";
+import { checkSize, validateConfiguration } from "./validate.js";
 
 /** The membership of a node that was neither bootstrapped nor told of a group. */
 export const emptyMembership: Membership = { configuration: emptyConfiguration, progress: [] };
@@ -48,8 +48,8 @@ export function applyConfigurationChange(
 }
 
 /**
- * Changes the membership in one step. At most one voter may come or go, so that every old majority overlaps every new one;
- * learners may change at will. Source: thesis §4.1.
+ * Changes the membership in one step. At most one voter may come or go, so that every old majority
+ * overlaps every new one; learners may change at will. Source: thesis §4.1.
  */
 export function simpleChange(
   membership: Membership,
@@ -75,8 +75,8 @@ export function simpleChange(
 }
 
 /**
- * Enters a joint configuration: from now on decisions need a majority of the old voters and one of the new. Any number of
- * voters may change. Source: Raft §6, thesis §4.3.
+ * Enters a joint configuration: from now on decisions need a majority of the old voters and one of
+ * the new. Any number of voters may change. Source: Raft §6, thesis §4.3.
  * @param autoLeave - the leader leaves it as soon as it is applied.
  */
 export function enterJoint(
@@ -99,7 +99,10 @@ export function enterJoint(
   return roster.hasVoters ? finish(membership, roster, lastIndex) : refusedNoVotersLeft();
 }
 
-/** Leaves the joint configuration: the incoming voters decide alone, and those who were to become learners do. */
+/**
+ * Leaves the joint configuration: the incoming voters decide alone, and those who were to become
+ * learners do.
+ */
 export function leaveJoint(membership: Membership, lastIndex: Index): MembershipOutcome {
   const roster = takeApart(membership, []);
   if (!(roster instanceof Roster)) return { accepted: false, refusal: roster };
@@ -120,18 +123,6 @@ function takeApart(
   if (problem !== null) return problem;
   const { configuration, progress } = membership;
   const members = membersOf(configuration);
-  const full = changes.find(
-    ({ type, nodeId }) =>
-      type === "addWitness" &&
-      members.includes(nodeId) &&
-      !configuration.witnesses?.includes(nodeId),
-  );
-  if (full !== undefined)
-    return refuse(
-      "notWitness",
-      `node ${full.nodeId} was added as one that holds the data: remove it first`,
-      [full.nodeId],
-    );
   const matches = (id: NodeId, at: number): boolean =>
     progress[at]?.id === id && progress[at].isLearner === configuration.learners.includes(id);
   if (members.length === progress.length && members.every(matches)) return new Roster(membership);
@@ -144,7 +135,7 @@ function takeApart(
 function finish(before: Membership, roster: Roster, lastIndex: Index): MembershipOutcome {
   if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0)) broken(`last index ${lastIndex}`);
   const membership = roster.toMembership(lastIndex);
-  const excess = checkSize(membership.configuration) ?? checkWitnesses(membership.configuration);
+  const excess = checkSize(membership.configuration);
   if (excess !== null) return { accepted: false, refusal: excess };
   const problem = validateConfiguration(membership.configuration);
   if (problem !== null) broken(`a change made the configuration unsound: ${problem?.message}`);

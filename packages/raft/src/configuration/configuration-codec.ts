@@ -12,12 +12,9 @@ import { validateConfiguration } from "./validate.js";
  * | 1 | flags: bit 0 is `autoLeave`, the others are 0 |
  * | 4 × 2 | how many voters, outgoing voters, learners, learners next |
  * | 8 each | the ids, list after list |
- *
- * Format 2 is that of a configuration with witnesses: they are a fifth count, and a fifth list.
  */
 const version = 1;
-const witnessVersion = 2;
-const headerBytesOf = (lists: number): number => 2 + 2 * lists;
+const headerBytes = 10;
 const autoLeaveFlag = 1;
 const what = "membership configuration";
 
@@ -34,38 +31,30 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
     configuration.learners,
     configuration.learnersNext,
   ];
-  const { witnesses = [] } = configuration;
-  if (witnesses.length > 0) lists.push(witnesses);
   const ids = lists.flat();
-  const writer = new ByteWriter(headerBytesOf(lists.length) + 8 * ids.length);
-  writer.u8(witnesses.length > 0 ? witnessVersion : version);
+  const writer = new ByteWriter(headerBytes + 8 * ids.length);
+  writer.u8(version);
   writer.u8(configuration.autoLeave ? autoLeaveFlag : 0);
   for (const list of lists) writer.u16(list.length);
   for (const id of ids) writer.u64(id);
   return writer.bytes;
 }
 
-/** Reads a configuration back, and checks that it is sound. Never throws. The result shares nothing with `bytes`. */
+/**
+ * Reads a configuration back, and checks that it is sound. Never throws. The result shares nothing
+ * with `bytes`.
+ */
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
   const reader = new ByteReader(bytes);
   if (reader.remaining < 1) return malformed(what, "they are empty");
   const found = reader.u8();
-  const hasWitnesses = found === witnessVersion;
-  if (found !== version && !hasWitnesses) return unknownVersion(what, found);
-  if (bytes.length < headerBytesOf(hasWitnesses ? 5 : 4))
+  if (found !== version) return unknownVersion(what, found);
+  if (bytes.length < headerBytes)
     return malformed(what, `${bytes.length} bytes are less than a header`);
   const flags = reader.u8();
   if ((flags & ~autoLeaveFlag) !== 0) return malformed(what, `the flags ${flags} are not defined`);
-  const counts = [
-    reader.u16(),
-    reader.u16(),
-    reader.u16(),
-    reader.u16(),
-    hasWitnesses ? reader.u16() : 0,
-  ] as const;
-  if (hasWitnesses && counts[4] === 0)
-    return malformed(what, "they are of the format for witnesses, and have none");
-  const total = counts[0] + counts[1] + counts[2] + counts[3] + counts[4];
+  const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16()] as const;
+  const total = counts[0] + counts[1] + counts[2] + counts[3];
   if (Math.max(...counts) > maxConfigurationMembers)
     return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
   if (reader.remaining !== 8 * total)
@@ -76,7 +65,6 @@ export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configurat
     learners: readIds(reader, counts[2]),
     learnersNext: readIds(reader, counts[3]),
     autoLeave: flags === autoLeaveFlag,
-    ...(hasWitnesses && { witnesses: readIds(reader, counts[4]) }),
   };
   const problem = validateConfiguration(configuration);
   return problem === null

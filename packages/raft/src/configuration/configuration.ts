@@ -1,25 +1,29 @@
 import type { NodeId } from "@octopii/interfaces";
 
 /**
- * Who belongs to a group, and in which part: plain data, never changed after it was made. All lists are ascending, each id once.
- * It is what a snapshot stores. Source: Raft §6; learners: thesis §4.2.1.
+ * Who belongs to a group, and in which part: plain data, never changed after it was made. All lists
+ * are ascending, each id once. It is what a snapshot stores. Source: Raft §6; learners: thesis
+ * §4.2.1.
  */
 export interface Configuration {
   /** Who votes. While joint: the incoming half. */
   readonly voters: readonly NodeId[];
-  /** While joint: who voted before the change, and votes still, in a quorum of its own. Otherwise empty. */
+  /**
+   * While joint: who voted before the change, and votes still, in a quorum of its own. Otherwise
+   * empty.
+   */
   readonly votersOutgoing: readonly NodeId[];
   /** Who receives the log without a vote. */
   readonly learners: readonly NodeId[];
-  /** Outgoing voters that become learners when the joint configuration is left; until then they vote. */
-  readonly learnersNext: readonly NodeId[];
-  /** While joint: the leader leaves it by itself as soon as the change is applied. Otherwise false. */
-  readonly autoLeave: boolean;
   /**
-   * Those of the members above that are sent no commands and no state, only the terms of the log and the membership, and never lead. A member is
-   * one from when it is added until it is removed. Absent where there are none. Source: thesis §11.7.2.
+   * Outgoing voters that become learners when the joint configuration is left; until then they
+   * vote.
    */
-  readonly witnesses?: readonly NodeId[];
+  readonly learnersNext: readonly NodeId[];
+  /**
+   * While joint: the leader leaves it by itself as soon as the change is applied. Otherwise false.
+   */
+  readonly autoLeave: boolean;
 }
 
 /** Nobody: a node that was neither bootstrapped nor told of a group. */
@@ -32,8 +36,9 @@ export const emptyConfiguration: Configuration = {
 };
 
 /**
- * How many members a configuration may have, over all its parts. A decision needs a majority to answer, so nobody profits
- * from thousands; the bound keeps what a stored or received configuration can make us allocate at a few kilobytes.
+ * How many members a configuration may have, over all its parts. A decision needs a majority to
+ * answer, so nobody profits from thousands; the bound keeps what a stored or received configuration
+ * can make us allocate at a few kilobytes.
  */
 export const maxConfigurationMembers = 1024;
 
@@ -49,11 +54,6 @@ export function membersOf(configuration: Configuration): NodeId[] {
   return [...new Set([...voters, ...votersOutgoing, ...learners])].sort(ascending);
 }
 
-/** The voters of both halves that are no witnesses, each once. */
-export function fullVotersOf({ voters, votersOutgoing, witnesses = [] }: Configuration): NodeId[] {
-  return [...new Set([...voters, ...votersOutgoing])].filter((id) => !witnesses.includes(id));
-}
-
 /** Compares ids for sorting. */
 export function ascending(a: NodeId, b: NodeId): number {
   return a - b;
@@ -65,7 +65,6 @@ export function describeConfiguration({
   votersOutgoing,
   learners,
   learnersNext,
-  witnesses = [],
 }: Configuration): string {
   const part = (name: string, ids: readonly NodeId[]): string[] =>
     ids.length === 0 ? [] : [`${name} ${ids.join(" ")}`];
@@ -74,7 +73,6 @@ export function describeConfiguration({
     ...part("outgoing voters", votersOutgoing),
     ...part("learners", learners),
     ...part("learners to be", learnersNext),
-    ...part("of these witnesses", witnesses),
   ];
   return parts.length === 0 ? "no members" : parts.join(", ");
 }

@@ -1,15 +1,15 @@
 import type { NodeId } from "@octopii/interfaces";
 
 /**
- * Why a membership change, or a configuration read from outside, was not accepted. Stable across releases.
+ * Why a membership change, or a configuration read from outside, was not accepted. Stable across
+ * releases.
  *
  * - `alreadyJoint`: a joint configuration must be left before anything else can change.
  * - `notJoint`: there is no joint configuration to leave.
  * - `noVotersYet`: a joint configuration needs voters to begin with.
  * - `noVotersLeft`: the change would leave nobody to vote.
- * - `jointRequired`: more than one voter would change in one step, so the old and the new majority might not overlap.
- * - `tooManyWitnesses`: witnesses would be a majority of the voters, and could commit what none of the voters holds.
- * - `notWitness`: a member that holds the data cannot become a witness.
+ * - `jointRequired`: more than one voter would change in one step, so the old and the new majority
+ *   might not overlap.
  * - `tooManyMembers`, `tooManyChanges`, `contextTooLong`: over a documented limit.
  * - `invalidNodeId`, `unknownChange`: the request itself is malformed.
  * - `inconsistent`: the parts of a configuration contradict each other.
@@ -21,8 +21,6 @@ export type MembershipRefusalCode =
   | "noVotersYet"
   | "noVotersLeft"
   | "jointRequired"
-  | "tooManyWitnesses"
-  | "notWitness"
   | "tooManyMembers"
   | "tooManyChanges"
   | "contextTooLong"

@@ -4,17 +4,21 @@ import type { MemberChange } from "./change.js";
 import { ascending, type Configuration } from "./configuration.js";
 import type { MemberProgress, Membership } from "./membership.js";
 
-/** A member's parts, side by side, so that no combination of steps can leave it in two lists that exclude each other. */
+/**
+ * A member's parts, side by side, so that no combination of steps can leave it in two lists that
+ * exclude each other.
+ */
 interface Member {
   votes: boolean;
   votesOutgoing: boolean;
   learns: "no" | "now" | "afterJoint";
-  isWitness: boolean;
   /** What it had before the change; null for one whose progress begins anew. */
   known: MemberProgress | null;
 }
 
-/** A membership taken apart for a change; it is put together again by {@link Roster.toMembership}. */
+/**
+ * A membership taken apart for a change; it is put together again by {@link Roster.toMembership}.
+ */
 export class Roster {
   readonly #members = new Map<NodeId, Member>();
   #autoLeave: boolean;
@@ -26,7 +30,6 @@ export class Roster {
         votes: false,
         votesOutgoing: false,
         learns: "no",
-        isWitness: false,
         known: record,
       });
     }
@@ -34,7 +37,6 @@ export class Roster {
     for (const id of configuration.votersOutgoing) this.#member(id).votesOutgoing = true;
     for (const id of configuration.learners) this.#member(id).learns = "now";
     for (const id of configuration.learnersNext) this.#member(id).learns = "afterJoint";
-    for (const id of configuration.witnesses ?? []) this.#member(id).isWitness = true;
   }
 
   get hasVoters(): boolean {
@@ -63,7 +65,6 @@ export class Roster {
       if (nodeId === 0) continue;
       if (type === "addVoter") this.#addVoter(nodeId);
       else if (type === "addLearner") this.#addLearner(nodeId);
-      else if (type === "addWitness") this.#addWitness(nodeId);
       else if (type === "removeNode") this.#remove(nodeId);
     }
   }
@@ -72,14 +73,12 @@ export class Roster {
     const ids = [...this.#members.keys()].sort(ascending);
     const pick = (has: (member: Member) => boolean): NodeId[] =>
       ids.filter((id) => has(this.#member(id)));
-    const witnesses = pick((member) => member.isWitness);
     const configuration: Configuration = {
       voters: pick((member) => member.votes),
       votersOutgoing: pick((member) => member.votesOutgoing),
       learners: pick((member) => member.learns === "now"),
       learnersNext: pick((member) => member.learns === "afterJoint"),
       autoLeave: this.#autoLeave,
-      ...(witnesses.length > 0 && { witnesses }),
     };
     return { configuration, progress: ids.map((id) => this.#progressOf(id, lastIndex)) };
   }
@@ -100,14 +99,9 @@ export class Roster {
   #addLearner(id: NodeId): void {
     const member = this.#member(id);
     member.votes = false;
-    // While its old vote counts it cannot be a learner yet: who takes part in decisions must be treated as a voter.
+    // While its old vote counts it cannot be a learner yet: who takes part in decisions must be
+    // treated as a voter.
     member.learns = member.votesOutgoing ? "afterJoint" : "now";
-  }
-
-  #addWitness(id: NodeId): void {
-    const member = this.#member(id);
-    member.isWitness = true;
-    if (!member.votes) this.#addLearner(id);
   }
 
   #remove(id: NodeId): void {
@@ -125,7 +119,7 @@ export class Roster {
   #member(id: NodeId): Member {
     let member = this.#members.get(id);
     if (member === undefined) {
-      member = { votes: false, votesOutgoing: false, learns: "no", isWitness: false, known: null };
+      member = { votes: false, votesOutgoing: false, learns: "no", known: null };
       this.#members.set(id, member);
     }
     return member;

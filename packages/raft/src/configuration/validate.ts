@@ -1,20 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
-import {
-  type Configuration,
-  isJoint,
-  maxConfigurationMembers,
-  membersOf,
-} from "./configuration.js";
+import { type Configuration, isJoint, maxConfigurationMembers } from "./configuration.js";
 import { type MembershipRefusal, refuse } from "./refusal.js";
 
-type List = "voters" | "votersOutgoing" | "learners" | "learnersNext" | "witnesses";
-const lists: readonly List[] = [
-  "voters",
-  "votersOutgoing",
-  "learners",
-  "learnersNext",
-  "witnesses",
-];
+const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
+type List = (typeof lists)[number];
 
 /** Whether `id` can be a node's: a safe integer above 0. */
 export function isNodeId(id: number): boolean {
@@ -23,19 +12,15 @@ export function isNodeId(id: number): boolean {
 
 /**
  * Checks everything that must hold between the parts of a configuration.
- * @returns null if it is sound, otherwise the first thing wrong. {@link emptyConfiguration} is sound.
+ * @returns null if it is sound, otherwise the first thing wrong. {@link emptyConfiguration} is
+ *   sound.
  */
 export function validateConfiguration(configuration: Configuration): MembershipRefusal | null {
   for (const name of lists) {
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;
   }
-  return (
-    checkSize(configuration) ??
-    checkDisjoint(configuration) ??
-    checkPhase(configuration) ??
-    checkWitnesses(configuration)
-  );
+  return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration);
 }
 
 /** Refuses a configuration with more than {@link maxConfigurationMembers} members. */
@@ -43,26 +28,6 @@ export function checkSize(configuration: Configuration): MembershipRefusal | nul
   const { voters, votersOutgoing, learners } = configuration;
   const members = new Set([...voters, ...votersOutgoing, ...learners]).size;
   return members > maxConfigurationMembers ? tooManyMembers(members) : null;
-}
-
-/** Witnesses are members, and every quorum has somebody else in it. */
-export function checkWitnesses(configuration: Configuration): MembershipRefusal | null {
-  const { voters, votersOutgoing, witnesses } = configuration;
-  if (witnesses === undefined) return null;
-  for (const half of [voters, votersOutgoing]) {
-    const voting = common(witnesses, half);
-    if (2 * voting.length <= half.length) continue;
-    return refuse(
-      "tooManyWitnesses",
-      `witnesses ${voting.join(", ")} would be a majority of the voters: have more voters that hold the data`,
-      voting,
-    );
-  }
-  const members = membersOf(configuration);
-  return refuseAny(
-    witnesses.filter((id) => !members.includes(id)),
-    "are witnesses though they are neither voters nor learners",
-  );
 }
 
 function tooManyMembers(members: number): MembershipRefusal {
@@ -73,7 +38,7 @@ function tooManyMembers(members: number): MembershipRefusal {
 }
 
 function checkList(configuration: Configuration, name: List): MembershipRefusal | null {
-  const ids = configuration[name] ?? [];
+  const ids = configuration[name];
   if (ids.length > maxConfigurationMembers) return tooManyMembers(ids.length);
   let previous = 0;
   for (const id of ids) {

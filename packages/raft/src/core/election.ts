@@ -8,22 +8,29 @@ import type { Replica } from "./replica.js";
 import { announceLeadership } from "./replication.js";
 import { stalledPart } from "./stall.js";
 
-/** How a campaign began: `timeout` asks for pre-votes if so configured, `transfer` is the old leader's wish. */
+/**
+ * How a campaign began: `timeout` asks for pre-votes if so configured, `transfer` is the old
+ * leader's wish.
+ */
 export type CampaignKind = "timeout" | "transfer";
 
 /**
- * After so many campaigns without a leader, a node asks for pre-votes though they are switched off. One that has missed a change of the membership
- * may never win; if its timer is the quicker one it is first in every term, and keeps out the only one who could. Split votes rarely take more.
+ * After so many campaigns without a leader, a node asks for pre-votes though they are switched off.
+ * One that has missed a change of the membership may never win; if its timer is the quicker one it
+ * is first in every term, and keeps out the only one who could. Split votes rarely take more.
  */
 const maxFailedElections = 3;
 
 /**
- * Starts a campaign, unless this node may not lead. Source: Raft §5.2, thesis §9.6 for the pre-vote.
- * @param isOrdered - somebody said so: the leader, or who runs this node. Otherwise it was the election timer.
+ * Starts a campaign, unless this node may not lead. Source: Raft §5.2, thesis §9.6 for the
+ * pre-vote.
+ * @param isOrdered - somebody said so: the leader, or who runs this node. Otherwise it was the
+ *   election timer.
  */
 export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean): void {
   const obstacle = obstacleTo(raft, kind);
-  // Whatever else keeps it from campaigning, be it that it has no vote yet: the change may be what ends that.
+  // Whatever else keeps it from campaigning, be it that it has no vote yet: the change may be what
+  // ends that.
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null)
     return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
@@ -39,13 +46,19 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   }
 }
 
-/** Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each time, it would never come to its end. */
+/**
+ * Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each
+ * time, it would never come to its end.
+ */
 export function orderCampaign(raft: Replica): void {
   if (isCampaigning(raft)) raft.isCampaignOrdered = true;
   else campaign(raft, "timeout", true);
 }
 
-/** More is applied: a change in the log may have been all that kept this node from what its leader told it to do. */
+/**
+ * More is applied: a change in the log may have been all that kept this node from what its leader
+ * told it to do.
+ */
 export function campaignIfTold(raft: Replica): void {
   if (raft.isToldToCampaign && !hasUnappliedChange(raft, raft.log.lastIndex))
     campaign(raft, "transfer", true);
@@ -55,13 +68,13 @@ export function campaignIfTold(raft: Replica): void {
 function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null {
   if (raft.role === "leader") return "leader";
   if (!raft.isVoter) return "notVoter";
-  if (!mayLead(raft)) return "witness";
   if (raft.log.restoringIndex !== 0) return "restoring";
   if (stalledPart(raft) !== null) return "stalled";
-  // Our own vote must not depose a leader whose lease rests on our shield, whoever told us to campaign; only that leader itself may.
+  // Our own vote must not depose a leader whose lease rests on our shield, whoever told us to
+  // campaign; only that leader itself may.
   if (kind !== "transfer" && raft.config.leaseReads && isShielding(raft)) return "shielding";
-  // Its leader's word may overtake the news of what is committed. Learned later, from the voters, that would end the campaign in its middle;
-  // so the word stands until it is applied.
+  // Its leader's word may overtake the news of what is committed. Learned later, from the voters,
+  // that would end the campaign in its middle; so the word stands until it is applied.
   const { committedIndex, lastIndex } = raft.log;
   return hasUnappliedChange(raft, kind === "transfer" ? lastIndex : committedIndex)
     ? "unappliedChange"
@@ -71,23 +84,23 @@ function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null 
 /** Whether the election timer drives this node at all. */
 export function mayCampaign(raft: Replica): boolean {
   return (
-    (raft.isElectionEnabled || isUnderOrders(raft)) &&
-    raft.isVoter &&
-    mayLead(raft) &&
-    raft.log.restoringIndex === 0
+    (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && raft.log.restoringIndex === 0
   );
 }
 
-const mayLead = ({ id, isWitness, fullVoters }: Replica): boolean =>
-  !isWitness && fullVoters.includes(id);
-
-/** Whether it campaigns because somebody said so. It goes on with that, however often it must ask: whoever shields a leader does not answer. */
+/**
+ * Whether it campaigns because somebody said so. It goes on with that, however often it must ask:
+ * whoever shields a leader does not answer.
+ */
 const isUnderOrders = (raft: Replica): boolean => raft.isCampaignOrdered && isCampaigning(raft);
 
 const isCampaigning = ({ role }: Replica): boolean =>
   role === "preCandidate" || role === "candidate";
 
-/** Switches the election timer's campaigns on or off. One that it has begun ends with it; one that was ordered goes on. */
+/**
+ * Switches the election timer's campaigns on or off. One that it has begun ends with it; one that
+ * was ordered goes on.
+ */
 export function enableElection(raft: Replica, isEnabled: boolean): void {
   raft.isElectionEnabled = isEnabled;
   if (!isEnabled && isCampaigning(raft) && !raft.isCampaignOrdered)
@@ -124,8 +137,9 @@ function askForPreVotes(raft: Replica): void {
 function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
   raft.becomeCandidate();
   const term = raft.currentTerm;
-  // Both our vote and our request are promises. The request says how far our log reaches and that this term is ours; a crash that took
-  // either back could have us elected on the strength of what we no longer hold.
+  // Both our vote and our request are promises. The request says how far our log reaches and that
+  // this term is ours; a crash that took either back could have us elected on the strength of what
+  // we no longer hold.
   raft.promise({
     type: "RequestVoteResponse",
     group: raft.group,
@@ -164,8 +178,9 @@ function forEachOtherVoter(raft: Replica, visit: (id: NodeId) => void): void {
 }
 
 /**
- * A voter that heard from a leader lately refuses to depose it. So does one that just started where leases are in use: it may have heard from
- * one before. Source: Raft §6, last paragraph; thesis §4.2.3.
+ * A voter that heard from a leader lately refuses to depose it. So does one that just started where
+ * leases are in use: it may have heard from one before. Source: Raft §6, last paragraph; thesis
+ * §4.2.3.
  */
 export function isShieldingLeader(raft: Replica, message: RequestVote | PreVote): boolean {
   if (message.type === "RequestVote" && message.leadershipTransfer) return false;
@@ -185,7 +200,10 @@ export function shieldTicks(raft: Replica): number {
   return Math.max(raft.olderShieldTicks, shielded);
 }
 
-/** A follower is about to leave its term. A lease may rest on its shield all the same, and the lease knows nothing of the later term. */
+/**
+ * A follower is about to leave its term. A lease may rest on its shield all the same, and the lease
+ * knows nothing of the later term.
+ */
 export function keepShield(raft: Replica): void {
   if (raft.config.leaseReads && raft.role === "follower") raft.olderShieldTicks = shieldTicks(raft);
 }
@@ -195,7 +213,10 @@ function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term }
   return { commitIndex: log.committedIndex, commitTerm: log.termAt(log.committedIndex) };
 }
 
-/** Someone else's ballot tells what is committed, and the logs match there: so it is here. A change among it ends our campaign. */
+/**
+ * Someone else's ballot tells what is committed, and the logs match there: so it is here. A change
+ * among it ends our campaign.
+ */
 export function learnCommit(
   raft: Replica,
   {
@@ -214,7 +235,10 @@ export function learnCommit(
     raft.becomeFollower(raft.currentTerm, 0);
 }
 
-/** Whether a candidate, or who would be one, holds all that this node knows to be committed, or may have helped to commit. */
+/**
+ * Whether a candidate, or who would be one, holds all that this node knows to be committed, or may
+ * have helped to commit.
+ */
 function holdsEnough(
   raft: Replica,
   { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote,
@@ -258,7 +282,10 @@ export function handlePreVote(raft: Replica, message: PreVote): void {
   answerPreVote(raft, message, granted);
 }
 
-/** A refusal carries our own term, so that a candidate from the past catches up; a grant echoes the asked-for one. */
+/**
+ * A refusal carries our own term, so that a candidate from the past catches up; a grant echoes the
+ * asked-for one.
+ */
 export function answerPreVote(raft: Replica, message: PreVote, granted: boolean): void {
   traceVote(raft, "preVote", message, granted);
   const term: Term = granted ? message.term : raft.currentTerm;
@@ -305,7 +332,8 @@ export function handleVoteResponse(
         ? "RequestVoteResponse"
         : null;
   if (message.type !== expected) return raft.drop(message, "unexpected");
-  // A grant echoes the term that was asked about. One for an earlier question says nothing of this one: nobody else may have been asked yet.
+  // A grant echoes the term that was asked about. One for an earlier question says nothing of this
+  // one: nobody else may have been asked yet.
   if (
     message.type === "PreVoteResponse" &&
     message.granted &&
@@ -338,7 +366,10 @@ function traceCount(raft: Replica, message: RequestVoteResponse | PreVoteRespons
   });
 }
 
-/** As a follower, forgets who leads. Refused where leases are in use: our shield is what a lease rests on. */
+/**
+ * As a follower, forgets who leads. Refused where leases are in use: our shield is what a lease
+ * rests on.
+ */
 export function forgetLeader(raft: Replica): void {
   if (raft.role !== "follower" || raft.leaderId === 0 || raft.config.leaseReads) return;
   raft.reads.refuseAll(raft.readyReads);

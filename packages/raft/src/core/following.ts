@@ -13,8 +13,6 @@ import type { Replica } from "./replica.js";
 /** A follower takes entries, or says where the logs may match. Source: Raft §5.3. */
 export function handleAppendEntries(raft: Replica, message: AppendEntries): void {
   const { log } = raft;
-  if ((message.forWitness === true) !== raft.isWitness)
-    return raft.drop(message, "witnessMismatch");
   heedCommit(raft, message.leaderCommit);
   // The sender is behind on what we have committed: tell it, so that it goes on from there.
   if (message.prevLogIndex < log.committedIndex)
@@ -23,7 +21,8 @@ export function handleAppendEntries(raft: Replica, message: AppendEntries): void
   const fresh = firstNewEntry(raft, message.entries);
   const conflict = message.entries[fresh];
   if (conflict !== undefined) {
-    // We could not tell who belongs to the group once it is committed; so we don't help to commit it.
+    // We could not tell who belongs to the group once it is committed; so we don't help to commit
+    // it.
     if (message.entries.some(isOfLaterVersion)) return raft.drop(message, "unknownFormat");
     if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");
     if (conflict.index <= log.lastIndex) replaceFrom(raft, conflict);
@@ -66,7 +65,10 @@ function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
   raft.changesAhead = raft.changesAhead.filter((ahead) => ahead < index);
 }
 
-/** The response waits for this step's write, so it never acknowledges an entry that a crash could take back. */
+/**
+ * The response waits for this step's write, so it never acknowledges an entry that a crash could
+ * take back.
+ */
 export function acknowledge(raft: Replica, to: NodeId, index: Index): void {
   const { group, id: from, currentTerm: term } = raft;
   raft.promise({
@@ -108,7 +110,8 @@ function reject(raft: Replica, message: AppendEntries): void {
 }
 
 export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
-  // An honest leader never tells of more than we acknowledged; a confused one must not bring us down.
+  // An honest leader never tells of more than we acknowledged; a confused one must not bring us
+  // down.
   if (message.commitIndex > raft.log.lastIndex) {
     tellOfLoss(raft, message);
     return raft.drop(message, "malformed");
@@ -150,12 +153,15 @@ function tellOfLoss(
   });
 }
 
-/** A follower takes a snapshot in the place of its log, or says how far it is without. Source: Raft §7. */
+/**
+ * A follower takes a snapshot in the place of its log, or says how far it is without. Source: Raft
+ * §7.
+ */
 export function handleInstallSnapshot(raft: Replica, message: InstallSnapshot): void {
-  const { from, snapshot, forWitness } = message;
-  if ((forWitness === true) !== raft.isWitness) return raft.drop(message, "witnessMismatch");
+  const { from, snapshot } = message;
   const accepted = restoreSnapshot(raft, snapshot);
-  // What a newcomer acknowledges may earn it a vote, so it has to know from when on it may use that: the next append tells.
+  // What a newcomer acknowledges may earn it a vote, so it has to know from when on it may use
+  // that: the next append tells.
   if (raft.votelessUntil === untold) return;
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
@@ -169,7 +175,8 @@ function restoreSnapshot(raft: Replica, snapshot: SnapshotMetadata): boolean {
   };
   if (snapshot.index <= log.committedIndex) return ignored();
   const outcome = restoreMembership(snapshot.configuration, snapshot.index);
-  // It may be older than the change that added us: that change follows in the log, and until it is applied we have no vote.
+  // It may be older than the change that added us: that change follows in the log, and until it is
+  // applied we have no vote.
   if (!outcome.accepted) return ignored();
   if (log.matches(snapshot.index, snapshot.term)) {
     // We hold all of it already: no need to start over.

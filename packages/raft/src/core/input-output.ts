@@ -5,7 +5,6 @@ import type {
   MembershipRefusalCode,
 } from "../configuration/index.js";
 import type { Message, StateMachineWork } from "../messages.js";
-import type { Zones } from "../quorum/index.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
 import type { ReplicationState } from "./progress.js";
 
@@ -15,7 +14,10 @@ export interface FetchedEntries {
   readonly peer: NodeId;
   /** The request's `from`. */
   readonly from: Index;
-  /** Contiguous from `from`; empty if storage no longer has them, which makes the core ask again later. */
+  /**
+   * Contiguous from `from`; empty if storage no longer has them, which makes the core ask again
+   * later.
+   */
   readonly entries: readonly Entry[];
 }
 
@@ -23,7 +25,10 @@ export interface FetchedEntries {
 export interface Applied {
   /** Everything up to here was applied. */
   readonly index: Index;
-  /** The entries of kind `configuration` and `founding` among what was applied, in order; they take effect now (RULE 6 of the design). */
+  /**
+   * The entries of kind `configuration` and `founding` among what was applied, in order; they take
+   * effect now (RULE 6 of the design).
+   */
   readonly configurations: readonly Entry[];
 }
 
@@ -31,22 +36,30 @@ export interface Applied {
 export interface ChangeRequest {
   readonly change: ConfigurationChange;
   /**
-   * Refuse the change if a quorum of the voters that it leaves has not been heard of lately, or stores nothing: the group could not commit
-   * anything then, not even the change back.
+   * Refuse the change if a quorum of the voters that it leaves has not been heard of lately, or
+   * stores nothing: the group could not commit anything then, not even the change back.
    */
   readonly mustKeepQuorum: boolean;
-  /** Adding a voter as a learner leaves it its vote, and only brings the context. Default: it is demoted. */
+  /**
+   * Adding a voter as a learner leaves it its vote, and only brings the context. Default: it is
+   * demoted.
+   */
   readonly mustKeepVotes?: boolean;
   /** Refuse the change if one whom it names is no member: a removal may have come before it. */
   readonly mustBeMembers?: boolean;
-  /** Refuse the change if one whom it gives a vote has it already: a replacement would then leave a voter less. */
+  /**
+   * Refuse the change if one whom it gives a vote has it already: a replacement would then leave a
+   * voter less.
+   */
   readonly mustGainVotes?: boolean;
 }
 
 /** What became of the snapshot that a follower was sent. */
 export interface SnapshotReport {
   readonly peer: NodeId;
-  /** False: it could not be delivered, or the follower could not take it; the leader tries again. */
+  /**
+   * False: it could not be delivered, or the follower could not take it; the leader tries again.
+   */
   readonly delivered: boolean;
 }
 
@@ -59,31 +72,47 @@ export interface ReadRequest {
 }
 
 /**
- * Everything that happened to a replica since the last step. The core takes the parts in the order of the fields, so a turn's
- * outcome does not depend on the order in which its events came in. A field that is `undefined` is one that is left out.
+ * Everything that happened to a replica since the last step. The core takes the parts in the order
+ * of the fields, so a turn's outcome does not depend on the order in which its events came in. A
+ * field that is `undefined` is one that is left out.
  */
 export interface RaftInput {
   /**
-   * Time on this node's monotonic clock, in ticks, fractions included. Only leases depend on it: in a step without it, nothing is read by
-   * lease, and no lease begins.
+   * Time on this node's monotonic clock, in ticks, fractions included. Only leases depend on it: in
+   * a step without it, nothing is read by lease, and no lease begins.
    */
   readonly now?: number | undefined;
   /** The highest `LogWrite.sequence` that is now on stable storage, all earlier ones included. */
   readonly durableSequence?: number | undefined;
   readonly applied?: Applied | undefined;
-  /** The state machine has finished a batch of a range that it is still at, or taken a chunk of a snapshot: it works, however long that takes. */
+  /**
+   * The state machine has finished a batch of a range that it is still at, or taken a chunk of a
+   * snapshot: it works, however long that takes.
+   */
   readonly isApplying?: boolean | undefined;
-  /** The state machine holds the snapshot of this index, which a {@link LogWrite} carried. What was applied comes from before it. */
+  /**
+   * The state machine holds the snapshot of this index, which a {@link LogWrite} carried. What was
+   * applied comes from before it.
+   */
   readonly restoredIndex?: Index | undefined;
-  /** A snapshot of our own is safe in storage, and followers may be sent it. Its index was applied, and is durable in the log. */
+  /**
+   * A snapshot of our own is safe in storage, and followers may be sent it. Its index was applied,
+   * and is durable in the log.
+   */
   readonly snapshot?: SnapshotMetadata | undefined;
-  /** Forget entries up to here; storage may drop them after this step. At or below the index of `snapshot`. */
+  /**
+   * Forget entries up to here; storage may drop them after this step. At or below the index of
+   * `snapshot`.
+   */
   readonly compactTo?: Index | undefined;
   readonly fetched?: readonly FetchedEntries[] | undefined;
   readonly messages?: readonly Message[] | undefined;
   /** Ticks of the clock that have passed. */
   readonly ticks?: number | undefined;
-  /** Somebody waits for the group: it must not be quiescent. Proposals, reads, orders and unreachable peers say so by themselves. */
+  /**
+   * Somebody waits for the group: it must not be quiescent. Proposals, reads, orders and
+   * unreachable peers say so by themselves.
+   */
   readonly wake?: boolean | undefined;
   /** Peers that the network failed to reach. */
   readonly unreachable?: readonly NodeId[] | undefined;
@@ -94,10 +123,11 @@ export interface RaftInput {
   readonly orderCampaign?: boolean | undefined;
   /** Whether silence makes this node campaign, from now on. A new core does. */
   readonly enableElection?: boolean | undefined;
-  /** As a follower, forget who leads: the next election need not wait until the leader's shield has expired. */
+  /**
+   * As a follower, forget who leads: the next election need not wait until the leader's shield has
+   * expired.
+   */
   readonly forgetLeader?: boolean | undefined;
-  /** Takes the place of the option `zones`. Ownership passes to the core. */
-  readonly zones?: Zones | null | undefined;
   /** Hand leadership to this voter. */
   readonly transferTo?: NodeId | undefined;
   /** Commands to append, in order. Ownership passes to the log. */
@@ -109,8 +139,9 @@ export interface RaftInput {
 }
 
 /**
- * One write to stable storage. If `entries` begin at or before the last index written earlier, they replace everything from there.
- * Writes are made durable in order of `sequence`; several may be in flight.
+ * One write to stable storage. If `entries` begin at or before the last index written earlier, they
+ * replace everything from there. Writes are made durable in order of `sequence`; several may be in
+ * flight.
  */
 export interface LogWrite {
   readonly sequence: number;
@@ -119,16 +150,19 @@ export interface LogWrite {
   /** Takes the place of the whole log; `entries` follow it. Its data is in storage already. */
   readonly snapshot: SnapshotMetadata | null;
   readonly entries: readonly Entry[];
-  /** Nothing needs a flush: the hard state holds just a new commit index, or messages only wait for earlier writes. */
+  /**
+   * Nothing needs a flush: the hard state holds just a new commit index, or messages only wait for
+   * earlier writes.
+   */
   readonly lazy: boolean;
   /**
-   * Something follows as soon as this is durable, so the report is worth a step of its own. Otherwise it may go with the next input, whenever
-   * there is one.
+   * Something follows as soon as this is durable, so the report is worth a step of its own.
+   * Otherwise it may go with the next input, whenever there is one.
    */
   readonly awaited: boolean;
   /**
-   * The messages that depend on this write, for whoever wants to watch. The core sends them itself, in the output of the step that reports
-   * the write durable; a driver has nothing to do with them.
+   * The messages that depend on this write, for whoever wants to watch. The core sends them itself,
+   * in the output of the step that reports the write durable; a driver has nothing to do with them.
    */
   readonly releases: readonly Message[];
 }
@@ -141,7 +175,10 @@ export type ProposalRefusal =
   | "tooManyUncommittedBytes"
   | "entryTooLarge";
 
-/** What became of the input's proposals: the first `count` are at `[firstIndex, firstIndex + count)`, the rest were refused. */
+/**
+ * What became of the input's proposals: the first `count` are at
+ * `[firstIndex, firstIndex + count)`, the rest were refused.
+ */
 export interface ProposalResult {
   readonly count: number;
   readonly firstIndex: Index;
@@ -150,8 +187,9 @@ export interface ProposalResult {
 }
 
 /**
- * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who works is not known yet, right after an
- * election or a quiescence; ask again after a tick. The last three: see {@link ChangeRequest}.
+ * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who
+ * works is not known yet, right after an election or a quiescence; ask again after a tick. The last
+ * three: see {@link ChangeRequest}.
  */
 export type ChangeRefusal =
   | ProposalRefusal
@@ -162,7 +200,10 @@ export type ChangeRefusal =
   | "notMember"
   | "votesAlready";
 
-/** What became of the input's change. Accepted means appended; it takes effect when it is applied, unless another leader's entry replaces it. */
+/**
+ * What became of the input's change. Accepted means appended; it takes effect when it is applied,
+ * unless another leader's entry replaces it.
+ */
 export type ChangeResult =
   | { readonly accepted: true; readonly index: Index; readonly term: Term }
   /** `reason` is a sentence without a full stop. */
@@ -178,7 +219,7 @@ export interface ApplyRange {
   readonly hasNext: boolean;
 }
 
-/** A wish to read `[from, to]` from storage for a follower that is behind the cache, or for this node itself. */
+/** A request to read `[from, to]` from storage for a follower that is behind the entry cache. */
 export interface FetchRequest {
   readonly peer: NodeId;
   readonly from: Index;
@@ -186,7 +227,10 @@ export interface FetchRequest {
   readonly maxBytes: number;
 }
 
-/** Why a read was not taken. `noLeader`: nobody who could confirm it is known. `tooManyReads`: `maxPendingReads` of them wait already. */
+/**
+ * Why a read was not taken. `noLeader`: nobody who could confirm it is known. `tooManyReads`:
+ * `maxPendingReads` of them wait already.
+ */
 export type ReadRefusal = "noLeader" | "tooManyReads";
 
 /** A read may be served once `index` is applied, unless it was refused. */
@@ -195,19 +239,26 @@ export type ReadReady =
   | { readonly id: number; readonly index: null; readonly refusal: ReadRefusal };
 
 /**
- * All that a step wants done. Messages that depend on a write are not in here: they appear in a later output, when
- * `durableSequence` has reported that write. So a driver cannot promise what is not durable.
+ * All that a step wants done. Messages that depend on a write are not in here: they appear in a
+ * later output, when `durableSequence` has reported that write. So a driver cannot promise what is
+ * not durable.
  */
 export interface RaftOutput {
   readonly write: LogWrite | null;
-  /** An `InstallSnapshot` among them goes with the data of its snapshot, unless it is `forWitness`; how it went is told by `snapshotReports`. */
+  /**
+   * An `InstallSnapshot` must be sent with its snapshot's data. Report the result in
+   * `snapshotReports`.
+   */
   readonly messages: readonly Message[];
   readonly apply: ApplyRange | null;
   readonly fetch: readonly FetchRequest[];
   readonly proposed: ProposalResult | null;
   readonly changed: ChangeResult | null;
   readonly reads: readonly ReadReady[];
-  /** A new commit index waits for the next step, to go with its entries: let there be one soon, in the next turn of the event loop. */
+  /**
+   * A new commit index waits for the next step, to go with its entries: let there be one soon, in
+   * the next turn of the event loop.
+   */
   readonly commitLingers: boolean;
 }
 
@@ -229,12 +280,13 @@ export interface RaftStatus {
   readonly snapshotIndex: Index;
   /** What is in effect here. */
   readonly configuration: Configuration;
-  /** The index of the entry, or snapshot, that it comes from; 0 for the founders' until their entry is applied. */
+  /**
+   * The index of the entry, or snapshot, that it comes from; 0 for the founders' until their entry
+   * is applied.
+   */
   readonly configurationIndex: Index;
   /** Whom a leader is handing over to; 0 for nobody. */
   readonly transferTarget: NodeId;
-  /** Whether this node was opened as a witness. */
-  readonly isWitness: boolean;
   /** Its clocks stand still: see `quiesceTicks`. */
   readonly isQuiescent: boolean;
   /** On the leader: what it knows of each member, itself included; otherwise empty. */

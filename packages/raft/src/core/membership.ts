@@ -1,5 +1,4 @@
 import type { NodeId } from "@octopii/interfaces";
-import { fullVotersOf } from "../configuration/configuration.js";
 import {
   applyConfigurationChange,
   type Configuration,
@@ -12,7 +11,7 @@ import {
   type MembershipOutcome,
   restoreMembership,
 } from "../configuration/index.js";
-import { majorityVoteResult, twoZonesIndex } from "../quorum/index.js";
+import { majorityVoteResult } from "../quorum/index.js";
 import type { Entry, Index } from "../types.js";
 import type { ChangeRefusal, ChangeRequest } from "./input-output.js";
 import { confirmReads } from "./read-index.js";
@@ -22,8 +21,9 @@ import { broadcastAppend, broadcastEntries } from "./sending.js";
 import { abortTransfer } from "./transfer.js";
 
 /**
- * Whether a committed change is not in effect here yet. Such a node could win an election by a quorum that counts no more, so it waits.
- * What a restart brought counts as a change until it is applied: nobody has looked inside. Source: RULE 6 of the design.
+ * Whether a committed change is not in effect here yet. Such a node could win an election by a
+ * quorum that counts no more, so it waits. What a restart brought counts as a change until it is
+ * applied: nobody has looked inside. Source: RULE 6 of the design.
  * @param upTo - where the entries end that are taken for committed.
  */
 export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committedIndex): boolean {
@@ -32,7 +32,10 @@ export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committ
   return raft.changesAhead.some((index) => index > appliedIndex && index <= upTo);
 }
 
-/** What is to stand in the log for a request. Who votes is known only now: when it was made, a promotion may still have been under way. */
+/**
+ * What is to stand in the log for a request. Who votes is known only now: when it was made, a
+ * promotion may still have been under way.
+ */
 export function changeFor(
   { configuration }: Replica,
   { change, mustKeepVotes = false }: ChangeRequest,
@@ -70,7 +73,7 @@ export function judgeChange(
   if (!outcome.accepted) return { refusal: outcome.refusal.code, reason: outcome.refusal.message };
   const { voters } = outcome.membership.configuration;
   const isEnough = (works: (id: NodeId) => boolean): boolean =>
-    canCommit(raft, outcome.membership.configuration, works);
+    majorityVoteResult(voters, works) === "won";
   if (
     !request.mustKeepQuorum ||
     isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)
@@ -83,30 +86,8 @@ export function judgeChange(
         "not enough voters have answered since the election, or since the group was quiescent",
     };
   const silent = voters.filter((id) => !isWorking(raft, id));
-  if (majorityVoteResult(voters, (id) => isWorking(raft, id)) === "won") {
-    const remedy = canCommit(raft, raft.configuration, (id) => isWorking(raft, id))
-      ? "tell every voter of new ones by setZones first"
-      : "nor are they now, so call setZones(null), make the change, and set the zones again";
-    const reason = `it would leave voters ${voters.join(", ")}, and those that work are not in two zones: ${remedy}`;
-    return { refusal: "wouldLoseQuorum", reason };
-  }
   const reason = `it would leave voters ${voters.join(", ")}, of whom ${silent.join(", ")} have not been heard of lately, or store nothing, and so no quorum`;
   return { refusal: "wouldLoseQuorum", reason };
-}
-
-/** Whether those of the incoming voters that work are enough. */
-function canCommit(
-  { zones }: Replica,
-  configuration: Configuration,
-  works: (id: NodeId) => boolean,
-): boolean {
-  if (majorityVoteResult(configuration.voters, works) !== "won") return false;
-  return (
-    zones === null ||
-    twoZonesIndex(fullVotersOf({ ...configuration, votersOutgoing: [] }), zones, (id) =>
-      Number(works(id)),
-    ) > 0
-  );
 }
 
 function isWorking(raft: Replica, id: NodeId): boolean {
@@ -163,14 +144,20 @@ function change(raft: Replica, { index, data }: Entry): void {
   takeEffect(raft, index, outcome);
 }
 
-/** All replicas judge a committed change alike, so one that cannot be carried out has no effect on any. */
+/**
+ * All replicas judge a committed change alike, so one that cannot be carried out has no effect on
+ * any.
+ */
 function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): void {
   if (!outcome.accepted)
     return raft.trace({ type: "changeVoid", index, reason: outcome.refusal.message });
   switchTo(raft, outcome.membership.configuration, index, outcome.added);
 }
 
-/** Source of what a leader does with a new configuration: etcd's practice, thesis §4.2.2 for stepping down. */
+/**
+ * Source of what a leader does with a new configuration: etcd's practice, thesis §4.2.2 for
+ * stepping down.
+ */
 export function switchTo(
   raft: Replica,
   configuration: Configuration,
@@ -184,7 +171,8 @@ export function switchTo(
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.currentTerm, 0);
     return;
   }
-  // A smaller quorum may have reached further; otherwise the new members need not wait for the next heartbeat.
+  // A smaller quorum may have reached further; otherwise the new members need not wait for the next
+  // heartbeat.
   if (advanceCommit(raft, raft.log.lastIndex)) broadcastAppend(raft);
   else broadcastEntries(raft);
   // So may its reads: whoever it still needed an answer from may be gone.
@@ -195,7 +183,10 @@ export function switchTo(
   if (!isTargetVoter) abortTransfer(raft);
 }
 
-/** Leaves a joint configuration that wants to be left, as soon as it is applied. Tried again with every applied batch. */
+/**
+ * Leaves a joint configuration that wants to be left, as soon as it is applied. Tried again with
+ * every applied batch.
+ */
 export function leaveJointIfDue(raft: Replica): void {
   const { configuration, role, pendingChangeIndex, log } = raft;
   if (!configuration.autoLeave || role !== "leader" || log.appliedIndex < pendingChangeIndex)

@@ -1,4 +1,4 @@
-import type { HardState, Index } from "../types.js";
+import type { HardState } from "../types.js";
 import type {
   ApplyRange,
   ChangeResult,
@@ -11,9 +11,10 @@ import type { Replica } from "./replica.js";
 const nothing: readonly never[] = [];
 
 /**
- * Entries given to the state machine at once, however small they are: a synchronous one holds up everything else meanwhile, heartbeats too. At
- * 10 µs a command it does so for 10 ms. An asynchronous one passes for one that hangs if a batch takes longer than `stallTimeouts`. From a few
- * hundred on, larger batches are no faster.
+ * Entries given to the state machine at once, however small they are: a synchronous one holds up
+ * everything else meanwhile, heartbeats too. At 10 µs a command it does so for 10 ms. An
+ * asynchronous one passes for one that hangs if a batch takes longer than `stallTimeouts`. From a
+ * few hundred on, larger batches are no faster.
  */
 const maxApplyEntries = 1_024;
 
@@ -57,43 +58,28 @@ function takeWrite(raft: Replica, last: HardState): LogWrite | null {
   const lazy = entries.length === 0 && snapshot === null && !promised;
   const sequence = raft.writes.add(raft.log.lastIndex, releases, lazy);
   raft.unwrittenSnapshot = null;
-  const awaited = releases.length > 0 || snapshot !== null || goesOnByOwnDisk(raft);
+  // A single voter commits as soon as its own write is durable. Other leaders wait for followers
+  // anyway.
+  const awaited = releases.length > 0 || snapshot !== null || raft.isOnlyVoter;
   return { sequence, hardState, snapshot, entries, lazy, awaited, releases };
-}
-
-/** A lone voter commits by its own disk, and a witness is sent only what is on its leader's. Any other leader hears from its followers first. */
-function goesOnByOwnDisk(raft: Replica): boolean {
-  return raft.isOnlyVoter || (raft.role === "leader" && raft.configuration.witnesses !== undefined);
 }
 
 function hardStateOf({
   currentTerm,
   votedFor,
   votelessUntil,
-  isWitness,
   log: { committedIndex: commitIndex },
 }: Replica): HardState {
-  const state =
-    votelessUntil === 0
-      ? { currentTerm, votedFor, commitIndex }
-      : { currentTerm, votedFor, commitIndex, votelessUntil };
-  return isWitness ? { ...state, isWitness } : state;
-}
-
-/** How far the state machine may go. A change of the membership never goes ahead of the disk: a restart must find it. */
-function applicableIndexOf({ log, config, changesAhead }: Replica): Index {
-  const { committedIndex, durableIndex } = log;
-  if (config.maxApplyAheadBytes === 0 || committedIndex <= durableIndex || changesAhead.length > 0)
-    return log.applicableIndex;
-  return log.memoryBytes(durableIndex + 1, committedIndex) <= config.maxApplyAheadBytes
-    ? committedIndex
-    : durableIndex;
+  return votelessUntil === 0
+    ? { currentTerm, votedFor, commitIndex }
+    : { currentTerm, votedFor, commitIndex, votelessUntil };
 }
 
 function takeApplicable(raft: Replica): ApplyRange | null {
   const { log, config } = raft;
-  const applicableIndex = applicableIndexOf(raft);
-  // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes before everything that follows it.
+  const { applicableIndex } = log;
+  // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes
+  // before everything that follows it.
   if (
     log.restoringIndex !== 0 ||
     log.applyingIndex !== log.appliedIndex ||

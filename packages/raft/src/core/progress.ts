@@ -5,14 +5,15 @@ import { Inflights } from "./inflights.js";
 import type { PeerProgress } from "./input-output.js";
 
 /**
- * How the leader feeds a follower. `probe`: the match is unknown, so one message at a time. `replicate`: entries stream ahead of
- * acknowledgements. `snapshot`: it needs what the log no longer has, and nothing is sent until the snapshot has arrived or failed.
+ * How the leader feeds a follower. `probe`: the match is unknown, so one message at a time.
+ * `replicate`: entries stream ahead of acknowledgements. `snapshot`: it needs what the log no
+ * longer has, and nothing is sent until the snapshot has arrived or failed.
  */
 export type ReplicationState = "probe" | "replicate" | "snapshot";
 
 /**
- * What is due to a follower at the end of the step: nothing, whatever entries it lacks, these or a new commit index, which may linger until the
- * next step, or a message even without entries.
+ * What is due to a follower at the end of the step: nothing, whatever entries it lacks, these or a
+ * new commit index, which may linger until the next step, or a message even without entries.
  */
 export type SendDue = "nothing" | "entries" | "commit" | "always";
 
@@ -21,13 +22,15 @@ export class Progress {
   readonly id: NodeId;
   readonly inflights: Inflights;
   isLearner: boolean;
-  isWitness = false;
   state: ReplicationState = "probe";
   /** The highest index known to be durable on the follower and equal to ours. */
   matchIndex: Index;
   /** The next index to send. */
   nextIndex: Index;
-  /** It answered since the last check of the quorum, or was added since: a newcomer has until the next one to answer. */
+  /**
+   * It answered since the last check of the quorum, or was added since: a newcomer has until the
+   * next one to answer.
+   */
   recentlyActive = false;
   /** All that is known of it is from before the group was quiescent, however long ago that is. */
   isPresumed = false;
@@ -37,14 +40,18 @@ export class Progress {
   #heard = false;
   /** It was heard of between the last check and the one before. */
   #heardBefore = false;
-  /** It stored nothing from one check to the next, though it lacked entries all the while: its disk may hang. */
+  /**
+   * It stored nothing from one check to the next, though it lacked entries all the while: its disk
+   * may hang.
+   */
   #hangs = false;
-  /** At the last check it lacked entries that were there at the one before. */
-  #lags = false;
   /** How far it held the log at the last check, and how far the log reached then. */
   #heldAtCheck: Index = 0;
   #wantedAtCheck: Index;
-  /** In `probe`: the one message is out. In `replicate`: the window is full. Lifted by a response or a heartbeat's. */
+  /**
+   * In `probe`: the one message is out. In `replicate`: the window is full. Lifted by a response or
+   * a heartbeat's.
+   */
   flowPaused = false;
   /** The tick in which a heartbeat's answer last had us send again. */
   resumedInTick = -1;
@@ -57,7 +64,9 @@ export class Progress {
   sentCommit: Index = 0;
   /** The tick in which a heartbeat last lowered `sentCommit`. */
   commitDoubtedInTick = -1;
-  /** Entries for it are being read from storage; 0 for none, otherwise the first index asked for. */
+  /**
+   * Entries for it are being read from storage; 0 for none, otherwise the first index asked for.
+   */
   awaitingReadFrom: Index = 0;
   /** In which tick that is given up, and asked for again. */
   #readLostInTick = 0;
@@ -83,8 +92,8 @@ export class Progress {
   }
 
   /**
-   * Storage is asked for entries from `index` on. One read that never returns must not shut the follower out; each is given twice the time of the
-   * one before, so that few of them hang at once.
+   * Storage is asked for entries from `index` on. One read that never returns must not shut the
+   * follower out; each is given twice the time of the one before, so that few of them hang at once.
    */
   beginRead(index: Index, tick: number, electionTicks: number): void {
     this.awaitingReadFrom = index;
@@ -109,7 +118,6 @@ export class Progress {
   /** The quorum was checked: activity counts anew. @param lastIndex - of the leader's log. */
   beginActivityPeriod(isOwn: boolean, lastIndex: Index): void {
     this.#hangs = this.matchIndex === this.#heldAtCheck && this.matchIndex < this.#wantedAtCheck;
-    this.#lags = this.matchIndex < this.#wantedAtCheck;
     this.#heldAtCheck = this.matchIndex;
     this.#wantedAtCheck = lastIndex;
     this.isUntried = false;
@@ -125,19 +133,20 @@ export class Progress {
     this.#heard = true;
   }
 
-  /** It has just voted for us: a sign of life, though no answer to anything that we sent as a leader. */
+  /**
+   * It has just voted for us: a sign of life, though no answer to anything that we sent as a
+   * leader.
+   */
   heardOf(): void {
     this.#heard = true;
   }
 
-  /** It was heard of within the last election timeout, or a little before, and stores what it is sent: it can help to commit. */
+  /**
+   * It was heard of within the last election timeout, or a little before, and stores what it is
+   * sent: it can help to commit.
+   */
   get worksLately(): boolean {
     return (this.#heard || this.#heardBefore) && !this.#hangs;
-  }
-
-  /** It works, and is no further behind than an election timeout or two: it is worth waiting for. */
-  get keepsUp(): boolean {
-    return this.isUntried || (this.worksLately && !this.#lags);
   }
 
   becomeProbe(): void {
@@ -174,18 +183,19 @@ export class Progress {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;
     this.#hangs = false;
-    if (index >= this.#wantedAtCheck) this.#lags = false;
     this.nextIndex = Math.max(this.nextIndex, index + 1);
     this.flowPaused = false;
     return true;
   }
 
   /**
-   * The follower refused an append after `rejectedIndex`. @returns false for a stale answer, which changes nothing.
+   * The follower refused an append after `rejectedIndex`. @returns false for a stale answer, which
+   * changes nothing.
    * @param hint - where its log might match ours.
    */
   steppedBack(rejectedIndex: Index, hint: Index): boolean {
-    // It is older than what the follower has acknowledged since. Or the follower has lost that, and nothing that we could send would help.
+    // It is older than what the follower has acknowledged since. Or the follower has lost that, and
+    // nothing that we could send would help.
     if (rejectedIndex <= this.matchIndex) return false;
     if (this.state === "replicate") {
       this.nextIndex = this.matchIndex + 1;
@@ -200,7 +210,10 @@ export class Progress {
     return true;
   }
 
-  /** Whether telling it of `commitIndex` could move its own: it has not been told of all that it can use. */
+  /**
+   * Whether telling it of `commitIndex` could move its own: it has not been told of all that it can
+   * use.
+   */
   canBumpCommit(commitIndex: Index): boolean {
     return commitIndex > this.sentCommit && this.sentCommit < this.nextIndex - 1;
   }

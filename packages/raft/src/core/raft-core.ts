@@ -6,7 +6,6 @@ import type { Message, Wake } from "../messages.js";
 import { type RaftCoreOptions, resolveRaftCoreOptions } from "../options.js";
 import type { TraceSink } from "../trace.js";
 import type { GroupId, HardState, Index, SnapshotMetadata, Term } from "../types.js";
-import { checkPlacement } from "./degradation.js";
 import {
   answerPreVote,
   answerVote,
@@ -60,7 +59,6 @@ import {
   handleFetched,
   handleHeartbeatResponse,
   handleOwnDurability,
-  setZones,
 } from "./replication.js";
 import {
   endLingering,
@@ -74,34 +72,44 @@ import { countStall, stalledPart } from "./stall.js";
 import { abortTransfer, continueTransfer, transferLeadership } from "./transfer.js";
 import { isResponse, isWellFormed } from "./well-formed.js";
 
-/** No group holds so many elections while a member is away. Whoever claims it would have us use up the numbers that terms can have. */
+/**
+ * No group holds so many elections while a member is away. Whoever claims it would have us use up
+ * the numbers that terms can have.
+ */
 const maxTermJump = 2 ** 32;
 /**
- * How far the term of a node that we don't know may lie above any that a member has told of. It may be a leader that we are yet to hear of; but
- * whatever it says, and however often, must leave us within the reach of the other members.
+ * How far the term of a node that we don't know may lie above any that a member has told of. It may
+ * be a leader that we are yet to hear of; but whatever it says, and however often, must leave us
+ * within the reach of the other members.
  */
 const maxNonMemberTermJump = 2 ** 20;
 
-/** What a {@link RaftCore} starts from: the whole persistent state, read back and verified by the driver. */
+/**
+ * What a {@link RaftCore} starts from: the whole persistent state, read back and verified by the
+ * driver.
+ */
 export interface RaftCoreStart {
   readonly id: NodeId;
   readonly group: GroupId;
   readonly hardState: HardState;
   /** As of the applied index of `log`; empty for a node that waits to be added. */
   readonly configuration: Configuration;
-  /** The newest snapshot in storage that followers can be sent; at or above the log's compacted index. */
+  /**
+   * The newest snapshot in storage that followers can be sent; at or above the log's compacted
+   * index.
+   */
   readonly snapshot?: SnapshotMetadata | null;
   readonly log: LogStart;
 }
 
 /**
- * Raft as a pure, synchronous state machine: one input, one output. It does no I/O, reads no clock, and draws randomness only from
- * the source given in, so the same inputs give the same outputs.
+ * Raft as a pure, synchronous state machine: one input, one output. It does no I/O, reads no clock,
+ * and draws randomness only from the source given in, so the same inputs give the same outputs.
  *
  * It throws `InvariantError` when its own state is impossible, never because of what a peer sends.
  *
- * Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014); Ongaro's thesis for pre-vote, transfer,
- * and reads.
+ * Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014);
+ * Ongaro's thesis for pre-vote, transfer, and reads.
  */
 export class RaftCore {
   readonly #raft: Replica;
@@ -109,7 +117,10 @@ export class RaftCore {
   /** The highest term of which our own disk or a member has told. */
   #membersTerm: Term;
 
-  /** @throws RangeError that lists what is wrong with the options, or names what is wrong with the configuration. */
+  /**
+   * @throws RangeError that lists what is wrong with the options, or names what is wrong with the
+   *   configuration.
+   */
   constructor(
     start: RaftCoreStart,
     options: RaftCoreOptions,
@@ -133,7 +144,10 @@ export class RaftCore {
     this.#raft.trace({ type: "restore", hardState, commitIndex, lastIndex, terms, configuration });
   }
 
-  /** Takes everything that happened since the last step and says everything that is to be done about it. */
+  /**
+   * Takes everything that happened since the last step and says everything that is to be done about
+   * it.
+   */
   step(input: RaftInput): RaftOutput {
     const raft = this.#raft;
     raft.now = input.now ?? null;
@@ -169,9 +183,10 @@ export class RaftCore {
   }
 
   /**
-   * The short way for what most writes of a follower come to: all up to `sequence` is on stable storage, and nothing follows from it but the
-   * messages that waited for it.
-   * @returns those messages; null, with nothing changed, if more follows: then the next step has to be told.
+   * The short way for what most writes of a follower come to: all up to `sequence` is on stable
+   * storage, and nothing follows from it but the messages that waited for it.
+   * @returns those messages; null, with nothing changed, if more follows: then the next step has to
+   *   be told.
    */
   stored(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
@@ -189,7 +204,10 @@ export class RaftCore {
     return this.#raft.leaderId;
   }
 
-  /** How far the state may be read: what was applied; 0 while a snapshot takes its place, for it may be half of one by then. */
+  /**
+   * How far the state may be read: what was applied; 0 while a snapshot takes its place, for it may
+   * be half of one by then.
+   */
   get readableIndex(): Index {
     const { restoringIndex, appliedIndex } = this.#raft.log;
     return restoringIndex === 0 ? appliedIndex : 0;
@@ -200,7 +218,10 @@ export class RaftCore {
     return this.#raft.log.restoringIndex;
   }
 
-  /** While it is, ticks only tell whether the state machine hangs: a driver may stop its timer when that is idle. */
+  /**
+   * While it is, ticks only tell whether the state machine hangs: a driver may stop its timer when
+   * that is idle.
+   */
   get isQuiescent(): boolean {
     return this.#raft.isQuiescent;
   }
@@ -209,14 +230,18 @@ export class RaftCore {
     return this.#raft.currentTerm;
   }
 
-  /** Whether all changes of the membership that the log holds are in effect, committed or not as far as we know. */
+  /**
+   * Whether all changes of the membership that the log holds are in effect, committed or not as far
+   * as we know.
+   */
   get hasAppliedChanges(): boolean {
     return !hasUnappliedChange(this.#raft, this.#raft.log.lastIndex);
   }
 
   /**
-   * What a snapshot of the state machine would be called if it were taken now, after the last input's `applied`. Null if there is nothing to
-   * take: nothing was applied yet, or another snapshot is being restored.
+   * What a snapshot of the state machine would be called if it were taken now, after the last
+   * input's `applied`. Null if there is nothing to take: nothing was applied yet, or another
+   * snapshot is being restored.
    */
   describeSnapshot(): SnapshotMetadata | null {
     const { log, configuration } = this.#raft;
@@ -243,7 +268,6 @@ export class RaftCore {
       configuration: raft.configuration,
       configurationIndex: raft.configurationIndex,
       transferTarget: raft.transferTarget,
-      isWitness: raft.isWitness,
       isQuiescent: raft.isQuiescent,
       progress: raft.progress.map((progress) => progress.view()),
     };
@@ -263,7 +287,8 @@ export class RaftCore {
       raft.unappliedTicks = 0;
     }
     if (input.snapshot !== undefined) this.#onSnapshot(input.snapshot);
-    // What a follower is slow to apply, it can read from its disk; a leader counts it, and refuses what would be too much.
+    // What a follower is slow to apply, it can read from its disk; a leader counts it, and refuses
+    // what would be too much.
     if (raft.role !== "leader") raft.log.shrinkCache(raft.log.durableIndex);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (input.fetched !== undefined)
@@ -277,7 +302,6 @@ export class RaftCore {
     if (input.campaign === true) campaign(raft, "timeout", true);
     if (input.enableElection !== undefined) enableElection(raft, input.enableElection);
     if (input.forgetLeader === true) forgetLeader(raft);
-    if (input.zones !== undefined) setZones(raft, input.zones);
     if (input.transferTo !== undefined) transferLeadership(raft, input.transferTo);
   }
 
@@ -355,7 +379,8 @@ export class RaftCore {
   /** Whether the group may have come to the term of this message. */
   #isPlausible({ term, from }: Message): boolean {
     if (term <= this.#membersTerm) return true;
-    // Our own votes tell of nothing but what others have told us, and are for the next term at most.
+    // Our own votes tell of nothing but what others have told us, and are for the next term at
+    // most.
     if (from === this.#raft.id) return term <= this.#raft.currentTerm + 1;
     // Whoever waits to be added knows nobody, and has to begin with what it is told.
     const isMember = this.knows(from) || this.#raft.configuration.voters.length === 0;
@@ -365,7 +390,10 @@ export class RaftCore {
     return true;
   }
 
-  /** Whether a node is one that this one hears: of the group, as far as it knows, or as leader one that it replicates to. */
+  /**
+   * Whether a node is one that this one hears: of the group, as far as it knows, or as leader one
+   * that it replicates to.
+   */
   knows(id: NodeId): boolean {
     return this.#raft.role === "leader"
       ? this.#raft.progressOf(id) !== undefined
@@ -391,8 +419,8 @@ export class RaftCore {
     if (message.type !== "RequestVote") keepShield(raft);
     const { role, electionElapsedTicks } = raft;
     raft.becomeFollower(message.term, isFromLeader(message) ? message.from : 0);
-    // The election timer runs on unless the vote is granted: whoever asks in vain, again and again, must not keep those from standing who could
-    // win. Source: Raft figure 2, "followers".
+    // The election timer runs on unless the vote is granted: whoever asks in vain, again and again,
+    // must not keep those from standing who could win. Source: Raft figure 2, "followers".
     if (message.type === "RequestVote" && role !== "leader")
       raft.electionElapsedTicks = electionElapsedTicks;
     return true;
@@ -400,14 +428,16 @@ export class RaftCore {
 
   #answerFromThePast(message: Message): void {
     const raft = this.#raft;
-    // Our higher term deposes a leader that returns from a partition, and has a candidate catch up. Without an answer they might never learn of
-    // it: under pre-vote and check-quorum we don't campaign against them, nor ever where we don't know yet that they belong to the group.
+    // Our higher term deposes a leader that returns from a partition, and has a candidate catch up.
+    // Without an answer they might never learn of it: under pre-vote and check-quorum we don't
+    // campaign against them, nor ever where we don't know yet that they belong to the group.
     // Source: Raft §5.1; the liveness note in thesis §9.6.
     const isFromOldLeader = message.type === "AppendEntries" || message.type === "Heartbeat";
     if (isFromOldLeader) return acknowledge(raft, message.from, 0);
     if (message.type === "PreVote") return answerPreVote(raft, message, false);
     if (message.type === "RequestVote") return answerVote(raft, message, false);
-    // What is committed is so in every term. A voter that was taken out never campaigns, and no pre-vote raises its term: this is all that it says.
+    // What is committed is so in every term. A voter that was taken out never campaigns, and no
+    // pre-vote raises its term: this is all that it says.
     if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse")
       learnCommit(raft, message);
     raft.drop(message, "staleTerm");
@@ -455,7 +485,10 @@ export class RaftCore {
     }
   }
 
-  /** A leader of our term speaks. @returns false if that cannot be: there is one leader per term, and it was another. */
+  /**
+   * A leader of our term speaks. @returns false if that cannot be: there is one leader per term,
+   * and it was another.
+   */
   #followSender(message: Message): boolean {
     const raft = this.#raft;
     if (raft.role === "leader" || (raft.leaderId !== 0 && raft.leaderId !== message.from)) {
@@ -480,7 +513,8 @@ export class RaftCore {
     if (raft.role === "follower" && raft.leaderId === 0) callForLeader(raft);
     if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
     if (raft.leaderId !== 0) raft.silentLeader = raft.leaderId;
-    // If something keeps us from it, the time that we have waited stands: we try again, and shield no leader meanwhile.
+    // If something keeps us from it, the time that we have waited stands: we try again, and shield
+    // no leader meanwhile.
     if (mayCampaign(raft)) campaign(raft, "timeout", !raft.isElectionEnabled);
     // Whoever asks us must not be sent to a leader that is gone.
     if (raft.role === "follower" && raft.leaderId !== 0) {
@@ -496,13 +530,13 @@ export class RaftCore {
       return raft.becomeFollower(raft.currentTerm, 0);
     if (raft.electionElapsedTicks >= raft.config.electionTicks) {
       raft.electionElapsedTicks = 0;
-      // Counted in any case: whether a change would leave a quorum rests on who was heard of lately.
+      // Counted in any case: whether a change would leave a quorum rests on who was heard of
+      // lately.
       const isHeard = this.#hasActiveQuorum();
       if (raft.config.checkQuorum && !isHeard) {
         raft.trace({ type: "quorumLost", term: raft.currentTerm });
         return raft.becomeFollower(raft.currentTerm, 0);
       }
-      checkPlacement(raft);
     }
     if (raft.transferTarget !== 0 && ++raft.transferElapsedTicks >= raft.config.electionTicks) {
       abortTransfer(raft);
@@ -511,7 +545,8 @@ export class RaftCore {
     }
     if (quiesceIfIdle(raft)) return;
     if (raft.heartbeatElapsedTicks >= raft.config.heartbeatTicks) beat(raft);
-    // The word to campaign may be lost, or come before the target has applied the change that gave it its vote.
+    // The word to campaign may be lost, or come before the target has applied the change that gave
+    // it its vote.
     if (raft.transferTarget !== 0) continueTransfer(raft, raft.transferTarget);
   }
 
@@ -528,7 +563,10 @@ function isFromLeader({ type }: Message): boolean {
   return type === "AppendEntries" || type === "Heartbeat" || type === "InstallSnapshot";
 }
 
-/** What a member says to those that it knows to be members, and that know it: whoever is new has been sent entries before. */
+/**
+ * What a member says to those that it knows to be members, and that know it: whoever is new has
+ * been sent entries before.
+ */
 function isAmongMembers({ type }: Message): boolean {
   return (
     type === "TimeoutNow" ||

@@ -1,18 +1,11 @@
 import type { NodeId, Random } from "@octopii/interfaces";
-import { fullVotersOf } from "../configuration/configuration.js";
 import { type Configuration, membersOf } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
 import type { Message } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
-import {
-  jointCommittedIndex,
-  jointVoteResult,
-  twoZonesIndex,
-  type VoteResult,
-  type Zones,
-} from "../quorum/index.js";
+import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
-import type { Degradation, DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
+import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import type { Entry, GroupId, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
 import type { FetchRequest, ReadReady } from "./input-output.js";
 import { Lease } from "./lease.js";
@@ -30,23 +23,14 @@ export interface ReplicaStart {
   readonly log: RaftLog;
 }
 
-/** How far a leader has looked through its log for changes of the membership that are not in effect yet, and what they come to. */
-export interface Outlook {
-  index: Index;
-  configuration: Configuration;
-  /** From when on storage may be asked, or asked again. */
-  fetchInTick: number;
-}
-
 /**
- * The state of one replica, and the moves that every part of the protocol shares: changing role, sending, appending.
- * Elections, replication, membership and reads are functions over it, each in its own file.
+ * The state of one replica, and the moves that every part of the protocol shares: changing role,
+ * sending, appending. Elections, replication, membership and reads are functions over it, each in
+ * its own file.
  */
 export class Replica {
   readonly id: NodeId;
   readonly group: GroupId;
-  /** By its own storage, whatever a configuration says. */
-  readonly isWitness: boolean;
   readonly config: RaftCoreConfig;
   readonly log: RaftLog;
   readonly reads: PendingReads;
@@ -57,9 +41,6 @@ export class Replica {
   configuration: Configuration;
   /** Where it comes from: of its entry, or of a snapshot. */
   configurationIndex: Index;
-  /** Those of its voters that hold the data. */
-  fullVoters: readonly NodeId[];
-  zones: Zones | null;
   role: Role = "follower";
   currentTerm: Term;
   votedFor: NodeId;
@@ -71,7 +52,10 @@ export class Replica {
 
   /** The step's clock, in ticks; null if its input tells no time. Only leases use it. */
   now: number | null = null;
-  /** Ticks since this process began: by it, a leader does some things to a follower once per tick, however many read rounds fit into one. */
+  /**
+   * Ticks since this process began: by it, a leader does some things to a follower once per tick,
+   * however many read rounds fit into one.
+   */
   tickCount = 0;
   electionElapsedTicks = 0;
   heartbeatElapsedTicks = 0;
@@ -91,7 +75,10 @@ export class Replica {
   #chance = 0;
   /** What storage took for the last two writes that needed a flush, in ticks. */
   #writeTicks: [number, number] = [0, 0];
-  /** For so many ticks more, a lease may rest on a shield that this node gave before it was restarted, or in an earlier term. */
+  /**
+   * For so many ticks more, a lease may rest on a shield that this node gave before it was
+   * restarted, or in an earlier term.
+   */
   olderShieldTicks: number;
   /** Answers to the campaign under way. */
   readonly votes: Map<NodeId, boolean> = new Map();
@@ -102,46 +89,66 @@ export class Replica {
   /** On a leader that is handing over: to whom; otherwise 0. */
   transferTarget: NodeId = 0;
   /**
-   * On a follower: its leader told it to campaign, and it will once it has applied a change. That leader may have been removed by the change, and
-   * not live to say so again. One that is heard of leads on, and repeats it if need be.
+   * On a follower: its leader told it to campaign, and it will once it has applied a change. That
+   * leader may have been removed by the change, and not live to say so again. One that is heard of
+   * leads on, and repeats it if need be.
    */
   isToldToCampaign = false;
-  /** How long the transfer under way has taken. Of its own: whoever asks for transfers must not put off the check of the quorum. */
+  /**
+   * How long the transfer under way has taken. Of its own: whoever asks for transfers must not put
+   * off the check of the quorum.
+   */
   transferElapsedTicks = 0;
-  /** Off: the election timer starts no campaign. Whoever tells this node to campaign is obeyed all the same. */
+  /**
+   * Off: the election timer starts no campaign. Whoever tells this node to campaign is obeyed all
+   * the same.
+   */
   isElectionEnabled = true;
-  /** On a candidate: it was told to campaign. Its election timer did not begin it, and does not end it when it is switched off. */
+  /**
+   * On a candidate: it was told to campaign. Its election timer did not begin it, and does not end
+   * it when it is switched off.
+   */
   isCampaignOrdered = false;
   /** How often it has been a candidate since it last knew of a leader. */
   vainCampaigns = 0;
   /** Someone was told to campaign at once in this term: from then on voters need not shield us. */
   shieldGivenUp = false;
   /**
-   * On a leader: what the entries after the applied index cost in memory, as far as the cache holds them. Entries stay in it until they are
-   * committed, durable here, and applied, so a slow follower, disk or state machine all count.
+   * On a leader: what the entries after the applied index cost in memory, as far as the cache holds
+   * them. Entries stay in it until they are committed, durable here, and applied, so a slow
+   * follower, disk or state machine all count.
    */
   unappliedBytes = 0;
   /** On a leader: no change may be proposed until this index is applied. */
   pendingChangeIndex: Index = 0;
-  /** On a leader: the entry by whose commit the voters of a new configuration can go on by themselves; 0 when none is awaited. */
+  /**
+   * On a leader: the entry by whose commit the voters of a new configuration can go on by
+   * themselves; 0 when none is awaited.
+   */
   settlingIndex: Index = 0;
-  /** Indexes of configuration entries that this process saw appended and that are not applied yet, ascending. */
+  /**
+   * Indexes of configuration entries that this process saw appended and that are not applied yet,
+   * ascending.
+   */
   changesAhead: Index[] = [];
-  outlook: Outlook | null = null;
-  /** On a leader: what it has told last. */
-  degradation: Degradation | null = null;
   /** The leader that this node has waited for in vain, until it hears of one again; otherwise 0. */
   silentLeader: NodeId = 0;
-  /** The last term in which it was told that entries are missing which this node has acknowledged. */
+  /**
+   * The last term in which it was told that entries are missing which this node has acknowledged.
+   */
   lossToldInTerm: Term = 0;
-  /** Entries up to here came from a restart, and may hold changes that `changesAhead` does not list. */
+  /**
+   * Entries up to here came from a restart, and may hold changes that `changesAhead` does not list.
+   */
   readonly unseenUpTo: Index;
 
   /** Messages free to go in this step. */
   messages: Message[] = [];
   /** Messages that promise something which this step's write makes durable. */
   promises: Message[] = [];
-  /** A commit index is due to somebody that goes with the entries of the next step, or then alone. */
+  /**
+   * A commit index is due to somebody that goes with the entries of the next step, or then alone.
+   */
   commitLingers = false;
   fetches: FetchRequest[] = [];
   readyReads: ReadReady[] = [];
@@ -160,12 +167,9 @@ export class Replica {
   ) {
     this.id = start.id;
     this.group = start.group;
-    this.isWitness = start.hardState.isWitness === true;
     this.config = config;
     this.log = start.log;
     this.configuration = start.configuration;
-    this.fullVoters = fullVotersOf(start.configuration);
-    this.zones = config.zones && { ...config.zones };
     this.configurationIndex = start.log.appliedIndex;
     this.snapshot = start.snapshot;
     this.currentTerm = start.hardState.currentTerm;
@@ -186,10 +190,7 @@ export class Replica {
   /** Whether it has a vote, and may stand for election. */
   get isVoter(): boolean {
     if (this.log.committedIndex < this.votelessUntil) return false;
-    return (
-      this.configuration.voters.includes(this.id) ||
-      this.configuration.votersOutgoing.includes(this.id)
-    );
+    return this.isConfiguredVoter(this.id);
   }
 
   /** Whether this leader votes no more, and stays only until the others can do without it. */
@@ -207,6 +208,12 @@ export class Replica {
     return this.#progressById.get(id);
   }
 
+  /** Whether `id` is a voter in either half of the configuration. */
+  isConfiguredVoter(id: NodeId): boolean {
+    const { voters, votersOutgoing } = this.configuration;
+    return voters.includes(id) || votersOutgoing.includes(id);
+  }
+
   isMember(id: NodeId): boolean {
     const { voters, votersOutgoing, learners } = this.configuration;
     return voters.includes(id) || votersOutgoing.includes(id) || learners.includes(id);
@@ -219,18 +226,6 @@ export class Replica {
       this.configuration.votersOutgoing,
       this.#matchIndexOf,
     );
-  }
-
-  /** What a quorum holds, and where there are zones, two of them. */
-  committableIndex(): Index {
-    return this.withinZones(this.quorumMatchIndex());
-  }
-
-  /** `index`, or less if two zones do not hold so much. */
-  withinZones(index: Index): Index {
-    return this.zones === null
-      ? index
-      : Math.min(index, twoZonesIndex(this.fullVoters, this.zones, this.#matchIndexOf));
   }
 
   /** The latest read round that a quorum has confirmed. */
@@ -252,9 +247,11 @@ export class Replica {
   }
 
   /**
-   * After so many ticks without a leader's word it is time to campaign. Where nobody leads, a candidate may be at work: its question leaves when
-   * its disk has it, and the answers when theirs do. On slow disks everybody would begin anew before that, or all at once; so the timeout, and
-   * what it varies by, grow with what a write takes here. One that took long by way of exception does not count.
+   * After so many ticks without a leader's word it is time to campaign. Where nobody leads, a
+   * candidate may be at work: its question leaves when its disk has it, and the answers when theirs
+   * do. On slow disks everybody would begin anew before that, or all at once; so the timeout, and
+   * what it varies by, grow with what a write takes here. One that took long by way of exception
+   * does not count.
    */
   get electionTimeoutTicks(): number {
     const { electionTicks, electionDelayTicks } = this.config;
@@ -328,14 +325,14 @@ export class Replica {
     if (own === undefined) return;
     own.matchIndex = this.log.durableIndex;
     own.becomeReplicate();
-    // The first check of the quorum comes an election timeout from now: whoever is silent until then is gone.
+    // The first check of the quorum comes an election timeout from now: whoever is silent until
+    // then is gone.
     own.recentlyActive = true;
   }
 
   /** Takes a configuration into effect. @param added - members whose progress begins anew. */
   configure(configuration: Configuration, index: Index, added: readonly NodeId[]): void {
     this.configuration = configuration;
-    this.fullVoters = fullVotersOf(configuration);
     this.configurationIndex = index;
     this.trace({ type: "configuration", index, configuration });
     if (this.role !== "leader") return;
@@ -428,8 +425,6 @@ export class Replica {
     this.isToldToCampaign = false;
     this.unappliedBytes = 0;
     this.settlingIndex = 0;
-    this.outlook = null;
-    this.degradation = null;
     this.pendingChangeIndex = 0;
     this.votes.clear();
     this.progress = [];
@@ -448,7 +443,6 @@ export class Replica {
       maxInflightMessages,
       maxInflightBytes,
     );
-    progress.isWitness = this.configuration.witnesses?.includes(id) ?? false;
     this.progress.push(progress);
     this.#progressById.set(id, progress);
     return progress;

@@ -1,6 +1,5 @@
 import { encodeConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, HeartbeatResponse } from "../messages.js";
-import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
 import {
   type Entry,
@@ -10,7 +9,6 @@ import {
   type Index,
 } from "../types.js";
 import type { FetchedEntries } from "./input-output.js";
-import { handleOwnFetched } from "./outlook.js";
 import type { Progress } from "./progress.js";
 import { confirmReads, releaseEarlyReads } from "./read-index.js";
 import type { Replica } from "./replica.js";
@@ -20,8 +18,8 @@ import { continueTransfer } from "./transfer.js";
 const nothing = new Uint8Array(0);
 
 /**
- * A new leader appends a no-op, by which the entries of earlier terms get committed. The very first entry of a group holds the founders'
- * configuration instead. Source: Raft §5.4.2, §8.
+ * A new leader appends a no-op, by which the entries of earlier terms get committed. The very first
+ * entry of a group holds the founders' configuration instead. Source: Raft §5.4.2, §8.
  */
 export function announceLeadership(raft: Replica): void {
   if (raft.log.lastIndex === 0)
@@ -43,7 +41,6 @@ export function appendOwn(raft: Replica, kind: EntryKind, datas: readonly Uint8A
 
 /** Entries that an earlier step asked storage for. */
 export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
-  if (fetched.peer === raft.id) return handleOwnFetched(raft, fetched);
   const progress = raft.progressOf(fetched.peer);
   if (progress === undefined || progress.awaitingReadFrom !== fetched.from) return;
   progress.endRead();
@@ -52,7 +49,8 @@ export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
     return;
   // Compacted since, and with it the entry that these follow.
   if (fetched.from <= raft.log.compactedIndex) return;
-  // The read may be older than our log: it can outlive a leadership in which these very indexes were rewritten.
+  // The read may be older than our log: it can outlive a leadership in which these very indexes
+  // were rewritten.
   if (!fetched.entries.every((entry) => raft.log.matches(entry.index, entry.term))) return;
   let bytes = 0;
   for (const entry of fetched.entries) bytes += entry.data.length + entryWireBytes;
@@ -88,7 +86,8 @@ function resumeFlow(raft: Replica, progress: Progress, index: number): void {
 function stepBack(raft: Replica, progress: Progress, message: AppendEntriesResponse): void {
   const { index, hintIndex, hintTerm } = message;
   raft.trace({ type: "appendRejected", peer: progress.id, index, hintIndex, hintTerm });
-  // The follower's hint lets us skip all of its terms that we have outgrown; our own log may let us skip further.
+  // The follower's hint lets us skip all of its terms that we have outgrown; our own log may let us
+  // skip further.
   const probe = hintTerm > 0 ? raft.log.findConflict(hintIndex, hintTerm) : hintIndex;
   if (!progress.steppedBack(index, probe)) return;
   raft.traceProgress("steppedBack", progress);
@@ -103,7 +102,8 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   progress.work = message.work;
   progress.heartbeats++;
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
-  // Read rounds bring such answers by the thousand, and each would have us repeat what is still on its way.
+  // Read rounds bring such answers by the thousand, and each would have us repeat what is still on
+  // its way.
   if (isBehind && progress.resumedInTick !== raft.tickCount) {
     progress.resumedInTick = raft.tickCount;
     askWhereItStands(raft, progress);
@@ -114,10 +114,13 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   }
 }
 
-/** A follower is alive but behind, or all that we sent was lost: a message, empty if need be, finds out. */
+/**
+ * A follower is alive but behind, or all that we sent was lost: a message, empty if need be, finds
+ * out.
+ */
 function askWhereItStands(raft: Replica, progress: Progress): void {
-  // What it is probed with may still be on its way, and copies of that, one a tick, could fill a slow link. If it was lost, the answer to an empty
-  // message has it sent again.
+  // What it is probed with may still be on its way, and copies of that, one a tick, could fill a
+  // slow link. If it was lost, the answer to an empty message has it sent again.
   const isProbed =
     progress.state === "probe" &&
     progress.flowPaused &&
@@ -135,19 +138,14 @@ export function handleOwnDurability(raft: Replica): void {
     broadcastCommit(raft);
 }
 
-/** What has waited for a zone that counts no more is committed at once. */
-export function setZones(raft: Replica, zones: Zones | null): void {
-  raft.zones = zones;
-  if (raft.role === "leader" && advanceCommit(raft, raft.log.lastIndex)) broadcastCommit(raft);
-}
-
 /**
- * Commits what a quorum holds, counting only entries of our own term. Source: Raft §5.4.2, figure 8.
+ * Commits what a quorum holds, counting only entries of our own term. Source: Raft §5.4.2, figure
+ * 8.
  * @param heldIndex - how far somebody was heard to hold the log: nothing beyond it is new.
  */
 export function advanceCommit(raft: Replica, heldIndex: Index): boolean {
   if (heldIndex <= raft.log.committedIndex) return false;
-  const index = raft.committableIndex();
+  const index = raft.quorumMatchIndex();
   if (raft.log.termAt(index) !== raft.currentTerm) return false;
   if (!raft.commitTo(index)) return false;
   releaseEarlyReads(raft);

@@ -3,34 +3,43 @@ import type { AppendEntries } from "../messages.js";
 import type { Entry } from "../types.js";
 import type { Progress } from "./progress.js";
 import type { Replica } from "./replica.js";
-import { withoutCommands, witnessedIndex } from "./witness.js";
 
 const nothing: readonly Entry[] = [];
 
-/** Every other member gets a message when the step ends: entries if it lacks some, otherwise the commit index. */
+/**
+ * Every other member gets a message when the step ends: entries if it lacks some, otherwise the
+ * commit index.
+ */
 export function broadcastAppend(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "always");
 }
 
-/** There is a new commit index. Every other member gets to know when the step ends, or the next one. */
+/**
+ * There is a new commit index. Every other member gets to know when the step ends, or the next one.
+ */
 export function broadcastCommit(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "commit");
 }
 
-/** New entries are there. Every other member gets them when the step ends, unless they are to wait for more. */
+/**
+ * New entries are there. Every other member gets them when the step ends, unless they are to wait
+ * for more.
+ */
 export function broadcastEntries(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "entries");
 }
 
-/** At the end of a step: one message, or as many as the window takes, to each follower that something is due to. */
+/**
+ * At the end of a step: one message, or as many as the window takes, to each follower that
+ * something is due to.
+ */
 export function sendDue(raft: Replica): void {
   for (const progress of raft.progress) {
     const { due } = progress;
-    // What a witness may be sent moves with what others do.
-    if (due === "nothing" && !progress.isWitness) continue;
+    if (due === "nothing") continue;
     progress.due = "nothing";
     if (sendAppend(raft, progress, due === "always")) while (sendAppend(raft, progress, false));
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
@@ -55,14 +64,17 @@ export function sendAllDue(raft: Replica): void {
   sendDue(raft);
 }
 
-/** Sends what the follower lacks, if the flow allows. @param evenIfEmpty - send a bare commit index too. */
+/**
+ * Sends what the follower lacks, if the flow allows. @param evenIfEmpty - send a bare commit index
+ * too.
+ */
 function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.paused || progress.isReading(raft.tickCount)) return false;
   const { log, config } = raft;
   const from = progress.nextIndex;
   // What it would continue from was compacted away.
   if (from <= log.compactedIndex) return sendSnapshot(raft, progress);
-  const to = progress.isWitness ? witnessedIndex(raft) : log.lastIndex;
+  const to = log.lastIndex;
   if (from > to || !isTimeForEntries(raft, progress)) {
     if (evenIfEmpty) emitAppend(raft, progress, nothing, 0);
     return evenIfEmpty;
@@ -72,7 +84,7 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
     raft.fetches.push({
       peer: progress.id,
       from,
-      to: Math.min(to, log.durableIndex),
+      to: log.durableIndex,
       maxBytes: config.maxAppendBytes,
     });
     return false;
@@ -94,7 +106,10 @@ function isTimeForEntries(
   );
 }
 
-/** Sends `entries`, which begin at the follower's next index. @param bytes - what they come to on the wire. */
+/**
+ * Sends `entries`, which begin at the follower's next index. @param bytes - what they come to on
+ * the wire.
+ */
 export function emitAppend(
   raft: Replica,
   progress: Progress,
@@ -116,7 +131,7 @@ export function emitAppend(
     entries,
     leaderCommit,
   };
-  raft.send(progress.isWitness ? withoutCommands(message) : message);
+  raft.send(message);
   progress.sent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
 }
 
@@ -135,12 +150,14 @@ function sendSnapshot(raft: Replica, progress: Progress): false {
     to: progress.id,
     term,
     snapshot,
-    ...(progress.isWitness && { forWitness: true }),
   });
   return false;
 }
 
-/** What became of a snapshot that was sent. Either way the follower's own answer, or a heartbeat's, lets the flow go on. */
+/**
+ * What became of a snapshot that was sent. Either way the follower's own answer, or a heartbeat's,
+ * lets the flow go on.
+ */
 export function handleSnapshotReport(raft: Replica, id: NodeId, delivered: boolean): void {
   const progress = raft.progressOf(id);
   if (progress === undefined || progress.state !== "snapshot") return;
@@ -157,7 +174,8 @@ export function broadcastHeartbeat(raft: Replica): void {
 }
 
 function sendHeartbeat(raft: Replica, progress: Progress): void {
-  // Never beyond what the follower is known to hold: it commits what it has, and its tail may still be another leader's.
+  // Never beyond what the follower is known to hold: it commits what it has, and its tail may still
+  // be another leader's.
   const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
   raft.send({
@@ -169,14 +187,18 @@ function sendHeartbeat(raft: Replica, progress: Progress): void {
     commitIndex,
     readRound: raft.reads.round,
   });
-  // It may be less than an append has told, which may be lost: the next acknowledgement has us tell it again. Once per tick is enough: reads
-  // bring heartbeats by the thousand, and each acknowledgement among them would cost a message more.
+  // It may be less than an append has told, which may be lost: the next acknowledgement has us tell
+  // it again. Once per tick is enough: reads bring heartbeats by the thousand, and each
+  // acknowledgement among them would cost a message more.
   if (progress.commitDoubtedInTick === raft.tickCount) return;
   progress.commitDoubtedInTick = raft.tickCount;
   progress.sentCommit = commitIndex;
 }
 
-/** The network could not deliver: what was in flight is probably lost, so find out where the follower stands. */
+/**
+ * The network could not deliver: what was in flight is probably lost, so find out where the
+ * follower stands.
+ */
 export function handleUnreachable(raft: Replica, id: NodeId): void {
   const progress = raft.progressOf(id);
   if (progress === undefined || id === raft.id) return;

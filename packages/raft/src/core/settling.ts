@@ -6,8 +6,9 @@ import { broadcastAppend } from "./sending.js";
 import { sendTimeoutNow } from "./transfer.js";
 
 /**
- * A change takes effect when it is applied, and the leader that applies it may be the only one to know that it is committed. If it were lost
- * now, the others would still need a quorum of the former voters, some of whom may have been switched off for good. So it has one entry more
+ * A change takes effect when it is applied, and the leader that applies it may be the only one to
+ * know that it is committed. If it were lost now, the others would still need a quorum of the
+ * former voters, some of whom may have been switched off for good. So it has one entry more
  * committed: whoever stores that has stored the commit of the change with it, or before.
  */
 
@@ -37,11 +38,14 @@ export function endSettling(raft: Replica): void {
   raft.settlingIndex = 0;
 }
 
-/** Nothing follows the last entry, since a leader that leaves takes no proposals. So whoever holds that one can be elected at once. */
+/**
+ * Nothing follows the last entry, since a leader that leaves takes no proposals. So whoever holds
+ * that one can be elected at once.
+ */
 function handOver(raft: Replica): void {
   const { log, currentTerm, configuration, transferTarget } = raft;
   const isReady = (id: NodeId): boolean =>
-    raft.fullVoters.includes(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
+    raft.isConfiguredVoter(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
   // Two that campaign at once would share the votes.
   const successor = isReady(transferTarget) ? transferTarget : configuration.voters.find(isReady);
   if (successor !== undefined) sendTimeoutNow(raft, successor);

@@ -2,13 +2,15 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Replica } from "./replica.js";
 import { sendAllDue } from "./sending.js";
 
-/** Begins to hand leadership to a voter; it ends with the target's election, or after an election timeout without it. Source: thesis §3.10. */
+/**
+ * Begins to hand leadership to a voter; it ends with the target's election, or after an election
+ * timeout without it. Source: thesis §3.10.
+ */
 export function transferLeadership(raft: Replica, target: NodeId): void {
   if (raft.role !== "leader") return;
   const { currentTerm: term } = raft;
   const progress = raft.progressOf(target);
-  const isVoter = raft.fullVoters.includes(target);
-  if (target === raft.id || progress === undefined || !isVoter) {
+  if (target === raft.id || progress === undefined || !raft.isConfiguredVoter(target)) {
     return raft.trace({ type: "transfer", phase: "refused", term, target });
   }
   if (raft.transferTarget === target)
@@ -23,7 +25,10 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   else raft.wantSend(progress, "always");
 }
 
-/** A transfer that took an election timeout, or whose target lost its vote, has failed; proposals flow again. */
+/**
+ * A transfer that took an election timeout, or whose target lost its vote, has failed; proposals
+ * flow again.
+ */
 export function abortTransfer(raft: Replica): void {
   if (raft.transferTarget === 0) return;
   raft.trace({
@@ -41,9 +46,13 @@ export function continueTransfer(raft: Replica, target: NodeId): void {
     sendTimeoutNow(raft, target);
 }
 
-/** Tells a caught-up follower to campaign at once. It may come to that at any time from now, so nothing shields us any more. */
+/**
+ * Tells a caught-up follower to campaign at once. It may come to that at any time from now, so
+ * nothing shields us any more.
+ */
 export function sendTimeoutNow(raft: Replica, to: NodeId): void {
-  // What else is due goes first, the commit index above all: in its own term it listens to us no more.
+  // What else is due goes first, the commit index above all: in its own term it listens to us no
+  // more.
   sendAllDue(raft);
   raft.shieldGivenUp = true;
   raft.trace({ type: "transfer", phase: "timeoutNow", term: raft.currentTerm, target: to });

@@ -10,7 +10,10 @@ import {
 } from "../messages.js";
 import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.js";
 
-/** No log and no group comes to so many entries or terms. Whoever claims it would have us run out of the integers that can be counted on. */
+/**
+ * No log and no group comes to so many entries or terms. Whoever claims it would have us run out of
+ * the integers that can be counted on.
+ */
 const highest = 2 ** 52;
 
 const nodeLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
@@ -21,8 +24,9 @@ const isPosition = (value: number): boolean =>
   Number.isSafeInteger(value) && value >= 0 && value <= highest;
 
 /**
- * Whether a message could come from an honest peer at all: nobody leads term 0, for one. What fails here is dropped before it can touch any
- * state. Types are not taken for granted: whoever brings a network of their own may hand over anything.
+ * Whether a message could come from an honest peer at all: nobody leads term 0, for one. What fails
+ * here is dropped before it can touch any state. Types are not taken for granted: whoever brings a
+ * network of their own may hand over anything.
  */
 export function isWellFormed(message: Message): boolean {
   if (!isPosition(message.term) || !Number.isSafeInteger(message.from) || message.from < 1)
@@ -134,7 +138,6 @@ function isSnapshot(snapshot: SnapshotMetadata): boolean {
     typeof configuration.autoLeave !== "boolean"
   )
     return false;
-  if (configuration.witnesses !== undefined && !isNodeList(configuration.witnesses)) return false;
   return (
     isPosition(index) &&
     index >= 1 &&
@@ -176,7 +179,9 @@ function isListOf(list: readonly unknown[], isItem: (item: unknown) => boolean):
 
 const isObject = (value: unknown): boolean => typeof value === "object" && value !== null;
 
-/** For what the types say cannot come: a new type, or kind, that has no case above does not compile. */
+/**
+ * For what the types say cannot come: a new type, or kind, that has no case above does not compile.
+ */
 function unknown(_value: never): false {
   return false;
 }

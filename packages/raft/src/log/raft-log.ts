@@ -25,14 +25,17 @@ export interface LogStart {
 }
 
 /**
- * One replica's log: which entries exist, how far they are written, durable, committed and applied.
+ * One node's log: which entries exist and how far they are written, durable, committed and applied.
  *
- *     compacted ≤ applied ≤ applying ≤ min(committed, durable);   durable ≤ handedOver ≤ last
+ * ```
+ * compacted ≤ applied ≤ applying ≤ min(committed, durable);   durable ≤ submitted ≤ last
+ * ```
  *
- * With `maxApplyAheadBytes`, `applied` and `applying` may pass `durable`.
- * While a snapshot is being restored, `applied`, `applying` and `durable` still tell of the log that it replaces, and lie below `compacted`.
+ * While a snapshot is being restored, `applied`, `applying` and `durable` still describe the
+ * replaced log and are below `compacted`.
  *
- * It holds terms of all entries and the data of the newest; the rest is on disk, and the driver fetches it when asked to.
+ * It holds the terms of all entries and the data of the newest. The driver reads older entries from
+ * storage on request.
  */
 export class RaftLog {
   #terms: TermRuns;
@@ -50,7 +53,10 @@ export class RaftLog {
   /** Everything up to here was given to the state machine. */
   applyingIndex: Index;
   appliedIndex: Index;
-  /** A snapshot took the place of the log and the state machine does not hold it yet: nothing is applied meanwhile. */
+  /**
+   * A snapshot took the place of the log and the state machine does not hold it yet: nothing is
+   * applied meanwhile.
+   */
   restoringIndex: Index = 0;
 
   constructor(start: LogStart, maxCacheBytes: number) {
@@ -89,12 +95,18 @@ export class RaftLog {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
-  /** The largest index at or below `index` where this log's term is not above `term`: the logs cannot match any later. */
+  /**
+   * The largest index at or below `index` where this log's term is not above `term`: the logs
+   * cannot match any later.
+   */
   findConflict(index: Index, term: Term): Index {
     return this.#terms.lastIndexNotAbove(term, Math.min(index, this.lastIndex));
   }
 
-  /** Adds entries, contiguous and at least one, at the end. The array is the log's from now on: nobody changes it. */
+  /**
+   * Adds entries, contiguous and at least one, at the end. The array is the log's from now on:
+   * nobody changes it.
+   */
   append(entries: readonly Entry[]): void {
     const first = entries[0] as Entry;
     const last = entries[entries.length - 1] as Entry;
@@ -109,7 +121,10 @@ export class RaftLog {
     this.lastIndex = last.index;
   }
 
-  /** Removes `index` and everything after it, in memory; storage follows with the next write that begins there. */
+  /**
+   * Removes `index` and everything after it, in memory; storage follows with the next write that
+   * begins there.
+   */
   truncate(index: Index): void {
     if (index <= this.committedIndex)
       broken(`entry ${index} removed though ${this.committedIndex} is committed`);
@@ -178,7 +193,10 @@ export class RaftLog {
     this.appliedIndex = index;
   }
 
-  /** How far the state machine may go: committed, and on our own disk, so that a restart never finds state ahead of its log. */
+  /**
+   * How far the state machine may go: committed, and on our own disk, so that a restart never finds
+   * state ahead of its log.
+   */
   get applicableIndex(): Index {
     return Math.min(this.committedIndex, this.durableIndex);
   }
@@ -193,7 +211,10 @@ export class RaftLog {
     this.shrinkCache(Math.min(this.appliedIndex, this.durableIndex));
   }
 
-  /** Lets go of the oldest data in memory, none above `upTo`, until the cache is as small as it should be. What is not durable must stay. */
+  /**
+   * Lets go of the oldest data in memory, none above `upTo`, until the cache is as small as it
+   * should be. What is not durable must stay.
+   */
   shrinkCache(upTo: Index): void {
     this.#cache.shrink(this.#maxCacheBytes, upTo);
   }
@@ -218,13 +239,18 @@ export class RaftLog {
     return this.#cache.dataBytes(from, to) + (to - from + 1) * entryWireBytes;
   }
 
-  /** Whether the entries from `from` on fill a message of `bytes`; what only the disk has is a lot. */
+  /**
+   * Whether the entries from `from` on fill a message of `bytes`; what only the disk has is a lot.
+   */
   wireBytesReach(from: Index, bytes: number): boolean {
     if (from > this.lastIndex) return false;
     return from < this.#cache.firstIndex || this.wireBytes(from, this.lastIndex) >= bytes;
   }
 
-  /** Cached entries in `[from, to]`; as many as fit in `maxBytes`, and at least one. Not to be changed. */
+  /**
+   * Cached entries in `[from, to]`; as many as fit in `maxBytes`, and at least one. Not to be
+   * changed.
+   */
   cached(from: Index, to: Index, maxBytes: number): readonly Entry[] {
     return this.#cache.slice(from, to, maxBytes);
   }

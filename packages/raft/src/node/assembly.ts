@@ -24,7 +24,9 @@ import { misuseOf, stoppedError } from "./refusals.js";
 import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 
-/** The parts of a running node, wired to each other and to the ports, from its start until it stops. */
+/**
+ * The parts of a running node, wired to each other and to the ports, from its start until it stops.
+ */
 export class Assembly<Result> {
   readonly core: RaftCore;
   readonly id: NodeId;
@@ -96,7 +98,8 @@ export class Assembly<Result> {
   async close(): Promise<void> {
     const wasRunning = !this.#stopped;
     this.#stop(null);
-    // Now or never: whoever stops waiting may open the node again, and a later write would take its next vote back.
+    // Now or never: whoever stops waiting may open the node again, and a later write would take its
+    // next vote back.
     const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch(
       (error: unknown) => {
         // It would have spared the next start some waiting, no more.
@@ -122,7 +125,10 @@ export class Assembly<Result> {
     return null;
   }
 
-  /** Who sets none gets that of the first such call of the turn: thousands may come in one, and asking the clock each time is felt. */
+  /**
+   * Who sets none gets that of the first such call of the turn: thousands may come in one, and
+   * asking the clock each time is felt.
+   */
   #deadlineOf({ timeoutMs }: WaitOptions): number {
     if (timeoutMs !== undefined) return this.ports.clock.now() + timeoutMs;
     // In a quiescent group the next turn may be days away.
@@ -243,10 +249,6 @@ export class Assembly<Result> {
           if (report.delivered) this.inbox.compactTo ??= 0;
           this.driver.wake();
         },
-        logStored: (index) =>
-          this.#stopped || this.core.status().durableIndex >= index
-            ? undefined
-            : this.driver.flush(),
         advanced: (peer) => this.callers.catchUp.advanced(peer),
         setBack: (peer) => this.callers.catchUp.setBack(peer),
         wanted: () => {

@@ -26,7 +26,10 @@ import type { Snapshots } from "./snapshots/snapshots.js";
 import { maxHoldMs, takingTurns } from "./taking-turns.js";
 import { WriteQueue } from "./write-queue.js";
 
-/** How often the core is stepped again within a turn for what was done at once; then others get theirs. */
+/**
+ * How often the core is stepped again within a turn for what was done at once; then others get
+ * theirs.
+ */
 const maxStepsPerTurn = 16;
 /** So many entries may take a while to apply: the messages of the turn go before. */
 const longApply = 256;
@@ -51,8 +54,9 @@ export interface DriverHost {
 }
 
 /**
- * Steps the core, once per turn of the event loop, and carries out what it asks for: one write to storage, one batch per peer to the network,
- * one range to the state machine. The only caller of the core, so nobody reads a term across an `await`.
+ * Steps the core, once per turn of the event loop, and carries out what it asks for: one write to
+ * storage, one batch per peer to the network, one range to the state machine. The only caller of
+ * the core, so nobody reads a term across an `await`.
  */
 export class Driver<Result> {
   readonly #core: RaftCore;
@@ -110,8 +114,8 @@ export class Driver<Result> {
   }
 
   /**
-   * Something that this node does itself is done. Within a turn, the turn goes on with it if something is known to follow; otherwise that it is
-   * done goes with the next turn's input.
+   * Something that this node does itself is done. Within a turn, the turn goes on with it if
+   * something is known to follow; otherwise that it is done goes with the next turn's input.
    */
   completed(somethingFollows: boolean): void {
     if (!this.#inTurn) this.wake();
@@ -125,7 +129,10 @@ export class Driver<Result> {
     this.#ports.scheduler.nextTurn(this.#onTurn);
   }
 
-  /** Takes messages that came in. @param dropped - told of those that have no effect here, and of what is no message at all. */
+  /**
+   * Takes messages that came in. @param dropped - told of those that have no effect here, and of
+   * what is no message at all.
+   */
   receive(
     from: NodeId,
     messages: readonly Message[],
@@ -183,17 +190,13 @@ export class Driver<Result> {
     message: InstallSnapshot,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void> {
-    const { currentTerm, commitIndex, isWitness } = this.#core.status();
+    const { currentTerm, commitIndex } = this.#core.status();
     const isOurs =
       message.type === "InstallSnapshot" &&
       message.from === from &&
       this.#misfitOf(message) === null;
     if (!isOurs || message.term < currentTerm || this.#stopped)
       throw new Error("The snapshot is not for this node, or out of date.");
-    if ((message.forWitness === true) !== isWitness)
-      throw new Error(
-        `This node is ${isWitness ? "a" : "no"} witness, whatever the leader takes it for: remove it, and add it as what it is.`,
-      );
     // What we hold already needs no data; the core answers with how far we are.
     if (message.snapshot.index > commitIndex) {
       // Noticed later, it would have replaced a log that is sound.
@@ -224,7 +227,10 @@ export class Driver<Result> {
     await Promise.all([this.#writes.atRest(), this.#compacted]);
   }
 
-  /** Resolves when all that the core wanted written so far is on stable storage. @returns nothing if it is already. */
+  /**
+   * Resolves when all that the core wanted written so far is on stable storage. @returns nothing if
+   * it is already.
+   */
   flush(): Promise<void> | undefined {
     return this.#writes.flush();
   }
@@ -233,7 +239,8 @@ export class Driver<Result> {
     this.#inTurn = true;
     try {
       this.#step(this.#host.takeInput());
-      // A write that needs no flush, and a synchronous state machine, are done at once: what follows from that goes with the same turn.
+      // A write that needs no flush, and a synchronous state machine, are done at once: what
+      // follows from that goes with the same turn.
       const { clock } = this.#ports;
       const giveWayAt = this.#goesOn ? clock.now() + maxHoldMs : 0;
       for (let again = 0; again < maxStepsPerTurn && this.#goesOn && !this.#stopped; again++) {
@@ -253,7 +260,8 @@ export class Driver<Result> {
 
   #step(input: RaftInput): void {
     const output = this.#core.step(input);
-    // Closed by an event of this very step: as if the process had ended just before it. A write would come after the last that is waited for.
+    // Closed by an event of this very step: as if the process had ended just before it. A write
+    // would come after the last that is waited for.
     if (this.#stopped) return;
     // The write first, so that the disk works while the messages are on the network.
     if (output.write !== null) this.#write(output.write);
@@ -321,7 +329,8 @@ export class Driver<Result> {
   #compact(index: Index): void {
     const failed = (error: unknown): void => this.#host.failed(error);
     const { compactedIndex, snapshotIndex, appliedIndex } = this.#core.status();
-    // The leader's snapshot is being installed. If a crash takes that back, the log is as it was, and needs the snapshots that it had.
+    // The leader's snapshot is being installed. If a crash takes that back, the log is as it was,
+    // and needs the snapshots that it had.
     if (appliedIndex < compactedIndex) return;
     if (index > 0) {
       const compacting = this.#ports.storage.compact(this.#group, compactedIndex).catch(failed);

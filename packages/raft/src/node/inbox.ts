@@ -8,7 +8,6 @@ import type {
   SnapshotReport,
 } from "../core/input-output.js";
 import type { Message } from "../messages.js";
-import type { Zones } from "../quorum/index.js";
 import { withItem } from "../short-list.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
 
@@ -20,7 +19,6 @@ export class Inbox {
   snapshot: SnapshotMetadata | undefined;
   /** 0 where no entries may go, but older snapshots. */
   compactTo: Index | undefined;
-  zones: Zones | null | undefined;
   transferTo: NodeId | undefined;
   change: ChangeRequest | undefined;
   isApplying = false;
@@ -80,7 +78,6 @@ export class Inbox {
       orderCampaign: this.campaign,
       enableElection: this.enableElection,
       forgetLeader: this.forgetLeader,
-      zones: this.zones,
       transferTo: this.transferTo,
       proposals: orNone(proposals),
       change: this.change,
@@ -98,7 +95,6 @@ export class Inbox {
     this.isApplying = false;
     this.snapshot = undefined;
     this.compactTo = undefined;
-    this.zones = undefined;
     this.transferTo = undefined;
     this.change = undefined;
     this.campaign = false;

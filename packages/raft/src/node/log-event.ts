@@ -1,23 +1,13 @@
 import type { Logger } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
-import type { Degradation, TraceEvent, TraceSink } from "../trace.js";
-
-const degradations: Readonly<Record<Degradation, string>> = {
-  oneZone:
-    "The voters that work are not in two zones, so nothing is committed. Bring another zone back, or go on without it by setZones.",
-  witnessStandsIn:
-    "A witness stands in for a replica, so fewer disks than a quorum hold new commands. Bring the replica back, or replace it.",
-};
+import type { TraceEvent, TraceSink } from "../trace.js";
 
 /** Renders what an operator wants to know of a replica; what happens all the time is left out. */
 export function createEventLog(logger: Logger): TraceSink {
   let misfitTerm = 0;
   return (event) => {
     // A leader sends again with each heartbeat what this node can never take.
-    if (
-      event.type === "drop" &&
-      (event.reason === "witnessMismatch" || event.reason === "unknownFormat")
-    ) {
+    if (event.type === "drop" && event.reason === "unknownFormat") {
       if (misfitTerm === event.message.term) return;
       misfitTerm = event.message.term;
     }
@@ -49,10 +39,6 @@ function logEvent(logger: Logger, event: TraceEvent): void {
           ? "Storage has finished no write for too long: this node cannot lead. Look at the disk; it takes part again when writes go on."
           : "The state machine has made no progress for too long: this node cannot lead. It takes part again when apply or restore returns.",
       );
-    case "degraded":
-      return event.cause === null
-        ? logger.info({}, "Enough replicas work again.")
-        : logger.warn({ cause: event.cause }, degradations[event.cause]);
     case "transfer":
       return logger.info(
         { phase: event.phase, target: event.target, term: event.term },
@@ -85,11 +71,6 @@ function logEvent(logger: Logger, event: TraceEvent): void {
     case "compact":
       return logger.info({ index: event.index }, "The log was compacted.");
     case "drop":
-      if (event.reason === "witnessMismatch")
-        return logger.error(
-          { from: event.message.from },
-          "The leader and this node differ on whether it is a witness. Remove it; add a witness by addWitness, and any other node by addVoter or addLearner.",
-        );
       if (event.reason === "unknownFormat")
         return logger.error(
           { from: event.message.from },

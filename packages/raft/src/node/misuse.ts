@@ -1,9 +1,11 @@
-import { membersOf } from "../configuration/index.js";
 import { isNodeId } from "../configuration/validate.js";
 import type { RaftNodeIdentity, RaftNodePorts } from "./node-ports.js";
 import { notANodeId } from "./refusals.js";
 
-/** What each port must have, so that a part which is missing is named at the start and not when it is first needed. */
+/**
+ * What each port must have, so that a part which is missing is named at the start and not when it
+ * is first needed.
+ */
 const methods = {
   storage: ["load", "append", "read", "compact", "install"],
   network: ["send", "sendSnapshot", "attach"],
@@ -12,11 +14,13 @@ const methods = {
 } as const;
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 
-/** For those whom no type checker helps. @throws TypeError, RangeError for what no node can be opened with, with the remedy. */
+/**
+ * For those whom no type checker helps. @throws TypeError, RangeError for what no node can be
+ * opened with, with the remedy.
+ */
 export function refuseMisuse<Result>(
   identity: RaftNodeIdentity,
   ports: RaftNodePorts<Result>,
-  isWitness: boolean,
 ): void {
   const { id, group = 0, configuration } = identity;
   if (!isNodeId(id)) throw notANodeId(id);
@@ -30,20 +34,8 @@ export function refuseMisuse<Result>(
       "Give { ...emptyConfiguration, voters: [1, 2, 3] } with the founders' ids, or emptyConfiguration to a node that joins later.";
     throw new TypeError(`The node's configuration is missing, or not whole. ${remedy}`);
   }
-  if (
-    membersOf(configuration).includes(id) &&
-    (configuration.witnesses?.includes(id) ?? false) !== isWitness
-  ) {
-    const remedy =
-      "Open those that it lists as witnesses by openRaftWitness, and the others by openRaftNode.";
-    throw new RangeError(
-      `By its configuration node ${id} is ${isWitness ? "no" : "a"} witness. ${remedy}`,
-    );
-  }
   for (const [name, needed] of Object.entries(methods))
     refusePort(name, ports?.[name as keyof typeof methods], needed);
-  if (isWitness && ports.snapshots === undefined)
-    throw new TypeError("A witness needs the port snapshots, to follow a log that is compacted.");
   const { snapshot, restore } = ports.stateMachine;
   if (snapshot !== undefined && restore === undefined) {
     throw new TypeError(

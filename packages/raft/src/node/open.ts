@@ -19,7 +19,8 @@ export interface NodeStart {
 const nothingYet: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
 /**
- * Reads the log back, chooses the newest snapshot that belongs to it, and brings the state machine to where that snapshot is.
+ * Reads the log back, chooses the newest snapshot that belongs to it, and brings the state machine
+ * to where that snapshot is.
  * @throws TypeError, RangeError for what no node can be opened with.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if something that was once acknowledged is missing.
  */
@@ -27,9 +28,8 @@ export async function readStart<Result>(
   identity: RaftNodeIdentity,
   ports: RaftNodePorts<Result>,
   signal: AbortSignal = new AbortController().signal,
-  isWitness = false,
 ): Promise<NodeStart> {
-  refuseMisuse(identity, ports, isWitness);
+  refuseMisuse(identity, ports);
   const { group = 0 } = identity;
   const stored = await orAborted(ports.storage.load(group), signal);
   const snapshots =
@@ -39,17 +39,7 @@ export async function readStart<Result>(
   const hardState = stored.hardState ?? {
     ...nothingYet,
     ...(isNewcomer && { votelessUntil: untold }),
-    ...(isWitness && { isWitness }),
   };
-  if ((hardState.isWitness === true) !== isWitness) {
-    const [whose, opener] = isWitness
-      ? ["a replica with a state", "openRaftNode"]
-      : ["a witness", "openRaftWitness"];
-    throw inconsistent(
-      `This is the storage of ${whose}: open it by ${opener}, or add a new member with empty storage.`,
-      {},
-    );
-  }
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
     const message = `The log ends at ${lastIndex}, but entry ${hardState.commitIndex} was committed: acknowledged entries are missing from this disk.`;
@@ -74,8 +64,6 @@ export async function readStart<Result>(
     );
     signal.throwIfAborted();
   }
-  // Before anything else is stored, an empty snapshot above all.
-  if (isWitness && stored.hardState === null) await ports.storage.append(group, hardState, []);
   const appliedIndex = snapshot?.index ?? 0;
   const commitIndex = Math.max(hardState.commitIndex, appliedIndex);
   const configuration = snapshot?.configuration ?? identity.configuration;
@@ -89,8 +77,8 @@ export async function readStart<Result>(
 }
 
 /**
- * The newest snapshot that is part of this log. One beyond it came from a leader, and a crash kept it from being installed; one whose term
- * the log contradicts cannot be of this group.
+ * The newest snapshot that is part of this log. One beyond it came from a leader, and a crash kept
+ * it from being installed; one whose term the log contradicts cannot be of this group.
  */
 export function newestOf(
   snapshots: readonly SnapshotMetadata[],

@@ -3,8 +3,6 @@ import { type Configuration, type ConfigurationChange, membersOf } from "../conf
 import { isNodeId } from "../configuration/validate.js";
 import type { ChangeRequest, RaftStatus } from "../core/input-output.js";
 import { RaftError } from "../errors.js";
-import { resolveRaftCoreOptions } from "../options.js";
-import type { Zones } from "../quorum/index.js";
 import type { Index, SnapshotMetadata } from "../types.js";
 import type { Assembly } from "./assembly.js";
 import { changeOf } from "./calls/changes.js";
@@ -30,8 +28,9 @@ import {
 import { within } from "./within.js";
 
 /**
- * One replica in its process: a `RaftCore`, driven over the ports. Everything that arrives within a turn of the event loop
- * becomes one input; of its output, one write goes to storage while one batch per peer goes to the network.
+ * One replica in its process: a `RaftCore`, driven over the ports. Everything that arrives within a
+ * turn of the event loop becomes one input; of its output, one write goes to storage while one
+ * batch per peer goes to the network.
  */
 export class RaftNode<Result> {
   readonly #parts: Assembly<Result>;
@@ -42,11 +41,12 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Appends a command to the replicated log; resolves with the result of this node's own state machine once the command is committed and
-   * applied here. A follower passes it on to the leader.
+   * Appends a command to the replicated log; resolves with the result of this node's own state
+   * machine once the command is committed and applied here. A follower passes it on to the leader.
    * @param command - belongs to the log from now on: do not change it.
-   * @throws {RaftError} `NOT_LEADER` while nobody leads, `BUSY`, `TRANSFERRING`, `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`;
-   * `outcome` tells whether the command may have been committed all the same. A `TypeError` or `RangeError` for what the types forbid.
+   * @throws {RaftError} `NOT_LEADER` while nobody leads, `BUSY`, `TRANSFERRING`, `ENTRY_TOO_LARGE`,
+   *   `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`; `outcome` tells whether the command may have been
+   *   committed all the same. A `TypeError` or `RangeError` for what the types forbid.
    */
   propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
@@ -69,11 +69,13 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Waits until this replica's state machine has applied all that was committed when the call was made, anywhere in the group:
-   * reading the state then is linearizable. Works on leaders and followers. Source: thesis §6.4.
-   * Read before you wait for anything else, or have `restore` build aside and swap at its end: a snapshot may come at any time.
+   * Waits until this replica's state machine has applied all that was committed when the call was
+   * made, anywhere in the group: reading the state then is linearizable. Works on leaders and
+   * followers. Source: thesis §6.4. Read before you wait for anything else, or have `restore` build
+   * aside and swap at its end: a snapshot may come at any time.
    * @returns the read index.
-   * @throws {RaftError} `NOT_LEADER` if nobody leads who could confirm it, `NOT_MEMBER`, `BUSY`, `TIMEOUT`, `STOPPED`.
+   * @throws {RaftError} `NOT_LEADER` if nobody leads who could confirm it, `NOT_MEMBER`, `BUSY`,
+   *   `TIMEOUT`, `STOPPED`.
    */
   readIndex(options: ReadOptions = {}): Promise<Index> {
     return this.#wait<Index>(options, (waiter) => {
@@ -88,8 +90,9 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Changes the membership; resolves with the configuration once it is in effect and a quorum of its voters holds that on disk, so that whoever
-   * was taken out may be switched off. A joint configuration that is left by itself has been left then; one of an `explicit` transition stays.
+   * Changes the membership; resolves with the configuration once it is in effect and a quorum of
+   * its voters holds that on disk, so that whoever was taken out may be switched off. A joint
+   * configuration that is left by itself has been left then; one of an `explicit` transition stays.
    * Only the leader takes changes, one after the other. Source: RULE 6 of the design.
    * @throws {RaftError} `CHANGE_REFUSED`, and as {@link propose}.
    */
@@ -123,16 +126,19 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Gives a member a vote: adds it as a learner if it is none yet, waits until it has caught up, and promotes it. Without `timeoutMs` that takes
-   * as long as it must, a large snapshot included: the call ends when the member has stood still for `requestTimeoutMs`.
-   * @throws {RaftError} `CATCH_UP_FAILED`, and as {@link changeMembership}. It stays a learner then.
+   * Gives a member a vote: adds it as a learner if it is none yet, waits until it has caught up,
+   * and promotes it. Without `timeoutMs` that takes as long as it must, a large snapshot included:
+   * the call ends when the member has stood still for `requestTimeoutMs`.
+   * @throws {RaftError} `CATCH_UP_FAILED`, and as {@link changeMembership}. It stays a learner
+   *   then.
    */
   async addVoter(
     id: NodeId,
     options: ChangeOptions & { readonly context?: Uint8Array } = {},
   ): Promise<Configuration> {
     const left = timeLeft(options, this.#parts.ports.clock);
-    // One that votes already is proposed all the same: its context may be news, and our own view may be of yesterday.
+    // One that votes already is proposed all the same: its context may be news, and our own view
+    // may be of yesterday.
     const isTold =
       !this.#parts.core.status().configuration.voters.includes(id) &&
       (await this.#addCaughtUp(id, left));
@@ -144,29 +150,19 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Adds a node that was opened by `openRaftWitness`, and gives it a vote as {@link addVoter} does.
-   * @throws {RaftError} `CHANGE_REFUSED` for a member that holds the data, or if witnesses would be a majority; and as {@link addVoter}.
+   * Takes a member out, which may be switched off then. A leader that removes itself hands
+   * leadership over.
    */
-  async addWitness(
-    id: NodeId,
-    options: ChangeOptions & { readonly context?: Uint8Array } = {},
-  ): Promise<Configuration> {
-    const left = timeLeft(options, this.#parts.ports.clock);
-    await this.changeMembership(changeOf("addWitness", id, options.context), left());
-    await this.#caughtUp(id, left());
-    return this.changeMembership(changeOf("addVoter", id), { ...left(), membersOnly: true });
-  }
-
-  /** Takes a member out, which may be switched off then. A leader that removes itself hands leadership over. */
   async removeMember(id: NodeId, options: ChangeOptions = {}): Promise<Configuration> {
     return this.changeMembership(changeOf("removeNode", id), options);
   }
 
   /**
-   * Puts a new member in the place of an old one, in one change: the newcomer learns first, and takes over the vote when it has caught up, so
-   * that the group never has fewer voters than before. It waits as {@link addVoter} does. A witness is replaced by a witness, unless the newcomer
-   * is a learner already.
-   * @throws {RaftError} `CHANGE_REFUSED` if the old one has no vote (refusal `notVoter`) or the new one has (`votesAlready`), and as {@link changeMembership}.
+   * Replaces a voter in one joint change. The new node first catches up as a learner, so the group
+   * never has fewer voters than before. Waits like {@link addVoter}.
+   * @throws {RaftError} `CHANGE_REJECTED` if the old node is not a voter (`details.rejection` is
+   *   `notVoter`) or the new node already is (`alreadyVoter`), and the errors of
+   *   {@link changeMembership}.
    */
   async replaceMember(
     oldId: NodeId,
@@ -178,7 +174,7 @@ export class RaftNode<Result> {
         `Node ${oldId} cannot take its own place; give the newcomer another id.`,
       );
     const left = timeLeft(options, this.#parts.ports.clock);
-    const { voters, witnesses = [] } = this.#parts.core.status().configuration;
+    const { voters } = this.#parts.core.status().configuration;
     if (
       this.#parts.core.leaderId === this.#parts.id &&
       (!voters.includes(oldId) || voters.includes(newId))
@@ -196,9 +192,7 @@ export class RaftNode<Result> {
         details: { refusal: voters.includes(newId) ? "votesAlready" : "notVoter" },
       });
     }
-    const context = (await this.#addCaughtUp(newId, left, witnesses.includes(oldId)))
-      ? undefined
-      : options.context;
+    const context = (await this.#addCaughtUp(newId, left)) ? undefined : options.context;
     const newcomer = {
       type: "addVoter",
       nodeId: newId,
@@ -212,9 +206,11 @@ export class RaftNode<Result> {
   }
 
   /**
-   * As leader, brings `target` up to date and has it elected; resolves when it leads. Proposals are refused meanwhile.
-   * @throws {RaftError} `TRANSFER_FAILED` after an election timeout, or at once if `target` cannot lead; an election timeout after this node
-   * has stepped down, with the outcome unknown, if nobody is known to lead; `NOT_LEADER`.
+   * As leader, brings `target` up to date and has it elected; resolves when it leads. Proposals are
+   * refused meanwhile.
+   * @throws {RaftError} `TRANSFER_FAILED` after an election timeout, or at once if `target` cannot
+   *   lead; an election timeout after this node has stepped down, with the outcome unknown, if
+   *   nobody is known to lead; `NOT_LEADER`.
    */
   transferLeadership(target: NodeId, options: WaitOptions = {}): Promise<void> {
     return this.#wait<void>(options, (waiter) => {
@@ -230,19 +226,22 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Takes a snapshot of the state machine as it is now, whatever the policy says, and compacts the log behind it. While one is being taken
-   * already, it is that one which is waited for.
-   * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`; by the latter two it may come to be all the same.
+   * Takes a snapshot of the state machine as it is now, whatever the policy says, and compacts the
+   * log behind it. While one is being taken already, it is that one which is waited for.
+   * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`; by the latter two it may come to
+   *   be all the same.
    */
   snapshot(options: WaitOptions = {}): Promise<SnapshotMetadata> {
     return this.#wait<SnapshotMetadata>(options, (waiter) => this.#parts.snapshotCalls.add(waiter));
   }
 
   /**
-   * Campaigns at once, by pre-vote if so configured. Does nothing on a leader or a non-voter; a campaign that is under way goes on, for one that is
-   * begun anew each time never comes to its end. It also does nothing while this node has a change of the membership, or after a start
-   * its log, yet to apply, or while it restores, hangs, or shields a lease, as it
-   * does for an election timeout after each start with `leaseReads`: the event `campaignRefused` says which. Call again then.
+   * Campaigns at once, by pre-vote if so configured. Does nothing on a leader or a non-voter; a
+   * campaign that is under way goes on, for one that is begun anew each time never comes to its
+   * end. It also does nothing while this node has a change of the membership, or after a start its
+   * log, yet to apply, or while it restores, hangs, or shields a lease, as it does for an election
+   * timeout after each start with `leaseReads`: the event `campaignRefused` says which. Call again
+   * then.
    */
   campaign(): void {
     this.#parts.inbox.campaign = true;
@@ -250,8 +249,9 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Whether silence makes this replica campaign; it does until told otherwise, and again after each start. One that does not still votes, and
-   * still campaigns when told to, by {@link campaign} or by a leader that hands over to it.
+   * Whether silence makes this replica campaign; it does until told otherwise, and again after each
+   * start. One that does not still votes, and still campaigns when told to, by {@link campaign} or
+   * by a leader that hands over to it.
    */
   setElectionEnabled(isEnabled: boolean): void {
     this.#parts.inbox.enableElection = isEnabled;
@@ -259,16 +259,9 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Takes the place of the option `zones` on this node until it closes: when members have come or moved, or, by null, to go on while only one zone
-   * is left. It counts while this node leads, so tell every voter.
-   * @throws RangeError for what is no zones.
+   * As a follower, forgets the leader, so that it helps to elect another without waiting. Does
+   * nothing where leases are in use.
    */
-  setZones(zones: Zones | null): void {
-    this.#parts.inbox.zones = resolveRaftCoreOptions({ zones }).zones && { ...zones };
-    this.#parts.driver.wake();
-  }
-
-  /** As a follower, forgets the leader, so that it helps to elect another without waiting. Does nothing where leases are in use. */
   forgetLeader(): void {
     this.#parts.inbox.forgetLeader = true;
     this.#parts.driver.wake();
@@ -297,16 +290,21 @@ export class RaftNode<Result> {
     return this.#parts.stoppedBy;
   }
 
-  /** Promises nothing from here on, as after a failed write: for whoever learns that what this node holds cannot be trusted. Close it all the same. */
+  /**
+   * Promises nothing from here on, as after a failed write: for whoever learns that what this node
+   * holds cannot be trusted. Close it all the same.
+   */
   fail(error: unknown): void {
     this.#parts.fail(error);
   }
 
   /**
-   * Leaves quietly: settles every pending call, stores the commit index, and waits for storage and the state machine. What they have not
-   * brought to an end by the deadline is left to them, with a warning: give the next process, or node, a state machine of its own. A leader does
-   * not hand over: call {@link transferLeadership} before, or the others are without one for an election timeout or two. Repeatable; rejects with
-   * the reason of `signal`, or with a `RangeError` for a deadline that is none, and then the node is closed all the same.
+   * Leaves quietly: settles every pending call, stores the commit index, and waits for storage and
+   * the state machine. What they have not brought to an end by the deadline is left to them, with a
+   * warning: give the next process, or node, a state machine of its own. A leader does not hand
+   * over: call {@link transferLeadership} before, or the others are without one for an election
+   * timeout or two. Repeatable; rejects with the reason of `signal`, or with a `RangeError` for a
+   * deadline that is none, and then the node is closed all the same.
    */
   async close({
     signal,
@@ -330,21 +328,20 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Waits until a learner is close behind. @param left - the options, with what is left of the call's time.
-   * @returns whether it was added here, with its context: until it gets its vote, which may take long, there may be news of that.
+   * Waits until a learner is close behind. @param left - the options, with what is left of the
+   * call's time.
+   * @returns whether it was added here, with its context: until it gets its vote, which may take
+   *   long, there may be news of that.
    */
   async #addCaughtUp(
     id: NodeId,
     left: () => ChangeOptions & { readonly context?: Uint8Array },
-    asWitness = false,
   ): Promise<boolean> {
     const isNew = !membersOf(this.#parts.core.status().configuration).includes(id);
     if (isNew)
-      await this.#change(
-        changeOf(asWitness ? "addWitness" : "addLearner", id, left().context),
-        left(),
-        { mustKeepVotes: true },
-      );
+      await this.#change(changeOf("addLearner", id, left().context), left(), {
+        mustKeepVotes: true,
+      });
     await this.#caughtUp(id, left());
     return isNew;
   }

@@ -8,25 +8,39 @@ import { inconsistent, newestOf } from "./open.js";
 /** What a replica that is not running has on its disk: the ports that its node had. */
 export type GroupStorage = Pick<RaftNodePorts<unknown>, "storage" | "snapshots">;
 
-/** Where a group would go on from with one replica's disk. The survivor to choose has the highest `lastTerm`, and among equals the highest `lastIndex`. */
+/**
+ * Where a group would go on from with one replica's disk. The survivor to choose has the highest
+ * `lastTerm`, and among equals the highest `lastIndex`.
+ */
 export interface SurvivingGroup {
   readonly group: GroupId;
   /** The last entry that would count; nothing before it is missing. */
   readonly lastIndex: Index;
   readonly lastTerm: Term;
-  /** Up to where entries were known to be committed: those beyond `lastIndex` are lost, and those behind this may have been committed, too. */
+  /**
+   * Up to where entries were known to be committed: those beyond `lastIndex` are lost, and those
+   * behind this may have been committed, too.
+   */
   readonly commitIndex: Index;
   /** The newest term that the replica knew of. */
   readonly currentTerm: Term;
-  /** What takes the place of a log that ends before it, or does not reach back to any snapshot; null if the log goes on. */
+  /**
+   * What takes the place of a log that ends before it, or does not reach back to any snapshot; null
+   * if the log goes on.
+   */
   readonly snapshot: SnapshotMetadata | null;
-  /** The index behind which the group goes on: no log gives an index twice, so it may be above `lastIndex`. */
+  /**
+   * The index behind which the group goes on: no log gives an index twice, so it may be above
+   * `lastIndex`.
+   */
   readonly resumesAfter: Index;
 }
 
 /**
- * Looks at what {@link recoverGroup} would go on with, and changes nothing. Reads the log, and the snapshot that would be needed, in full.
- * @throws {RaftError} `STORAGE_INCONSISTENT` if that is nothing, or a snapshot cannot be read. Or what storage throws.
+ * Looks at what {@link recoverGroup} would go on with, and changes nothing. Reads the log, and the
+ * snapshot that would be needed, in full.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if that is nothing, or a snapshot cannot be read. Or
+ *   what storage throws.
  */
 export async function surveyGroup(
   { storage, snapshots }: GroupStorage,
@@ -34,17 +48,13 @@ export async function surveyGroup(
 ): Promise<SurvivingGroup> {
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
-  if (hardState?.isWitness === true)
-    throw inconsistent(
-      "This is the storage of a witness, which holds no commands: take another survivor.",
-      {},
-    );
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
   const own = newestOf(all, stored);
   const hasBeginning = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
   const log = hasBeginning ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
-  // As voters judge each other's logs. What a snapshot holds was committed, so a log that has less, or other entries there, gives way.
+  // As voters judge each other's logs. What a snapshot holds was committed, so a log that has less,
+  // or other entries there, gives way.
   const isAhead = (a: Position, b: Position): boolean =>
     a.term > b.term || (a.term === b.term && a.index > b.index);
   const ahead = all.reduce<SnapshotMetadata | null>(
@@ -80,15 +90,20 @@ export async function surveyGroup(
 }
 
 /**
- * Has a group go on that has lost the disks of most of its voters for ever: makes `survivor` the only voter, by an entry at the end of its log, while it
- * is not running. All that {@link surveyGroup} found counts as committed from then on. Start it, and add others under new ids, with empty storage.
+ * Has a group go on that has lost the disks of most of its voters for ever: makes `survivor` the
+ * only voter, by an entry at the end of its log, while it is not running. All that
+ * {@link surveyGroup} found counts as committed from then on. Start it, and add others under new
+ * ids, with empty storage.
  *
- * This gives up what Raft promises. What only the lost disks held is gone, acknowledged or not; what was never acknowledged may come into effect. And
- * if the others were not lost after all, there are two groups: they must never run again with the storage that they had, nor may this group's messages
- * reach them. Indexes that only they knew are given again: whoever has kept one, as a name for something, must forget it.
+ * This gives up what Raft promises. What only the lost disks held is gone, acknowledged or not;
+ * what was never acknowledged may come into effect. And if the others were not lost after all,
+ * there are two groups: they must never run again with the storage that they had, nor may this
+ * group's messages reach them. Indexes that only they knew are given again: whoever has kept one,
+ * as a name for something, must forget it.
  * @param found - what was found in the same storage. After a failure, look again.
  * @returns the index of that entry.
- * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` is not what is there now. Or what storage throws.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` is not what is there now. Or what storage
+ *   throws.
  */
 export async function recoverGroup(
   { storage, snapshots }: GroupStorage,
@@ -142,7 +157,10 @@ async function copy(
   }
 }
 
-/** A start would stumble over the same snapshot. Whether to do without it is not for us to say: a backup, or another try, may bring it back. */
+/**
+ * A start would stumble over the same snapshot. Whether to do without it is not for us to say: a
+ * backup, or another try, may bring it back.
+ */
 async function readable<Value>(reading: Promise<Value>): Promise<Value> {
   try {
     return await reading;

@@ -16,7 +16,10 @@ type Counters<Value extends string> = Readonly<Record<Value, Counter>>;
 type Gauges<Value extends string> = Readonly<Record<Value, Gauge>>;
 type ByBallot<Value extends string> = Readonly<Record<Ballot, Counters<Value>>>;
 
-/** Makes the instruments of one replica. All of them at once: recording then allocates nothing, and a scrape shows what never happened as 0. */
+/**
+ * Makes the instruments of one replica. All of them at once: recording then allocates nothing, and
+ * a scrape shows what never happened as 0.
+ */
 export class Instruments {
   readonly role: Gauges<Role>;
   readonly members: Gauges<values.MemberPart>;
@@ -32,7 +35,6 @@ export class Instruments {
   readonly configurationIndex: Gauge;
   readonly followerLag: Gauge;
   readonly stopped: Gauge;
-  readonly degraded: Gauge;
   readonly quiescent: Gauge;
 
   readonly campaigns: ByBallot<"timeout" | "transfer">;
@@ -107,7 +109,6 @@ export class Instruments {
     this.configurationIndex = gauge("configuration_index");
     this.followerLag = gauge("follower_lag_entries_max");
     this.stopped = gauge("stopped");
-    this.degraded = gauge("degraded");
     this.quiescent = gauge("quiescent");
 
     this.campaigns = byBallot("campaigns_total", "kind", values.campaignKinds);

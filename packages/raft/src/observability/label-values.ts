@@ -11,7 +11,10 @@ import type {
 } from "../trace.js";
 import type { EntryKind, Role } from "../types.js";
 
-/** Every value that a label can have. The compiler refuses a list that lacks one, so no label grows without bound, and none is forgotten. */
+/**
+ * Every value that a label can have. The compiler refuses a list that lacks one, so no label grows
+ * without bound, and none is forgotten.
+ */
 export type Values<Value extends string> = Readonly<Record<Value, true>>;
 
 export type TransferPhase = (TraceEvent & { type: "transfer" })["phase"];
@@ -60,7 +63,6 @@ export const changeSteps: Values<ChangeStep> = {
 export const obstacles: Values<CampaignObstacle> = {
   leader: true,
   notVoter: true,
-  witness: true,
   restoring: true,
   shielding: true,
   stalled: true,
@@ -123,8 +125,6 @@ export const changeRefusals: Values<ChangeRefusal> = {
   noVotersYet: true,
   noVotersLeft: true,
   jointRequired: true,
-  tooManyWitnesses: true,
-  notWitness: true,
   tooManyMembers: true,
   tooManyChanges: true,
   contextTooLong: true,
@@ -146,7 +146,6 @@ export const dropReasons: Values<DropReason> = {
   contradictsCommitted: true,
   unknownFormat: true,
   secondLeader: true,
-  witnessMismatch: true,
 };
 
 /** `unknown` stands for what a peer made up. */

@@ -10,17 +10,21 @@ import { messageTypes } from "./label-values.js";
 
 /** Turns what a replica tells of itself into metrics. */
 export interface RaftMetrics {
-  /** Takes one event; give it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates nothing. */
+  /**
+   * Takes one event; give it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates
+   * nothing.
+   */
   readonly observe: (event: RaftNodeEvent) => void;
   /**
-   * Sets all gauges from a status: once after the node was opened, since what it started from is no event, and at each scrape for what no event
-   * tells of, such as how far followers are behind.
+   * Sets all gauges from a status: once after the node was opened, since what it started from is no
+   * event, and at each scrape for what no event tells of, such as how far followers are behind.
    */
   readonly sample: (status: RaftStatus) => void;
 }
 
 /**
- * Metrics of one replica. Their names begin with `octopii_raft_`; every label has a fixed list of values, whatever peers send.
+ * Metrics of one replica. Their names begin with `octopii_raft_`; every label has a fixed list of
+ * values, whatever peers send.
  * @param labels - for all of them, such as the node and the group.
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
@@ -144,8 +148,6 @@ class Recorder {
         return to.appendsRejected.add(1);
       case "entriesLost":
         return to.entriesLost.add(event.acknowledgedIndex - event.lastIndex);
-      case "degraded":
-        return to.degraded.set(Number(event.cause !== null));
       case "progress":
         return to.progress[event.cause].add(1);
       case "proposalsDropped":
@@ -177,7 +179,8 @@ class Recorder {
 
   #restored({ hardState, lastIndex, terms }: TraceEvent & { type: "restore" }): void {
     const to = this.#to;
-    // The instruments may be those of a node that was closed in this process, and was anything then.
+    // The instruments may be those of a node that was closed in this process, and was anything
+    // then.
     for (const role of Object.values(to.role)) role.set(0);
     this.#setRole("follower", hardState.currentTerm);
     to.lastIndex.set(lastIndex);
@@ -193,7 +196,6 @@ class Recorder {
     this.#to.role[this.#role].set(0);
     this.#to.role[role].set(1);
     this.#role = role;
-    if (role !== "leader") this.#to.degraded.set(0);
     this.#to.term.set(term);
   }
 

@@ -76,7 +76,9 @@ export const roleNames: Readonly<Record<Role, string>> = {
   leader: "StateLeader",
 };
 
-/** Which line tells of a message on its way; null for those that the specification does not know. */
+/**
+ * Which line tells of a message on its way; null for those that the specification does not know.
+ */
 export function messageEventName(
   way: "Send" | "Receive",
   { type }: Message,
@@ -144,12 +146,14 @@ const actions: Readonly<
 > = {
   addVoter: "AddNewServer",
   addLearner: "AddLearner",
-  addWitness: "AddLearner",
   removeNode: "RemoveServer",
   updateNode: null,
 };
 
-/** The steps that change who belongs to the group; a change that has none, such as one that leaves a joint configuration, gets no line. */
+/**
+ * The steps that change who belongs to the group; a change that has none, such as one that leaves a
+ * joint configuration, gets no line.
+ */
 export function tracedChanges({
   changes,
 }: ConfigurationChange): NonNullable<TracedChange["changes"]> {

@@ -7,4 +7,3 @@ export {
   type VoteOf,
   type VoteResult,
 } from "./majority.js";
-export { areZones, twoZonesIndex, type Zones } from "./zones.js";

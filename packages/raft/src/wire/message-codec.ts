@@ -2,7 +2,6 @@ import { decodeConfiguration, encodeConfiguration } from "../configuration/index
 import { isWellFormed } from "../core/well-formed.js";
 import {
   forwardRefusals,
-  isReplicating,
   type Message,
   type MessageType,
   maxForwardedCommands,
@@ -36,21 +35,27 @@ const messageTypes: readonly MessageType[] = [
   "Wake",
   "SnapshotKept",
 ];
-/** Added to the number of an `AppendEntries` or `InstallSnapshot` that is `forWitness`. */
-const witnessFlag = 0x80;
-/** Added to that of an `InstallSnapshot` which is followed by `omitted`, and of a `HeartbeatResponse` which is followed by `work`. */
+/**
+ * Added to that of an `InstallSnapshot` which is followed by `omitted`, and of a
+ * `HeartbeatResponse` which is followed by `work`.
+ */
 const sequelFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
 
-/** The least bytes that a message, and an entry, take: a count of them can be checked against what is there. */
+/**
+ * The least bytes that a message, and an entry, take: a count of them can be checked against what
+ * is there.
+ */
 const minMessageBytes = 33;
 const minEntryBytes = 13;
 const minCommandBytes = 4;
 
 /**
- * Encodes the messages of one turn for one peer as one frame: `version u8, count u32, messages`. Numbers are little-endian.
- * Several turns in one frame may exceed the 65,536 forwarded commands that a receiver takes.
- * @returns the frame in chunks, in order. Large entry data is referenced, not copied: nobody may change it.
+ * Encodes the messages of one turn for one peer as one frame: `version u8, count u32, messages`.
+ * Numbers are little-endian. Several turns in one frame may exceed the 65,536 forwarded commands
+ * that a receiver takes.
+ * @returns the frame in chunks, in order. Large entry data is referenced, not copied: nobody may
+ *   change it.
  */
 export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
   const writer = new ByteWriter();
@@ -61,7 +66,8 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
 }
 
 /**
- * Decodes a frame of {@link encodeMessages}. Entry data are views of `frame`, which must not be reused.
+ * Decodes a frame of {@link encodeMessages}. Entry data are views of `frame`, which must not be
+ * reused.
  * @returns the messages, or a sentence that says what is wrong with the bytes. Never throws.
  */
 export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
@@ -161,7 +167,6 @@ function writeMessage(writer: ByteWriter, message: Message): void {
 }
 
 function flagsOf(message: Message): number {
-  if (isReplicating(message) && message.forWitness === true) return witnessFlag;
   if (message.type === "HeartbeatResponse" && message.work !== undefined) return sequelFlag;
   return message.type === "InstallSnapshot" && message.omitted !== undefined ? sequelFlag : 0;
 }
@@ -189,14 +194,12 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
 
 function readMessage(reader: ByteReader): Message {
   const number = reader.u8();
-  const flags = number & (witnessFlag | sequelFlag);
+  const flags = number & sequelFlag;
   const message = readOfType(reader, messageTypes[number - flags]);
   if (flags === 0) return message;
-  if (flags === witnessFlag && isReplicating(message)) return { ...message, forWitness: true };
-  if (flags === sequelFlag && message.type === "HeartbeatResponse")
+  if (message.type === "HeartbeatResponse")
     return Object.assign(message, { work: { appliedIndex: reader.u64(), steps: reader.u64() } });
-  if (flags === sequelFlag && message.type === "InstallSnapshot")
-    return { ...message, omitted: readPrefix(reader) };
+  if (message.type === "InstallSnapshot") return { ...message, omitted: readPrefix(reader) };
   throw new MalformedBytes("a message is of an unknown type");
 }
 
@@ -208,7 +211,8 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
     to: reader.u64(),
     term: reader.u64(),
   };
-  // The messages of writes and reads name these one by one: V8 adds each field behind a spread by a call into its runtime.
+  // The messages of writes and reads name these one by one: V8 adds each field behind a spread by a
+  // call into its runtime.
   const { group, from, to, term } = envelope;
   switch (type) {
     case "AppendEntries": {

@@ -50,12 +50,6 @@ const samples: readonly object[] = [
   },
   {
     ...head,
-    type: "InstallSnapshot",
-    snapshot: { index: 9, term: 1, configuration: { ...configuration, witnesses: [3] } },
-    forWitness: true,
-  },
-  {
-    ...head,
     type: "RequestVote",
     lastLogIndex: 9,
     lastLogTerm: 1,
@@ -142,7 +136,8 @@ describe.each(["leader", "follower"])("a %s that is sent what no type allows", (
       }
       await group.pass(50);
       expect(node.stoppedBy).toBeNull();
-      // Some of it passes for a leader's word to campaign, or for a later term: then somebody leads again soon.
+      // Some of it passes for a leader's word to campaign, or for a later term: then somebody leads
+      // again soon.
       await group.until(() => [...group.members.values()].some((member) => member.isLeader));
       await group.pass(500);
       expect(await group.settled(group.member(2).node.propose(set("a")))).toBeNull();

@@ -53,7 +53,6 @@ function statusOf(
       snapshotIndex: 0,
       transferTarget: 0,
       isQuiescent: false,
-      isWitness: false,
     },
     ...indexes,
     configuration: votersOf(1, 2, 3),

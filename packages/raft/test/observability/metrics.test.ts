@@ -220,7 +220,6 @@ describe("raft metrics", () => {
         configurationIndex: 9,
         transferTarget: 0,
         isQuiescent: false,
-        isWitness: false,
         ...indexes,
       },
       progress: [

@@ -22,8 +22,6 @@ export interface ClusterSetup {
   readonly voters: number;
   /** All ids, founders first: the others wait to be added. */
   readonly nodes: number;
-  /** Who is opened as a witness, founder or not. Default: nobody. */
-  readonly witnesses?: readonly NodeId[];
   readonly options: RaftCoreOptions;
   /** Each node's ticks per tick of a perfect clock. */
   readonly clockRates: readonly number[];
@@ -59,17 +57,12 @@ export class SimulatedCluster implements ReplicaHost {
   readonly #onEvent: ClusterWatchers["onEvent"];
 
   constructor(
-    { seed, voters, nodes, options, clockRates, isDiskHonest = true, witnesses = [] }: ClusterSetup,
+    { seed, voters, nodes, options, clockRates, isDiskHonest = true }: ClusterSetup,
     { createOracle = (founding) => new Oracle(founding), onEvent }: ClusterWatchers = {},
   ) {
     this.random = new Seeded(seed);
     const ids = Array.from({ length: nodes }, (_, at) => at + 1);
-    const founders = witnesses.filter((id) => id <= voters);
-    const founding = {
-      ...emptyConfiguration,
-      voters: ids.slice(0, voters),
-      ...(founders.length > 0 && { witnesses: founders }),
-    };
+    const founding = { ...emptyConfiguration, voters: ids.slice(0, voters) };
     this.oracle = createOracle(founding);
     this.#onEvent = onEvent;
     this.replicas = ids.map((id) => {
@@ -80,7 +73,7 @@ export class SimulatedCluster implements ReplicaHost {
         clockRate: clockRates[id - 1] ?? 1,
         isDiskHonest,
       };
-      return new SimulatedReplica(id, founding, { ...parts, isWitness: witnesses.includes(id) });
+      return new SimulatedReplica(id, founding, parts);
     });
   }
 
@@ -194,7 +187,8 @@ export class SimulatedCluster implements ReplicaHost {
   }
 
   /**
-   * Everybody is back, nothing is lost any more: within so many ticks a leader commits, and all members apply it.
+   * Everybody is back, nothing is lost any more: within so many ticks a leader commits, and all
+   * members apply it.
    * @param gone - but for these, who never come back.
    */
   recover(ticks: number, gone: ReadonlySet<NodeId> = new Set()): void {
@@ -205,8 +199,6 @@ export class SimulatedCluster implements ReplicaHost {
     }
     // Whoever sleeps does so until it is asked for something.
     for (const { inbox } of this.replicas) inbox.wake = true;
-    // Changes by force may have left one zone only.
-    for (const { inbox } of this.replicas) inbox.zones = null;
     for (let part = 0; part < 3 * ticks; part++) {
       this.advance(1 / 3, () => false);
       this.settle(20);

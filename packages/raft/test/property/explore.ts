@@ -17,7 +17,6 @@ export interface Profile {
   readonly voters: readonly number[];
   /** Nodes besides the founders. */
   readonly others: number;
-  readonly witnesses?: readonly number[];
   readonly options?: RaftCoreOptions;
   readonly actions: number;
 }
@@ -38,7 +37,6 @@ export function scheduleOf(seed: number, profile: Profile): Schedule {
     seed,
     voters,
     nodes,
-    witnesses: profile.witnesses ?? [],
     options,
     clockRates: drawClockRates(random, nodes, options),
   };
@@ -46,7 +44,8 @@ export function scheduleOf(seed: number, profile: Profile): Schedule {
 }
 
 /**
- * Runs schedules of consecutive seeds. @throws with the seed, what went wrong, and as few of the schedule's actions as still make it go wrong.
+ * Runs schedules of consecutive seeds. @throws with the seed, what went wrong, and as few of the
+ * schedule's actions as still make it go wrong.
  * @returns how often each kind of trace event came.
  */
 export function explore(profile: Profile, count: number): Map<string, number> {

@@ -8,11 +8,14 @@ type Task =
   | { readonly kind: "apply"; readonly range: ApplyRange }
   | { readonly kind: "restore"; readonly snapshot: SnapshotMetadata };
 
-/** A state machine that keeps no more than a hash of its history, and does one thing after the other, each when it is told to. */
+/**
+ * A state machine that keeps no more than a hash of its history, and does one thing after the
+ * other, each when it is told to.
+ */
 export class SimulatedMachine {
   readonly #id: number;
   readonly #disk: Disk;
-  readonly #oracle: Judge | null;
+  readonly #oracle: Judge;
   #index: number;
   #chained: number;
   #tasks: Task[] = [];
@@ -20,8 +23,8 @@ export class SimulatedMachine {
   #taking: { readonly stored: StoredSnapshot; readonly tail: number } | null = null;
   #lastSnapshotIndex: number;
 
-  /** @param oracle - null on a witness, which has no state to judge. @param stored - the snapshot that it starts from. */
-  constructor(id: number, disk: Disk, oracle: Judge | null, stored: StoredSnapshot | null) {
+  /** @param stored - the snapshot that it starts from. */
+  constructor(id: number, disk: Disk, oracle: Judge, stored: StoredSnapshot | null) {
     this.#id = id;
     this.#disk = disk;
     this.#oracle = oracle;
@@ -34,12 +37,13 @@ export class SimulatedMachine {
     return this.#tasks.length > 0 || this.#taking !== null;
   }
 
-  /** Nothing is given out that a crash could take from the own log, nor what a snapshot stands for. */
-  give(range: ApplyRange, mayBeAhead: boolean): void {
+  /**
+   * Nothing is given out that a crash could take from the own log, nor what a snapshot stands for.
+   */
+  give(range: ApplyRange): void {
     const { durable, view } = this.#disk;
     const isThere =
-      range.from > view.compactedIndex &&
-      (mayBeAhead || durable.termAt(range.to) === view.termAt(range.to));
+      range.from > view.compactedIndex && durable.termAt(range.to) === view.termAt(range.to);
     promise(isThere, () => {
       return `node ${this.#id} is to apply [${range.from}, ${range.to}]; on its disk is (${durable.compactedIndex}, ${durable.lastIndex}]`;
     });
@@ -70,7 +74,7 @@ export class SimulatedMachine {
     });
     for (const entry of entries) this.#chained = chain(this.#chained, hashOf(entry));
     this.#index = to;
-    this.#oracle?.applied(this.#id, to, this.#chained);
+    this.#oracle.applied(this.#id, to, this.#chained);
     inbox.applied(
       to,
       entries.filter(({ kind }) => kind === "configuration" || kind === "founding"),
@@ -88,7 +92,10 @@ export class SimulatedMachine {
     inbox.restoredIndex = index;
   }
 
-  /** Begins a snapshot of what is applied. @param tail - how many entries before it the log is to keep. */
+  /**
+   * Begins a snapshot of what is applied. @param tail - how many entries before it the log is to
+   * keep.
+   */
   take(metadata: SnapshotMetadata | null, tail: number): void {
     // What was applied last may not have come to the core's ears yet.
     if (
@@ -97,7 +104,7 @@ export class SimulatedMachine {
       metadata.index === this.#lastSnapshotIndex
     )
       return;
-    this.#oracle?.snapshotted(this.#id, metadata, this.#chained);
+    this.#oracle.snapshotted(this.#id, metadata, this.#chained);
     this.#taking = { stored: { metadata, hash: this.#chained }, tail };
   }
 

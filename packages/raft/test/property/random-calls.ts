@@ -11,7 +11,10 @@ const patienceMs = requestTimeoutMs + 100;
 /** What each kind of call came to, by `done` or the error's code. */
 export type Outcomes = Map<string, number>;
 
-/** Whole replicas whose members are asked for everything that `RaftNode` offers, at any moment, while they crash and lose each other. */
+/**
+ * Whole replicas whose members are asked for everything that `RaftNode` offers, at any moment,
+ * while they crash and lose each other.
+ */
 export class RandomCalls {
   readonly #random: Seeded;
   readonly #group: Group;
@@ -98,7 +101,10 @@ export class RandomCalls {
     else this.#loss = random.pick([0, 0.05, 0.3]);
   }
 
-  /** Makes a call, and notes how it ends and whether in time. @param ended - gets the error, or null. */
+  /**
+   * Makes a call, and notes how it ends and whether in time. @param ended - gets the error, or
+   * null.
+   */
   #call(
     name: string,
     call: Promise<unknown>,
@@ -129,7 +135,10 @@ export class RandomCalls {
     return [...this.#group.members.values()].filter((member) => member.isOpen);
   }
 
-  /** With everybody back, the group works, and all of its members hold what was confirmed and nothing that failed. */
+  /**
+   * With everybody back, the group works, and all of its members hold what was confirmed and
+   * nothing that failed.
+   */
   async #expectRecovery(): Promise<void> {
     const group = this.#group;
     this.#loss = 0;
@@ -163,7 +172,10 @@ export class RandomCalls {
   }
 }
 
-/** Three founders and two who may join, with limits so tight that everything happens, on slow disks or quick ones. */
+/**
+ * Three founders and two who may join, with limits so tight that everything happens, on slow disks
+ * or quick ones.
+ */
 async function openGroup(random: Seeded): Promise<Group> {
   const maxApplyMs = random.pick([0, 0, 1, 15]);
   const preVote = random.chance(0.9);
@@ -184,8 +196,6 @@ async function openGroup(random: Seeded): Promise<Group> {
       maxEntryBytes: 1_000,
       preVote,
       quiesceTicks: preVote ? random.pick([0, 20]) : 0,
-      maxApplyAheadBytes: random.pick([0, 5_000]),
-      zones: random.pick([null, null, { 1: "a", 2: "a", 3: "b", 4: "b" }]),
     },
     ports: (_id, ports) =>
       maxApplyMs === 0 ? {} : { stateMachine: slowed(ports, () => 1 + random.below(maxApplyMs)) },

@@ -37,11 +37,13 @@ interface PendingRead {
   readonly lease: boolean;
 }
 
-/** One member in a process that can die: the core, and around it what the driver does, one thing at a time. */
+/**
+ * One member in a process that can die: the core, and around it what the driver does, one thing at
+ * a time.
+ */
 export class SimulatedReplica {
   readonly id: NodeId;
   readonly disk: Disk;
-  readonly isWitness: boolean;
   core: RaftCore | null = null;
   inbox: Inbox = new Inbox(1000);
   status: RaftStatus;
@@ -68,11 +70,9 @@ export class SimulatedReplica {
       random: Seeded;
       clockRate: number;
       isDiskHonest: boolean;
-      isWitness: boolean;
     },
   ) {
     this.id = id;
-    this.isWitness = parts.isWitness;
     this.#founding =
       founding.voters.includes(id) || founding.learners.includes(id)
         ? founding
@@ -82,7 +82,7 @@ export class SimulatedReplica {
     this.#random = parts.random;
     this.#clockRate = parts.clockRate;
     this.disk = new Disk(parts.isDiskHonest);
-    this.#machine = new SimulatedMachine(id, this.disk, null, null);
+    this.#machine = new SimulatedMachine(id, this.disk, parts.host.oracle, null);
     this.status = this.start();
   }
 
@@ -111,12 +111,7 @@ export class SimulatedReplica {
     );
     const appliedIndex = stored?.metadata.index ?? 0;
     this.inbox = new Inbox(1000);
-    this.#machine = new SimulatedMachine(
-      this.id,
-      disk,
-      this.isWitness ? null : this.#host.oracle,
-      stored,
-    );
+    this.#machine = new SimulatedMachine(this.id, disk, this.#host.oracle, stored);
     this.#fetches = [];
     this.#proposals = [];
     this.#reads = [];
@@ -133,7 +128,7 @@ export class SimulatedReplica {
     const begin = {
       id: this.id,
       group: 0,
-      hardState: this.isWitness ? { ...hardState, isWitness: true as const } : hardState,
+      hardState,
       configuration,
       snapshot,
       log,
@@ -182,8 +177,7 @@ export class SimulatedReplica {
     for (const message of output.messages) this.#send(message);
     for (const { id, index } of output.reads) this.#readable(id, index);
     this.#fetches.push(...output.fetch);
-    if (output.apply !== null)
-      this.#machine.give(output.apply, (this.#options.maxApplyAheadBytes ?? 0) > 0);
+    if (output.apply !== null) this.#machine.give(output.apply);
     if (compactTo !== undefined) this.#compact(compactTo);
   }
 
@@ -209,12 +203,7 @@ export class SimulatedReplica {
       );
     }
     const durable = disk.push(write);
-    if (this.isWitness)
-      promise(
-        write.entries.every(({ kind }) => kind !== "command"),
-        () => `witness ${this.id} stores a command`,
-      );
-    else this.#host.oracle.written(this.id, disk.view, write.entries);
+    this.#host.oracle.written(this.id, disk.view, write.entries);
     if (durable !== null) this.inbox.durableSequence = durable;
   }
 
@@ -231,10 +220,6 @@ export class SimulatedReplica {
     const isNewLeader =
       after.role === "leader" &&
       (before.role !== "leader" || before.currentTerm !== after.currentTerm);
-    promise(
-      !this.isWitness || after.role === "follower",
-      () => `witness ${this.id} is ${after.role}`,
-    );
     if (isNewLeader) oracle.elected(this.id, after, this.disk, this.disk.view);
     if (after.commitIndex === before.commitIndex) return;
     const leaderTerm =

@@ -9,7 +9,10 @@ import type { SimulatedReplica } from "./replica.js";
 import type { Seeded } from "./seeded.js";
 import { Violation } from "./violation.js";
 
-/** Something that happens. What `a` and `b` choose depends on what is there at the time, so any part of a schedule is one as well. */
+/**
+ * Something that happens. What `a` and `b` choose depends on what is there at the time, so any part
+ * of a schedule is one as well.
+ */
 export interface Action {
   readonly name: ActionName;
   readonly a: number;
@@ -64,14 +67,7 @@ function changeOf(cluster: SimulatedCluster, { a, b }: Action): ConfigurationCha
     a >> 8,
   ) as Transition;
   const changes = Array.from({ length: 1 + (b % 3) }, (_, at) => step((a ^ (b << at)) >>> at));
-  const addsWitness = ({ type, nodeId }: MemberChange): boolean =>
-    type.startsWith("add") && cluster.at(nodeId).isWitness;
-  return {
-    transition,
-    changes: changes.flatMap((one): MemberChange[] =>
-      addsWitness(one) ? [{ ...one, type: "addWitness" }, one] : [one],
-    ),
-  };
+  return { transition, changes };
 }
 
 const actions = {
@@ -167,7 +163,10 @@ const actions = {
       if (tick > 1) cluster.settle(6);
     }
   },
-  /** A leader is cut off, and asked by lease all the while in which the others elect the next one and write. */
+  /**
+   * A leader is cut off, and asked by lease all the while in which the others elect the next one
+   * and write.
+   */
   depose: (cluster, action) => {
     const old = leading(cluster, action);
     cluster.cut = new Set([old.id]);

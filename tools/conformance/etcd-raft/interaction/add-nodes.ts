@@ -3,7 +3,7 @@ import type { Environment } from "./environment.js";
 import { MemoryStorage } from "./memory-storage.js";
 import type { LogLine } from "./printer.js";
 import { emptyConfiguration, type RaftCoreOptions } from "./raft.js";
-import { type NodeParts, type NodeSettings, ScenarioNode } from "./scenario-node.js";
+import { type NodeDependencies, type NodeSettings, ScenarioNode } from "./scenario-node.js";
 import { StateMachine } from "./state-machine.js";
 
 /** The options that etcd's `add-nodes` knows. */
@@ -100,7 +100,7 @@ export function addNodes(environment: Environment, args: Arguments, isLikeEtcd: 
 }
 
 /** A node that lets the time pass for which its shield would last. Its timer is set so that it does not run out meanwhile. */
-function startUnshielded(settings: NodeSettings, parts: NodeParts): ScenarioNode {
+function startUnshielded(settings: NodeSettings, parts: NodeDependencies): ScenarioNode {
   const { random } = parts;
   const { extraTicks } = random;
   random.extraTicks = electionTicks - 1;

@@ -33,7 +33,6 @@ const progressNames = {
 const changeLetters: Readonly<Record<MemberChange["type"], string>> = {
   addVoter: "v",
   addLearner: "l",
-  addWitness: "l",
   removeNode: "r",
   updateNode: "u",
 };
@@ -41,7 +40,6 @@ const changeLetters: Readonly<Record<MemberChange["type"], string>> = {
 const changeNames: Readonly<Record<MemberChange["type"], string>> = {
   addVoter: "ConfChangeAddNode",
   addLearner: "ConfChangeAddLearnerNode",
-  addWitness: "ConfChangeAddLearnerNode",
   removeNode: "ConfChangeRemoveNode",
   updateNode: "ConfChangeUpdateNode",
 };

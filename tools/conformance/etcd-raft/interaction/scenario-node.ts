@@ -29,7 +29,7 @@ export interface NodeSettings {
 }
 
 /** What survives a crash, and what a node needs of its surroundings. */
-export interface NodeParts {
+export interface NodeDependencies {
   readonly storage: MemoryStorage;
   readonly machine: StateMachine;
   readonly random: ScriptedRandom;
@@ -39,14 +39,14 @@ export interface NodeParts {
 /** One node of a scenario: a core, its storage and its state machine, driven the way etcd's interface is. */
 export class ScenarioNode {
   readonly settings: NodeSettings;
-  readonly parts: NodeParts;
+  readonly parts: NodeDependencies;
   readonly #driver: CoreDriver;
   readonly #applier: Applier;
   readonly #threads: StorageThreads;
   readonly #news: StateNews;
 
   /** Begins with what storage and state machine hold. */
-  constructor(settings: NodeSettings, parts: NodeParts) {
+  constructor(settings: NodeSettings, parts: NodeDependencies) {
     this.settings = settings;
     this.parts = parts;
     const { id, options, isAsync, maxApplyBytes, isLikeEtcd } = settings;

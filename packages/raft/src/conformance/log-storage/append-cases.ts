@@ -47,12 +47,12 @@ async function hardStateAlone(lab: LogLab): Promise<void> {
   const operations = [
     append([], hardStateOf(4, 3, 0)),
     append(sampleEntries(1, 3, 4)),
-    // Of a change of the membership the commit must be durable before it takes effect, though neither term nor vote is new.
+    // Of a change of the membership the commit must be durable before it takes effect, though
+    // neither term nor vote is new.
     append([], hardStateOf(4, 3, 2)),
     append([], hardStateOf(4, 3, 3)),
     append([], hardStateOf(2 ** 50, 2 ** 51, 3)),
     append([], { ...hardStateOf(2 ** 50, 0, 3), votelessUntil: Number.MAX_SAFE_INTEGER }),
-    append([], { ...hardStateOf(2 ** 50, 0, 3), isWitness: true }),
   ];
   for (const [at, operation] of operations.entries()) {
     await bench.perform([operation]);

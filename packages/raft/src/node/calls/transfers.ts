@@ -9,7 +9,10 @@ interface PendingTransfer {
   readonly waiter: Waiter<void>;
   /** Until when to wait for a leader; null while one is known. */
   leaderBy: number | null;
-  /** The core has heard of it. Until then, a transfer to the same target that runs out is an earlier one. */
+  /**
+   * The core has heard of it. Until then, a transfer to the same target that runs out is an earlier
+   * one.
+   */
   isBegun: boolean;
 }
 
@@ -19,7 +22,10 @@ export class Transfers {
   #pending: PendingTransfer[] = [];
   /** The leader stepped down, and nobody is known to lead. */
   #isLeaderless = false;
-  /** Who was told to campaign at once, and may be elected yet, whatever becomes of the transfer here; 0 for nobody. */
+  /**
+   * Who was told to campaign at once, and may be elected yet, whatever becomes of the transfer
+   * here; 0 for nobody.
+   */
   #toldTarget: NodeId = 0;
 
   constructor(electionTimeoutMs: number) {
@@ -66,7 +72,7 @@ export class Transfers {
       for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
     const why =
       phase === "refused"
-        ? "it is no voter, is a witness, or leads already"
+        ? "the target is not a voter or is already the leader"
         : phase === "aborted"
           ? "it was not elected within an election timeout, or is no voter any more"
           : phase === "replaced"
@@ -97,7 +103,10 @@ export class Transfers {
     );
   }
 
-  /** A leader that stepped down cannot hand anything over. Whether it had asked the target before, and it is elected yet, nobody here knows. */
+  /**
+   * A leader that stepped down cannot hand anything over. Whether it had asked the target before,
+   * and it is elected yet, nobody here knows.
+   */
   #expireLeaderless(now: number): void {
     for (const pending of this.#pending) pending.leaderBy ??= now + this.#electionTimeoutMs;
     this.#settle(

@@ -5,7 +5,6 @@ import type { Index, SnapshotMetadata } from "../../types.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
 import { snapshotFailed } from "../refusals.js";
 import { takingTurns } from "../taking-turns.js";
-import { noChunks } from "./no-chunks.js";
 import { behindPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
 import type { SnapshotWork } from "./snapshot-work.js";
@@ -25,7 +24,10 @@ interface Tries {
   failures: number;
   /** The one that was tried last. */
   snapshot: SnapshotMetadata;
-  /** Until when it is tried again in the place of a newer one: the follower may notice a break much later than we. Null until it fails. */
+  /**
+   * Until when it is tried again in the place of a newer one: the follower may notice a break much
+   * later than we. Null until it fails.
+   */
   insistUntil: number | null;
   /** What could be left out of it last. */
   omittedBytes: number;
@@ -33,7 +35,10 @@ interface Tries {
   kept: SnapshotKept | null;
 }
 
-/** How long a follower is not tried again after a snapshot that did not reach it: longer with each failure. */
+/**
+ * How long a follower is not tried again after a snapshot that did not reach it: longer with each
+ * failure.
+ */
 const retryAfterMs = { least: 100, most: 10_000 };
 
 /** Sends our snapshots to followers that need one: one at a time to each. */
@@ -95,12 +100,18 @@ export class SnapshotSends {
     this.#retained.releaseAll();
   }
 
-  /** A transfer that was given up does not wait for the read that it was in; whoever closes the node wants its files closed. */
+  /**
+   * A transfer that was given up does not wait for the read that it was in; whoever closes the node
+   * wants its files closed.
+   */
   async readsEnded(): Promise<void> {
     await this.#work.ended(Promise.all(this.#reading));
   }
 
-  /** @returns whether it was delivered, or the older one that had broken off; if not, when it is time to try again. */
+  /**
+   * @returns whether it was delivered, or the older one that had broken off; if not, when it is
+   *   time to try again.
+   */
   async #send(message: InstallSnapshot, given: AbortSignal): Promise<boolean> {
     const { to, snapshot } = message;
     const tries = this.#tries.get(to) ?? {
@@ -139,7 +150,7 @@ export class SnapshotSends {
   }
 
   #begin(message: InstallSnapshot, tries: Tries, given: AbortSignal): Promise<void> {
-    const { to, forWitness } = message;
+    const { to } = message;
     given.throwIfAborted();
     const insists =
       this.#work.ports.clock.now() < (tries.insistUntil ?? 0) &&
@@ -151,28 +162,22 @@ export class SnapshotSends {
     }
     tries.snapshot = snapshot;
     this.#retained.hold(to, snapshot.index);
-    return this.#deliver(
-      { ...message, snapshot },
-      forWitness === true ? noChunks() : this.#readOwn(snapshot.index),
-      given,
-    );
+    return this.#deliver({ ...message, snapshot }, this.#readOwn(snapshot.index), given);
   }
 
-  /** Delivers what a follower lacks of it, if what it has kept are our very bytes, and we still have the log behind. @returns whether it is so. */
+  /**
+   * Delivers what a follower lacks of it, if what it has kept are our very bytes, and we still have
+   * the log behind. @returns whether it is so.
+   */
   async #resume(
     message: InstallSnapshot,
     tries: Tries,
     { index, term, prefix }: SnapshotKept,
     given: AbortSignal,
   ): Promise<boolean> {
-    const { to, snapshot, forWitness } = message;
+    const { to, snapshot } = message;
     tries.kept = null;
-    if (
-      index !== snapshot.index ||
-      term !== message.term ||
-      forWitness === true ||
-      !this.#retained.holds(to, index)
-    )
+    if (index !== snapshot.index || term !== message.term || !this.#retained.holds(to, index))
       return false;
     this.#retained.hold(to, index);
     const source = this.#readOwn(index);
@@ -231,7 +236,10 @@ export class SnapshotSends {
     }
   }
 
-  /** If it is damaged, everybody who needs it would wait for ever: whoever is told has a new one take its place. */
+  /**
+   * If it is damaged, everybody who needs it would wait for ever: whoever is told has a new one
+   * take its place.
+   */
   async *#readOwn(index: Index): AsyncGenerator<Uint8Array, void, void> {
     let over = (): void => undefined;
     const reading = new Promise<void>((resolve) => {

@@ -19,8 +19,6 @@ export interface SnapshotEvents {
   /** A snapshot of our own is safe; entries up to `compactTo` may go. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
   reported(report: SnapshotReport): void;
-  /** Resolves when the log holds `index` on stable storage. @returns nothing if it does already. */
-  logStored(index: Index): Promise<void> | undefined;
   /** A transfer that failed has brought a follower further all the same. */
   advanced(peer: NodeId): void;
   /** What a follower had of a snapshot is lost: to a newer one, or to its restart. */
@@ -32,8 +30,9 @@ export interface SnapshotEvents {
 }
 
 /**
- * Takes snapshots when enough was applied, sends them to followers that need one, and stores those that come in. All three are streams, held
- * to a rate, and beside the log: none of them makes a proposal wait.
+ * Takes snapshots when enough was applied, sends them to followers that need one, and stores those
+ * that come in. All three are streams, held to a rate, and beside the log: none of them makes a
+ * proposal wait.
  */
 export class Snapshots {
   readonly receptions: SnapshotReceptions;
@@ -45,7 +44,10 @@ export class Snapshots {
   #lastIndex: Index;
   #entriesSince = 0;
   #bytesSince = 0;
-  /** The newest of our own, if it could not be read when a follower needed it: another must take its place. 0 for none. */
+  /**
+   * The newest of our own, if it could not be read when a follower needed it: another must take its
+   * place. 0 for none.
+   */
   #unreadableIndex: Index = 0;
 
   /** @param lastIndex - of the newest snapshot; 0 for none. */
@@ -69,7 +71,9 @@ export class Snapshots {
     });
   }
 
-  /** Whether enough was applied for the next one. Called for every batch, with what is applied now. */
+  /**
+   * Whether enough was applied for the next one. Called for every batch, with what is applied now.
+   */
   isDueAfter(entries: readonly Entry[]): boolean {
     this.#entriesSince += entries.length;
     let bytes = 0;
@@ -85,8 +89,8 @@ export class Snapshots {
   }
 
   /**
-   * Takes a snapshot of the state machine, which is idle at `metadata.index` at this very moment. One at a time: while one is being taken,
-   * its promise is given. Never throws.
+   * Takes a snapshot of the state machine, which is idle at `metadata.index` at this very moment.
+   * One at a time: while one is being taken, its promise is given. Never throws.
    */
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
@@ -119,9 +123,6 @@ export class Snapshots {
         throw error;
       });
       await this.#fill(writer, watchdog.watch(chunks), signal);
-      // A restart takes no snapshot that is ahead of its log, so until then this one cannot replace any other.
-      const stored = this.#events.logStored(metadata.index);
-      if (stored !== undefined) await orAborted(stored, signal);
     } catch (error) {
       throw snapshotFailed("it could not be taken", error);
     } finally {
@@ -164,7 +165,10 @@ export class Snapshots {
     this.#sends.kept(message);
   }
 
-  /** What followers need of one that leads no more is another's to send, and who was taken out needs nothing. */
+  /**
+   * What followers need of one that leads no more is another's to send, and who was taken out needs
+   * nothing.
+   */
   observe(event: TraceEvent): void {
     this.receptions.observe(event);
     if (event.type === "role" && event.role !== "leader")

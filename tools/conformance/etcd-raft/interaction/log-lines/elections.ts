@@ -23,7 +23,6 @@ export function refusedCampaignLine(
   switch (obstacle) {
     case "leader":
       return debug(`${hex(id)} ignoring MsgHup because already leader`);
-    case "witness":
     case "notVoter":
     case "restoring":
       return warn(`${hex(id)} is unpromotable and can not campaign`);
