@@ -7,7 +7,7 @@ export default defineConfig({
     index: "src/index.ts",
     "client/index": "src/client/index.ts",
     "runtime/index": "src/runtime/index.ts",
-    // Beside the shared chunks, one of which looks for it there.
-    "piscina-worker": "src/adapters/piscina-worker.js",
+    // Emitted next to the shared chunks, where piscina-pool.ts expects to find it.
+    "piscina-worker": "src/runtime/piscina-worker.js",
   },
 });

@@ -1,7 +1,7 @@
 import { encodeConfigurationChange } from "@octopii/raft";
 import { expect, it } from "vitest";
-import { AddressBook } from "../src/replica/address-book.js";
-import { ChunkReader } from "../src/state-machine/chunk-reader.js";
+import { AddressBook } from "../src/replication/address-book.js";
+import { ChunkReader } from "../src/storage/snapshots/chunk-reader.js";
 
 const founders = [
   { id: 1, address: "one:1" },

@@ -6,7 +6,7 @@ import { type Client, type ClientOptions, createClient, keyValueClient } from ".
 import { bytes, members, start, text } from "./support/cluster.js";
 
 const addresses = members.map(({ address }) => address);
-const refusedCode = "OCTOPII_CORE_IDENTITY_REFUSED";
+const refusedCode = "OCTOPII_CORE_IDENTITY_REJECTED";
 
 /** A client's transport on which members can be made to refuse it, or to take their time. */
 class Doors implements Transport {

@@ -117,7 +117,7 @@ class Lab {
   }
 }
 
-const foreign = "OCTOPII_CORE_DIRECTORY_FOREIGN";
+const foreign = "OCTOPII_CORE_DATA_DIRECTORY_MISMATCH";
 const missing = "OCTOPII_CORE_LOG_MISSING";
 const logFiles = (image: Image): string[] =>
   [...image.keys()].filter((name) => name.startsWith("/data/log/"));
@@ -274,7 +274,7 @@ describe("a data directory, and the log in it", () => {
   it.each([
     ["does not count on a log that has lost something in a repair", 2_000, true],
     ["counts on a log that was repaired without a loss", -30, false],
-  ])("%s", async (_what, at, hasLost) => {
+  ])("%s", async (_what, at, lostData) => {
     const lab = new Lab();
     await lab.use(a, 3);
     lab.tamper((image) => {
@@ -289,9 +289,9 @@ describe("a data directory, and the log in it", () => {
     const report = await lab.world.runUntilSettled(
       repairWalrus("/data/log", {}, { fileSystem, random }),
     );
-    expect(report).toMatchObject({ changed: true, newLogId: hasLost ? expect.any(String) : null });
+    expect(report).toMatchObject({ changed: true, newLogId: lostData ? expect.any(String) : null });
     lab.process.kill();
-    if (hasLost)
+    if (lostData)
       await lab.expectRefusal(
         a,
         missing,

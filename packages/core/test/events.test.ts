@@ -27,8 +27,8 @@ describe("a node's events", () => {
 
   it("tell of snapshots, taken and restored, also to who iterates", async () => {
     const { world, leader, nodes } = await start(101, keyValueStore, {
-      snapshotEntries: 10,
-      tailEntries: 2,
+      snapshotThreshold: 10,
+      trailingEntries: 2,
     });
     const away = nodes.find((node) => !node.isLeader) as Node;
     const process = world.process(`n${away.id}`);

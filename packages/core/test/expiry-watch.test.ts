@@ -1,8 +1,8 @@
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 import { createManualTime } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { ExpiryWatch } from "../src/adapters/credentials/expiry-watch.js";
 import { createRuntime } from "../src/index.js";
+import { ExpiryWatch } from "../src/server/transport/expiry-watch.js";
 
 const dayMs = 24 * 60 * 60 * 1000;
 const settle = async (): Promise<void> => {

@@ -63,7 +63,7 @@ describe.each(sweeps)(
       "lose nothing that was acknowledged, seed %i",
       { timeout: 600_000 },
       async (seed) => {
-        const tuning = { snapshotEntries: 50, tailEntries: 10, logSegmentBytes: 16_384 };
+        const tuning = { snapshotThreshold: 50, trailingEntries: 10, logSegmentBytes: 16_384 };
         const cluster = await RestlessCluster.open(
           1_000 * sweep.percent + seed,
           sweep.size,

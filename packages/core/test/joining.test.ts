@@ -6,7 +6,7 @@ import {
   keyValueStore,
   type NetworkFaults,
 } from "../src/index.js";
-import { judgeContact } from "../src/node/joining.js";
+import { getJoinState } from "../src/server/join-cluster.js";
 import {
   bytes,
   identityOf,
@@ -276,7 +276,7 @@ it("a newcomer whose contact has halted is told so, once, and joins all the same
 });
 
 it("a newcomer whose snapshot takes long is not told that nothing has come", async () => {
-  const { world, leader } = await start(104, keyValueStore, { tailEntries: 0 });
+  const { world, leader } = await start(104, keyValueStore, { trailingEntries: 0 });
   await world.runUntilSettled(keyValueClient(leader()).put("k", new Uint8Array(300_000)));
   await world.runUntilSettled(leader().snapshot());
   world.process(`n${leader().id}`).disk.configure({ readLatency: { minMs: 2_000, meanMs: 2_000 } });
@@ -298,8 +298,8 @@ it("a newcomer whose snapshot takes long is not told that nothing has come", asy
 it("a busy contact, which never has applied all that is committed, is believed when it has applied what was committed before", () => {
   const busy = { members: [], leaderId: 1, appliedIndex: 990, commitIndex: 1_000 };
   const removed = { lastIndex: 500, leaderId: 0 };
-  expect(judgeContact(busy, null, 4, removed)).toBe("unknown");
-  expect(judgeContact(busy, 980, 4, removed)).toBe("removed");
-  expect(judgeContact({ ...busy, leaderId: 0 }, 980, 4, removed)).toBe("unknown");
-  expect(judgeContact(busy, 980, 4, { lastIndex: 0, leaderId: 0 })).toBe("absent");
+  expect(getJoinState(busy, null, 4, removed)).toBe("unknown");
+  expect(getJoinState(busy, 980, 4, removed)).toBe("removed");
+  expect(getJoinState({ ...busy, leaderId: 0 }, 980, 4, removed)).toBe("unknown");
+  expect(getJoinState(busy, 980, 4, { lastIndex: 0, leaderId: 0 })).toBe("absent");
 });

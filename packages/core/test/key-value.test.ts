@@ -5,7 +5,7 @@ import {
   decodeKeyValueRequest,
   encodeKeyValueRequest,
   type KeyValueRequest,
-} from "../src/state-machine/key-value-codec.js";
+} from "../src/machines/key-value/key-value-codec.js";
 
 const key = fc.string({ unit: "grapheme", maxLength: 20 });
 const request: fc.Arbitrary<KeyValueRequest> = fc.oneof(

@@ -99,7 +99,7 @@ describe("the entries of a node's log", () => {
   });
 
   it("begin after the snapshot where the log was compacted", async () => {
-    const { world, leader } = await start(93, sink, { tailEntries: 0 });
+    const { world, leader } = await start(93, sink, { trailingEntries: 0 });
     for (const command of ["a", "b"]) await world.runUntilSettled(leader().propose(bytes(command)));
     const index = await world.runUntilSettled(leader().snapshot());
     await world.runUntil(() => leader().status().compactedIndex === index);

@@ -1,6 +1,6 @@
 import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
 import { describe, expect, it } from "vitest";
-import { logLimits } from "../src/node/log-limits.js";
+import { logLimits } from "../src/storage/log/log-limits.js";
 
 const mebibyte = 1024 * 1024;
 

@@ -7,7 +7,7 @@ beforeAll(() => prepareWalrus());
 
 type Cluster = Awaited<ReturnType<typeof start>>;
 
-const snapshots = { snapshotEntries: 5, tailEntries: 2 };
+const snapshots = { snapshotThreshold: 5, trailingEntries: 2 };
 
 async function fill({ world, leader }: Cluster, from: number, to: number): Promise<void> {
   for (let i = from; i < to; i++)
@@ -85,7 +85,7 @@ describe("membership", () => {
     // Two voters would be left, of whom one is dead.
     const change = leader().remove(stays);
     await expect(world.runUntilSettled(change)).rejects.toMatchObject({
-      code: "OCTOPII_CORE_CHANGE_REFUSED",
+      code: "OCTOPII_CORE_CHANGE_REJECTED",
       outcome: "failed",
     });
   });
@@ -116,9 +116,9 @@ describe("snapshots", () => {
 
   it("are taken on demand", async () => {
     const cluster = await start(44, keyValueStore, {
-      snapshotEntries: 0,
+      snapshotThreshold: 0,
       snapshotBytes: 0,
-      tailEntries: 0,
+      trailingEntries: 0,
     });
     const { world, leader } = cluster;
     await fill(cluster, 0, 10);

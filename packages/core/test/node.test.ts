@@ -8,7 +8,7 @@ import {
   keyValueClient,
   keyValueStore,
   type Node,
-  type NodeParts,
+  type NodeDependencies,
   type StateMachine,
 } from "../src/index.js";
 import { bytes, members, start, text } from "./support/cluster.js";
@@ -125,11 +125,11 @@ describe("close", () => {
 it("is refused what cannot work, at once: a state machine without methods, and a call of itself", async () => {
   const options = { id: 1, cluster: "test", directory: "/data", members };
   for (const parts of [{}, undefined, { stateMachine: { query: () => bytes("") } }]) {
-    expect(() => createNode(options, parts as unknown as NodeParts)).toThrow(
+    expect(() => createNode(options, parts as unknown as NodeDependencies)).toThrow(
       /needs a stateMachine with the methods apply and query/,
     );
   }
-  const services = { greet: () => "hello" } as unknown as NonNullable<NodeParts["services"]>;
+  const services = { greet: () => "hello" } as unknown as NonNullable<NodeDependencies["services"]>;
   expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
     /services must be a router, as createRouter/,
   );
@@ -148,7 +148,7 @@ it("two newcomers are not both added at one address, however close they come", a
   const ends = await world.runUntilSettled(Promise.all(calls));
   expect(ends).toEqual([
     undefined,
-    expect.objectContaining({ code: "OCTOPII_CORE_CHANGE_REFUSED" }),
+    expect.objectContaining({ code: "OCTOPII_CORE_CHANGE_REJECTED" }),
   ]);
   await world.runUntilSettled(leader().remove(7));
   await world.runUntilSettled(leader().addLearner(8, "n7:7000"));
@@ -166,7 +166,7 @@ describe("a client", () => {
     const { world } = await start(116, faulty, {}, () => ({ authorize }));
     for (const [name, code] of [
       ["client", "OCTOPII_CORE_INTERNAL"],
-      ["stranger", "OCTOPII_CORE_IDENTITY_REFUSED"],
+      ["stranger", "OCTOPII_CORE_IDENTITY_REJECTED"],
     ] as const) {
       const { transport, clock, scheduler, random } = world.process(name);
       const client = createClient(

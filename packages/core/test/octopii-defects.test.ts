@@ -134,7 +134,7 @@ it("a query changes nothing, whatever bytes it is given: a command among them is
 });
 
 describe("a snapshot", () => {
-  const tuning = { snapshotEntries: 50, tailEntries: 5, logSegmentBytes: 16 * 1024 };
+  const tuning = { snapshotThreshold: 50, trailingEntries: 5, logSegmentBytes: 16 * 1024 };
   const value = (i: number): string => `value ${i} ${"x".repeat(200)}`;
   const write = async (
     cluster: Awaited<ReturnType<typeof start>>,

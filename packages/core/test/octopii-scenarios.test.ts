@@ -58,7 +58,10 @@ describe("a cluster, as Octopii tests it", () => {
   });
 
   it("sends a snapshot to a member that was away for 400 writes, and all of its values are right", async () => {
-    const cluster = await RestlessCluster.open(213, 3, { snapshotEntries: 50, tailEntries: 10 });
+    const cluster = await RestlessCluster.open(213, 3, {
+      snapshotThreshold: 50,
+      trailingEntries: 10,
+    });
     const leader = await cluster.leader();
     const away = cluster.nodes.find((node) => node !== leader) as Node;
     cluster.crash(away.id);

@@ -1,7 +1,7 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, keyValueClient, keyValueStore, type Node } from "../src/index.js";
-import { type OperationRequest, operationProblem } from "../src/operations/request.js";
+import { type AdminRequest, validateAdminRequest } from "../src/protocol/admin-request.js";
 import { bytes, joining, members, nodeIn, type Started, start, text } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -134,7 +134,7 @@ describe("an operation", () => {
     for (const node of [leader(), follower()]) {
       const before = node.status().lastIndex;
       const error = await world.runUntilSettled(operation(node).catch((reason: unknown) => reason));
-      expect(error).toMatchObject({ code: "OCTOPII_CORE_CHANGE_REFUSED", outcome: "failed" });
+      expect(error).toMatchObject({ code: "OCTOPII_CORE_CHANGE_REJECTED", outcome: "failed" });
       expect(node.status().lastIndex).toBe(before);
     }
   });
@@ -181,7 +181,7 @@ describe("an operation", () => {
       () => leader().replaceMember(3, 4, "n4:7999"),
     ])
       await expect(world.runUntilSettled(call())).rejects.toMatchObject({
-        code: "OCTOPII_CORE_CHANGE_REFUSED",
+        code: "OCTOPII_CORE_CHANGE_REJECTED",
         outcome: "failed",
       });
     expect(leader().membership()).toContainEqual(
@@ -233,7 +233,7 @@ describe("an operation", () => {
   });
 
   it("moves a member to another address, which every member learns, one included that starts later", async () => {
-    const cluster = await start(66, keyValueStore, { snapshotEntries: 5, tailEntries: 2 });
+    const cluster = await start(66, keyValueStore, { snapshotThreshold: 5, trailingEntries: 2 });
     const { world, leader, nodes } = cluster;
     const moved = nodes.find(({ isLeader }) => !isLeader) as Node;
     const process = world.process(`n${moved.id}`);
@@ -286,9 +286,9 @@ describe("an operation", () => {
       { type: "addVoter", id: 1, address: 7 },
     ];
     for (const request of [...wrong, { type: "replace", id: 1, address: "a:1" }]) {
-      expect(operationProblem(request as OperationRequest)).toMatch(/^[A-Z].*\.$/);
+      expect(validateAdminRequest(request as AdminRequest)).toMatch(/^[A-Z].*\.$/);
     }
-    expect(operationProblem({ type: "replace", id: 1, newId: 2, address: "a:1" })).toBeNull();
+    expect(validateAdminRequest({ type: "replace", id: 1, newId: 2, address: "a:1" })).toBeNull();
   });
 });
 

@@ -1,12 +1,12 @@
 import type { Connection, Logger, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { answerHello, type Greeting } from "../src/peers/greeting.js";
-import { PeerLink } from "../src/peers/peer-link.js";
+import { acceptHandshake, type Handshake } from "../src/network/peers/handshake.js";
+import { PeerLink } from "../src/network/peers/peer-link.js";
 import {
   greeting,
   microtasks,
-  noAcquaintances,
+  noKnownPeers,
   ScriptedConnection,
   ScriptedStream,
 } from "./support/link-peer.js";
@@ -49,7 +49,7 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
   const link = new PeerLink(
     peerId,
     "10.0.0.2:7001",
-    { id: ownId, life: 7, acquaintances: noAcquaintances() },
+    { id: ownId, life: 7, acquaintances: noKnownPeers() },
     ports,
     { minMs: 100, maxMs: 2_000 },
     observer,
@@ -57,14 +57,14 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
   return { time, link, dialed, failures, inbound: () => new ScriptedConnection(peer, null) };
 }
 
-const hello = (life: number, hellos: number): Greeting => ({
+const hello = (life: number, hellos: number): Handshake => ({
   kind: "hello",
   life,
   hellos,
-  disk: 0,
-  founders: 0,
-  isFounder: false,
-  isBlank: false,
+  storageId: 0,
+  clusterId: 0,
+  isInitialMember: false,
+  isLogEmpty: false,
 });
 
 describe("two members that agree on a connection", () => {
@@ -191,7 +191,7 @@ describe("two members that agree on a connection", () => {
     ]) {
       const stream = new ScriptedStream();
       let asked = 0;
-      answerHello(stream, () => {
+      acceptHandshake(stream, () => {
         asked += 1;
         return { ...hello(1, 0), kind: "accept" };
       });

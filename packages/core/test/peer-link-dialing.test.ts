@@ -1,8 +1,8 @@
 import type { Connection, ConnectionClose, Logger, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { PeerLink } from "../src/peers/peer-link.js";
-import { greeting, microtasks, noAcquaintances, ScriptedConnection } from "./support/link-peer.js";
+import { PeerLink } from "../src/network/peers/peer-link.js";
+import { greeting, microtasks, noKnownPeers, ScriptedConnection } from "./support/link-peer.js";
 
 const nothing = (): void => undefined;
 const logger = {
@@ -58,7 +58,7 @@ function lab(seed = 1) {
   const link = new PeerLink(
     2,
     "10.0.0.2:7001",
-    { id: 1, life: 7, acquaintances: noAcquaintances() },
+    { id: 1, life: 7, acquaintances: noKnownPeers() },
     ports,
     { minMs: 100, maxMs: 2_000 },
     observer,

@@ -1,8 +1,8 @@
 import type { Connection, Logger, PeerIdentity, Transport } from "@octopii/interfaces";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import { PeerLink } from "../src/peers/peer-link.js";
-import { greeting, microtasks, noAcquaintances, ScriptedConnection } from "./support/link-peer.js";
+import { PeerLink } from "../src/network/peers/peer-link.js";
+import { greeting, microtasks, noKnownPeers, ScriptedConnection } from "./support/link-peer.js";
 
 /** What the next dials come to: an error, or whom they find. */
 type Outcome = Error | PeerIdentity;
@@ -46,7 +46,7 @@ class Lab {
     this.#link = new PeerLink(
       2,
       "10.0.0.2:7001",
-      { id: 1, life: 7, acquaintances: noAcquaintances() },
+      { id: 1, life: 7, acquaintances: noKnownPeers() },
       ports,
       { minMs: 100, maxMs: 2_000 },
       observer,

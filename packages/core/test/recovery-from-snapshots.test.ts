@@ -7,12 +7,12 @@ import {
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
+  inspectNode,
   keyValueClient,
   keyValueStore,
   type Node,
+  type RecoveryInfo,
   recoverCluster,
-  type SurvivingLog,
-  surveyNode,
 } from "../src/index.js";
 import { bytes, nodeIn } from "./support/cluster.js";
 
@@ -29,18 +29,18 @@ const isSnapshot = (path: string): boolean => path.startsWith("/data/snapshots/"
 class LoneNode {
   readonly world: World;
   process: SimulatedProcess;
-  readonly #tailEntries: number;
+  readonly #trailingEntries: number;
 
-  constructor(world: World, tailEntries: number) {
+  constructor(world: World, trailingEntries: number) {
     this.world = world;
-    this.#tailEntries = tailEntries;
+    this.#trailingEntries = trailingEntries;
     this.process = world.process("n9");
   }
 
   async run<Value>(use: (node: Node) => Promise<Value>): Promise<Value> {
     const node = nodeIn(this.process, 9, keyValueStore(), [], {
       members,
-      tailEntries: this.#tailEntries,
+      trailingEntries: this.#trailingEntries,
     });
     await this.world.runUntilSettled(node.start());
     const value = await use(node);
@@ -83,20 +83,20 @@ class LoneNode {
     return this.process.disk.durableImage();
   }
 
-  survey(): Promise<SurvivingLog> {
-    return this.world.runUntilSettled(surveyNode(options, this.process));
+  survey(): Promise<RecoveryInfo> {
+    return this.world.runUntilSettled(inspectNode(options, this.process));
   }
 
-  async recover(): Promise<SurvivingLog> {
+  async recover(): Promise<RecoveryInfo> {
     const found = await this.world.runUntilSettled(recoverCluster(options, this.process));
     this.restart();
     return found;
   }
 }
 
-/** A node with the keys 2 to 31, and a snapshot of those up to 20. Its log begins with entry 13, or keeps more if `tailEntries` says so. */
-async function compactedNode(seed: number, tailEntries = 8): Promise<LoneNode> {
-  const lone = new LoneNode(createSimulation({ seed }), tailEntries);
+/** A node with the keys 2 to 31, and a snapshot of those up to 20. Its log begins with entry 13, or keeps more if `trailingEntries` says so. */
+async function compactedNode(seed: number, trailingEntries = 8): Promise<LoneNode> {
+  const lone = new LoneNode(createSimulation({ seed }), trailingEntries);
   await lone.run(async (node) => {
     await lone.write(node, 2, 20);
     expect(await lone.world.runUntilSettled(node.snapshot())).toBe(20);

@@ -2,12 +2,12 @@ import type { SimulatedProcess } from "@octopii/testing";
 import { prepareWalrus, repairWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import {
+  inspectNode,
   keyValueClient,
   keyValueStore,
   type Node,
   type NodeOptions,
   recoverCluster,
-  surveyNode,
 } from "../src/index.js";
 import { bytes, joining, listening, members, nodeIn, start, text } from "./support/cluster.js";
 
@@ -39,7 +39,7 @@ describe("a cluster that has lost its quorum for ever", () => {
   it("goes on with one survivor, which has all that was acknowledged to it, and takes others in under new ids", async () => {
     const cluster = await lostMajority(401);
     const { world, id, process } = cluster;
-    const found = await world.runUntilSettled(surveyNode(optionsOf(id), process));
+    const found = await world.runUntilSettled(inspectNode(optionsOf(id), process));
     expect(found).toMatchObject({ lastTerm: 1, lastIndex: 21 });
     expect(await world.runUntilSettled(recoverCluster(optionsOf(id), process))).toEqual(found);
     const survivor = nodeIn(process, id, keyValueStore());

@@ -1,10 +1,10 @@
 import { expect, it } from "vitest";
 import type { StateMachine } from "../src/index.js";
-import { AddressBook } from "../src/replica/address-book.js";
-import { Replica } from "../src/replica/replica.js";
-import { SkippedEntries } from "../src/replica/skipped-entries.js";
-import { encodeSkip } from "../src/sessions/envelope.js";
-import { SessionTable } from "../src/sessions/session-table.js";
+import { encodeSkip } from "../src/protocol/envelope.js";
+import { AddressBook } from "../src/replication/address-book.js";
+import { ReplicatedStateMachine } from "../src/replication/replicated-state-machine.js";
+import { SessionTable } from "../src/replication/session-table.js";
+import { SkippedEntries } from "../src/replication/skipped-entries.js";
 
 /** A snapshot of one address book and three chunks, which counts how often it was let go of. */
 function snapshot(book: AddressBook): {
@@ -56,7 +56,7 @@ it.each([
     halted: () => undefined,
     resumed: () => undefined,
   };
-  await new Replica(machine(restore), book, history, events)
+  await new ReplicatedStateMachine(machine(restore), book, history, events)
     .forRaft()
     .restore?.(chunks)
     .catch(() => undefined);
@@ -74,7 +74,7 @@ it("a replica that has applied what the cluster skips, and has no state from bef
     halted: () => undefined,
     resumed: () => undefined,
   };
-  const replica = new Replica(
+  const replica = new ReplicatedStateMachine(
     machine(async () => undefined),
     new AddressBook([]),
     history,
@@ -111,7 +111,9 @@ it.each(["generator", "async generator"])(
       resumed: () => undefined,
     };
     const taken =
-      new Replica(stateMachine, new AddressBook([]), history, events).forRaft().snapshot?.() ?? [];
+      new ReplicatedStateMachine(stateMachine, new AddressBook([]), history, events)
+        .forRaft()
+        .snapshot?.() ?? [];
     state = 2;
     const chunks: Uint8Array[] = [];
     for await (const chunk of taken) chunks.push(chunk);

@@ -11,7 +11,7 @@ import {
 import { createSimulation, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
-import { createNode, keyValueStore, type Node, type NodeParts } from "../src/index.js";
+import { createNode, keyValueStore, type Node, type NodeDependencies } from "../src/index.js";
 import { bytes, identityOf, members } from "./support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -34,7 +34,7 @@ interface Cluster {
 }
 
 /** Three nodes, each with the application's methods on its port. */
-async function start(seed: number, parts: Partial<NodeParts> = {}): Promise<Cluster> {
+async function start(seed: number, parts: Partial<NodeDependencies> = {}): Promise<Cluster> {
   const world = createSimulation({ seed });
   const heard: string[] = [];
   const warnings: string[] = [];

@@ -54,7 +54,7 @@ describe("an answer too large for a client", () => {
     const session = await world.runUntilSettled(client.openSession());
     const before = leader().status().lastIndex;
     const applied = {
-      code: "OCTOPII_CORE_ANSWER_TOO_LARGE",
+      code: "OCTOPII_CORE_RESPONSE_TOO_LARGE",
       outcome: "unknown",
       message: expect.stringMatching(/applied.*300000 bytes/),
     };
@@ -62,12 +62,12 @@ describe("an answer too large for a client", () => {
     const error = await settled(session.propose(new Uint8Array(1)));
     expect(error).toMatchObject(applied);
     expect(await settled(session.propose(new Uint8Array(1), { again: error }))).toMatchObject({
-      code: "OCTOPII_CORE_NOT_REPEATABLE",
+      code: "OCTOPII_CORE_RESULT_EVICTED",
     });
     expect(leader().status().lastIndex).toBe(before + 2);
     for (const consistency of ["linearizable", "stale"] as const) {
       const asked = await settled(client.query(new Uint8Array(1), { consistency }));
-      expect(asked).toMatchObject({ code: "OCTOPII_CORE_ANSWER_TOO_LARGE", outcome: "failed" });
+      expect(asked).toMatchObject({ code: "OCTOPII_CORE_RESPONSE_TOO_LARGE", outcome: "failed" });
     }
     await world.runUntilSettled(client.close());
   });

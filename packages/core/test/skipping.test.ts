@@ -1,8 +1,8 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { createClient, type Node, type StateMachine } from "../src/index.js";
-import { proposeMethod } from "../src/service/methods.js";
-import { encodeSkip } from "../src/sessions/envelope.js";
+import { encodeSkip } from "../src/protocol/envelope.js";
+import { proposeMethod } from "../src/protocol/methods.js";
 import {
   bytes,
   identityOf,
@@ -174,14 +174,14 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     const { world, nodes, leader } = cluster;
     const index = await poisoned(cluster);
     expect(await world.runUntilSettled(failure(leader().skipEntry(index - 1)))).toMatchObject({
-      code: "OCTOPII_CORE_CHANGE_REFUSED",
+      code: "OCTOPII_CORE_CHANGE_REJECTED",
       message: `Nothing is skipped: node ${leader().id}, the leader, has not halted at entry ${index - 1}, but at entry ${index}.`,
     });
     const other = nodes.find((node) => !node.isLeader)?.id ?? 0;
     const mended = await restart(cluster, other, diary(true));
     await world.runUntil(() => mended.status().appliedIndex >= index);
     expect(await world.runUntilSettled(failure(leader().skipEntry(index)))).toMatchObject({
-      code: "OCTOPII_CORE_CHANGE_REFUSED",
+      code: "OCTOPII_CORE_CHANGE_REJECTED",
       message: expect.stringContaining(`node ${other} could apply entry ${index}`),
     });
     // So the others are mended as well, and nothing is lost.

@@ -2,8 +2,8 @@ import type { Connection, Logger, Transport } from "@octopii/interfaces";
 import { createRpc } from "@octopii/rpc";
 import { createManualTime, createRandom } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { Peers } from "../src/peers/peers.js";
-import { greeting, microtasks, noAcquaintances, ScriptedConnection } from "./support/link-peer.js";
+import { Peers } from "../src/network/peers/peers.js";
+import { greeting, microtasks, noKnownPeers, ScriptedConnection } from "./support/link-peer.js";
 
 const nothing = (): void => undefined;
 
@@ -24,8 +24,8 @@ async function warningsOf(members: readonly { id: number; address: string }[]): 
     minMs: 100,
     maxMs: 2_000,
   });
-  peers.introduce(noAcquaintances());
-  peers.reach(members);
+  peers.start(noKnownPeers());
+  peers.setMembers(members);
   await microtasks();
   peers.close();
   return warnings;

@@ -1,3 +1,4 @@
+import { noopLogger } from "@octopii/common";
 import type { Clock, Logger, Random, Scheduler, Transport } from "@octopii/interfaces";
 import {
   createRpc,
@@ -8,37 +9,36 @@ import {
   type RpcError,
 } from "@octopii/rpc";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
-import { isAddress } from "../address.js";
-import type { CallOptions, QueryOptions } from "../call-options.js";
-import {
-  CoreError,
-  type CoreErrorCode,
-  configurationError,
-  notBytes,
-  refusalOf,
-} from "../errors.js";
-import type { NodeStatus } from "../node/status.js";
-import { type Operations, Operator } from "../operations/operations.js";
-import { type OperationRequest, operateMethod, operationProblem } from "../operations/request.js";
-import { toCallerError } from "../service/error-mapping.js";
+import { type AdminRequest, adminMethod, validateAdminRequest } from "../protocol/admin-request.js";
+import { AdminBase, type ClusterAdmin } from "../protocol/cluster-admin.js";
+import { encodePlain } from "../protocol/envelope.js";
+import { toCallerError } from "../protocol/error-mapping.js";
 import {
   proposeMethod,
   queryMethod,
   snapshotMethod,
   staleQueryMethod,
   statusMethod,
-} from "../service/methods.js";
-import { Pauses } from "../service/pauses.js";
-import { Attempts, longestCallMs } from "../service/retry.js";
-import { encodePlain } from "../sessions/envelope.js";
-import { openSession, type Session } from "../sessions/session.js";
-import { silence } from "../silence.js";
-import { isRejection } from "../state-machine/state-machine.js";
-import { hedged } from "./hedged.js";
+} from "../protocol/methods.js";
+import { maxCallTimeoutMs, RetryContext } from "../protocol/retry.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { openSession, type Session } from "../protocol/session.js";
+import { isAddress } from "../types/address.js";
+import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import {
+  CoreError,
+  type CoreErrorCode,
+  configurationError,
+  notBytes,
+  validateCommand,
+} from "../types/errors.js";
+import { isRejection } from "../types/state-machine.js";
+import type { NodeStatus } from "../types/status.js";
+import { AllAttemptsFailedError, type AttemptResult, race } from "./happy-eyeballs.js";
+import { hedged } from "./hedge.js";
 import { LeaderSearch } from "./leader-search.js";
 import { MemberConnections } from "./member-connections.js";
-import { RaceLost, type RaceWon, race } from "./race.js";
-import { unreachedError } from "./unreached.js";
+import { unreachableError } from "./unreachable-error.js";
 
 /** Settings of a {@link Client}. */
 export interface ClientOptions {
@@ -59,7 +59,7 @@ export interface ClientOptions {
 }
 
 /** What a client is made of. */
-export interface ClientParts {
+export interface ClientDependencies {
   /** How to reach the members; it proves who we are. The client closes it. */
   readonly transport: Transport;
   readonly clock?: Clock;
@@ -69,7 +69,7 @@ export interface ClientParts {
 }
 
 /** Speaks to a cluster from a program that is not a member of it. */
-export interface Client extends Operations {
+export interface Client extends ClusterAdmin {
   /**
    * As a node's `propose`. A proposal is sent again by itself only when it certainly did not happen.
    * @throws {CoreError} also `IDENTITY_REFUSED`, at once, if no member accepts who we are, or proves who it is, and none is merely slow.
@@ -95,7 +95,7 @@ const connectTimeoutMsDefault = 2_000;
 const entryBytesMaxDefault = 16 * 1024 * 1024;
 
 /** How long one member is dialed before the next is dialed as well. Source: RFC 8305 section 8. */
-const headStartMs = 250;
+const connectionAttemptDelayMs = 250;
 
 /** What is left out of a frame for the envelope. */
 const envelopeBytes = 64 * 1024;
@@ -104,21 +104,21 @@ const envelopeBytes = 64 * 1024;
  * Makes a client; it connects at the first call.
  * @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem of the options at once.
  */
-export function createClient(options: ClientOptions, parts: ClientParts): Client {
+export function createClient(options: ClientOptions, provided: ClientDependencies): Client {
   const problems: string[] = [];
   if (options.addresses.length === 0) problems.push("addresses must name at least one member");
   for (const address of options.addresses)
     if (!isAddress(address, 1)) problems.push(`${address} is not host:port`);
   if (problems.length > 0) throw configurationError(problems);
-  return new ClusterClient(options, parts);
+  return new ClusterClient(options, provided);
 }
 
-class ClusterClient extends Operator implements Client {
+class ClusterClient extends AdminBase implements Client {
   readonly #options: ClientOptions;
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
-  readonly #pauses: Pauses;
+  readonly #pauses: RetryTimers;
   readonly #rpc: Rpc;
   readonly #connections: MemberConnections;
   readonly #search: LeaderSearch;
@@ -126,37 +126,37 @@ class ClusterClient extends Operator implements Client {
   #preferred: number;
   #closing: Promise<void> | null = null;
 
-  constructor(options: ClientOptions, parts: ClientParts) {
+  constructor(options: ClientOptions, provided: ClientDependencies) {
     super();
     this.#options = options;
-    this.#transport = parts.transport;
-    this.#clock = parts.clock ?? systemClock;
-    this.#scheduler = parts.scheduler ?? systemScheduler;
-    this.#pauses = new Pauses(this.#scheduler);
+    this.#transport = provided.transport;
+    this.#clock = provided.clock ?? systemClock;
+    this.#scheduler = provided.scheduler ?? systemScheduler;
+    this.#pauses = new RetryTimers(this.#scheduler);
     const maxFrameBytes = (options.maxEntryBytes ?? entryBytesMaxDefault) + envelopeBytes;
-    const ports = {
+    const dependencies = {
       clock: this.#clock,
       scheduler: this.#scheduler,
-      logger: parts.logger ?? silence,
+      logger: provided.logger ?? noopLogger,
     };
     const limits = {
       maxFrameBytes,
       maxQueuedBytes: 4 * maxFrameBytes,
       maxInboundBytes: 4 * maxFrameBytes,
-      maxTimeoutMs: longestCallMs,
+      maxTimeoutMs: maxCallTimeoutMs,
     };
-    this.#rpc = createRpc(ports, limits);
+    this.#rpc = createRpc(dependencies, limits);
     const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = options;
-    this.#connections = new MemberConnections(parts.transport, this.#rpc, connectTimeoutMs);
+    this.#connections = new MemberConnections(provided.transport, this.#rpc, connectTimeoutMs);
     this.#search = new LeaderSearch(addresses, this.#clock, (address) =>
       this.status(address, { timeoutMs: connectTimeoutMs }),
     );
     // Many clients with the same list begin at different members.
-    this.#preferred = (parts.random ?? systemRandom).uint32() % options.addresses.length;
+    this.#preferred = (provided.random ?? systemRandom).uint32() % options.addresses.length;
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const refusal = refusalOf(command, this.#options.maxEntryBytes ?? entryBytesMaxDefault);
+    const refusal = validateCommand(command, this.#options.maxEntryBytes ?? entryBytesMaxDefault);
     if (refusal !== null) return Promise.reject(refusal);
     return this.#callAny(proposeMethod, encodePlain(command), this.#attempts(options));
   }
@@ -168,7 +168,7 @@ class ClusterClient extends Operator implements Client {
       clock: this.#clock,
       pauses: this.#pauses,
       requestTimeoutMs,
-      refusalOf: (command: Uint8Array) => refusalOf(command, maxEntryBytes),
+      validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) =>
         this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
@@ -199,11 +199,11 @@ class ClusterClient extends Operator implements Client {
     return this.#callOne(address, snapshotMethod, undefined, options);
   }
 
-  protected operate(request: OperationRequest, options: CallOptions): Promise<void> {
-    const problem = operationProblem(request);
+  protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
+    const problem = validateAdminRequest(request);
     if (problem !== null)
-      return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REFUSED", problem));
-    return this.#callAny(operateMethod, { request, isPassedOn: false }, this.#attempts(options));
+      return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
+    return this.#callAny(adminMethod, { request, forwarded: false }, this.#attempts(options));
   }
 
   close(): Promise<void> {
@@ -231,7 +231,7 @@ class ClusterClient extends Operator implements Client {
   #callAny<Request, Response>(
     method: Method<Request, Response>,
     request: Request,
-    attempts: Attempts,
+    attempts: RetryContext,
     harmless = false,
     onSilence?: () => void,
   ): Promise<Response> {
@@ -281,14 +281,14 @@ class ClusterClient extends Operator implements Client {
     if (leader !== null && this.#preferred === served) this.#preferred = addresses.indexOf(leader);
   }
 
-  #liveAt(address: string): RaceWon<RpcClient> | null {
+  #liveAt(address: string): AttemptResult<RpcClient> | null {
     this.#checkOpen();
     const value = this.#connections.live(address);
     return value === null ? null : { value, position: 0 };
   }
 
   /** The first of all members that can be reached, from the one at `first` on. */
-  async #reachFrom(first: number, attempts: Attempts): Promise<RaceWon<RpcClient>> {
+  async #reachFrom(first: number, attempts: RetryContext): Promise<AttemptResult<RpcClient>> {
     const { addresses } = this.#options;
     let dialed = 0;
     try {
@@ -307,20 +307,20 @@ class ClusterClient extends Operator implements Client {
   /** The first of some members that can be reached. */
   async #reach(
     addresses: readonly string[],
-    attempts: Attempts,
+    attempts: RetryContext,
     onDial: () => void = () => undefined,
-  ): Promise<RaceWon<RpcClient>> {
+  ): Promise<AttemptResult<RpcClient>> {
     const dials = addresses.map((address) => () => {
       onDial();
       return this.#connections.dial(address);
     });
     try {
-      return await race(dials, this.#scheduler, { headStartMs, ...attempts.options });
+      return await race(dials, this.#scheduler, { connectionAttemptDelayMs, ...attempts.options });
     } catch (error) {
       this.#checkOpen();
-      if (!(error instanceof RaceLost)) throw error;
+      if (!(error instanceof AllAttemptsFailedError)) throw error;
       const unreached = addresses.map((address, i) => ({ address, failure: error.failures[i] }));
-      throw unreachedError(unreached, this.#connections.wasAccepted);
+      throw unreachableError(unreached, this.#connections.wasAccepted);
     }
   }
 
@@ -328,8 +328,8 @@ class ClusterClient extends Operator implements Client {
     if (this.#closing !== null) throw closed();
   }
 
-  #attempts(options: CallOptions): Attempts {
-    return new Attempts(
+  #attempts(options: CallOptions): RetryContext {
+    return new RetryContext(
       this.#clock,
       this.#pauses,
       options,

@@ -4,17 +4,25 @@
  *
  * @packageDocumentation
  */
-export type { CallOptions, Consistency, QueryOptions } from "../call-options.js";
-export { CoreError, type CoreErrorCode, type CoreErrorOptions, isCoreError } from "../errors.js";
-export type { MemberStatus, NodeRole, NodeStatus } from "../node/status.js";
-export type { Operations } from "../operations/operations.js";
-export type { Halt } from "../replica/halt.js";
-export type { Session, SessionCallOptions } from "../sessions/session.js";
-export { type CounterClient, counterClient } from "../state-machine/counter.js";
+
+export { type CounterClient, counterClient } from "../machines/counter.js";
+export { type KeyValueClient, keyValueClient } from "../machines/key-value/key-value-client.js";
+export type { Replicated } from "../types/replicated.js";
+export type { ClusterAdmin } from "../protocol/cluster-admin.js";
+export type { Session, SessionCallOptions } from "../protocol/session.js";
+export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
 export {
-  type KeyValueClient,
-  keyValueClient,
-  type Replicated,
-} from "../state-machine/key-value-client.js";
-export { isRejection, Rejection } from "../state-machine/state-machine.js";
-export { type Client, type ClientOptions, type ClientParts, createClient } from "./client.js";
+  CoreError,
+  type CoreErrorCode,
+  type CoreErrorOptions,
+  isCoreError,
+} from "../types/errors.js";
+export type { Halt } from "../types/halt.js";
+export { isRejection, Rejection } from "../types/state-machine.js";
+export type { MemberStatus, NodeRole, NodeStatus } from "../types/status.js";
+export {
+  type Client,
+  type ClientDependencies,
+  type ClientOptions,
+  createClient,
+} from "./client.js";

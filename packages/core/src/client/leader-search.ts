@@ -1,5 +1,5 @@
 import type { Clock } from "@octopii/interfaces";
-import type { NodeStatus } from "../node/status.js";
+import type { NodeStatus } from "../types/status.js";
 
 /** The least time between two searches, and before the first: a client that ends sooner gains less than a second handshake costs. */
 const intervalMs = 1_000;
@@ -11,18 +11,18 @@ const avoidedMs = 60_000;
 export class LeaderSearch {
   readonly #addresses: readonly string[];
   readonly #clock: Clock;
-  readonly #statusOf: (address: string) => Promise<NodeStatus>;
+  readonly #getStatus: (address: string) => Promise<NodeStatus>;
   readonly #avoidedUntil = new Map<string, number>();
   #dueAt: number;
 
   constructor(
     addresses: readonly string[],
     clock: Clock,
-    statusOf: (address: string) => Promise<NodeStatus>,
+    getStatus: (address: string) => Promise<NodeStatus>,
   ) {
     this.#addresses = addresses;
     this.#clock = clock;
-    this.#statusOf = statusOf;
+    this.#getStatus = getStatus;
     this.#dueAt = clock.now() + intervalMs;
   }
 
@@ -45,7 +45,7 @@ export class LeaderSearch {
   }
 
   async #namedBy(asked: string): Promise<string | null> {
-    const status = await this.#statusOf(asked);
+    const status = await this.#getStatus(asked);
     if (status.role === "leader") return null;
     const address = status.members.find(({ id }) => id === status.leaderId)?.address ?? null;
     if (address === null || !this.#addresses.includes(address)) return null;
@@ -55,7 +55,7 @@ export class LeaderSearch {
   }
 
   async #leads(address: string): Promise<boolean> {
-    const status = await this.#statusOf(address).catch(() => null);
+    const status = await this.#getStatus(address).catch(() => null);
     if (status === null) this.avoid(address);
     return status?.role === "leader" && status.halted === null;
   }

@@ -1,4 +1,11 @@
-import type { CodedError, Outcome } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 
 /**
  * - `OPTIONS_INVALID`: the options contradict each other; the message lists every problem.
@@ -21,27 +28,21 @@ export type RuntimeErrorCode =
   | "OCTOPII_RUNTIME_WORKERS_MISSING"
   | "OCTOPII_RUNTIME_WORKER_LOST";
 
-export interface RuntimeErrorOptions {
-  /** Default `failed`. */
-  readonly outcome?: Outcome;
-  readonly cause?: unknown;
-}
+/** Constructor options of {@link RuntimeError}. `outcome` defaults to `failed`. */
+export type RuntimeErrorOptions = CodedErrorOptions;
 
 /** An expected refusal by a runtime. Test the `code`, best by {@link isRuntimeError}. */
-export class RuntimeError extends Error implements CodedError {
+export interface RuntimeError extends CodedError {
   readonly code: RuntimeErrorCode;
   readonly outcome: Outcome;
-
-  constructor(code: RuntimeErrorCode, message: string, options: RuntimeErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "RuntimeError";
-    this.code = code;
-    this.outcome = options.outcome ?? "failed";
-  }
 }
 
-/** Whether `error` is a {@link RuntimeError}, by shape, so that it works across copies of this package. */
-export function isRuntimeError(error: unknown, code?: RuntimeErrorCode): error is RuntimeError {
-  if (!(error instanceof Error) || error.name !== "RuntimeError") return false;
-  return code === undefined || (error as RuntimeError).code === code;
-}
+/** The class of {@link RuntimeError}. */
+export const RuntimeError: CodedErrorClass<RuntimeError> = defineError("RuntimeError", {
+  outcome: "failed",
+});
+
+/** Tests for a {@link RuntimeError}, optionally with a given code. Works across package copies. */
+export const isRuntimeError: CodedErrorGuard<RuntimeError> = defineErrorGuard({
+  name: "RuntimeError",
+});

@@ -20,7 +20,7 @@ export {
   createRuntime,
   type GroupOptions,
   type Runtime,
-  type RuntimeParts,
+  type RuntimeDependencies,
   type RuntimeStats,
 } from "./runtime.js";
 export type { RuntimeEvent } from "./runtime-events.js";
@@ -29,7 +29,7 @@ export type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./t
 export {
   type CreateWorkerPool,
   type WorkerCall,
-  WorkerLost,
+  WorkerLostError,
   type WorkerPool,
 } from "./worker-pool.js";
 export type { RunOptions } from "./worker-runs.js";

@@ -1,3 +1,11 @@
+import {
+  integer,
+  maxTimerMs,
+  OptionValidator,
+  oneOf,
+  type Rules,
+  withDefaults,
+} from "@octopii/common";
 import { RuntimeError } from "./errors.js";
 import type { ErrorPolicy } from "./task.js";
 
@@ -32,43 +40,29 @@ export const runtimeDefaults: RuntimeConfig = Object.freeze({
   closeDeadlineMs: 5_000,
 });
 
-const limits: Readonly<
-  Record<Exclude<keyof RuntimeConfig, "onError">, readonly [least: number, most: number]>
-> = {
-  workers: [0, 1_024],
-  maxQueuedRuns: [0, 1_048_576],
-  maxTasks: [1, 16_777_216],
-  closeDeadlineMs: [0, 2_147_483_647],
-};
-
 export const errorPolicies: readonly ErrorPolicy[] = ["report", "ignore", "close-runtime"];
 
+const rules: Rules<RuntimeConfig> = {
+  workers: integer(0, 1_024),
+  maxQueuedRuns: integer(0, 1_048_576),
+  maxTasks: integer(1, 16_777_216),
+  closeDeadlineMs: integer(0, maxTimerMs),
+  onError: oneOf(...errorPolicies),
+};
+
 /**
- * Fills in the defaults and checks everything.
- * @throws {RuntimeError} `OPTIONS_INVALID` once, naming all that is wrong.
+ * Applies the defaults and validates the options.
+ * @throws {RuntimeError} `OPTIONS_INVALID`, listing every invalid option.
  */
 export function resolveRuntimeOptions(options: RuntimeOptions = {}): RuntimeConfig {
-  const config: Record<string, unknown> = { ...runtimeDefaults };
-  const problems: string[] = [];
-  for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(runtimeDefaults, name)) problems.push(`${name} is not an option`);
-    else if (value !== undefined) config[name] = value;
-  }
-  for (const [name, [least, most]] of Object.entries(limits)) {
-    const value = config[name];
-    if (!Number.isSafeInteger(value) || (value as number) < least || (value as number) > most) {
-      problems.push(
-        `${name} must be a whole number from ${least} to ${most}, not ${String(value)}`,
-      );
-    }
-  }
-  if (!errorPolicies.includes(config.onError as ErrorPolicy))
-    problems.push(`onError must be one of ${errorPolicies.join(", ")}`);
-  if (problems.length > 0) {
-    throw new RuntimeError(
-      "OCTOPII_RUNTIME_OPTIONS_INVALID",
-      `The options of createRuntime are wrong: ${problems.join("; ")}.`,
+  const config = withDefaults(runtimeDefaults, options);
+  new OptionValidator()
+    .rejectUnknown(options, config)
+    .check(config, rules)
+    .throwIfInvalid(
+      "runtime",
+      (message, details) =>
+        new RuntimeError("OCTOPII_RUNTIME_OPTIONS_INVALID", message, { details }),
     );
-  }
-  return Object.freeze(config) as RuntimeConfig;
+  return Object.freeze(config);
 }

@@ -1,10 +1,10 @@
+import { noopLogger } from "@octopii/common";
 import type { Clock, Logger, Scheduler, Timer } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { createPiscinaPool } from "../adapters/piscina-pool.js";
-import { silence } from "../silence.js";
+import { DefaultTaskGroup, type GroupHost } from "./default-task-group.js";
 import { RuntimeError } from "./errors.js";
-import { type GroupHost, MemberGroup } from "./member-group.js";
 import { type RuntimeConfig, type RuntimeOptions, resolveRuntimeOptions } from "./options.js";
+import { createPiscinaPool } from "./piscina-pool.js";
 import type { RuntimeEvent } from "./runtime-events.js";
 import type { Task, TaskContext, TaskOptions } from "./task.js";
 import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./task-group.js";
@@ -13,7 +13,7 @@ import { type RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** What a runtime is made of. */
-export interface RuntimeParts {
+export interface RuntimeDependencies {
   /** Default: the system's. */
   readonly clock?: Clock;
   /** Default: Node's timers and event loop. */
@@ -66,8 +66,11 @@ export interface Runtime extends TaskGroup {
  * Makes a runtime. It holds nothing, no thread either, until it is given work.
  * @throws {RuntimeError} `OPTIONS_INVALID`, naming all that is wrong.
  */
-export function createRuntime(options: RuntimeOptions = {}, parts: RuntimeParts = {}): Runtime {
-  return new GroupedRuntime(resolveRuntimeOptions(options), parts);
+export function createRuntime(
+  options: RuntimeOptions = {},
+  dependencies: RuntimeDependencies = {},
+): Runtime {
+  return new GroupedRuntime(resolveRuntimeOptions(options), dependencies);
 }
 
 class GroupedRuntime implements Runtime {
@@ -79,25 +82,29 @@ class GroupedRuntime implements Runtime {
   readonly #host: GroupHost;
   readonly #runs: WorkerRuns;
   /** Of what is spawned on the runtime itself. */
-  readonly #own: MemberGroup;
-  readonly #groups = new Map<MemberGroup, GroupOptions>();
+  readonly #own: DefaultTaskGroup;
+  readonly #groups = new Map<DefaultTaskGroup, GroupOptions>();
   readonly #onEvent: ((event: RuntimeEvent) => void) | null;
   #state: Runtime["state"] = "open";
   #resolveClosed: (summary: CloseSummary) => void = () => undefined;
 
-  constructor(config: RuntimeConfig, parts: RuntimeParts) {
+  constructor(config: RuntimeConfig, dependencies: RuntimeDependencies) {
     const {
       clock = systemClock,
       scheduler = systemScheduler,
-      logger = silence,
+      logger = noopLogger,
       onEvent = null,
-    } = parts;
+    } = dependencies;
     this.#config = config;
     this.#onEvent = onEvent;
-    this.#runs = new WorkerRuns(config, parts.createWorkerPool ?? createPiscinaPool, (error) => {
-      logger.warn({ error }, "A worker thread broke while it had nothing to do.");
-      this.#tell({ type: "workersFailed", error });
-    });
+    this.#runs = new WorkerRuns(
+      config,
+      dependencies.createWorkerPool ?? createPiscinaPool,
+      (error) => {
+        logger.warn({ error }, "A worker thread broke while it had nothing to do.");
+        this.#tell({ type: "workersFailed", error });
+      },
+    );
     this.#host = {
       ...{ config, clock, scheduler, logger, runs: this.#runs },
       taskCount: () => this.#sum((group) => group.taskCount),
@@ -207,13 +214,13 @@ class GroupedRuntime implements Runtime {
     });
   }
 
-  #add(name: string, options: GroupOptions): MemberGroup {
-    const group = new MemberGroup(name, this.#host);
+  #add(name: string, options: GroupOptions): DefaultTaskGroup {
+    const group = new DefaultTaskGroup(name, this.#host);
     this.#groups.set(group, options);
     return group;
   }
 
-  #sum(numberOf: (group: MemberGroup) => number): number {
+  #sum(numberOf: (group: DefaultTaskGroup) => number): number {
     let sum = 0;
     for (const group of this.#groups.keys()) sum += numberOf(group);
     return sum;

@@ -11,7 +11,7 @@ export interface WorkerCall {
 
 /** Threads that call functions; what a runtime has by default is made of piscina. */
 export interface WorkerPool {
-  /** @throws what the function threw; {@link WorkerLost} if its thread ended first; anything once `signal` has aborted. */
+  /** @throws what the function threw; {@link WorkerLostError} if its thread ended first; anything once `signal` has aborted. */
   run(call: WorkerCall): Promise<unknown>;
   /** Ends all threads; resolves when they are gone. */
   close(): Promise<void>;
@@ -24,4 +24,4 @@ export type CreateWorkerPool = (
 ) => Promise<WorkerPool>;
 
 /** The thread of a call ended before it answered. */
-export class WorkerLost extends Error {}
+export class WorkerLostError extends Error {}

@@ -1,6 +1,6 @@
+import { Semaphore } from "@octopii/common";
 import { RuntimeError } from "./errors.js";
-import { Slots } from "./slots.js";
-import { type CreateWorkerPool, WorkerLost, type WorkerPool } from "./worker-pool.js";
+import { type CreateWorkerPool, WorkerLostError, type WorkerPool } from "./worker-pool.js";
 import type { WorkerTask } from "./worker-task.js";
 
 /** Options of `run`. */
@@ -19,7 +19,7 @@ export class WorkerRuns {
   readonly #onFailure: (error: unknown) => void;
   #pool: Promise<WorkerPool> | null = null;
   #pending = 0;
-  readonly #slots: Slots;
+  readonly #slots: Semaphore;
 
   constructor(
     limits: { readonly workers: number; readonly maxQueuedRuns: number },
@@ -30,7 +30,7 @@ export class WorkerRuns {
     this.#maxQueued = limits.maxQueuedRuns;
     this.#createPool = createPool;
     this.#onFailure = onFailure;
-    this.#slots = new Slots(limits.workers);
+    this.#slots = new Semaphore(limits.workers);
   }
 
   /** Calls that run or wait. */
@@ -53,7 +53,7 @@ export class WorkerRuns {
     options.signal?.addEventListener("abort", onAbort, { once: true });
     closing.addEventListener("abort", onClose, { once: true });
     try {
-      await this.#slots.take(call.signal);
+      await this.#slots.acquire(call.signal);
       try {
         const pool = await this.#open();
         call.signal.throwIfAborted();
@@ -66,11 +66,11 @@ export class WorkerRuns {
           signal: call.signal,
         });
       } finally {
-        this.#slots.give();
+        this.#slots.release();
       }
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason;
-      throw error instanceof WorkerLost ? lost(task, error) : error;
+      throw error instanceof WorkerLostError ? lost(task, error) : error;
     } finally {
       this.#pending -= 1;
       options.signal?.removeEventListener("abort", onAbort);

@@ -7,8 +7,8 @@ import {
 import { createSimulation, type SimulatedProcess, type World } from "@octopii/testing";
 import { openWalrus, prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, test } from "vitest";
-import { WalrusLogStorage } from "../../src/adapters/log/walrus-log-storage.js";
-import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
+import { WalrusLogStorage } from "../../src/storage/log/walrus-log-storage.js";
+import { FileSnapshotStorage } from "../../src/storage/snapshots/file-snapshot-storage.js";
 import { noting } from "./snapshot-lab.js";
 
 /** How far apart the points are at which the cases crash: within one write to the simulated disk. */

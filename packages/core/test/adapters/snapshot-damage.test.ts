@@ -9,7 +9,7 @@ import {
   SnapshotLab,
 } from "./snapshot-lab.js";
 
-const isDamaged = { code: "OCTOPII_CORE_SNAPSHOT_DAMAGED" };
+const isDamaged = { code: "OCTOPII_CORE_SNAPSHOT_CORRUPT" };
 const chunkBytes = 256 * 1024;
 
 /** A disk with one snapshot, index 5, of each content, with what `change` makes of the file. */

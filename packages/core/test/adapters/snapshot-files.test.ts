@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
+import { FileSnapshotStorage } from "../../src/storage/snapshots/file-snapshot-storage.js";
 import {
   content,
   directory,

@@ -8,7 +8,7 @@ import {
   type SimulatedProcess,
   type World,
 } from "@octopii/testing";
-import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
+import { FileSnapshotStorage } from "../../src/storage/snapshots/file-snapshot-storage.js";
 
 export const directory = "/data/snapshots";
 

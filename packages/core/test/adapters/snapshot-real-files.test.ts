@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { nodeFileSystem } from "@octopii/system";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { FileSnapshotStorage } from "../../src/adapters/snapshots/file-snapshot-storage.js";
+import { FileSnapshotStorage } from "../../src/storage/snapshots/file-snapshot-storage.js";
 import { content, errorOf, metadataOf, noting, print, printed, store } from "./snapshot-lab.js";
 
 let parent: string;
@@ -65,7 +65,7 @@ describe("snapshots in real files", () => {
     await store(open(), 0, metadataOf(5), content(300_000));
     const [name = ""] = await readdir(directory);
     await writeFile(`${directory}/${name}`, content(1_000));
-    expect(await errorOf(open().list(0))).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_DAMAGED" });
+    expect(await errorOf(open().list(0))).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_CORRUPT" });
   });
 
   it("come back as they went in, however they are cut into chunks", async () => {

@@ -10,7 +10,7 @@ import {
   type ReceiveSnapshot,
   SnapshotStreams,
   snapshotStreamDefaults,
-} from "../../src/adapters/network/snapshot-streams.js";
+} from "../../src/network/raft/snapshot-streams.js";
 import { metadataOf, noting } from "./snapshot-lab.js";
 
 /** What a stream may hold back: bytes that were sent and not read, and bytes that were written and not sent. */

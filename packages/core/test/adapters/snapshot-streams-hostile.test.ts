@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { encodeMessages, type Message } from "@octopii/raft";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { snapshotProtocol } from "../../src/adapters/network/snapshot-streams.js";
+import { snapshotProtocol } from "../../src/network/raft/snapshot-streams.js";
 import { content, errorOf, print, printed } from "./snapshot-lab.js";
 import { chunksOf, messageFrom, StreamLab } from "./snapshot-stream-lab.js";
 

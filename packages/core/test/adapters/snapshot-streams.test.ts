@@ -148,7 +148,7 @@ describe("a snapshot that is refused", () => {
       errorOf(lab.streams.sendSnapshot(connection, messageFrom(1), source, never)),
     );
     expect(error).toMatchObject({
-      code: "OCTOPII_CORE_SNAPSHOT_REFUSED",
+      code: "OCTOPII_CORE_SNAPSHOT_REJECTED",
       message: "node-2 refused the snapshot: the disk is full",
     });
     expect(source.returned).toBe(1);
@@ -168,7 +168,7 @@ describe("a snapshot that is refused", () => {
     const error = await lab.settle(
       errorOf(lab.streams.sendSnapshot(await lab.connect(), messageFrom(1), source, never)),
     );
-    expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REFUSED" });
+    expect(error).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REJECTED" });
     expect(source.returned).toBe(1);
   });
 
@@ -195,7 +195,9 @@ describe("a snapshot that is refused", () => {
       errorOf(lab.streams.sendSnapshot(connection, messageFrom(from), chunksOf(3, 1_000), never));
     const first = send(one, 1);
     await lab.rest();
-    expect(await lab.settle(send(one, 1))).toMatchObject({ code: "OCTOPII_CORE_SNAPSHOT_REFUSED" });
+    expect(await lab.settle(send(one, 1))).toMatchObject({
+      code: "OCTOPII_CORE_SNAPSHOT_REJECTED",
+    });
     const other = send(three, 3);
     await lab.rest();
     rest.open();

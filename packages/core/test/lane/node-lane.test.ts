@@ -7,7 +7,7 @@ import {
   keyValueClient,
   keyValueStore,
   type Node,
-  type NodeParts,
+  type NodeDependencies,
 } from "../../src/index.js";
 import { bytes, identityOf, members, text } from "../support/cluster.js";
 
@@ -34,7 +34,7 @@ const intoInbox: OfferHandler = async (offer) => {
 
 async function start(
   seed: number,
-  parts: Partial<NodeParts> = { onOffer: intoInbox },
+  parts: Partial<NodeDependencies> = { onOffer: intoInbox },
 ): Promise<Cluster> {
   const world = createSimulation({ seed });
   const processes = members.map(({ id }) => world.process(`n${id}`, identityOf(id)));

@@ -7,7 +7,7 @@ import {
   keyValueClient,
   keyValueStore,
   type Node,
-  type NodeParts,
+  type NodeDependencies,
   type Runtime,
   type RuntimeEvent,
   type RuntimeOptions,
@@ -21,7 +21,7 @@ interface Host {
   readonly process: SimulatedProcess;
   readonly runtime: Runtime;
   readonly events: RuntimeEvent[];
-  node(name: string, parts?: Partial<NodeParts>): Node;
+  node(name: string, parts?: Partial<NodeDependencies>): Node;
   start(...nodes: Node[]): Promise<void>;
 }
 
@@ -37,7 +37,7 @@ function host(seed: number, options: RuntimeOptions = {}): Host {
     onEvent: (event) => events.push(event),
   });
   let port = 7000;
-  const node = (name: string, parts: Partial<NodeParts> = {}): Node => {
+  const node = (name: string, parts: Partial<NodeDependencies> = {}): Node => {
     const members = [{ id: 1, address: `n1:${port++}` }];
     const transport = process.createTransport();
     return createNode(

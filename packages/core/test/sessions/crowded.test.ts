@@ -1,12 +1,12 @@
 import type { Scheduler } from "@octopii/interfaces";
 import { expect, it } from "vitest";
-import { CoreError } from "../../src/errors.js";
-import type { ApplyResult } from "../../src/replica/replica.js";
-import { Pauses } from "../../src/service/pauses.js";
-import { decodeEnvelope } from "../../src/sessions/envelope.js";
-import { resultOf } from "../../src/sessions/outcome.js";
-import { openSession } from "../../src/sessions/session.js";
-import { maxResultBytes, maxResults, SessionTable } from "../../src/sessions/session-table.js";
+import { decodeEnvelope } from "../../src/protocol/envelope.js";
+import { RetryTimers } from "../../src/protocol/retry-timers.js";
+import { openSession } from "../../src/protocol/session.js";
+import type { ApplyResult } from "../../src/replication/apply-result.js";
+import { unwrapResult } from "../../src/replication/apply-result.js";
+import { maxResultBytes, maxResults, SessionTable } from "../../src/replication/session-table.js";
+import { CoreError } from "../../src/types/errors.js";
 
 // Commands that were lost come again when later ones have taken all the room, which only the answers to the lost ones can free.
 it.each([
@@ -29,7 +29,7 @@ it.each([
       const outcome = table.apply(envelope, () => ({
         result: new Uint8Array(resultBytes).fill(++applied),
       }));
-      return typeof outcome === "string" ? { refused: outcome } : outcome;
+      return typeof outcome === "string" ? { sessionError: outcome } : outcome;
     };
     // Time passes when somebody waits for it.
     const scheduler: Pick<Scheduler, "setTimer"> = {
@@ -45,10 +45,10 @@ it.each([
     const session = await openSession(
       {
         clock: { now: () => now } as never,
-        pauses: new Pauses(scheduler as Scheduler),
+        pauses: new RetryTimers(scheduler as Scheduler),
         requestTimeoutMs: 10_000,
-        refusalOf: () => null,
-        send: async (bytes) => resultOf(apply(bytes)),
+        validateCommand: () => null,
+        send: async (bytes) => unwrapResult(apply(bytes)),
         query: async (request) => request,
       },
       {},

@@ -1,11 +1,11 @@
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { CoreError, counter, counterClient, createClient, Rejection } from "../../src/index.js";
-import { Pauses } from "../../src/service/pauses.js";
-import { decodeEnvelope } from "../../src/sessions/envelope.js";
-import { resultOf } from "../../src/sessions/outcome.js";
-import { openSession } from "../../src/sessions/session.js";
-import { maxResults, SessionTable } from "../../src/sessions/session-table.js";
+import { decodeEnvelope } from "../../src/protocol/envelope.js";
+import { RetryTimers } from "../../src/protocol/retry-timers.js";
+import { openSession } from "../../src/protocol/session.js";
+import { unwrapResult } from "../../src/replication/apply-result.js";
+import { maxResults, SessionTable } from "../../src/replication/session-table.js";
 import { bytes, members, start } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -60,7 +60,7 @@ async function sessionWith(table: SessionTable) {
       result: new Uint8Array(link.resultBytes).fill(++link.applied),
     }));
     if (link.losesAnswers) throw lost;
-    return resultOf(typeof outcome === "string" ? { refused: outcome } : outcome);
+    return unwrapResult(typeof outcome === "string" ? { sessionError: outcome } : outcome);
   };
   const setTimer = (delayMs: number, callback: () => void) => {
     const timer = setImmediate(() => {
@@ -71,11 +71,11 @@ async function sessionWith(table: SessionTable) {
   };
   const ports = {
     clock: { now: () => now } as never,
-    pauses: new Pauses({ setTimer } as never),
+    pauses: new RetryTimers({ setTimer } as never),
     requestTimeoutMs: 1_000,
   };
   const session = await openSession(
-    { ...ports, refusalOf: () => null, send, query: async (request) => request },
+    { ...ports, validateCommand: () => null, send, query: async (request) => request },
     {},
   );
   const lose = async (command: string, again?: unknown): Promise<unknown> => {
@@ -87,7 +87,7 @@ async function sessionWith(table: SessionTable) {
   return { session, link, lose };
 }
 
-const notRepeatable = { code: "OCTOPII_CORE_NOT_REPEATABLE", outcome: "unknown" };
+const notRepeatable = { code: "OCTOPII_CORE_RESULT_EVICTED", outcome: "unknown" };
 
 describe("a session's doubts", () => {
   it("may be about a command that never came: then it is applied when it is sent again", async () => {
@@ -200,11 +200,11 @@ it("a large command is given time to arrive before it is sent again, and so is w
   };
   const ports = {
     clock: { now: () => 0 } as never,
-    pauses: new Pauses({} as never),
+    pauses: new RetryTimers({} as never),
     requestTimeoutMs: 60_000,
   };
   const session = await openSession(
-    { ...ports, refusalOf: () => null, send, query: async (request) => request },
+    { ...ports, validateCommand: () => null, send, query: async (request) => request },
     {},
   );
   const sent = [0, 5_000_000, 5_000_000, 60_000_000].map((length) =>

@@ -5,17 +5,23 @@ import {
   encodeOpen,
   encodePlain,
   encodeSessionCommand,
-} from "../../src/sessions/envelope.js";
+} from "../../src/protocol/envelope.js";
 import {
   maxResultBytes,
   maxResults,
   maxSessions,
   SessionTable,
-} from "../../src/sessions/session-table.js";
-import { ChunkReader } from "../../src/state-machine/chunk-reader.js";
+} from "../../src/replication/session-table.js";
+import { ChunkReader } from "../../src/storage/snapshots/chunk-reader.js";
 
-const command = (session: number, sequence: number, answered = 0) =>
-  ({ kind: "command", session, sequence, answered, command: new Uint8Array(0) }) as const;
+const command = (session: number, sequence: number, lowestPendingSequence = 0) =>
+  ({
+    kind: "command",
+    session,
+    sequence,
+    lowestPendingSequence,
+    command: new Uint8Array(0),
+  }) as const;
 const result = (byte: number) => ({ result: new Uint8Array([byte]) });
 const never = (): never => expect.fail("applied again");
 
@@ -53,9 +59,9 @@ describe("a session table", () => {
     table.open(7);
     table.apply(command(7, 1), () => result(1));
     table.apply(command(7, 3, 3), () => result(3));
-    expect(table.apply(command(7, 1), never)).toBe("answered");
+    expect(table.apply(command(7, 1), never)).toBe("evicted");
     // Given up by its client before it came.
-    expect(table.apply(command(7, 2), never)).toBe("answered");
+    expect(table.apply(command(7, 2), never)).toBe("evicted");
     expect(table.apply(command(7, 3), never)).toEqual(result(3));
   });
 
@@ -89,7 +95,7 @@ describe("a session table", () => {
     table.open(1);
     for (let i = 0; i < maxResults; i++)
       expect(table.apply(command(1, i + 1, 1), () => result(0))).toEqual(result(0));
-    expect(table.apply(command(1, maxResults + 1), never)).toBe("crowded");
+    expect(table.apply(command(1, maxResults + 1), never)).toBe("limitExceeded");
     expect(table.apply(command(1, maxResults + 1, 2), () => result(0))).toEqual(result(0));
     const half = maxResultBytes / 2;
     for (const id of [2, 3, 4]) {
@@ -101,7 +107,7 @@ describe("a session table", () => {
     expect(table.apply(command(4, 2), () => ({ result: new Uint8Array(half + 2_000) }))).toBeTypeOf(
       "object",
     );
-    expect(table.apply(command(4, 3), never)).toBe("crowded");
+    expect(table.apply(command(4, 3), never)).toBe("limitExceeded");
     expect(table.size).toBe(1);
   });
 
@@ -143,7 +149,12 @@ describe("an envelope", () => {
     const plain = new Uint8Array([1, 2, 3]);
     expect(encodePlain(plain)).toBe(plain);
     expect(decodeEnvelope(plain)).toEqual({ kind: "plain", command: plain });
-    const whole = { session: 2 ** 40, sequence: 2 ** 53 - 1, answered: 3, command: plain };
+    const whole = {
+      session: 2 ** 40,
+      sequence: 2 ** 53 - 1,
+      lowestPendingSequence: 3,
+      command: plain,
+    };
     expect(decodeEnvelope(encodeSessionCommand(whole))).toEqual({ kind: "command", ...whole });
     expect(decodeEnvelope(encodeOpen())).toEqual({ kind: "open" });
     expect(decodeEnvelope(encodeClose(5))).toEqual({ kind: "close", session: 5 });
@@ -153,7 +164,12 @@ describe("an envelope", () => {
     for (const bytes of [
       encodeOpen(),
       encodeClose(1),
-      encodeSessionCommand({ session: 1, sequence: 1, answered: 0, command: new Uint8Array(1) }),
+      encodeSessionCommand({
+        session: 1,
+        sequence: 1,
+        lowestPendingSequence: 0,
+        command: new Uint8Array(1),
+      }),
     ]) {
       const wrapped = encodePlain(bytes);
       expect(decodeEnvelope(wrapped)).toEqual({ kind: "plain", command: bytes });
@@ -165,7 +181,7 @@ describe("an envelope", () => {
     const whole = encodeSessionCommand({
       session: 1,
       sequence: 1,
-      answered: 0,
+      lowestPendingSequence: 0,
       command: new Uint8Array(0),
     });
     for (let length = 4; length < whole.length; length++)

@@ -8,8 +8,8 @@ import {
   type Session,
   type StateMachine,
 } from "../../src/index.js";
-import { proposeMethod } from "../../src/service/methods.js";
-import { encodeOpen, encodeSessionCommand } from "../../src/sessions/envelope.js";
+import { encodeOpen, encodeSessionCommand } from "../../src/protocol/envelope.js";
+import { proposeMethod } from "../../src/protocol/methods.js";
 import { bytes, members, nodeIn, type Started, start, text } from "../support/cluster.js";
 
 beforeAll(() => prepareWalrus());
@@ -33,7 +33,7 @@ function journal(): StateMachine & { readonly lines: string[] } {
   };
 }
 
-const tuning: Partial<NodeOptions> = { snapshotEntries: 5, tailEntries: 1 };
+const tuning: Partial<NodeOptions> = { snapshotThreshold: 5, trailingEntries: 1 };
 const addresses = members.map(({ address }) => address);
 
 function clientOf({ world }: Started) {
@@ -64,7 +64,12 @@ describe("a session", () => {
     const session = await world.runUntilSettled(client.openSession());
     expect(text(await world.runUntilSettled(session.propose(bytes("once"))))).toBe("1");
     // The same bytes again, as somebody sends them who got no answer.
-    const again = { session: session.id, sequence: 1, answered: 1, command: bytes("once") };
+    const again = {
+      session: session.id,
+      sequence: 1,
+      lowestPendingSequence: 1,
+      command: bytes("once"),
+    };
     const repeat = (node: Node) =>
       world.runUntilSettled(sendRaw(cluster, node, encodeSessionCommand(again)));
     expect(text(await repeat(leader()))).toBe("1");
@@ -131,7 +136,7 @@ describe("a session", () => {
     const unknown = encodeSessionCommand({
       session: 999,
       sequence: 1,
-      answered: 0,
+      lowestPendingSequence: 0,
       command: bytes("x"),
     });
     const told = await world.runUntilSettled(

@@ -145,7 +145,7 @@ describe("a state machine with a log of its own", () => {
       const second = await reopened(world);
       expect([value(second.machine), second.machine.appliedIndex]).toEqual(["110", 110]);
       // A snapshot that never came to its end counts for nothing.
-      const { encodeRecord } = await import("../../src/state-machine/journal.js");
+      const { encodeRecord } = await import("../../src/machines/wal-backed/journal-record.js");
       await second.log.append("state-machine", encodeRecord("begin", 900));
       await second.log.append("state-machine", encodeRecord("chunk", 0, bytes("900")));
       second.machine.apply(bytes("1"), at(111));
@@ -353,7 +353,7 @@ describe("a state machine with a log of its own", () => {
   });
 
   it("serves a node, is compacted with Raft's log, and comes back with it", async () => {
-    const tuning = { snapshotEntries: 10, tailEntries: 2 };
+    const tuning = { snapshotThreshold: 10, trailingEntries: 2 };
     const cluster = await start(80, counter, tuning);
     const { world } = cluster;
     const machineOn = async (

@@ -4,9 +4,9 @@ import {
   type KeyValueStore,
   keyValueStore,
   type Node,
+  type NodeDependencies,
   type NodeEvent,
   type NodeOptions,
-  type NodeParts,
   type StateMachine,
 } from "../../src/index.js";
 
@@ -30,7 +30,7 @@ export function nodeIn(
   stateMachine: StateMachine,
   events: NodeEvent[] = [],
   tuning: Partial<NodeOptions> = {},
-  parts: Partial<NodeParts> = {},
+  parts: Partial<NodeDependencies> = {},
 ): Node {
   const { clock, scheduler, random, fileSystem, transport } = process;
   const options = { id, cluster: "test", directory: "/data", members, tickMs: 20, ...tuning };
@@ -55,7 +55,7 @@ export async function start(
   seed: number,
   makeStateMachine: () => StateMachine = keyValueStore,
   tuning: Partial<NodeOptions> = {},
-  partsOf: (id: number) => Partial<NodeParts> = () => ({}),
+  partsOf: (id: number) => Partial<NodeDependencies> = () => ({}),
 ): Promise<Started> {
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   const events: NodeEvent[][] = [[], [], []];

@@ -1,30 +1,30 @@
 import type { Connection, ConnectionClose, PeerIdentity, Stream } from "@octopii/interfaces";
-import { Acquaintances } from "../../src/peers/acquaintances.js";
+import { KnownPeers } from "../../src/network/peers/known-peers.js";
 
-const kinds = ["hello", "accept", "yield", "lostDisk", "otherFounders"] as const;
+const kinds = ["hello", "accept", "yield", "storageIdMismatch", "clusterIdMismatch"] as const;
 
 /** The bytes of a greeting, as `octopii/link/1` has them. */
 export function greeting(
   kind: (typeof kinds)[number],
   life: number,
   hellos: number,
-  disk = 0,
-  founders = 0,
+  storageId = 0,
+  clusterId = 0,
 ): Uint8Array {
   const bytes = new Uint8Array(18);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
-  for (const [at, word] of [life, hellos, disk, founders].entries())
+  for (const [at, word] of [life, hellos, storageId, clusterId].entries())
     view.setUint32(1 + 4 * at, word);
   return bytes;
 }
 
 /** Of a node that knows nobody, and remembers nothing. */
-export const noAcquaintances = (): Acquaintances =>
-  new Acquaintances(
+export const noKnownPeers = (): KnownPeers =>
+  new KnownPeers(
     0,
-    { founders: 0, isFounder: false, disks: new Map() },
-    { isBlank: () => false, countsOn: () => false },
+    { clusterId: 0, isInitialMember: false, storageIds: new Map() },
+    { isLogEmpty: () => false, reliesOn: () => false },
     () => undefined,
   );
 

@@ -10,10 +10,10 @@ import type {
 } from "@octopii/interfaces";
 import type { Message } from "@octopii/raft";
 import { createRpc } from "@octopii/rpc";
-import { TransportPeerNetwork } from "../../src/adapters/network/transport-peer-network.js";
-import type { Member } from "../../src/node/options.js";
-import { Peers } from "../../src/peers/peers.js";
-import { noAcquaintances } from "./link-peer.js";
+import { Peers } from "../../src/network/peers/peers.js";
+import { TransportPeerNetwork } from "../../src/network/raft/transport-peer-network.js";
+import type { Member } from "../../src/types/node-options.js";
+import { noKnownPeers } from "./link-peer.js";
 
 const nothing = (): void => undefined;
 const silent: Logger = {
@@ -65,11 +65,16 @@ export class Participant {
         return connection;
       },
     };
-    const linkPorts = { ...ports, transport, logger: silent };
-    this.#peers = new Peers({ cluster: "test", id }, createRpc(linkPorts), linkPorts, {
-      minMs: 20,
-      maxMs: 500,
-    });
+    const linkDependencies = { ...ports, transport, logger: silent };
+    this.#peers = new Peers(
+      { cluster: "test", id },
+      createRpc(linkDependencies),
+      linkDependencies,
+      {
+        minMs: 20,
+        maxMs: 500,
+      },
+    );
     const limits = { maxFrameBytes: 1024 * 1024, maxQueuedBytes: 1024 * 1024 };
     this.#network = new TransportPeerNetwork(
       (peer) => this.#peers.connectionTo(peer),
@@ -85,7 +90,7 @@ export class Participant {
       unreachable: (peer) => this.unreachable.push(peer),
     });
     this.#peers.network = this.#network;
-    this.#peers.introduce(noAcquaintances());
+    this.#peers.start(noKnownPeers());
   }
 
   async listen(address: string): Promise<string> {
@@ -101,7 +106,7 @@ export class Participant {
 
   /** Dials everybody. */
   meet(members: readonly Member[]): void {
-    this.#peers.reach(members);
+    this.#peers.setMembers(members);
   }
 
   /** Sends the next number to a member, if there is a connection to it. */

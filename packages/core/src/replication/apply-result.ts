@@ -1,0 +1,48 @@
+import { CoreError } from "../types/errors.js";
+import type { Halt } from "../types/halt.js";
+import { haltedError } from "../types/halt.js";
+import { Rejection } from "../types/state-machine.js";
+import type { CachedResult } from "./session-table.js";
+import { maxResultBytes, maxResults, type SessionError } from "./session-table.js";
+
+/**
+ * The outcome of one command: a result, a rejection, a session error, or a halted state machine.
+ */
+export type ApplyResult =
+  | CachedResult
+  | { readonly sessionError: SessionError }
+  | { readonly halted: Halt };
+
+/** Returns a command's result, or throws its {@link Rejection} or {@link CoreError}. */
+export function unwrapResult(outcome: ApplyResult): Uint8Array {
+  if ("result" in outcome) return outcome.result;
+  if ("rejection" in outcome) throw new Rejection(outcome.rejection);
+  if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
+  throw refusalError(outcome.sessionError);
+}
+
+function refusalError(refusal: SessionError): CoreError {
+  switch (refusal) {
+    case "expired":
+      return new CoreError(
+        "OCTOPII_CORE_SESSION_EXPIRED",
+        "The session is unknown or has expired. Open a new one.",
+      );
+    case "evicted":
+      // The client has already declared that it no longer waits for this response.
+      return new CoreError(
+        "OCTOPII_CORE_RESULT_EVICTED",
+        "The result of this command has been evicted from its session.",
+        {
+          outcome: "unknown",
+        },
+      );
+    case "limitExceeded": {
+      const limits = `${maxResults} results or ${maxResultBytes} bytes`;
+      return new CoreError(
+        "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED",
+        `The session has more than ${limits} unacknowledged. Send fewer commands at once.`,
+      );
+    }
+  }
+}

@@ -1,0 +1,175 @@
+import type { Clock, Logger, NodeId, Random, Scheduler } from "@octopii/interfaces";
+import {
+  type GroupId,
+  type LogStorage,
+  openRaftNode,
+  type PeerNetwork,
+  type RaftNode,
+  type SnapshotStorage,
+} from "@octopii/raft";
+import type { Walrus } from "@octopii/walrus";
+import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
+import { withCompactionHook } from "../storage/snapshots/compaction-hook.js";
+import type { CallOptions } from "../types/call-options.js";
+import type { NodeEvent } from "../types/events.js";
+import { haltedError } from "../types/halt.js";
+import type { Member, NodeConfig } from "../types/node-options.js";
+import type { StateMachine } from "../types/state-machine.js";
+import { AddressBook } from "./address-book.js";
+import type { ApplyResult } from "./apply-result.js";
+import { unwrapResult } from "./apply-result.js";
+import { type LogEntriesOptions, type LogEntry, readCommittedEntries } from "./log-entries.js";
+import { LoggedSkips } from "./logged-skips.js";
+import { ReplicatedStateMachine, type StateMachineObserver } from "./replicated-state-machine.js";
+
+/** A node runs one group, under Raft's default group ID. */
+const groupId: GroupId = 0;
+
+/** The node settings that apply to a Raft group. */
+export type RaftGroupConfig = Pick<
+  NodeConfig,
+  "id" | "members" | "join" | "maxAppendBytes" | "raft"
+>;
+
+/** The resources that belong to the node and could be shared by several groups. The group does not close them. */
+export interface RaftGroupHost {
+  readonly wal: Walrus;
+  readonly snapshots: SnapshotStorage;
+  readonly network: PeerNetwork;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  /** Represents the replica and its snapshot writes as tasks of the node's runtime. */
+  readonly background: {
+    trackReplica(onEvent: (event: NodeEvent) => void): (event: NodeEvent) => void;
+    trackSnapshots(storage: SnapshotStorage): SnapshotStorage;
+  };
+  /** Durably records the WAL's ID in the data directory. Awaited before the group can vote. */
+  recordLog(): Promise<void>;
+}
+
+/** Receives a group's events, synchronously. */
+export interface RaftGroupObserver {
+  onEvent(event: NodeEvent): void;
+  /** A halted state machine is applying entries again. */
+  onResumed(): void;
+  onAddressesChanged(members: readonly Member[]): void;
+}
+
+/** One Raft group on this node: its Raft node, its state machine with the sessions, its view of the log and snapshots, and its members' addresses. */
+export class RaftGroup {
+  readonly raft: RaftNode<ApplyResult>;
+  readonly stateMachine: ReplicatedStateMachine;
+  readonly addressBook: AddressBook;
+  readonly #log: LogStorage;
+
+  private constructor(
+    raft: RaftNode<ApplyResult>,
+    stateMachine: ReplicatedStateMachine,
+    addressBook: AddressBook,
+    log: LogStorage,
+  ) {
+    this.raft = raft;
+    this.stateMachine = stateMachine;
+    this.addressBook = addressBook;
+    this.#log = log;
+  }
+
+  /** Restores `machine` from the latest snapshot and the log, and starts Raft. */
+  static async open(
+    config: RaftGroupConfig,
+    machine: StateMachine,
+    host: RaftGroupHost,
+    observer: RaftGroupObserver,
+  ): Promise<RaftGroup> {
+    const { network, clock, scheduler, random, logger, background } = host;
+    const snapshots = background.trackSnapshots(
+      withCompactionHook(host.snapshots, (index) => machine.compact?.(index)),
+    );
+    const skips = new LoggedSkips();
+    const storage = new WalrusLogStorage(host.wal, {
+      onEntry: (entry) => skips.read(entry),
+      onLoaded: ({ hardState }) => {
+        for (const index of skips.committedBy(hardState?.commitIndex ?? 0))
+          replicated.expectSkipped(index);
+        return host.recordLog();
+      },
+    });
+    let raft: RaftNode<ApplyResult> | null = null;
+    const history = {
+      get snapshotIndex(): number {
+        return raft?.status().snapshotIndex ?? 0;
+      },
+      snapshot: (index: number) => snapshots.read(groupId, index),
+      read: (from: number, to: number) => storage.read(groupId, from, to, config.maxAppendBytes),
+    };
+    const addressBook = new AddressBook(config.members);
+    const events = forwardEvents(observer, addressBook, logger);
+    const replicated = new ReplicatedStateMachine(machine, addressBook, history, events);
+    await replicated.initialize();
+    const stateMachine = replicated.forRaft();
+    raft = await openRaftNode(
+      { id: config.id, configuration: createInitialConfiguration(config) },
+      { storage, snapshots, network, stateMachine, clock, scheduler, random, logger },
+      config.raft,
+      background.trackReplica((event) => observer.onEvent(event)),
+    );
+    return new RaftGroup(raft, replicated, addressBook, storage);
+  }
+
+  get isLogEmpty(): boolean {
+    return this.raft.status().lastIndex === 0;
+  }
+
+  /** Proposes an encoded envelope once and resolves with the state machine's result. */
+  async propose(data: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+    const { halt } = this.stateMachine;
+    if (halt !== null) throw haltedError(halt, "failed");
+    return unwrapResult(await this.raft.propose(data, options));
+  }
+
+  /** Reads committed entries from this node's log; see `Node.logEntries`. */
+  readEntries(from: number, options: LogEntriesOptions): Promise<readonly LogEntry[]> {
+    return readCommittedEntries(this.raft, this.#log, from, options);
+  }
+
+  /** Whether the group relies on a member's persisted state, because it is a voter or has acknowledged entries. Null unless this node is the leader, since a follower's view may be stale. */
+  reliesOn(id: NodeId): boolean | null {
+    const { role, configuration, progress } = this.raft.status();
+    if (role !== "leader" || this.raft.stoppedBy !== null) return null;
+    const isVoter = configuration.voters.includes(id) || configuration.votersOutgoing.includes(id);
+    return isVoter || progress.some((peer) => peer.id === id && peer.matchIndex > 0);
+  }
+
+  close(): Promise<void> {
+    return this.raft.close();
+  }
+}
+
+function createInitialConfiguration({ members, join }: RaftGroupConfig) {
+  const voters = join ? [] : members.map((member) => member.id);
+  return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+}
+
+function forwardEvents(
+  observer: RaftGroupObserver,
+  addressBook: AddressBook,
+  logger: Logger,
+): StateMachineObserver {
+  return {
+    addressesChanged: () => observer.onAddressesChanged(addressBook.members()),
+    halted: (halt, error) => {
+      const { index, term, reason } = halt;
+      logger.error(
+        { error, index, term },
+        `The state machine halted at entry ${index} of term ${term}: ${reason}`,
+      );
+      observer.onEvent({ type: "halted", ...halt, error });
+    },
+    resumed: () => {
+      logger.info({}, "State machine resumed");
+      observer.onResumed();
+    },
+  };
+}

@@ -1,0 +1,315 @@
+import { getErrorMessage } from "@octopii/common";
+import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
+import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
+import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
+import { concatenated } from "../storage/snapshots/concat-chunks.js";
+import { CoreError, notBytes } from "../types/errors.js";
+import { type Halt, haltedError } from "../types/halt.js";
+import { isRejection, type StateMachine } from "../types/state-machine.js";
+import { AddressBook } from "./address-book.js";
+import type { ApplyResult } from "./apply-result.js";
+import { captureInitialState } from "./capture-initial-state.js";
+import type { History } from "./history.js";
+import { type CachedResult, SessionTable } from "./session-table.js";
+import { SkippedEntries } from "./skipped-entries.js";
+
+/** Receives state changes of a {@link ReplicatedStateMachine}. */
+export interface StateMachineObserver {
+  /** The address book may have changed. */
+  addressesChanged(): void;
+  halted(halt: Halt, error: unknown): void;
+  /** A halted state machine is applying entries again. */
+  resumed(): void;
+}
+
+/**
+ * The largest initial state kept for rollback. With a larger one, skipping an entry needs a
+ * restart.
+ */
+const maxInitialStateBytes = 1024 * 1024;
+const nothing = new Uint8Array(0);
+const skippedResult = {
+  rejection: "The command was skipped by an operator because no replica could apply it.",
+};
+
+/**
+ * Converts a Buffer to a plain Uint8Array view. A proposed Buffer stays a Buffer only on the
+ * leader, and some transports deliver Buffers. Its `toString` and `slice` behave differently, so
+ * replicas that called them would diverge.
+ */
+const plainView = (bytes: Uint8Array): Uint8Array =>
+  bytes.constructor === Uint8Array
+    ? bytes
+    : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+
+/**
+ * Adapts the application's state machine to Raft. It turns rejections into results, deduplicates
+ * session commands, and replicates the sessions and member addresses along with the state.
+ *
+ * If the state machine throws anything but a rejection, the replica halts at that entry. It stays
+ * in the group and ignores later entries until a skip entry names the failing one. The throw may
+ * have left the state half modified, so the replica then rolls back and replays the log without
+ * that entry. Every replica does this at the same skip entry, whether or not it halted, so all
+ * reach the same state.
+ */
+export class ReplicatedStateMachine {
+  readonly #machine: StateMachine;
+  readonly #book: AddressBook;
+  readonly #history: History;
+  readonly #events: StateMachineObserver;
+  readonly #sessions = new SessionTable();
+  readonly #skipped = new SkippedEntries();
+  /** Resets the state machine to its initial state; null if only a restart can do that. */
+  #reset: (() => void | Promise<void>) | null = null;
+  #halt: Halt | null = null;
+  /** True while the state is being replaced. Queries must not see a partial state. */
+  #isRestoring = false;
+
+  constructor(
+    machine: StateMachine,
+    book: AddressBook,
+    history: History,
+    events: StateMachineObserver,
+  ) {
+    this.#machine = machine;
+    this.#book = book;
+    this.#history = history;
+    this.#events = events;
+  }
+
+  /** Where the state machine halted; null while it is applying entries. */
+  get halt(): Halt | null {
+    return this.#halt;
+  }
+
+  hasSkipped(index: Index): boolean {
+    return this.#skipped.has(index);
+  }
+
+  /** Resets the state machine. Call it before anything is restored or applied. */
+  async initialize(): Promise<void> {
+    const machine = this.#machine;
+    this.#reset =
+      machine.reset === undefined
+        ? await captureInitialState(machine, maxInitialStateBytes)
+        : () => machine.reset?.();
+    await machine.reset?.();
+  }
+
+  /**
+   * Registers a committed skip found in the log at startup, so that replay does not halt at that
+   * entry.
+   */
+  expectSkipped(index: Index): void {
+    this.#skipped.decide(index);
+  }
+
+  /** @throws {CoreError} `HALTED`, or `UNAVAILABLE` while the state is being restored. */
+  query(request: Uint8Array): Uint8Array {
+    if (this.#isRestoring)
+      throw new CoreError(
+        "OCTOPII_CORE_UNAVAILABLE",
+        "This node is restoring its state. Retry shortly.",
+      );
+    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
+    return this.#machine.query(plainView(request));
+  }
+
+  /** Returns the state machine interface that `@octopii/raft` drives. */
+  forRaft(): RaftStateMachine<ApplyResult> {
+    const machine: RaftStateMachine<ApplyResult> = {
+      apply: (commands) => this.#apply(commands, 0, []),
+      membershipApplied: (entries) => {
+        if (this.#book.learn(entries)) this.#events.addressesChanged();
+      },
+    };
+    if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
+    return {
+      ...machine,
+      snapshot: () => this.#snapshot(),
+      restore: (chunks) => this.#install(chunks),
+    };
+  }
+
+  #apply(
+    commands: readonly Entry[],
+    from: number,
+    results: ApplyResult[],
+  ): ApplyResult[] | Promise<ApplyResult[]> {
+    for (let i = from; i < commands.length; i++) {
+      const room = this.#backPressure();
+      if (room !== null) return room.then(() => this.#apply(commands, i, results));
+      const entry = commands[i] as Entry;
+      const envelope = decodeEnvelope(entry.data);
+      // A skip entry can only refer to an earlier entry.
+      if (
+        envelope.kind === "skip" &&
+        envelope.index < entry.index &&
+        !this.#skipped.has(envelope.index)
+      ) {
+        return this.#skipEntry(envelope.index, entry.index).then(() =>
+          this.#apply(commands, i + 1, [...results, { result: nothing }]),
+        );
+      }
+      results.push(
+        this.#halt === null || envelope.kind === "skip"
+          ? this.#applyOne(entry, envelope)
+          : { halted: this.#halt },
+      );
+    }
+    return results;
+  }
+
+  #backPressure(): Promise<void> | null {
+    return this.#machine.backPressure?.() ?? null;
+  }
+
+  #applyOne(entry: Entry, envelope: Envelope): ApplyResult {
+    try {
+      return this.#outcomeOf(entry, envelope);
+    } catch (error) {
+      const reason = `${(getErrorMessage(error)).replace(/\.$/, "")}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
+      this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
+      this.#events.halted(this.#halt, error);
+      return { halted: this.#halt };
+    }
+  }
+
+  #outcomeOf(entry: Entry, envelope: Envelope): ApplyResult {
+    switch (envelope.kind) {
+      case "plain":
+        return this.#applyCommand(entry, envelope.command);
+      case "command": {
+        const outcome = this.#sessions.apply(envelope, () =>
+          this.#applyCommand(entry, envelope.command),
+        );
+        return typeof outcome === "string" ? { sessionError: outcome } : outcome;
+      }
+      case "open":
+        this.#sessions.open(entry.index);
+        return { result: new TextEncoder().encode(String(entry.index)) };
+      case "close":
+        this.#sessions.close(envelope.session);
+        return { result: nothing };
+      case "skip":
+        return { result: nothing };
+      case "malformed":
+        return {
+          rejection: `The command has a malformed envelope: ${envelope.problem}.`,
+        };
+    }
+  }
+
+  #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult {
+    if (this.#skipped.passes(index)) return skippedResult;
+    try {
+      const result = this.#machine.apply(plainView(command), { index, term });
+      // Check here, so that the mistake shows on the first command and not when the bytes are first
+      // needed.
+      const misuse = notBytes("The return value of apply()", result);
+      if (misuse !== null) throw misuse;
+      return { result };
+    } catch (error) {
+      if (isRejection(error)) return { rejection: error.message };
+      throw error;
+    }
+  }
+
+  /**
+   * Rebuilds the state without the entry at `index`, as ordered by the skip entry at `decidedAt`.
+   */
+  async #skipEntry(index: Index, decidedAt: Index): Promise<void> {
+    this.#skipped.decide(index);
+    const wasHalted = this.#halt !== null;
+    this.#isRestoring = true;
+    try {
+      for (let before: Index | null = -1; ; ) {
+        const from = await this.#rollBackBefore(index);
+        if (from === null) return this.#awaitRestart(index);
+        if (from === before)
+          throw new Error(`Cannot rebuild the state: entry ${from + 1} is missing from the log.`);
+        if (await this.#replay(from + 1, decidedAt - 1)) break;
+        // The log was compacted during the replay. Start again from the newer snapshot.
+        before = from;
+      }
+    } finally {
+      this.#isRestoring = false;
+    }
+    if (wasHalted && this.#halt === null) this.#events.resumed();
+  }
+
+  #awaitRestart(index: Index): void {
+    const reason =
+      "the cluster has skipped this entry, but the state machine cannot roll back. Restart this node.";
+    this.#halt = { index, term: this.#halt?.term ?? 0, reason, needsRestart: true };
+  }
+
+  /**
+   * Rolls the state back to a point before `index`.
+   * @returns The last index in the restored state; null if only a restart can roll back.
+   */
+  async #rollBackBefore(index: Index): Promise<Index | null> {
+    const { snapshotIndex } = this.#history;
+    if (snapshotIndex >= index) {
+      const message = `Cannot skip entry ${index}: this node has applied it and has no earlier snapshot. Remove the node and add a new one with a different ID.`;
+      throw new Error(message);
+    }
+    if (snapshotIndex > 0) {
+      // Keep the current member addresses, which are newer than those in the snapshot.
+      await this.#restore(this.#history.snapshot(snapshotIndex), new AddressBook([]));
+      return snapshotIndex;
+    }
+    if (this.#reset === null) return null;
+    this.#sessions.clear();
+    this.#skipped.restart();
+    await this.#reset();
+    return 0;
+  }
+
+  /** Applies the entries in `[from, to]`. @returns False if some of them have been compacted. */
+  async #replay(from: Index, to: Index): Promise<boolean> {
+    this.#halt = null;
+    for (let next = from; next <= to; ) {
+      const entries = await this.#history.read(next, to);
+      if (entries.length === 0) return false;
+      for (const entry of entries) {
+        for (let room = this.#backPressure(); room !== null; room = this.#backPressure())
+          await room;
+        if (entry.kind === "command" && this.#halt === null)
+          this.#applyOne(entry, decodeEnvelope(entry.data));
+      }
+      next += entries.length;
+    }
+    return true;
+  }
+
+  #snapshot(): AsyncIterable<Uint8Array> {
+    if (this.#halt !== null) throw haltedError(this.#halt, "failed");
+    const head = [this.#book.encode(), this.#skipped.encode(), ...this.#sessions.encode()];
+    return concatenated(head, this.#machine.snapshot?.() ?? []);
+  }
+
+  /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */
+  async #install(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#isRestoring = true;
+    await this.#restore(chunks, this.#book);
+    this.#isRestoring = false;
+    const wasHalted = this.#halt !== null;
+    this.#halt = null;
+    this.#events.addressesChanged();
+    if (wasHalted) this.#events.resumed();
+  }
+
+  async #restore(chunks: AsyncIterable<Uint8Array>, book: AddressBook): Promise<void> {
+    const reader = new ChunkReader(chunks);
+    try {
+      await book.restore(reader);
+      await this.#skipped.restore(reader);
+      await this.#sessions.restore(reader);
+      await this.#machine.restore?.(reader.remaining());
+    } finally {
+      // The state machine may stop reading early, which would leave the snapshot file open.
+      await reader.end();
+    }
+  }
+}

@@ -1,0 +1,80 @@
+import type { NodeId } from "@octopii/interfaces";
+import { type Index, membersOf } from "@octopii/raft";
+import { encodeSkip } from "../../protocol/envelope.js";
+import type { MemberCalls } from "../../protocol/member-calls.js";
+import { statusMethod } from "../../protocol/methods.js";
+import { unwrapResult } from "../../replication/apply-result.js";
+import type { RaftGroup } from "../../replication/raft-group.js";
+import type { ReplicatedStateMachine } from "../../replication/replicated-state-machine.js";
+import type { CallOptions } from "../../types/call-options.js";
+import { CoreError } from "../../types/errors.js";
+
+/**
+ * How long to wait for another member's status, so that a member that is down does not block a
+ * skip.
+ */
+const askMs = 1_000;
+
+/** The components that the leader needs to run an admin operation. */
+export interface LeaderContext {
+  readonly group: RaftGroup;
+  readonly memberCalls: MemberCalls;
+}
+
+/**
+ * Appends a skip entry for `index`. The leader must have halted at that entry, and no reachable
+ * member may have applied it: if one member can apply it, the others can be fixed to do so, and no
+ * command needs to be lost.
+ */
+export async function skipOnLeader(
+  leader: LeaderContext,
+  index: Index,
+  limits: CallOptions & { readonly timeoutMs: number },
+): Promise<void> {
+  const { raft, stateMachine } = leader.group;
+  const { id, role, configuration } = raft.status();
+  if (role !== "leader")
+    throw new CoreError(
+      "OCTOPII_CORE_UNAVAILABLE",
+      "Only the leader can skip an entry, and no leader is known.",
+    );
+  if (stateMachine.hasSkipped(index)) return;
+  if (stateMachine.halt?.index !== index)
+    throw refused(
+      `the leader, node ${id}, has not halted at entry ${index}${haltedElsewhere(stateMachine)}`,
+    );
+  const others = membersOf(configuration).filter((member) => member !== id);
+  const applied = await Promise.all(others.map((member) => appliedIndexOf(leader, member, limits)));
+  const healthy = others.filter((_, i) => (applied[i] as Index) >= index);
+  if (healthy.length > 0) {
+    throw refused(
+      `node ${healthy.join(" and ")} applied entry ${index} successfully. Find out how the halted nodes differ, then restart them`,
+    );
+  }
+  unwrapResult(await raft.propose(encodeSkip(index), limits));
+}
+
+function haltedElsewhere({ halt }: ReplicatedStateMachine): string {
+  return halt === null ? "" : `, but at entry ${halt.index}`;
+}
+
+const refused = (why: string): CoreError =>
+  new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot skip the entry: ${why}.`);
+
+/** Returns the member's applied index, or 0 if it does not respond. */
+async function appliedIndexOf(
+  { memberCalls }: LeaderContext,
+  member: NodeId,
+  { timeoutMs, signal }: CallOptions,
+): Promise<Index> {
+  const options = {
+    timeoutMs: Math.min(askMs, timeoutMs ?? askMs),
+    ...(signal !== undefined && { signal }),
+  };
+  try {
+    return (await memberCalls.callNow(member, statusMethod, undefined, options)).appliedIndex;
+  } catch {
+    signal?.throwIfAborted();
+    return 0;
+  }
+}

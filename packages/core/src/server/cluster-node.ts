@@ -1,0 +1,311 @@
+import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
+import { createShippingLane } from "@octopii/shipping-lane";
+import type { AdminMessage, AdminRequest } from "../protocol/admin-request.js";
+import { AdminBase } from "../protocol/cluster-admin.js";
+import { decodeEnvelope, encodePlain } from "../protocol/envelope.js";
+import { RetryContext, type RetryOptions } from "../protocol/retry.js";
+import { RetryTimers } from "../protocol/retry-timers.js";
+import { openSession, type Session } from "../protocol/session.js";
+import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import { readIndexForClient } from "../replication/read-index.js";
+import type { TaskContext } from "../runtime/task.js";
+import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import { CoreError, configurationError, notBytes, validateCommand } from "../types/errors.js";
+import type { NodeConfig, NodeOptions } from "../types/node-options.js";
+import type { StateMachine } from "../types/state-machine.js";
+import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import { runOrForward } from "./admin/run-or-forward.js";
+import { type NodeDependencies, resolveDependencies } from "./dependencies.js";
+import { joinCluster } from "./join-cluster.js";
+import type { Node } from "./node.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
+import { NodeEventEmitter, type NodeEvents } from "./node-event-emitter.js";
+import { MemberLane, type NodeLane } from "./node-lane.js";
+import { getPeerProgress, getStatus } from "./node-status.js";
+import { resolveNodeOptions } from "./resolve-options.js";
+import { type ServedNode, serveNode } from "./rpc/node-service.js";
+import { openNode } from "./start.js";
+
+/**
+ * Creates a node. It performs no I/O until {@link Node.start} is called.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
+ */
+export function createNode(options: NodeOptions, dependencies: NodeDependencies): Node {
+  const machine: Partial<StateMachine> | undefined = dependencies?.stateMachine;
+  if (typeof machine?.apply !== "function" || typeof machine.query !== "function") {
+    throw configurationError([
+      "the second argument must have a stateMachine with apply() and query() methods",
+    ]);
+  }
+  if (dependencies.services !== undefined && typeof dependencies.services?.find !== "function") {
+    throw configurationError([
+      "services must be a router created by createRouter() of @octopii/rpc",
+    ]);
+  }
+  return new ClusterNode(
+    resolveNodeOptions(options, dependencies.transport !== undefined),
+    dependencies,
+  );
+}
+
+/**
+ * Implements the node's lifecycle, and the deadline and retries of each call. `openNode` opens the
+ * components.
+ */
+class ClusterNode extends AdminBase implements Node {
+  readonly shippingLane: NodeLane;
+  readonly #context: NodeContext;
+  readonly #pauses: RetryTimers;
+  #running: RunningNode | null = null;
+  #starting: Promise<void> | null = null;
+  #closing: Promise<void> | null = null;
+
+  constructor(config: NodeConfig, provided: NodeDependencies) {
+    super();
+    const dependencies = resolveDependencies(provided, config, () => this.close());
+    this.#pauses = new RetryTimers(dependencies.scheduler);
+    const lane = createShippingLane(
+      { ...dependencies, random: dependencies.random.fork("shipping-lane") },
+      config.shippingLane,
+    );
+    lane.onOffer = dependencies.onOffer;
+    this.shippingLane = new MemberLane(lane, (getConnection, options) =>
+      this.#attempts(options).run(async () => getConnection(this.#expectRunning().peers)),
+    );
+    this.#context = {
+      config,
+      dependencies,
+      lane,
+      events: new NodeEventEmitter(dependencies.scheduler, dependencies.logger),
+    };
+  }
+
+  get events(): NodeEvents {
+    return this.#context.events.emitter;
+  }
+
+  get id(): NodeId {
+    return this.#context.config.id;
+  }
+
+  start(): Promise<void> {
+    if (this.#closing !== null)
+      return Promise.reject(
+        new CoreError(
+          "OCTOPII_CORE_NOT_RUNNING",
+          "The node is closed and cannot be restarted. Create a new one.",
+        ),
+      );
+    this.#starting ??= this.#start();
+    return this.#starting;
+  }
+
+  propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
+    const refusal = validateCommand(command, this.#context.config.maxEntryBytes);
+    return refusal === null
+      ? this.#proposeEntry(encodePlain(command), options)
+      : Promise.reject(refusal);
+  }
+
+  openSession(options: CallOptions = {}): Promise<Session> {
+    const { clock } = this.#context.dependencies;
+    const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
+    const host = {
+      clock,
+      pauses: this.#pauses,
+      requestTimeoutMs,
+      validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
+      send: (bytes: Uint8Array, limits: CallOptions) => this.#proposeEntry(bytes, limits),
+      query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
+    };
+    return openSession(host, options);
+  }
+
+  query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
+    return this.#query(request, options);
+  }
+
+  async #query(request: Uint8Array, options: QueryOptions & RetryOptions): Promise<Uint8Array> {
+    const { consistency, retryMs } = options;
+    const misuse = notBytes("A query", request);
+    if (misuse !== null) throw misuse;
+    return this.#attempts(options).run(async (attempt) => {
+      const { raft, stateMachine } = this.#expectRunning().group;
+      const limits = { lease: consistency === "lease", ...attempt };
+      if (consistency !== "stale")
+        await (retryMs === undefined ? raft.readIndex(limits) : readIndexForClient(raft, limits));
+      return stateMachine.query(request);
+    });
+  }
+
+  status(): NodeStatus {
+    return getStatus(this.#context.config, this.#running?.group, this.#isStopped);
+  }
+
+  get isLeader(): boolean {
+    return !this.#isStopped && this.#running?.group.raft.status().role === "leader";
+  }
+
+  get leader(): NodeId | null {
+    return this.status().leaderId || null;
+  }
+
+  membership(): readonly MemberStatus[] {
+    return this.status().members;
+  }
+
+  peerProgress(): readonly PeerProgress[] {
+    const raft = this.#running?.group.raft;
+    return raft === undefined || this.#isStopped ? [] : getPeerProgress(raft.status());
+  }
+
+  protected operate(request: AdminRequest, options: CallOptions): Promise<void> {
+    return this.#operate({ request, forwarded: false }, options);
+  }
+
+  snapshot(options: CallOptions = {}): Promise<number> {
+    return this.#attempts(options).once(
+      async (attempt) => (await this.#expectRunning().group.raft.snapshot(attempt)).index,
+    );
+  }
+
+  campaign(): void {
+    this.#expectRunning().group.raft.campaign();
+  }
+
+  setElectionEnabled(isEnabled: boolean): void {
+    this.#expectRunning().group.raft.setElectionEnabled(isEnabled);
+  }
+
+  async logEntries(from: number, options: LogEntriesOptions = {}): Promise<readonly LogEntry[]> {
+    return this.#expectRunning().group.readEntries(from, options);
+  }
+
+  async call<Request, Response>(
+    member: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    { metadata, ...options }: CallOptions & { readonly metadata?: RpcMetadata } = {},
+  ): Promise<Response> {
+    const { memberCalls } = this.#expectRunning();
+    return memberCalls.call(
+      member,
+      method,
+      request,
+      this.#attempts(options),
+      metadata === undefined ? {} : { metadata },
+    );
+  }
+
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options: NotifyOptions = {},
+  ): boolean {
+    return this.#expectRunning().memberCalls.notify(member, method, message, options);
+  }
+
+  async replaceCredentials(credentials: TlsCredentials): Promise<void> {
+    const { managedTransport } = this.#expectRunning();
+    if (managedTransport === null)
+      throw configurationError([
+        "this node uses a transport that was passed in, so replace the credentials on that transport",
+      ]);
+    await managedTransport.replaceCredentials(credentials);
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #start(): Promise<void> {
+    const running = await openNode(this.#context);
+    this.#running = running;
+    const { clientRetryMs: retryMs, maxEntryBytes } = this.#context.config;
+    const served: ServedNode = {
+      propose: async (data, options) => {
+        const refusal = validateEntry(data, maxEntryBytes);
+        if (refusal !== null) throw refusal;
+        return this.#proposeEntry(data, { ...options, retryMs });
+      },
+      query: (request, options) => this.#query(request, { ...options, retryMs }),
+      operate: (message, options) => this.#operate(message, { ...options, retryMs }),
+      snapshot: (options) => this.snapshot(options),
+      status: () => this.status(),
+    };
+    serveNode(running.rpc.router, served, maxEntryBytes);
+    const { config, dependencies } = this.#context;
+    const { seedAddress } = config;
+    if (seedAddress === null) return;
+    const join = (task: TaskContext): Promise<void> =>
+      joinCluster(this.#context, running, seedAddress, task);
+    dependencies.background.tasks.spawn(join, { name: "join", onClose: "cancel" });
+  }
+
+  get #isStopped(): boolean {
+    return (
+      this.#running === null ||
+      this.#running.group.raft.stoppedBy !== null ||
+      this.#closing !== null
+    );
+  }
+
+  /** @param data - The entry's bytes, already encoded as an envelope. */
+  #proposeEntry(data: Uint8Array, options: RetryOptions): Promise<Uint8Array> {
+    return this.#attempts(options).run((attempt) =>
+      this.#expectRunning().group.propose(data, attempt),
+    );
+  }
+
+  #operate(message: AdminMessage, options: RetryOptions): Promise<void> {
+    const expectRunning = (): RunningNode => this.#expectRunning();
+    const attempts = (one: RetryOptions): RetryContext => this.#attempts(one);
+    return runOrForward({ id: this.id, expectRunning, attempts }, message, options);
+  }
+
+  async #close(): Promise<void> {
+    this.#pauses.end(closed());
+    // Let a start in progress finish, or fail and clean up, before closing anything.
+    await this.#starting?.catch(() => undefined);
+    const { lane, dependencies } = this.#context;
+    await lane.close();
+    await (this.#running ?? dependencies.background).close();
+  }
+
+  #expectRunning(): RunningNode {
+    if (this.#running !== null && this.#closing === null) return this.#running;
+    throw this.#closing === null
+      ? new CoreError(
+          "OCTOPII_CORE_NOT_RUNNING",
+          "The node has not been started. Await start() first.",
+        )
+      : closed();
+  }
+
+  #attempts(options: RetryOptions): RetryContext {
+    const { dependencies, config } = this.#context;
+    return new RetryContext(dependencies.clock, this.#pauses, options, config.requestTimeoutMs);
+  }
+}
+
+const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The node is closed.");
+
+/** Validates an entry proposed by a client. Returns the error, or null if it may be appended. */
+function validateEntry(data: Uint8Array, maxEntryBytes: number): Error | null {
+  const envelope = decodeEnvelope(data);
+  // Only the leader may append a skip entry, after the checks in `skipOnLeader`.
+  if (envelope.kind === "skip") {
+    return new CoreError(
+      "OCTOPII_CORE_CHANGE_REJECTED",
+      "A skip entry cannot be proposed directly. Use skipEntry().",
+    );
+  }
+  return "command" in envelope ? validateCommand(envelope.command, maxEntryBytes) : null;
+}

@@ -1,0 +1,120 @@
+import { noopLogger } from "@octopii/common";
+import type {
+  Clock,
+  FileSystem,
+  Logger,
+  NodeId,
+  PeerIdentity,
+  Random,
+  Scheduler,
+  Transport,
+} from "@octopii/interfaces";
+import type { RpcRouter } from "@octopii/rpc";
+import type { OfferHandler } from "@octopii/shipping-lane";
+import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { NetworkFaults } from "../network/raft/network-faults.js";
+import type { MessageTap } from "../network/raft/tap-network.js";
+import type { Runtime } from "../runtime/runtime.js";
+import type { NodeEvent } from "../types/events.js";
+import type { StateMachine } from "../types/state-machine.js";
+import { Background } from "./background.js";
+
+/** The objects and callbacks that a node uses. Only `stateMachine` is required. */
+export interface NodeDependencies {
+  readonly stateMachine: StateMachine;
+  /**
+   * Default: the transport named by {@link NodeOptions.transport}, loaded at start. The node closes
+   * it.
+   */
+  readonly transport?: Transport;
+  readonly fileSystem?: FileSystem;
+  readonly clock?: Clock;
+  readonly scheduler?: Scheduler;
+  readonly random?: Random;
+  /** Default: discards all messages. */
+  readonly logger?: Logger;
+  /** Called synchronously for every internal event. Must not throw. */
+  readonly onEvent?: (event: NodeEvent) => void;
+  /**
+   * Called synchronously for every Raft message sent or received, for tracing. Must not throw, and
+   * must not keep or modify the message.
+   */
+  readonly onMessage?: MessageTap;
+  /**
+   * The application's RPC handlers, served on the node's port. Each must authorize its caller using
+   * `context.peer`. Method names starting with `octopii.` are reserved.
+   */
+  readonly services?: RpcRouter;
+  /**
+   * Accepts (`offer.saveTo`, `offer.toMemory`) or rejects files and bytes offered by members and
+   * clients, based on `offer.peer`, `name`, `size` and `metadata`. Default: rejects every offer.
+   */
+  readonly onOffer?: OfferHandler;
+  /**
+   * Decides whether a peer may call the node's built-in methods, such as propose, query and status.
+   * Must not throw. Default: allows peers of this cluster, and peers whose cluster the transport
+   * does not report.
+   *
+   * It does not affect Raft traffic, which is always accepted from members and never from another
+   * cluster.
+   */
+  readonly authorize?: (peer: PeerIdentity) => boolean;
+  /** Network faults to inject in tests; see `createNetworkFaults`. Default: none. */
+  readonly faults?: NetworkFaults;
+  /**
+   * The runtime for background work, which also supplies the clock and scheduler. Several nodes may
+   * share one. Closing the runtime closes its nodes. Default: a private runtime.
+   */
+  readonly runtime?: Runtime;
+  /** Whether closing the node also closes `runtime`. Default: false. */
+  readonly ownsRuntime?: boolean;
+}
+
+/** {@link NodeDependencies} with defaults filled in. */
+export interface ResolvedDependencies {
+  readonly stateMachine: StateMachine;
+  readonly transport: Transport | null;
+  readonly fileSystem: FileSystem;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly random: Random;
+  readonly logger: Logger;
+  readonly onEvent: ((event: NodeEvent) => void) | null;
+  readonly onMessage: MessageTap | null;
+  readonly services: RpcRouter | null;
+  readonly onOffer: OfferHandler | null;
+  readonly authorize: (peer: PeerIdentity) => boolean;
+  readonly faults: NetworkFaults | null;
+  readonly background: Background;
+}
+
+/** Fills in the default dependencies. @param closeNode - Called if the runtime closes first. */
+export function resolveDependencies(
+  provided: NodeDependencies,
+  { id, cluster }: { id: NodeId; cluster: string },
+  closeNode: () => Promise<void>,
+): ResolvedDependencies {
+  const { runtime, logger = noopLogger } = provided;
+  const clock = runtime?.clock ?? provided.clock ?? systemClock;
+  const background = new Background(
+    id,
+    { ...provided, clock, scheduler: provided.scheduler ?? systemScheduler, logger },
+    closeNode,
+  );
+  return {
+    stateMachine: provided.stateMachine,
+    transport: provided.transport ?? null,
+    fileSystem: provided.fileSystem ?? nodeFileSystem,
+    clock,
+    scheduler: background.tasks.scheduler,
+    random: provided.random ?? systemRandom,
+    logger,
+    onEvent: provided.onEvent ?? null,
+    onMessage: provided.onMessage ?? null,
+    services: provided.services ?? null,
+    onOffer: provided.onOffer ?? null,
+    authorize: provided.authorize ?? ((peer) => peer.cluster === null || peer.cluster === cluster),
+    faults: provided.faults ?? null,
+    background,
+  };
+}

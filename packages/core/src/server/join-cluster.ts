@@ -1,0 +1,148 @@
+import { getErrorMessage } from "@octopii/common";
+import type { NodeId } from "@octopii/interfaces";
+import { membersOf, type RaftStatus } from "@octopii/raft";
+import { createClient } from "../client/client.js";
+import type { TaskContext } from "../runtime/task.js";
+import type { Halt } from "../types/halt.js";
+import type { NodeStatus } from "../types/status.js";
+import type { NodeContext, RunningNode } from "./node-context.js";
+
+/** The first and the longest delay between polls of the seed member. */
+const pollDelayMs = { initial: 500, max: 10_000 };
+
+/**
+ * Stop after the seed has listed this node as a member this many times in a row while its log is
+ * still empty. One response is not enough, because a seed that was just partitioned may be stale.
+ * Polling indefinitely would undo a later removal of this node.
+ */
+const maxListings = 4;
+
+/** Log a warning after this many inconclusive responses in a row (about 15 seconds). */
+const maxDoubts = 6;
+
+/**
+ * Asks the seed member to add this node as a learner, and retries until it is a member. Does
+ * nothing for a node that is already a member or was removed, so a restart does not undo a removal.
+ */
+export async function joinCluster(
+  context: NodeContext,
+  running: RunningNode,
+  seedAddress: string,
+  { signal, sleep }: TaskContext,
+): Promise<void> {
+  const { config, dependencies } = context;
+  const { clock, scheduler, random, logger } = dependencies;
+  const { transport } = running;
+  const { raft } = running.group;
+  // The client borrows the node's transport and must not close it.
+  const shared = {
+    connect: transport.connect.bind(transport),
+    listen: transport.listen.bind(transport),
+    close: () => Promise.resolve(),
+  };
+  const client = createClient(
+    { addresses: [seedAddress] },
+    { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
+  );
+  let listings = 0;
+  let doubts = 0;
+  let wasHalted = false;
+  /** The seed's commit index in its previous response. */
+  let committed: number | null = null;
+  try {
+    for (
+      let delayMs = pollDelayMs.initial;
+      raft.stoppedBy === null && !membersOf(raft.status().configuration).includes(config.id);
+    ) {
+      try {
+        const status = await client.status(seedAddress, { signal });
+        if (status.halted !== null && !wasHalted)
+          logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
+        wasHalted = status.halted !== null;
+        let answer = getJoinState(status, committed, config.id, raft.status());
+        committed = status.commitIndex;
+        if (answer === "absent") {
+          await client.addLearner(config.id, config.address, { signal });
+          answer = "listed";
+        }
+        if (answer === "removed") logger.warn({ seedAddress }, removedMessage(config));
+        listings = answer === "listed" ? listings + 1 : 0;
+        if (listings === maxListings) logger.warn({ seedAddress }, unreachedMessage(config));
+        doubts = answer === "unknown" ? doubts + 1 : 0;
+        if (doubts === maxDoubts) logger.warn({ seedAddress }, doubtMessage(seedAddress));
+        if (answer === "member" || answer === "removed" || listings === maxListings) return;
+      } catch (error) {
+        if (signal.aborted) return;
+        logger.warn(
+          { seedAddress, error },
+          `Failed to join the cluster through ${seedAddress}; retrying: ${getErrorMessage(error)}`,
+        );
+      }
+      await sleep(delayMs);
+      delayMs = Math.min(2 * delayMs, pollDelayMs.max);
+    }
+  } finally {
+    await client.close();
+  }
+}
+
+/**
+ * Derives this node's membership state from the seed's status:
+ * - `member`: it is listed, and has a log or knows a leader.
+ * - `listed`: it is listed, but no leader has contacted it yet.
+ * - `absent`: it has never been a member and should ask to be added.
+ * - `removed`: it was a member and has been removed.
+ * - `unknown`: the seed's status may be stale.
+ * @param committed - The seed's commit index in its previous response; null on the first poll.
+ */
+export function getJoinState(
+  {
+    members,
+    leaderId,
+    appliedIndex,
+    commitIndex,
+  }: Pick<NodeStatus, "members" | "leaderId" | "appliedIndex" | "commitIndex">,
+  committed: number | null,
+  id: NodeId,
+  own: Pick<RaftStatus, "lastIndex" | "leaderId">,
+): "member" | "listed" | "removed" | "absent" | "unknown" {
+  // A seed that has just started or is partitioned is stale. Under load it always lags its current
+  // commit index, so compare with the previous one.
+  const isCurrent = leaderId !== 0 && appliedIndex >= (committed ?? commitIndex);
+  if (members.some((member) => member.id === id)) {
+    // The log stays empty while the leader is still sending a large snapshot.
+    if (own.lastIndex > 0 || own.leaderId !== 0) return "member";
+    return isCurrent ? "listed" : "unknown";
+  }
+  if (own.lastIndex === 0) return "absent";
+  // Only members receive log entries, so this node was a member.
+  return isCurrent && appliedIndex >= own.lastIndex ? "removed" : "unknown";
+}
+
+function removedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
+  return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${address}" or call addLearner().`;
+}
+
+function unreachedMessage({
+  id,
+  address,
+}: {
+  readonly id: number;
+  readonly address: string;
+}): string {
+  return `Node ${id} is a cluster member, but the leader has not contacted it. Check that the other members can reach ${address}. If they have another address for it, call updateAddress() or run "octopii members add ${id} ${address}".`;
+}
+
+function haltedMessage(seedAddress: string, { index, reason }: Halt): string {
+  return `Joining through a halted member: ${seedAddress} has halted at entry ${index}: ${reason}`;
+}
+
+function doubtMessage(seedAddress: string): string {
+  return `Still waiting to join the cluster: ${seedAddress} has no leader or has not applied its committed entries, so its member list may be stale. If "octopii status" does not show it recovering, join through another member.`;
+}

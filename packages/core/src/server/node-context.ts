@@ -1,0 +1,31 @@
+import type { Transport } from "@octopii/interfaces";
+import type { Rpc } from "@octopii/rpc";
+import type { ShippingLane } from "@octopii/shipping-lane";
+import type { MemberCalls } from "../protocol/member-calls.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { NodeConfig } from "../types/node-options.js";
+import type { ResolvedDependencies } from "./dependencies.js";
+import type { NodeEventEmitter } from "./node-event-emitter.js";
+import type { ConnectedPeers } from "./node-lane.js";
+import type { ManagedTransport } from "./transport/managed-transport.js";
+
+/** The state that a node has from its creation, before it is started. */
+export interface NodeContext {
+  readonly config: NodeConfig;
+  readonly dependencies: ResolvedDependencies;
+  readonly lane: ShippingLane;
+  readonly events: NodeEventEmitter;
+}
+
+/** The components of a started node: the host's networking, and the Raft group that uses it. */
+export interface RunningNode {
+  readonly transport: Transport;
+  /** Null if a transport was passed in. */
+  readonly managedTransport: ManagedTransport | null;
+  readonly peers: ConnectedPeers;
+  readonly rpc: Rpc;
+  readonly memberCalls: MemberCalls;
+  readonly group: RaftGroup;
+  /** Closes every component, even if some fail to close. */
+  close(): Promise<void>;
+}

@@ -1,0 +1,65 @@
+import { membersOf as idsOf, type RaftStatus } from "@octopii/raft";
+import type { AddressBook } from "../replication/address-book.js";
+import type { RaftGroup } from "../replication/raft-group.js";
+import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+
+/** Builds a node's status. @param group - Undefined if the node has not been started. */
+export function getStatus(
+  { id, cluster, address }: Pick<NodeStatus, "id" | "cluster" | "address">,
+  group: RaftGroup | undefined,
+  isStopped: boolean,
+): NodeStatus {
+  const raft = group?.raft.status();
+  const halted = group?.stateMachine.halt ?? null;
+  return {
+    id,
+    cluster,
+    address,
+    role: isStopped ? "stopped" : (raft?.role ?? "stopped"),
+    term: raft?.currentTerm ?? 0,
+    votedFor: raft?.votedFor ?? 0,
+    leaderId: isStopped ? 0 : (raft?.leaderId ?? 0),
+    lastIndex: raft?.lastIndex ?? 0,
+    commitIndex: raft?.commitIndex ?? 0,
+    // Raft counts the entries that a halted replica ignores as applied.
+    appliedIndex: halted === null ? (raft?.appliedIndex ?? 0) : halted.index - 1,
+    compactedIndex: raft?.compactedIndex ?? 0,
+    snapshotIndex: raft?.snapshotIndex ?? 0,
+    halted,
+    members:
+      group === undefined || raft === undefined ? [] : toMemberStatuses(raft, group.addressBook),
+  };
+}
+
+function toMemberStatuses(
+  { configuration, progress }: RaftStatus,
+  book: AddressBook,
+): MemberStatus[] {
+  const { voters, learners } = configuration;
+  return idsOf(configuration).map((id): MemberStatus => {
+    const membership = voters.includes(id)
+      ? "voter"
+      : learners.includes(id)
+        ? "learner"
+        : "leaving";
+    return {
+      id,
+      address: book.addressOf(id),
+      membership,
+      matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
+    };
+  });
+}
+
+/** Returns the replication progress of every member except this node. */
+export function getPeerProgress({ id: ownId, lastIndex, progress }: RaftStatus): PeerProgress[] {
+  return progress
+    .filter(({ id }) => id !== ownId)
+    .map(({ id, matchIndex, state, recentlyActive }) => ({
+      id,
+      matchIndex,
+      lag: lastIndex - matchIndex,
+      state,
+      recentlyActive,
+    }));
+}

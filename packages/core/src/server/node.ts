@@ -1,0 +1,130 @@
+import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { Method, NotifyOptions, OneWayMethod, RpcMetadata } from "@octopii/rpc";
+import type { ClusterAdmin } from "../protocol/cluster-admin.js";
+import type { Session } from "../protocol/session.js";
+import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js";
+import type { CallOptions, QueryOptions } from "../types/call-options.js";
+import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
+import type { NodeEvents } from "./node-event-emitter.js";
+import type { NodeLane } from "./node-lane.js";
+
+/** A cluster member that runs inside your process. Create one with `createNode`. */
+export interface Node extends ClusterAdmin {
+  readonly id: NodeId;
+  /**
+   * Validates the data directory and certificate, listens, loads the log and starts Raft. If it
+   * fails, no existing file has changed and nothing is left open; create a new node to try again.
+   * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, `LOG_MISSING` or
+   *   `ADDRESS_IN_USE`; or the WAL's error if the log is corrupt.
+   */
+  start(): Promise<void>;
+  /**
+   * Replicates a command and resolves with the state machine's result once a quorum has persisted
+   * it. Any node accepts it and forwards it to the leader, waiting for an election if necessary.
+   *
+   * If an error's `outcome` is `failed`, the command was not applied. If it is `unknown`, the
+   * command may have been applied: retry only if it is idempotent, or use a session.
+   * @param command - Ownership passes to the node. Do not modify it afterwards.
+   * @throws {Rejection} if the state machine rejected the command.
+   * @throws {CoreError} `NOT_MEMBER`, `UNAVAILABLE`, `BUSY`, `TOO_LARGE`, `NOT_RUNNING` or
+   *   `TIMEOUT`.
+   */
+  propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
+  /**
+   * Opens a session, in which a command is applied only once even if it is retried.
+   * @throws {CoreError} as {@link Node.propose}.
+   */
+  openSession(options?: CallOptions): Promise<Session>;
+  /**
+   * Queries this node's state machine. Linearizable by default: the result reflects every write
+   * acknowledged before the call.
+   */
+  query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
+  /**
+   * Takes a snapshot now and compacts the log.
+   * @returns The last index included in the snapshot.
+   * @throws {CoreError} `SNAPSHOT_FAILED`.
+   */
+  snapshot(options?: CallOptions): Promise<number>;
+  /**
+   * Starts an election now. Does nothing on a candidate, a leader or a learner. It also does
+   * nothing while the node replays its log or restores a snapshot, or, with `leaseReads`, within an
+   * election timeout of its start or of the last message from a leader. Call it again later in
+   * those cases.
+   */
+  campaign(): void;
+  /**
+   * Sets whether this node starts an election when its election timeout expires. Disable it on a
+   * distant member or one under maintenance. Elections are enabled again after every restart.
+   *
+   * A node with elections disabled still votes. It can still become leader through
+   * {@link campaign}, {@link transferLeadership}, or the removal of the leader. At least one voter
+   * must have elections enabled, or the cluster cannot elect a leader.
+   */
+  setElectionEnabled(isEnabled: boolean): void;
+  /**
+   * Reads committed entries from this node's log, starting at index `from`. One call returns a
+   * limited amount: continue after the last index until the result is empty. If `from` has been
+   * compacted, the result starts at the first remaining entry.
+   *
+   * Not every command changed the state. The log also contains rejected commands, skipped commands,
+   * commands of expired sessions, and retries within a session.
+   * @returns An empty array if no entry from `from` on is committed on this node yet.
+   * @throws {CoreError} `NOT_RUNNING`; or the WAL's error if the log is corrupt.
+   */
+  logEntries(from: number, options?: LogEntriesOptions): Promise<readonly LogEntry[]>;
+  /**
+   * Calls an application method (see `services`) on another member. Waits for a connection if
+   * necessary, then sends the request once.
+   * @throws {RpcError} from the member's handler, or as `RpcClient.call`.
+   * @throws {CoreError} `UNAVAILABLE` or `NOT_RUNNING`; the request was not sent.
+   */
+  call<Request, Response>(
+    member: NodeId,
+    method: Method<Request, Response>,
+    request: Request,
+    options?: CallOptions & { readonly metadata?: RpcMetadata },
+  ): Promise<Response>;
+  /**
+   * Sends a one-way message to the application on another member. @returns False if it will not be
+   * sent.
+   */
+  notify<Message>(
+    member: NodeId,
+    method: OneWayMethod<Message>,
+    message: Message,
+    options?: NotifyOptions,
+  ): boolean;
+  /** Bulk transfer to other members. */
+  readonly shippingLane: NodeLane;
+  /**
+   * Rotates the TLS credentials without a restart. New connections, dialed or accepted, use them;
+   * open connections are unaffected.
+   * @throws {CoreError} `CONFIGURATION_INVALID` if they are not valid for this node, or if a
+   *   transport was passed in (rotate them on that transport instead).
+   */
+  replaceCredentials(credentials: TlsCredentials): Promise<void>;
+  /** Emits the events listed in {@link NodeEventMap}. */
+  readonly events: NodeEvents;
+  /**
+   * Returns this node's view of itself and the cluster. Also works before `start()` and after
+   * `close()`.
+   */
+  status(): NodeStatus;
+  /** Whether this node believes it is the leader. Another node may have been elected since. */
+  readonly isLeader: boolean;
+  /** The ID of the leader known to this node, or null. */
+  readonly leader: NodeId | null;
+  /** Returns the membership in effect on this node. Empty while the node waits to be added. */
+  membership(): readonly MemberStatus[];
+  /**
+   * Returns the replication progress of the other members. Empty unless this node is the leader.
+   */
+  peerProgress(): readonly PeerProgress[];
+  /**
+   * Stops the node and releases all its resources. Pending calls reject. Repeated calls return the
+   * same promise.
+   */
+  close(): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}

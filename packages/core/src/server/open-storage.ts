@@ -1,0 +1,74 @@
+import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
+import { computeClusterId } from "../network/peers/known-peers.js";
+import { authorityFingerprints } from "../network/tls/authorities.js";
+import { DataDirectory } from "../storage/directory/data-directory.js";
+import { logLimits } from "../storage/log/log-limits.js";
+import { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
+import type { NodeConfig } from "../types/node-options.js";
+import type { ResolvedDependencies } from "./dependencies.js";
+
+/** What is needed to open a node's storage. */
+export interface StorageContext {
+  readonly config: NodeConfig;
+  readonly dependencies: Pick<
+    ResolvedDependencies,
+    "fileSystem" | "clock" | "scheduler" | "random" | "logger"
+  >;
+}
+
+/** Creates the node's {@link DataDirectory}. Performs no I/O. */
+export function createDataDirectory({ config, dependencies }: StorageContext): DataDirectory {
+  const { cluster, id, directory, credentials, join, members } = config;
+  const { clock, random, fileSystem } = dependencies;
+  const authorities = credentials === null ? null : authorityFingerprints(credentials.authorities);
+  // Mix in the time, because a seeded `random` repeats its sequence after every restart.
+  const storageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
+  const origin = {
+    storageId,
+    clusterId: join ? 0 : computeClusterId(members.map((member) => member.id)),
+    isInitialMember: !join,
+  };
+  return new DataDirectory(fileSystem, directory, { cluster, nodeId: id, authorities, origin });
+}
+
+/** Creates the node's snapshot storage. Performs no I/O. */
+export function createSnapshotStorage({
+  config,
+  dependencies: { fileSystem, logger },
+}: StorageContext): FileSnapshotStorage {
+  return new FileSnapshotStorage(fileSystem, `${config.directory}/snapshots`, logger);
+}
+
+/**
+ * Opens the WAL in a directory that has passed {@link DataDirectory.check}.
+ * @param allowDataLoss - Accept a log that lost entries in a repair. Only for cluster recovery.
+ * @throws {CoreError} `LOG_MISSING`; or the WAL's error if the log is corrupt or locked.
+ */
+export async function openLog(
+  { config, dependencies }: StorageContext,
+  directory: DataDirectory,
+  allowDataLoss = false,
+): Promise<Walrus> {
+  const { fileSystem, clock, scheduler, logger } = dependencies;
+  // A new log needs a unique ID, even if every start of every node uses the same random seed.
+  const random = dependencies.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
+  const { logPath, expectedLogId } = directory;
+  const limits = logLimits(config.maxEntryBytes, config.raft);
+  // A node reads its whole log before it votes. Detect corruption before modifying anything.
+  const options = {
+    directory: logPath,
+    segmentBytes: config.logSegmentBytes,
+    verifyOnOpen: "all",
+    ...limits,
+  } as const;
+  const open = (one: WalrusOptions): Promise<Walrus> =>
+    openWalrus(one, { fileSystem, clock, scheduler, random, logger });
+  try {
+    return await open(expectedLogId === null ? options : { ...options, expectedLogId });
+  } catch (error) {
+    if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
+    const lostData = error.details?.lostData === true;
+    if (lostData && allowDataLoss) return open(options);
+    throw directory.logMissing(error, lostData);
+  }
+}

@@ -1,0 +1,129 @@
+import { noopLogger } from "@octopii/common";
+import {
+  type GroupRecoveryInfo,
+  type GroupStorage,
+  inspectGroup,
+  recoverGroup,
+} from "@octopii/raft";
+import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import type { Walrus } from "@octopii/walrus";
+import type { DataDirectory } from "../storage/directory/data-directory.js";
+import { WalrusLogStorage } from "../storage/log/walrus-log-storage.js";
+import { CoreError } from "../types/errors.js";
+import type { NodeOptions } from "../types/node-options.js";
+import type { NodeDependencies } from "./dependencies.js";
+import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
+import { resolveNodeOptions } from "./resolve-options.js";
+
+/**
+ * The log that {@link recoverCluster} would keep from a stopped node. Among several surviving
+ * nodes, choose the one with the highest `lastTerm`, then the highest `lastIndex`.
+ */
+export interface RecoveryInfo {
+  readonly lastTerm: number;
+  /** The last entry that would be kept. No earlier entry is missing. */
+  readonly lastIndex: number;
+  /**
+   * The node's last known commit index. Committed entries after `lastIndex` are lost. Entries after
+   * this index may also have been committed.
+   */
+  readonly commitIndex: number;
+}
+
+/** The dependencies of {@link inspectNode} and {@link recoverCluster}. */
+export type StorageDependencies = Pick<
+  NodeDependencies,
+  "fileSystem" | "clock" | "scheduler" | "random" | "logger"
+>;
+
+/**
+ * Reports what {@link recoverCluster} would keep from a stopped node. Use it to choose among
+ * surviving nodes.
+ * @throws {CoreError} as {@link recoverCluster}.
+ */
+export function inspectNode(
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<RecoveryInfo> {
+  return withSurvivor(options, provided, () => undefined);
+}
+
+/**
+ * Recovers a cluster that has permanently lost its quorum, by making this stopped node its only
+ * member. The node keeps everything its log and snapshots still contain. Start it as usual
+ * afterwards, and add other nodes with new IDs and empty directories.
+ *
+ * This breaks Raft's guarantees:
+ * - Entries stored only on the lost disks are gone, even if they were acknowledged, and
+ *   unacknowledged commands may take effect.
+ * - Old members are rejected if they return, but a quorum of them would form a separate cluster.
+ *   Make sure they never run again.
+ * - Restart programs that had open sessions, because the cluster may reuse the ID of a lost
+ *   session.
+ *
+ * The errors below leave the data unchanged. After any other failure, call this function again.
+ * @returns The log that was kept.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, `DATA_DIRECTORY_MISMATCH`, or `LOG_MISSING` if the
+ *   node never had a log.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if the remaining data is unusable or a snapshot is
+ *   corrupt.
+ * @throws {WalrusError} if the log is corrupt or locked by a running node.
+ */
+export function recoverCluster(
+  options: NodeOptions,
+  provided: StorageDependencies = {},
+): Promise<RecoveryInfo> {
+  return withSurvivor(options, provided, async ({ directory, wal, disk, found }) => {
+    // Change the cluster ID first. After a crash here the node matches no cluster, and another call
+    // completes the recovery.
+    await directory.secede();
+    await directory.record(wal.status().logId);
+    await recoverGroup(disk, options.id, found);
+  });
+}
+
+interface Survivor {
+  readonly directory: DataDirectory;
+  readonly wal: Walrus;
+  readonly disk: GroupStorage;
+  readonly found: GroupRecoveryInfo;
+}
+
+async function withSurvivor(
+  options: NodeOptions,
+  provided: StorageDependencies,
+  use: (survivor: Survivor) => Promise<void> | undefined,
+): Promise<RecoveryInfo> {
+  const config = resolveNodeOptions(options, true);
+  const dependencies = {
+    fileSystem: provided.fileSystem ?? nodeFileSystem,
+    clock: provided.clock ?? systemClock,
+    scheduler: provided.scheduler ?? systemScheduler,
+    random: provided.random ?? systemRandom,
+    logger: provided.logger ?? noopLogger,
+  };
+  const directory = createDataDirectory({ config, dependencies });
+  await directory.check();
+  if (directory.expectedLogId === null) {
+    const message = `${config.directory} contains no log to recover from. Use another surviving node, or bootstrap a new cluster with empty directories.`;
+    throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
+  }
+  const wal = await openLog({ config, dependencies }, directory, true);
+  let survey: RecoveryInfo;
+  try {
+    const disk = {
+      storage: new WalrusLogStorage(wal),
+      snapshots: createSnapshotStorage({ config, dependencies }),
+    };
+    const found = await inspectGroup(disk);
+    await use({ directory, wal, disk, found });
+    const { lastTerm, lastIndex, commitIndex } = found;
+    survey = { lastTerm, lastIndex, commitIndex };
+  } catch (error) {
+    // Report the original error, not a failure to close.
+    await wal.close().catch(() => undefined);
+    throw error;
+  }
+  await wal.close();
+  return survey;
+}

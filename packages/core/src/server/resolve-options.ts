@@ -1,0 +1,180 @@
+import {
+  boolean,
+  integer,
+  OptionValidator,
+  oneOf,
+  optional,
+  type Rules,
+  rule,
+  text,
+} from "@octopii/common";
+import {
+  type RaftCoreConfig,
+  type RaftNodeOptions,
+  raftCoreDefaults,
+  raftNodeDefaults,
+  resolveRaftCoreOptions,
+  resolveRaftNodeOptions,
+} from "@octopii/raft";
+import { resolveShippingLaneOptions } from "@octopii/shipping-lane";
+import { resolveWalrusOptions, walrusDefaults } from "@octopii/walrus";
+import { maxEnvelopeOverheadBytes } from "../protocol/envelope.js";
+import { isAddress } from "../types/address.js";
+import { CoreError, configurationError } from "../types/errors.js";
+import {
+  type Member,
+  type NodeConfig,
+  type NodeOptions,
+  raftOnlyOptions,
+} from "../types/node-options.js";
+
+/** The options that are not passed on to Raft. */
+const ownOptions: Record<Exclude<keyof NodeOptions, keyof RaftNodeOptions>, true> = {
+  id: true,
+  cluster: true,
+  directory: true,
+  members: true,
+  join: true,
+  listenAddress: true,
+  credentials: true,
+  transport: true,
+  logSegmentBytes: true,
+  shippingLane: true,
+  reconnectMinMs: true,
+  reconnectMaxMs: true,
+};
+
+const memberRules: Rules<Member> = {
+  id: integer(1),
+  address: rule("host:port", (value) => isAddress(value, 1)),
+};
+
+const rules: Partial<Rules<NodeOptions>> = {
+  id: memberRules.id,
+  cluster: text("1 to 63 of a-z, 0-9 and -", /^[a-z0-9](?:[a-z0-9-]{0,61}[a-z0-9])?$/),
+  join: optional(
+    rule(
+      "true, false, or a member's host:port",
+      (value) => typeof value === "boolean" || isAddress(value, 1),
+    ),
+  ),
+  directory: text("a path"),
+  transport: optional(oneOf("quic", "tcp")),
+  listenAddress: optional(rule("host:port", (value) => isAddress(value, 0))),
+};
+
+/**
+ * Validates the options and fills in defaults. @throws {CoreError} `CONFIGURATION_INVALID`, listing
+ * every problem.
+ */
+export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
+  if (typeof options !== "object" || options === null)
+    throw configurationError(["its options are missing"]);
+  validateNodeOptions(options, hasTransport);
+  const raft = { ...raftCoreDefaults, ...raftPart(options) };
+  const { requestTimeoutMs, tickMs } = resolveRaftNodeOptions(options);
+  const address = options.members.find(({ id }) => id === options.id)?.address ?? "";
+  return {
+    id: options.id,
+    cluster: options.cluster,
+    directory: options.directory,
+    members: [...options.members].sort((a, b) => a.id - b.id),
+    join: options.join !== undefined && options.join !== false,
+    seedAddress: typeof options.join === "string" ? options.join : null,
+    address,
+    listenAddress: options.listenAddress ?? address,
+    credentials: options.credentials ?? null,
+    transport: options.transport ?? "quic",
+    requestTimeoutMs,
+    // An election is usually over by then.
+    clientRetryMs: 2 * raft.electionTicks * tickMs,
+    logSegmentBytes: options.logSegmentBytes ?? walrusDefaults.segmentBytes,
+    shippingLane: resolveShippingLaneOptions(options.shippingLane),
+    reconnectMinMs: options.reconnectMinMs ?? 100,
+    reconnectMaxMs: options.reconnectMaxMs ?? 2_000,
+    maxEntryBytes: raft.maxEntryBytes,
+    maxAppendBytes: raft.maxAppendBytes,
+    maxInflightBytes: raft.maxInflightBytes,
+    raft: raftWithRoom(options, raft),
+  };
+}
+
+function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void {
+  const validator = new OptionValidator()
+    .rejectUnknown(options, {
+      ...ownOptions,
+      ...Object.fromEntries(raftNames.map((name) => [name, true])),
+    })
+    .check(options, rules);
+  validateMembers(options, validator);
+  validator
+    .include(() => resolveRaftCoreOptions(raftPart(options)))
+    .include(() => resolveRaftNodeOptions(raftPart(options)))
+    .include(
+      () => resolveWalrusOptions({ directory: "log", segmentBytes: options.logSegmentBytes }),
+      () => "logSegmentBytes",
+    )
+    .include(
+      () => resolveShippingLaneOptions(options.shippingLane),
+      (name) => `shippingLane.${name}`,
+    );
+  const { reconnectMinMs = 100, reconnectMaxMs = 2_000 } = options;
+  if (!(reconnectMinMs > 0) || !(reconnectMaxMs >= reconnectMinMs))
+    validator.add(
+      "reconnectMinMs",
+      `(${reconnectMinMs}) must be above 0 and at most reconnectMaxMs (${reconnectMaxMs})`,
+    );
+  if (!hasTransport && options.credentials === undefined)
+    validator.add(
+      "credentials",
+      "are missing: pass the node's certificate, its key and the cluster's CA, or a transport",
+    );
+  validator.throwIfInvalid(
+    "node",
+    (message, details) => new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, { details }),
+  );
+}
+
+function validateMembers(options: NodeOptions, validator: OptionValidator): void {
+  if (!Array.isArray(options.members) || options.members.length === 0) {
+    validator.add("members", "must list at least this node");
+    return;
+  }
+  const members = options.members.map((member: Partial<Member> | null | undefined) => member ?? {});
+  members.forEach((member, i) => {
+    validator.check(member, memberRules, `members[${i}].`);
+    for (const key of ["id", "address"] as const)
+      if (members.findIndex((other) => other[key] === member[key]) !== i)
+        validator.add(`members[${i}].${key}`, `${JSON.stringify(member[key])} is listed twice`);
+  });
+  if (memberRules.id.accepts(options.id) && !members.some(({ id }) => id === options.id))
+    validator.add("members", `must include this node, ${options.id}`);
+}
+
+const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefaults)].filter(
+  (name) => !raftOnlyOptions.some((one) => one === name),
+);
+
+function raftPart(options: NodeOptions): RaftNodeOptions {
+  return Object.fromEntries(
+    Object.entries(options).filter(
+      ([name, value]) => raftNames.includes(name) && value !== undefined,
+    ),
+  );
+}
+
+/**
+ * Adds the envelope overhead to Raft's limits, so that `maxEntryBytes` applies to the command
+ * alone.
+ */
+function raftWithRoom(
+  options: NodeOptions,
+  { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig,
+): RaftNodeOptions {
+  const bytes = maxEntryBytes + maxEnvelopeOverheadBytes;
+  return {
+    ...raftPart(options),
+    maxEntryBytes: bytes,
+    maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes),
+  };
+}

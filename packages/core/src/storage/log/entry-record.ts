@@ -1,0 +1,108 @@
+import { readU64, writeU64 } from "@octopii/common";
+import type { Entry, EntryKind, HardState } from "@octopii/raft";
+
+/**
+ * Raft's records in the log, numbers little-endian.
+ * An entry: `version u8, kind u8, term u64, data`. Its index is the record's own in its topic.
+ * A hard state: `version u8, currentTerm u64, votedFor u64, commitIndex u64`, and on a node that has joined `nonVotingUntilIndex u64`.
+ * A base, the entry after which the log begins: `version u8, index u64, term u64`.
+ */
+const formatVersion = 1;
+const entryHeaderBytes = 10;
+const hardStateBytes = 25;
+const newcomerStateBytes = 33;
+const baseBytes = 17;
+/** Position in the list is the number on disk: append only. */
+const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
+
+/** A stored record that this release cannot make sense of: written by a newer one, or not by Raft at all. */
+export class UnreadableRecordError extends Error {
+  readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
+
+  constructor(what: string) {
+    super(`${what} Run the release that wrote this data directory, or a newer one.`);
+    this.name = "UnreadableRecordError";
+  }
+}
+
+export function encodeEntry(entry: Entry): Uint8Array {
+  const bytes = new Uint8Array(entryHeaderBytes + entry.data.length);
+  bytes[0] = formatVersion;
+  bytes[1] = kinds.indexOf(entry.kind);
+  writeU64(bytes, 2, entry.term);
+  bytes.set(entry.data, entryHeaderBytes);
+  return bytes;
+}
+
+/** V8 keeps arrays of up to so many bytes on its heap. A view would move them off it, which costs far more than a copy. */
+const maxHeapBytes = 64;
+
+/** The entry's data may be a view of `bytes`. */
+export function decodeEntry(index: number, bytes: Uint8Array): Entry {
+  checkVersion(bytes, entryHeaderBytes, `Entry ${index}`);
+  const kind = kinds[bytes[1] as number];
+  if (kind === undefined)
+    throw new UnreadableRecordError(
+      `Entry ${index} of the log is of kind ${String(bytes[1])}, which is unknown.`,
+    );
+  const data =
+    bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
+  return { index, term: readU64(bytes, 2), kind, data };
+}
+
+export function encodeHardState(state: HardState): Uint8Array {
+  const { nonVotingUntilIndex = 0 } = state;
+  const bytes = new Uint8Array(nonVotingUntilIndex === 0 ? hardStateBytes : newcomerStateBytes);
+  bytes[0] = formatVersion;
+  writeU64(bytes, 1, state.currentTerm);
+  writeU64(bytes, 9, state.votedFor);
+  writeU64(bytes, 17, state.commitIndex);
+  if (nonVotingUntilIndex !== 0) writeU64(bytes, hardStateBytes, nonVotingUntilIndex);
+  return bytes;
+}
+
+export function decodeHardState(bytes: Uint8Array): HardState {
+  checkVersion(bytes, hardStateBytes, "The hard state");
+  const state: HardState = {
+    currentTerm: readU64(bytes, 1),
+    votedFor: readU64(bytes, 9),
+    commitIndex: readU64(bytes, 17),
+  };
+  const nonVotingUntilIndex =
+    bytes.length < newcomerStateBytes ? 0 : readU64(bytes, hardStateBytes);
+  return {
+    ...state,
+    ...(nonVotingUntilIndex !== 0 && { nonVotingUntilIndex }),
+  };
+}
+
+/** The entry after which a log begins, once entries before it were compacted away. */
+export interface LogBase {
+  readonly index: number;
+  readonly term: number;
+}
+
+export function encodeBase({ index, term }: LogBase): Uint8Array {
+  const bytes = new Uint8Array(baseBytes);
+  bytes[0] = formatVersion;
+  writeU64(bytes, 1, index);
+  writeU64(bytes, 9, term);
+  return bytes;
+}
+
+export function decodeBase(bytes: Uint8Array): LogBase {
+  checkVersion(bytes, baseBytes, "The base");
+  return { index: readU64(bytes, 1), term: readU64(bytes, 9) };
+}
+
+function checkVersion(bytes: Uint8Array, length: number, what: string): void {
+  const version = bytes[0];
+  if (version !== formatVersion)
+    throw new UnreadableRecordError(
+      `${what} in the log has format ${String(version)}; this release reads format ${formatVersion}.`,
+    );
+  if (bytes.length < length)
+    throw new UnreadableRecordError(
+      `${what} in the log has ${bytes.length} bytes, at least ${length} were expected.`,
+    );
+}

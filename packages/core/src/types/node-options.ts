@@ -1,0 +1,99 @@
+import type { NodeId, TlsCredentials } from "@octopii/interfaces";
+import type { RaftNodeOptions } from "@octopii/raft";
+import type { ShippingLaneConfig, ShippingLaneOptions } from "@octopii/shipping-lane";
+
+/** A cluster member's ID and address. */
+export interface Member {
+  readonly id: NodeId;
+  /** The address that other members dial: `host:port`, with an IPv6 host in brackets. */
+  readonly address: string;
+}
+
+/** Raft options that only the conformance tests against other implementations change. */
+type ConformanceOnly = "confirmChanges" | "stepDownOnRemoval" | "validateChanges" | "eagerCommits";
+
+/**
+ * Raft options for direct users of `@octopii/raft`. A node lacks the operations and checks they
+ * need.
+ */
+export const raftOnlyOptions = ["quiesceTicks", "traceSteps"] as const;
+
+/**
+ * A node's identity, addresses and settings. Raft's options, such as `tickMs`, are accepted too.
+ */
+export interface NodeOptions
+  extends Omit<RaftNodeOptions, ConformanceOnly | (typeof raftOnlyOptions)[number]> {
+  /** This node's ID: a positive safe integer, unique for the lifetime of the cluster. */
+  readonly id: NodeId;
+  /**
+   * The cluster name: 1 to 63 characters from `a-z`, `0-9` and `-`. It is stored in every
+   * certificate and data directory.
+   */
+  readonly cluster: string;
+  /** The data directory, created if missing. Each node needs its own. */
+  readonly directory: string;
+  /**
+   * The initial members, including this node. The list must be the same on all of them. A node that
+   * joins later lists only itself and learns the others from the cluster.
+   *
+   * These addresses apply until `updateAddress` changes them, so initial members that move together
+   * can restart with their new addresses.
+   */
+  readonly members: readonly Member[];
+  /**
+   * Set this on a node that joins an existing cluster. Given the address of any member, the node
+   * asks to be added as a learner and retries until it succeeds. It does not ask if it is a member
+   * or was removed. With `true`, it waits for an operator to call `addLearner`. Default: false.
+   */
+  readonly join?: boolean | string;
+  /** The address to listen on. Default: this node's address in `members`. */
+  readonly listenAddress?: string;
+  /**
+   * This node's certificate and private key, and the certificate authorities it trusts. Required
+   * unless a transport is passed in.
+   */
+  readonly credentials?: TlsCredentials;
+  /**
+   * The transport, which must be the same on every node: `quic` (UDP, needs
+   * `@octopii/transport-quic`) or `tcp` (needs `@octopii/transport-tcp`). Ignored if a transport is
+   * passed in. Default: `quic`.
+   */
+  readonly transport?: "quic" | "tcp";
+  /** The size at which a log segment is sealed. Default: 64 MiB, as in `@octopii/walrus`. */
+  readonly logSegmentBytes?: number;
+  /** Limits for incoming and outgoing bulk transfers. Default: `shippingLaneDefaults`. */
+  readonly shippingLane?: ShippingLaneOptions;
+  /** The initial backoff after a failed dial. Default: 100. */
+  readonly reconnectMinMs?: number;
+  /**
+   * The maximum backoff between dials. Default: 2,000, so that a restarted peer reconnects within
+   * an election timeout.
+   */
+  readonly reconnectMaxMs?: number;
+}
+
+/** {@link NodeOptions} after validation, with defaults filled in. */
+export interface NodeConfig {
+  readonly id: NodeId;
+  readonly cluster: string;
+  readonly directory: string;
+  readonly members: readonly Member[];
+  readonly join: boolean;
+  /** The member to ask when joining; null if this node does not ask to be added. */
+  readonly seedAddress: string | null;
+  readonly address: string;
+  readonly listenAddress: string;
+  readonly credentials: TlsCredentials | null;
+  readonly transport: "quic" | "tcp";
+  readonly requestTimeoutMs: number;
+  /** How long this node retries a client's call before the client should try another member. */
+  readonly clientRetryMs: number;
+  readonly logSegmentBytes: number;
+  readonly shippingLane: ShippingLaneConfig;
+  readonly reconnectMinMs: number;
+  readonly reconnectMaxMs: number;
+  readonly maxEntryBytes: number;
+  readonly maxAppendBytes: number;
+  readonly maxInflightBytes: number;
+  readonly raft: RaftNodeOptions;
+}

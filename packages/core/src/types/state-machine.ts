@@ -1,0 +1,89 @@
+import type { CodedError } from "@octopii/interfaces";
+
+/** The log position of the command being applied. It is the same on every replica. */
+export interface ApplyContext {
+  readonly index: number;
+  readonly term: number;
+}
+
+/**
+ * The application state that the cluster replicates. Every replica applies the same commands in the
+ * same order and must reach the same state, so `apply` must be deterministic: no clocks, randomness
+ * or I/O.
+ */
+export interface StateMachine {
+  /**
+   * Applies a command to the state and returns the result for the caller of `propose`.
+   *
+   * Throwing anything but a {@link Rejection} is treated as a bug. The replica halts at the command
+   * and applies nothing more until the cluster skips it, or the node restarts with a state machine
+   * that can apply it.
+   * @param command - The proposed bytes, never a Buffer: decode text with `TextDecoder`, not
+   *   `toString`. Do not modify them. Copy any part you keep, or it retains the whole batch it
+   *   arrived in.
+   * @returns Bytes that the caller owns and may read after later commands. Return a copy if the
+   *   state keeps or reuses them. The same applies to `query`.
+   * @throws {Rejection} to reject the command. The state must be unchanged. The caller receives the
+   *   rejection, and later commands are applied as usual.
+   */
+  apply(command: Uint8Array, context: ApplyContext): Uint8Array;
+  /**
+   * Lets a state machine that feeds something slower pause applying. Called before each command:
+   * return null to continue, or a promise to be called again when it resolves. Meanwhile the node
+   * still votes and replicates, and `close()` waits. A throw or a rejected promise stops the node.
+   */
+  backPressure?(): Promise<void> | null;
+  /** Runs a read-only query. The request is never a Buffer. */
+  query(request: Uint8Array): Uint8Array;
+  /**
+   * Returns the current state in chunks of any size. The chunks are read while later commands are
+   * applied and must not reflect them: copy the mutable parts, or use immutable data. A generator
+   * runs synchronously up to its first `yield`, so it must make its copy before that.
+   *
+   * `snapshot` and `restore` enable log compaction and let a lagging member catch up. Without them
+   * the log grows without limit, and every start replays all of it.
+   */
+  snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  /**
+   * Replaces the state with the output of {@link StateMachine.snapshot}. Chunk boundaries are not
+   * preserved.
+   */
+  restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /**
+   * Called after the log up to `index` has been replaced by a durable snapshot. Any side data kept
+   * for those entries can be deleted. A throw stops the node.
+   */
+  compact?(index: number): void | Promise<void>;
+  /**
+   * Resets to the initial state. Called when the node starts, and when the state is rebuilt without
+   * a snapshot. Only a state machine that persists its own state needs it, because Raft restores
+   * the snapshot and replays the log.
+   */
+  reset?(): void | Promise<void>;
+}
+
+/** A state machine that supports snapshots. */
+export type Restorable = StateMachine & {
+  readonly snapshot: NonNullable<StateMachine["snapshot"]>;
+  readonly restore: NonNullable<StateMachine["restore"]>;
+};
+
+/**
+ * Thrown by `apply` to reject a command. The caller of `propose` receives it, on any node or
+ * client.
+ */
+export class Rejection extends Error implements CodedError {
+  readonly code = "OCTOPII_CORE_REJECTED" as const;
+  readonly outcome = "failed" as const;
+
+  /** @param message - Shown to the caller. It must be the same on every replica. */
+  constructor(message: string) {
+    super(message);
+    this.name = "Rejection";
+  }
+}
+
+/** Whether `error` is a {@link Rejection}. Works across multiple copies of this package. */
+export function isRejection(error: unknown): error is Rejection {
+  return error instanceof Error && (error as Partial<Rejection>).code === "OCTOPII_CORE_REJECTED";
+}
