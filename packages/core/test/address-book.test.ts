@@ -26,8 +26,8 @@ it("what the log says of addresses is the same on every replica, whatever each w
   const founder = new AddressBook(founders);
   const newcomer = new AddressBook([{ id: 3, address: "three:1" }]);
   expect(newcomer.encode()).toEqual(founder.encode());
-  const entry = added(3, founder.introduce("three:1"));
-  expect([founder.learn([entry]), newcomer.learn([entry])]).toEqual([true, true]);
+  const entry = added(3, founder.encodeChangeContext("three:1"));
+  expect([founder.applyChanges([entry]), newcomer.applyChanges([entry])]).toEqual([true, true]);
   expect(newcomer.encode()).toEqual(founder.encode());
   expect(newcomer.members()).toEqual([...founders, { id: 3, address: "three:1" }]);
 
@@ -39,26 +39,26 @@ it("what the log says of addresses is the same on every replica, whatever each w
 
 it("an address that the log names takes the place of the one that was configured", () => {
   const book = new AddressBook(founders);
-  expect(book.learn([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(true);
-  expect([book.addressOf(1), book.addressOf(2), book.addressOf(3)]).toEqual([
+  expect(book.applyChanges([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(true);
+  expect([book.getAddress(1), book.getAddress(2), book.getAddress(3)]).toEqual([
     "one:1",
     "elsewhere:1",
     null,
   ]);
-  expect(book.learn([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(false);
+  expect(book.applyChanges([added(2, new TextEncoder().encode("elsewhere:1"))])).toBe(false);
 });
 
 it("what a newcomer is told of the others does not, until the log names it for that member itself", async () => {
   const told = added(3, new TextEncoder().encode("three:1\n1 old:1\n2 old:2"));
   const book = new AddressBook(founders);
-  book.learn([told]);
+  book.applyChanges([told]);
   const restored = new AddressBook(founders);
   await restored.restore(new ChunkReader(once(book.encode())));
   for (const one of [book, restored]) {
     expect(one.members()).toEqual([...founders, { id: 3, address: "three:1" }]);
-    expect(one.learn([added(1, new TextEncoder().encode("old:1"))])).toBe(true);
-    expect(one.learn([told])).toBe(false);
-    expect([one.addressOf(1), one.addressOf(2)]).toEqual(["old:1", "two:1"]);
+    expect(one.applyChanges([added(1, new TextEncoder().encode("old:1"))])).toBe(true);
+    expect(one.applyChanges([told])).toBe(false);
+    expect([one.getAddress(1), one.getAddress(2)]).toEqual(["old:1", "two:1"]);
   }
   expect(restored.encode()).toEqual(book.encode());
 });

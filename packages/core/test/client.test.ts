@@ -1,4 +1,4 @@
-import type { Connection, ConnectOptions, IdentityRefusal, Transport } from "@octopii/interfaces";
+import type { Connection, ConnectOptions, IdentityRejection, Transport } from "@octopii/interfaces";
 import type { World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
@@ -10,7 +10,7 @@ const refusedCode = "OCTOPII_CORE_IDENTITY_REJECTED";
 
 /** A client's transport on which members can be made to refuse it, or to take their time. */
 class Doors implements Transport {
-  readonly refusals = new Map<string, IdentityRefusal>();
+  readonly refusals = new Map<string, IdentityRejection>();
   readonly slow = new Map<string, Promise<void>>();
   readonly dials: string[] = [];
   readonly #inner: Transport;
@@ -37,7 +37,7 @@ class Doors implements Transport {
 
   refuse(
     refused: readonly string[],
-    by: IdentityRefusal["by"] = "remote",
+    by: IdentityRejection["by"] = "remote",
     reason = "unknown authority",
   ): void {
     for (const address of refused) this.refusals.set(address, { by, reason });

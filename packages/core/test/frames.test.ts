@@ -1,3 +1,4 @@
+import { concatBytes } from "@octopii/common";
 import type { Stream } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { FrameWriter } from "../src/network/framing/frame-writer.js";
@@ -30,14 +31,14 @@ describe("frames", () => {
     expect(writer.write([new Uint8Array([2]), new Uint8Array([3])])).toBe(true);
     expect(writer.write([new Uint8Array([4, 4, 4])])).toBe(false);
     expect(writer.write([new Uint8Array([5])])).toBe(true);
-    expect(joined(written)).toEqual(new Uint8Array([1]));
+    expect(concatBytes(written)).toEqual(new Uint8Array([1]));
     room = 3;
     stream.onDrain?.();
-    expect(joined(written)).toEqual(new Uint8Array([1, 2, 3]));
+    expect(concatBytes(written)).toEqual(new Uint8Array([1, 2, 3]));
     room = 99;
     stream.onDrain?.();
-    expect(joined(written)).toEqual(new Uint8Array([1, 2, 3, 5]));
+    expect(concatBytes(written)).toEqual(new Uint8Array([1, 2, 3, 5]));
     expect(writer.write([new Uint8Array([6])])).toBe(true);
-    expect(joined(written)).toEqual(new Uint8Array([1, 2, 3, 5, 6]));
+    expect(concatBytes(written)).toEqual(new Uint8Array([1, 2, 3, 5, 6]));
   });
 });

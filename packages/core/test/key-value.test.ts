@@ -51,9 +51,9 @@ describe("key-value codec", () => {
       }),
       { numRuns: 2_000 },
     );
-    const unknownVersion = encodeKeyValueRequest({ operation: "get", key: "k" });
-    unknownVersion[0] = 7;
-    expect(decodeKeyValueRequest(unknownVersion)).toMatch(/format 7 are unknown/);
+    const unknownVersionError = encodeKeyValueRequest({ operation: "get", key: "k" });
+    unknownVersionError[0] = 7;
+    expect(decodeKeyValueRequest(unknownVersionError)).toMatch(/format 7 are unknown/);
   });
 });
 

@@ -10,7 +10,7 @@ it.each([undefined, {}, { members: [null] }])(
       { now: () => now, wallTime: () => now },
       async () => status as never,
     );
-    expect(await search.from("a:1")).toBeNull();
+    expect(await search.findLeader("a:1")).toBeNull();
     now += 1_000;
     expect(search.isDue).toBe(true);
   },

@@ -246,9 +246,9 @@ describe("an operation", () => {
     const back = nodeIn(process.restart(), moved.id, store, [], { members: known });
     await world.runUntilSettled(back.start());
     await world.runUntilSettled(leader().updateAddress(moved.id, newHome));
-    const addressOf = (node: Node): string | null | undefined =>
+    const getAddress = (node: Node): string | null | undefined =>
       node.membership().find(({ id }) => id === moved.id)?.address;
-    await world.runUntil(() => [back, leader()].every((node) => addressOf(node) === newHome));
+    await world.runUntil(() => [back, leader()].every((node) => getAddress(node) === newHome));
     // Into a snapshot with it, and out again: whoever starts with the founders' addresses learns it all the same.
     for (let i = 0; i < 20; i++)
       await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
@@ -257,7 +257,7 @@ describe("an operation", () => {
     otherProcess.kill();
     const again = nodeIn(otherProcess.restart(), other.id, keyValueStore());
     await world.runUntilSettled(again.start());
-    await world.runUntil(() => addressOf(again) === newHome);
+    await world.runUntil(() => getAddress(again) === newHome);
     await world.runUntilSettled(leader().transferLeadership(moved.id));
     expect(text(await world.runUntilSettled(keyValueClient(again).get("k19")))).toBe("v19");
   });

@@ -65,16 +65,16 @@ describe("node options", () => {
       reconnectMaxMs: 1,
     });
     expect(problems).toEqual([
-      "id must be a whole number above 0, not 0",
+      "id must be a positive integer, not 0",
       'cluster must be 1 to 63 of a-z, 0-9 and -, not "No Spaces"',
-      "directory must be a path",
+      'directory must be a path, not ""',
       'listenAddress must be host:port, not "x"',
       'members[0].address must be host:port, not "nowhere"',
       'members[1].address must be host:port, not "127.0.0.1:99999"',
-      "member 2 is listed twice",
+      "members[1].id 2 is listed twice",
       "electionTicks (1) must exceed heartbeatTicks (1)",
-      "tickMs must be above 0, not -1",
-      expect.stringMatching(/^logSegmentBytes: /),
+      "tickMs must be a number above 0 and at most 2147483647, not -1",
+      expect.stringMatching(/^logSegmentBytes must be an integer from 4096 /),
       "reconnectMinMs (5) must be above 0 and at most reconnectMaxMs (1)",
       expect.stringMatching(/^credentials are missing/),
     ]);

@@ -49,7 +49,7 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
   const link = new PeerLink(
     peerId,
     "10.0.0.2:7001",
-    { id: ownId, life: 7, acquaintances: noKnownPeers() },
+    { id: ownId, incarnation: 7, knownPeers: noKnownPeers() },
     ports,
     { minMs: 100, maxMs: 2_000 },
     observer,
@@ -57,10 +57,10 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
   return { time, link, dialed, failures, inbound: () => new ScriptedConnection(peer, null) };
 }
 
-const hello = (life: number, hellos: number): Handshake => ({
+const hello = (incarnation: number, helloCount: number): Handshake => ({
   kind: "hello",
-  life,
-  hellos,
+  incarnation,
+  helloCount,
   storageId: 0,
   clusterId: 0,
   isInitialMember: false,
@@ -85,8 +85,12 @@ describe("two members that agree on a connection", () => {
       link.dial();
       await microtasks();
       const theirs = inbound();
-      const answer = link.take(theirs, hello(9, 1));
-      expect(answer).toMatchObject({ kind: ownId === 1 ? "yield" : "accept", life: 7, hellos: 1 });
+      const answer = link.acceptHello(theirs, hello(9, 1));
+      expect(answer).toMatchObject({
+        kind: ownId === 1 ? "yield" : "accept",
+        incarnation: 7,
+        helloCount: 1,
+      });
       expect(link.connection).toBe(ownId === 1 ? null : theirs);
       expect(dialed[0]?.closes).toEqual(
         ownId === 1 ? [] : [{ code: superseded, reason: "the peer's own connection is used" }],
@@ -99,7 +103,7 @@ describe("two members that agree on a connection", () => {
     const { link, dialed, inbound } = lab(1, greeting("accept", 9, 0));
     link.dial();
     const theirs = inbound();
-    expect(link.take(theirs, hello(9, 1)).kind).toBe("accept");
+    expect(link.acceptHello(theirs, hello(9, 1)).kind).toBe("accept");
     await microtasks();
     expect(link.connection).toBe(theirs);
     expect(dialed[0]?.closes).toMatchObject([{ code: superseded }]);
@@ -110,10 +114,10 @@ describe("two members that agree on a connection", () => {
     const { link, dialed, failures, inbound } = lab(1, greeting("accept", 9, 4));
     link.dial();
     await microtasks();
-    expect(link.take(inbound(), hello(9, 4)).kind).toBe("yield");
+    expect(link.acceptHello(inbound(), hello(9, 4)).kind).toBe("yield");
     expect(link.connection).toBe(dialed[0]);
     const theirs = inbound();
-    expect(link.take(theirs, hello(9, 5)).kind).toBe("accept");
+    expect(link.acceptHello(theirs, hello(9, 5)).kind).toBe("accept");
     expect(link.connection).toBe(theirs);
     expect(dialed[0]?.closes).toMatchObject([{ code: superseded }]);
     // What was on its way on the old one is lost.
@@ -127,7 +131,7 @@ describe("two members that agree on a connection", () => {
     link.dial();
     await microtasks();
     const theirs = inbound();
-    expect(link.take(theirs, hello(10, 1)).kind).toBe("accept");
+    expect(link.acceptHello(theirs, hello(10, 1)).kind).toBe("accept");
     expect(link.connection).toBe(theirs);
   });
 
@@ -178,7 +182,7 @@ describe("two members that agree on a connection", () => {
     await microtasks();
     link.close();
     expect(dialed[0]?.closes).toHaveLength(1);
-    expect(link.take(inbound(), hello(9, 1)).kind).toBe("yield");
+    expect(link.acceptHello(inbound(), hello(9, 1)).kind).toBe("yield");
     expect(link.connection).toBeNull();
   });
 

@@ -46,7 +46,7 @@ class Lab {
     this.#link = new PeerLink(
       2,
       "10.0.0.2:7001",
-      { id: 1, life: 7, acquaintances: noKnownPeers() },
+      { id: 1, incarnation: 7, knownPeers: noKnownPeers() },
       ports,
       { minMs: 100, maxMs: 2_000 },
       observer,

@@ -29,38 +29,42 @@ import {
   CoreError,
   type CoreErrorCode,
   configurationError,
-  notBytes,
+  validateBytes,
   validateCommand,
 } from "../types/errors.js";
 import { isRejection } from "../types/state-machine.js";
 import type { NodeStatus } from "../types/status.js";
-import { AllAttemptsFailedError, type AttemptResult, race } from "./happy-eyeballs.js";
-import { hedged } from "./hedge.js";
+import { AllAttemptsFailedError, type AttemptResult, happyEyeballs } from "./happy-eyeballs.js";
 import { LeaderSearch } from "./leader-search.js";
 import { MemberConnections } from "./member-connections.js";
 import { unreachableError } from "./unreachable-error.js";
+import { withHedging } from "./with-hedging.js";
 
 /** Settings of a {@link Client}. */
 export interface ClientOptions {
   /**
-   * Where the cluster's members listen; some of them suffice, and no other is dialed. The client begins with one by chance, and turns to the leader
-   * where that is listed as the membership spells it.
+   * The addresses of some or all members. The client dials no others. It starts with a random one
+   * and switches to the leader if the leader's address is listed exactly as in the membership.
    */
   readonly addresses: readonly string[];
-  /** How long a call waits, retries included, when it does not say. Default 10,000. */
+  /** The default deadline of a call, including retries. Default: 10,000. */
   readonly requestTimeoutMs?: number;
   /**
-   * How long to dial one member before it counts as unreachable; the next one is dialed long before. When a call has had no answer for as long,
-   * later calls go to the next member, and a query is put to that one as well. Default 2,000, about the time of an election.
+   * The timeout for dialing one member; the next member is dialed in parallel well before that.
+   * When a call has had no response for this long, later calls go to the next member, and a query
+   * is also sent there. Default: 2,000, about the duration of an election.
    */
   readonly connectTimeoutMs?: number;
-  /** The longest command, query and answer: the same as the nodes', or answers that they send do not arrive. Default 16 MiB, as for nodes. */
+  /**
+   * The size limit of commands, queries and responses. Must match the nodes' setting, or large
+   * responses are not received. Default: 16 MiB.
+   */
   readonly maxEntryBytes?: number;
 }
 
-/** What a client is made of. */
+/** The objects that a client uses. Only `transport` is required. */
 export interface ClientDependencies {
-  /** How to reach the members; it proves who we are. The client closes it. */
+  /** Connects to the members and authenticates the client. The client closes it. */
   readonly transport: Transport;
   readonly clock?: Clock;
   readonly scheduler?: Scheduler;
@@ -68,41 +72,51 @@ export interface ClientDependencies {
   readonly logger?: Logger;
 }
 
-/** Speaks to a cluster from a program that is not a member of it. */
+/** A cluster client for programs that are not members. Create one with {@link createClient}. */
 export interface Client extends ClusterAdmin {
   /**
-   * As a node's `propose`. A proposal is sent again by itself only when it certainly did not happen.
-   * @throws {CoreError} also `IDENTITY_REFUSED`, at once, if no member accepts who we are, or proves who it is, and none is merely slow.
+   * Like `Node.propose`. Retries automatically only if the command was certainly not applied.
+   * @throws {CoreError} also `IDENTITY_REJECTED`, without retrying, if authentication fails in
+   *   either direction and no member may just be slow.
    */
   propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array>;
-  /** Opens a session, in which each command is applied once, however often it is sent. @throws {CoreError} as {@link Client.propose}. */
+  /**
+   * Opens a session, in which a command is applied only once even if it is retried.
+   * @throws {CoreError} as {@link Client.propose}.
+   */
   openSession(options?: CallOptions): Promise<Session>;
-  /** As a node's `query`, answered by whichever member is reached. */
+  /** Like `Node.query`, served by any reachable member. */
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
-  /** What the member at `address` says of itself. No other member is asked. */
+  /** Returns the status of the member at `address`. */
   status(address: string, options?: CallOptions): Promise<NodeStatus>;
-  /** As `query`, but of the member at `address` and no other. */
+  /** Like `query`, but served only by the member at `address`. */
   queryAt(address: string, request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
-  /** Has the member at `address` take a snapshot now and compact its log behind it. @returns the index that it holds. */
+  /**
+   * Makes the member at `address` take a snapshot and compact its log.
+   * @returns The last index included in the snapshot.
+   */
   snapshotAt(address: string, options?: CallOptions): Promise<number>;
-  /** Closes the connections and the transport; what is pending settles with an error. Repeating the call gives the same promise. */
+  /**
+   * Closes the connections and the transport. Pending calls reject. Repeated calls return the same
+   * promise.
+   */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-const requestTimeoutMsDefault = 10_000;
-const connectTimeoutMsDefault = 2_000;
-const entryBytesMaxDefault = 16 * 1024 * 1024;
+const defaultRequestTimeoutMs = 10_000;
+const defaultConnectTimeoutMs = 2_000;
+const defaultMaxEntryBytes = 16 * 1024 * 1024;
 
-/** How long one member is dialed before the next is dialed as well. Source: RFC 8305 section 8. */
+/** How long to dial one member before also dialing the next (RFC 8305 §8). */
 const connectionAttemptDelayMs = 250;
 
-/** What is left out of a frame for the envelope. */
+/** Extra space in a frame for the headers around a command. */
 const envelopeBytes = 64 * 1024;
 
 /**
- * Makes a client; it connects at the first call.
- * @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem of the options at once.
+ * Creates a client. It connects on the first call.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every invalid option.
  */
 export function createClient(options: ClientOptions, provided: ClientDependencies): Client {
   const problems: string[] = [];
@@ -118,11 +132,14 @@ class ClusterClient extends AdminBase implements Client {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
-  readonly #pauses: RetryTimers;
+  readonly #retryTimers: RetryTimers;
   readonly #rpc: Rpc;
   readonly #connections: MemberConnections;
   readonly #search: LeaderSearch;
-  /** Position in the addresses of the member to ask next: the leader once it is found, else the one that served last. */
+  /**
+   * The index in `addresses` of the member to call next: the leader if known, otherwise the last
+   * one that responded.
+   */
   #preferred: number;
   #closing: Promise<void> | null = null;
 
@@ -132,8 +149,8 @@ class ClusterClient extends AdminBase implements Client {
     this.#transport = provided.transport;
     this.#clock = provided.clock ?? systemClock;
     this.#scheduler = provided.scheduler ?? systemScheduler;
-    this.#pauses = new RetryTimers(this.#scheduler);
-    const maxFrameBytes = (options.maxEntryBytes ?? entryBytesMaxDefault) + envelopeBytes;
+    this.#retryTimers = new RetryTimers(this.#scheduler);
+    const maxFrameBytes = (options.maxEntryBytes ?? defaultMaxEntryBytes) + envelopeBytes;
     const dependencies = {
       clock: this.#clock,
       scheduler: this.#scheduler,
@@ -146,42 +163,44 @@ class ClusterClient extends AdminBase implements Client {
       maxTimeoutMs: maxCallTimeoutMs,
     };
     this.#rpc = createRpc(dependencies, limits);
-    const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = options;
+    const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = options;
     this.#connections = new MemberConnections(provided.transport, this.#rpc, connectTimeoutMs);
     this.#search = new LeaderSearch(addresses, this.#clock, (address) =>
       this.status(address, { timeoutMs: connectTimeoutMs }),
     );
-    // Many clients with the same list begin at different members.
+    // A random start spreads clients with the same list across the members.
     this.#preferred = (provided.random ?? systemRandom).uint32() % options.addresses.length;
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const refusal = validateCommand(command, this.#options.maxEntryBytes ?? entryBytesMaxDefault);
-    if (refusal !== null) return Promise.reject(refusal);
-    return this.#callAny(proposeMethod, encodePlain(command), this.#attempts(options));
+    const rejection = validateCommand(command, this.#options.maxEntryBytes ?? defaultMaxEntryBytes);
+    if (rejection !== null) return Promise.reject(rejection);
+    return this.#callAny(proposeMethod, encodePlain(command), this.#createRetryContext(options));
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
-    const { maxEntryBytes = entryBytesMaxDefault, requestTimeoutMs = requestTimeoutMsDefault } =
+    const { maxEntryBytes = defaultMaxEntryBytes, requestTimeoutMs = defaultRequestTimeoutMs } =
       this.#options;
     const host = {
       clock: this.#clock,
-      pauses: this.#pauses,
+      retryTimers: this.#retryTimers,
       requestTimeoutMs,
       validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) =>
-        this.#callAny(proposeMethod, bytes, this.#attempts(limits)),
+        this.#callAny(proposeMethod, bytes, this.#createRetryContext(limits)),
       query: (request: Uint8Array, limits: QueryOptions) => this.query(request, limits),
     };
     return openSession(host, options);
   }
 
   query(request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const misuse = notBytes("A query", request);
-    if (misuse !== null) return Promise.reject(misuse);
+    const invalid = validateBytes("The query", request);
+    if (invalid !== null) return Promise.reject(invalid);
     const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
-    const attempts = this.#attempts(options);
-    return hedged((onSilence) => this.#callAny(method, request, attempts, true, onSilence));
+    const attempts = this.#createRetryContext(options);
+    return withHedging((onHedgeDelay) =>
+      this.#callAny(method, request, attempts, true, onHedgeDelay),
+    );
   }
 
   status(address: string, options: CallOptions = {}): Promise<NodeStatus> {
@@ -189,8 +208,8 @@ class ClusterClient extends AdminBase implements Client {
   }
 
   queryAt(address: string, request: Uint8Array, options: QueryOptions = {}): Promise<Uint8Array> {
-    const misuse = notBytes("A query", request);
-    if (misuse !== null) return Promise.reject(misuse);
+    const invalid = validateBytes("The query", request);
+    if (invalid !== null) return Promise.reject(invalid);
     const method = options.consistency === "stale" ? staleQueryMethod : queryMethod;
     return this.#callOne(address, method, request, options);
   }
@@ -203,7 +222,11 @@ class ClusterClient extends AdminBase implements Client {
     const problem = validateAdminRequest(request);
     if (problem !== null)
       return Promise.reject(new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem));
-    return this.#callAny(adminMethod, { request, forwarded: false }, this.#attempts(options));
+    return this.#callAny(
+      adminMethod,
+      { request, forwarded: false },
+      this.#createRetryContext(options),
+    );
   }
 
   close(): Promise<void> {
@@ -221,9 +244,9 @@ class ClusterClient extends AdminBase implements Client {
     request: Request,
     options: CallOptions,
   ): Promise<Response> {
-    const attempts = this.#attempts(options);
+    const attempts = this.#createRetryContext(options);
     return attempts.once(async () => {
-      const { value } = this.#liveAt(address) ?? (await this.#reach([address], attempts));
+      const { value } = this.#getConnected(address) ?? (await this.#connect([address], attempts));
       return value.call(method, request, attempts.options);
     });
   }
@@ -232,80 +255,83 @@ class ClusterClient extends AdminBase implements Client {
     method: Method<Request, Response>,
     request: Request,
     attempts: RetryContext,
-    harmless = false,
-    onSilence?: () => void,
+    idempotent = false,
+    onHedgeDelay?: () => void,
   ): Promise<Response> {
     let halted = 0;
     return attempts.run(async () => {
-      const { addresses, connectTimeoutMs = connectTimeoutMsDefault } = this.#options;
+      const { addresses, connectTimeoutMs = defaultConnectTimeoutMs } = this.#options;
       const first = this.#preferred;
       const reached =
-        this.#liveAt(addresses[first] as string) ?? (await this.#reachFrom(first, attempts));
+        this.#getConnected(addresses[first] as string) ??
+        (await this.#connectFrom(first, attempts));
       const chosen = (first + reached.position) % addresses.length;
       this.#preferred = chosen;
-      // A machine that has lost power closes no connection, and the transport takes as long to notice as a call may last.
-      const patience = this.#scheduler.setTimer(connectTimeoutMs, () => {
-        this.#turnFrom(chosen);
-        if (addresses.length > 1) onSilence?.();
+      // A machine that loses power closes no connections, and the transport may take a whole call's
+      // deadline to notice.
+      const hedgeTimer = this.#scheduler.setTimer(connectTimeoutMs, () => {
+        this.#failOverFrom(chosen);
+        if (addresses.length > 1) onHedgeDelay?.();
       });
       try {
         const response = await reached.value.call(method, request, attempts.options);
-        // Stale reads need no leader, and are better spread.
+        // Stale reads need no leader and are best spread across the members.
         if (method.name !== staleQueryMethod.name && this.#search.isDue)
-          void this.#turnToLeader(chosen);
+          void this.#switchToLeader(chosen);
         return response;
       } catch (error) {
-        // A rejection is a result: the member has served.
+        // A rejection is a result, so the member is healthy.
         if (isRejection(toCallerError(error))) throw error;
         this.#search.avoid(addresses[chosen] as string);
-        // Whatever went wrong there, the next attempt goes to another member.
-        this.#turnFrom(chosen);
+        // After any other error, the next attempt goes to another member.
+        this.#failOverFrom(chosen);
         halted = isHalted(error) ? halted + 1 : 0;
-        // Every member in turn: waiting does not help, an operator has to.
+        // Every member has halted. Retrying cannot help until an operator intervenes.
         if (halted >= addresses.length) throw toHaltedError(error as RpcError);
         throw error;
       } finally {
-        patience.cancel();
+        hedgeTimer.cancel();
       }
-    }, harmless);
+    }, idempotent);
   }
 
-  #turnFrom(position: number): void {
+  #failOverFrom(position: number): void {
     if (this.#preferred === position)
       this.#preferred = (position + 1) % this.#options.addresses.length;
   }
 
-  async #turnToLeader(served: number): Promise<void> {
+  async #switchToLeader(served: number): Promise<void> {
     const { addresses } = this.#options;
-    const leader = await this.#search.from(addresses[served] as string);
+    const leader = await this.#search.findLeader(addresses[served] as string);
     if (leader !== null && this.#preferred === served) this.#preferred = addresses.indexOf(leader);
   }
 
-  #liveAt(address: string): AttemptResult<RpcClient> | null {
+  #getConnected(address: string): AttemptResult<RpcClient> | null {
     this.#checkOpen();
     const value = this.#connections.live(address);
     return value === null ? null : { value, position: 0 };
   }
 
-  /** The first of all members that can be reached, from the one at `first` on. */
-  async #reachFrom(first: number, attempts: RetryContext): Promise<AttemptResult<RpcClient>> {
+  /** Connects to the first reachable member, starting at index `first`. */
+  async #connectFrom(first: number, attempts: RetryContext): Promise<AttemptResult<RpcClient>> {
     const { addresses } = this.#options;
     let dialed = 0;
     try {
-      return await this.#reach(
+      return await this.#connect(
         [...addresses.slice(first), ...addresses.slice(0, first)],
         attempts,
         () => dialed++,
       );
     } catch (error) {
-      // The time of a call may suffice for a few dials only: the next call begins with those whose turn has not come.
+      // A short deadline may allow only a few dials. Start the next call with the members not yet
+      // tried.
       if (this.#preferred === first) this.#preferred = (first + dialed) % addresses.length;
       throw error;
     }
   }
 
-  /** The first of some members that can be reached. */
-  async #reach(
+  /** Connects to the first reachable one of `addresses`. */
+  async #connect(
     addresses: readonly string[],
     attempts: RetryContext,
     onDial: () => void = () => undefined,
@@ -315,12 +341,15 @@ class ClusterClient extends AdminBase implements Client {
       return this.#connections.dial(address);
     });
     try {
-      return await race(dials, this.#scheduler, { connectionAttemptDelayMs, ...attempts.options });
+      return await happyEyeballs(dials, this.#scheduler, {
+        connectionAttemptDelayMs,
+        ...attempts.options,
+      });
     } catch (error) {
       this.#checkOpen();
       if (!(error instanceof AllAttemptsFailedError)) throw error;
-      const unreached = addresses.map((address, i) => ({ address, failure: error.failures[i] }));
-      throw unreachableError(unreached, this.#connections.wasAccepted);
+      const members = addresses.map((address, i) => ({ address, failure: error.failures[i] }));
+      throw unreachableError(members, this.#connections.wasAccepted);
     }
   }
 
@@ -328,23 +357,23 @@ class ClusterClient extends AdminBase implements Client {
     if (this.#closing !== null) throw closed();
   }
 
-  #attempts(options: CallOptions): RetryContext {
+  #createRetryContext(options: CallOptions): RetryContext {
     return new RetryContext(
       this.#clock,
-      this.#pauses,
+      this.#retryTimers,
       options,
-      this.#options.requestTimeoutMs ?? requestTimeoutMsDefault,
+      this.#options.requestTimeoutMs ?? defaultRequestTimeoutMs,
     );
   }
 
   async #close(): Promise<void> {
-    this.#pauses.end(closed());
+    this.#retryTimers.close(closed());
     await this.#rpc.close({ timeoutMs: 0 });
     await this.#transport.close();
   }
 }
 
-const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client was closed.");
+const closed = (): CoreError => new CoreError("OCTOPII_CORE_NOT_RUNNING", "The client is closed.");
 
 const isHalted = (error: unknown): boolean =>
   isRpcError(error) && error.details?.code === ("OCTOPII_CORE_HALTED" satisfies CoreErrorCode);

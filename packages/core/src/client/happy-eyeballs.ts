@@ -1,65 +1,65 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 
-/** Who came first. */
+/** The first attempt that succeeded. */
 export interface AttemptResult<Value> {
-  /** Which start it was. */
+  /** The attempt's index. */
   readonly position: number;
   readonly value: Value;
 }
 
-/** Nobody came in time, or everybody failed. */
+/** Every attempt failed, or the timeout expired first. */
 export class AllAttemptsFailedError extends Error {
-  /** What each start failed with; `undefined` where it was still on its way, or had not begun, when time was up. */
+  /** The error of each attempt; `undefined` if it was pending or not started at the timeout. */
   readonly failures: readonly unknown[];
 
   constructor(failures: readonly unknown[]) {
-    super("No start succeeded.");
+    super("No connection attempt succeeded.");
     this.name = "AllAttemptsFailedError";
     this.failures = failures;
   }
 }
 
-/** The limits of a race. */
+/** Options of {@link happyEyeballs}. */
 export interface HappyEyeballsOptions {
-  /** How long a start runs alone before the next one begins; at once if it fails sooner. */
+  /** The delay before the next attempt starts. It starts immediately if the previous one fails. */
   readonly connectionAttemptDelayMs: number;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
 }
 
 /**
- * Begins one thing after another, each with a head start before the next, until one succeeds. The others are left to their own end: what
- * comes of them is their owner's business. Source: RFC 8305 section 5.
- * @throws {AllAttemptsFailedError} when all have failed, or time is up; the signal's reason when it is aborted.
+ * Starts the attempts one after another, with a delay between them, until one succeeds (RFC 8305
+ * §5). The other attempts are not cancelled; the caller owns their results.
+ * @throws {AllAttemptsFailedError} if all fail or the timeout expires; or the signal's reason.
  */
-export function race<Value>(
+export function happyEyeballs<Value>(
   starts: readonly (() => Promise<Value>)[],
   scheduler: Scheduler,
   options: HappyEyeballsOptions,
 ): Promise<AttemptResult<Value>> {
   return new Promise((resolve, reject) =>
-    new Race(starts, scheduler, options, resolve, reject).begin(),
+    new HappyEyeballs(starts, scheduler, options, resolve, reject).begin(),
   );
 }
 
-class Race<Value> {
+class HappyEyeballs<Value> {
   readonly #starts: readonly (() => Promise<Value>)[];
   readonly #scheduler: Scheduler;
   readonly #options: HappyEyeballsOptions;
-  readonly #resolve: (won: AttemptResult<Value>) => void;
+  readonly #resolve: (result: AttemptResult<Value>) => void;
   readonly #reject: (error: unknown) => void;
   readonly #failures: unknown[];
-  #begun = 0;
+  #started = 0;
   #failed = 0;
-  #isOver = false;
-  #headStart: Timer | null = null;
+  #isFinished = false;
+  #delayTimer: Timer | null = null;
   #deadline: Timer | null = null;
 
   constructor(
     starts: readonly (() => Promise<Value>)[],
     scheduler: Scheduler,
     options: HappyEyeballsOptions,
-    resolve: (won: AttemptResult<Value>) => void,
+    resolve: (result: AttemptResult<Value>) => void,
     reject: (error: unknown) => void,
   ) {
     this.#starts = starts;
@@ -74,15 +74,15 @@ class Race<Value> {
     const { timeoutMs, signal } = this.#options;
     signal?.addEventListener("abort", this.#onAbort, { once: true });
     this.#deadline = this.#scheduler.setTimer(timeoutMs, () =>
-      this.#lose(new AllAttemptsFailedError(this.#failures)),
+      this.#fail(new AllAttemptsFailedError(this.#failures)),
     );
     this.#startNext();
   }
 
   #startNext(): void {
-    this.#headStart?.cancel();
-    this.#headStart = null;
-    const position = this.#begun++;
+    this.#delayTimer?.cancel();
+    this.#delayTimer = null;
+    const position = this.#started++;
     const start = this.#starts[position];
     if (start === undefined) return;
     start().then(
@@ -91,31 +91,31 @@ class Race<Value> {
       },
       (error: unknown) => this.#onFailure(position, error),
     );
-    this.#headStart = this.#scheduler.setTimer(this.#options.connectionAttemptDelayMs, () =>
+    this.#delayTimer = this.#scheduler.setTimer(this.#options.connectionAttemptDelayMs, () =>
       this.#startNext(),
     );
   }
 
   #onFailure(position: number, error: unknown): void {
-    if (this.#isOver) return;
+    if (this.#isFinished) return;
     this.#failures[position] = error;
     this.#failed += 1;
     if (this.#failed === this.#starts.length)
-      this.#lose(new AllAttemptsFailedError(this.#failures));
-    else if (position === this.#begun - 1) this.#startNext();
+      this.#fail(new AllAttemptsFailedError(this.#failures));
+    else if (position === this.#started - 1) this.#startNext();
   }
 
-  readonly #onAbort = (): void => this.#lose(this.#options.signal?.reason);
+  readonly #onAbort = (): void => this.#fail(this.#options.signal?.reason);
 
-  #lose(error: unknown): void {
+  #fail(error: unknown): void {
     if (this.#finish()) this.#reject(error);
   }
 
-  /** @returns false if it was over already. */
+  /** @returns False if it had already finished. */
   #finish(): boolean {
-    if (this.#isOver) return false;
-    this.#isOver = true;
-    this.#headStart?.cancel();
+    if (this.#isFinished) return false;
+    this.#isFinished = true;
+    this.#delayTimer?.cancel();
     this.#deadline?.cancel();
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
     return true;

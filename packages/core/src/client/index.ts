@@ -1,13 +1,13 @@
 /**
- * For programs that are not members of a cluster: finds its leader, retries what certainly did not happen, and says where an outcome is in doubt.
- * Loads neither the log nor a transport; `@octopii/core` exports the same.
+ * The client for programs that are not cluster members. It finds the leader, retries calls that
+ * certainly failed, and reports unknown outcomes. This entry point loads neither the WAL nor a
+ * transport. `@octopii/core` exports the same names.
  *
  * @packageDocumentation
  */
 
 export { type CounterClient, counterClient } from "../machines/counter.js";
 export { type KeyValueClient, keyValueClient } from "../machines/key-value/key-value-client.js";
-export type { Replicated } from "../types/replicated.js";
 export type { ClusterAdmin } from "../protocol/cluster-admin.js";
 export type { Session, SessionCallOptions } from "../protocol/session.js";
 export type { CallOptions, Consistency, QueryOptions } from "../types/call-options.js";
@@ -18,6 +18,7 @@ export {
   isCoreError,
 } from "../types/errors.js";
 export type { Halt } from "../types/halt.js";
+export type { Replicated } from "../types/replicated.js";
 export { isRejection, Rejection } from "../types/state-machine.js";
 export type { MemberStatus, NodeRole, NodeStatus } from "../types/status.js";
 export {

@@ -1,13 +1,22 @@
 import type { Clock } from "@octopii/interfaces";
 import type { NodeStatus } from "../types/status.js";
 
-/** The least time between two searches, and before the first: a client that ends sooner gains less than a second handshake costs. */
+/**
+ * The minimum time before the first search and between searches. A short-lived client gains less
+ * than a second handshake costs.
+ */
 const intervalMs = 1_000;
 
-/** How long a member that failed us is not sought, though it leads: long against the time that a call may lose there. */
+/**
+ * How long to avoid a member after a failure, even if it is the leader. Long compared with the time
+ * a failed call costs.
+ */
 const avoidedMs = 60_000;
 
-/** Looks for the leader among a client's addresses. That saves a hop and no more, for every member forwards: so no call waits for it. */
+/**
+ * Finds the leader among a client's addresses. Every member forwards requests, so this only saves a
+ * hop, and no call waits for it.
+ */
 export class LeaderSearch {
   readonly #addresses: readonly string[];
   readonly #clock: Clock;
@@ -34,18 +43,22 @@ export class LeaderSearch {
     this.#avoidedUntil.set(address, this.#clock.now() + avoidedMs);
   }
 
-  /** @returns the address of the leader that the member at `asked` names, if that is another, is listed, and can serve; else null. */
-  async from(asked: string): Promise<string | null> {
+  /**
+   * Asks the member at `address` for the leader. Returns the leader's address if it is a different
+   * member, is listed and is healthy; otherwise null.
+   */
+  async findLeader(member: string): Promise<string | null> {
     this.#dueAt = Number.POSITIVE_INFINITY;
-    // An answer that is no status is as good as none: nobody waits for a search, so what it threw would end the process.
-    const named = await this.#namedBy(asked).catch(() => null);
-    const found = named !== null && (await this.#leads(named)) ? named : null;
+    // Ignore an invalid response too. Nothing awaits a search, so an error would be an unhandled
+    // rejection.
+    const named = await this.#getLeaderAddress(member).catch(() => null);
+    const found = named !== null && (await this.#isLeader(named)) ? named : null;
     this.#dueAt = this.#clock.now() + intervalMs;
     return found;
   }
 
-  async #namedBy(asked: string): Promise<string | null> {
-    const status = await this.#getStatus(asked);
+  async #getLeaderAddress(member: string): Promise<string | null> {
+    const status = await this.#getStatus(member);
     if (status.role === "leader") return null;
     const address = status.members.find(({ id }) => id === status.leaderId)?.address ?? null;
     if (address === null || !this.#addresses.includes(address)) return null;
@@ -54,7 +67,7 @@ export class LeaderSearch {
       : address;
   }
 
-  async #leads(address: string): Promise<boolean> {
+  async #isLeader(address: string): Promise<boolean> {
     const status = await this.#getStatus(address).catch(() => null);
     if (status === null) this.avoid(address);
     return status?.role === "leader" && status.halted === null;

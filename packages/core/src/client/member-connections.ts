@@ -1,14 +1,17 @@
 import type { Connection, Transport } from "@octopii/interfaces";
 import type { Rpc, RpcClient } from "@octopii/rpc";
 
-/** A connection to one member, or the dial for it. */
+/** An open or pending connection to one member. */
 interface Entry {
   readonly dialed: Promise<RpcClient>;
-  /** Null while it is being dialed. */
+  /** Null while dialing. */
   client: RpcClient | null;
 }
 
-/** A client's connections, one to each member at most. Calls to one member share its connection, and the dial for it. */
+/**
+ * A client's connections, at most one per member. Concurrent calls share the connection and its
+ * dial.
+ */
 export class MemberConnections {
   readonly #transport: Transport;
   readonly #rpc: Rpc;
@@ -22,17 +25,17 @@ export class MemberConnections {
     this.#connectTimeoutMs = connectTimeoutMs;
   }
 
-  /** Whether any member ever accepted us. */
+  /** Whether any member has ever accepted a connection from this client. */
   get wasAccepted(): boolean {
     return this.#wasAccepted;
   }
 
-  /** The member's client, if there is a connection to it now. */
+  /** Returns the member's RPC client, or null if it is not connected. */
   live(address: string): RpcClient | null {
     return this.#entries.get(address)?.client ?? null;
   }
 
-  /** The member's client, over the connection that there is or a new one. Rejects with the transport's error. */
+  /** Returns the member's RPC client, dialing if necessary. Rejects with the transport's error. */
   dial(address: string): Promise<RpcClient> {
     const known = this.#entries.get(address);
     if (known !== undefined) return known.dialed;

@@ -1,18 +1,21 @@
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import { Rejection } from "../types/state-machine.js";
 import type { Replicated } from "../types/replicated.js";
 import type { Restorable } from "../types/state-machine.js";
+import { Rejection } from "../types/state-machine.js";
 
-/** A replicated whole number. */
+/** A replicated integer. */
 export interface Counter extends Restorable {
-  /** What this replica has counted to. */
+  /** The value on this replica. */
   readonly value: number;
 }
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-/** The state machine of a counter that begins at 0: commands are what to add, in decimal digits; a query's request is empty, its answer the value. */
+/**
+ * Creates a counter state machine that starts at 0. A command is the amount to add, in decimal. A
+ * query is empty and returns the value.
+ */
 export function counter(): Counter {
   let value = 0;
   return {
@@ -20,9 +23,9 @@ export function counter(): Counter {
       return value;
     },
     apply(command) {
-      const next = value + numberOf(command);
+      const next = value + parseAmount(command);
       if (!Number.isSafeInteger(next))
-        throw new Rejection(`The counter cannot hold ${next}: it counts exactly, to 2^53 - 1.`);
+        throw new Rejection(`The counter cannot hold ${next}: the limit is ±(2^53 - 1).`);
       value = next;
       return encoder.encode(String(value));
     },
@@ -36,14 +39,21 @@ export function counter(): Counter {
   };
 }
 
-/** A counter, from outside. */
+/** A typed client for {@link counter}. */
 export interface CounterClient<Options extends CallOptions = CallOptions> {
-  /** Adds a whole number, which may be below 0. @returns what it comes to. @throws as a node's `propose`; `Rejection` for what cannot be held. */
+  /**
+   * Adds an integer, which may be negative.
+   * @returns The new value.
+   * @throws as `Node.propose`; a `Rejection` if the result is not a safe integer.
+   */
   add(amount: number, options?: Options): Promise<number>;
   value(options?: QueryOptions): Promise<number>;
 }
 
-/** Speaks to a cluster whose state machine is `counter()`. In a session, a count that is sent again counts once. */
+/**
+ * Creates a client for a cluster whose state machine is `counter()`. In a session, a retried `add`
+ * counts once.
+ */
 export function counterClient<Options extends CallOptions = CallOptions>(
   target: Replicated<Options>,
 ): CounterClient<Options> {
@@ -57,10 +67,10 @@ export function counterClient<Options extends CallOptions = CallOptions>(
   };
 }
 
-function numberOf(command: Uint8Array): number {
+function parseAmount(command: Uint8Array): number {
   const text = decoder.decode(command);
   const amount = /^-?\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
   if (!Number.isSafeInteger(amount))
-    throw new Rejection("A counter adds whole numbers, in decimal digits.");
+    throw new Rejection("A counter command must be a decimal integer.");
   return amount;
 }

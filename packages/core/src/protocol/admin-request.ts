@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { cborCodec, defineMethod, type Method, RpcError, voidCodec } from "@octopii/rpc";
 import { isAddress } from "../types/address.js";
 
-/** One operation, as it travels. */
+/** An admin operation in its wire format. */
 export type AdminRequest =
   | {
       readonly type: "addLearner" | "addVoter" | "updateAddress";
@@ -18,7 +18,7 @@ export type AdminRequest =
       readonly address: string;
     };
 
-/** An operation for whoever takes it, or, if a member has passed it on already, for the leader and nobody else. */
+/** An admin request. If `forwarded` is set, the receiver must run it and not forward it again. */
 export interface AdminMessage {
   readonly request: AdminRequest;
   readonly forwarded: boolean;
@@ -37,27 +37,32 @@ const withoutAddress: readonly unknown[] = [
   "transfer",
 ] satisfies AdminRequest["type"][];
 
-/** What is wrong with a request, as a sentence; null if nothing is. It may come from a peer, so nothing of its shape is taken for granted. */
+/**
+ * Returns an error message, or null if the request is valid. It may come from a peer, so its shape
+ * is not trusted.
+ */
 export function validateAdminRequest(request: AdminRequest): string | null {
   const { type, id, newId, address, index } = (request ?? {}) as Partial<
     Record<"type" | "id" | "newId" | "address" | "index", unknown>
   >;
   if (type === "skip")
-    return isCount(index)
+    return isPositiveInteger(index)
       ? null
-      : `An entry's index is a whole number above 0, not ${JSON.stringify(index)}.`;
+      : `The entry index must be a positive integer, got ${JSON.stringify(index)}.`;
   if (!withAddress.includes(type) && !withoutAddress.includes(type))
-    return `There is no operation ${JSON.stringify(type)}.`;
+    return `Unknown admin operation ${JSON.stringify(type)}.`;
   for (const one of type === "replace" ? [id, newId] : [id]) {
-    if (!isCount(one)) return `A node's id is a whole number above 0, not ${JSON.stringify(one)}.`;
+    if (!isPositiveInteger(one))
+      return `The node ID must be a positive integer, got ${JSON.stringify(one)}.`;
   }
   if (type === "replace" && id === newId)
-    return `Node ${String(id)} cannot take its own place; give the newcomer another id.`;
+    return `Node ${String(id)} cannot replace itself. Give the new node a different ID.`;
   if (!withAddress.includes(type) || isAddress(address, 1)) return null;
-  return `A member's address is host:port, not ${JSON.stringify(address)}.`;
+  return `The member address must be host:port, got ${JSON.stringify(address)}.`;
 }
 
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) > 0;
+const isPositiveInteger = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && (value as number) > 0;
 
 function checkMessage(value: unknown): AdminMessage {
   const { request, forwarded } = (value ?? {}) as Partial<AdminMessage>;
@@ -66,7 +71,7 @@ function checkMessage(value: unknown): AdminMessage {
   return { request: request as AdminRequest, forwarded: forwarded === true };
 }
 
-/** Has the cluster carry out an operation, through whichever member is asked. */
+/** Runs an admin operation through any member. */
 export const adminMethod: Method<AdminMessage, void> = defineMethod("octopii.operate", {
   request: cborCodec<AdminMessage>({ check: checkMessage }),
   response: voidCodec,

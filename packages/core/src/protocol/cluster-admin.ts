@@ -3,32 +3,41 @@ import type { CallOptions } from "../types/call-options.js";
 import type { AdminRequest } from "./admin-request.js";
 
 /**
- * What an operator has a cluster do. Whoever is asked passes it on to the leader, waiting through an election if need be. Each resolves when
- * it is in effect. All throw {@link CoreError}: `CHANGE_REFUSED` if the membership cannot change like that, or not now, and nothing was changed;
- * `UNAVAILABLE`, `TIMEOUT`, with an `outcome` of `unknown` where it may have happened: {@link NodeStatus.members} shows.
+ * Membership and leadership operations. Any node or client accepts them and forwards them to the
+ * leader, waiting for an election if necessary. Each resolves once the change is in effect.
+ *
+ * All throw {@link CoreError}:
+ * - `CHANGE_REJECTED`: the change is invalid or not possible now. Nothing was changed.
+ * - `UNAVAILABLE` or `TIMEOUT`: if `outcome` is `unknown`, check {@link NodeStatus.members}.
  */
 export interface ClusterAdmin {
   /**
-   * Adds a member without a vote: it receives the log. The node itself is started apart, with the option `join`. One that is a member already is
-   * reached at `address` from now on, and keeps its vote if it has one: see {@link demote}.
-   * @param address - where the others reach it: `host:port`. Here and below it is refused if another member has it.
+   * Adds a non-voting member, which receives the log. Start the node itself separately, with the
+   * `join` option. For an existing member this updates the address and keeps its vote; see
+   * {@link demote}.
+   * @param address - Its `host:port`. This and the other methods reject an address that another
+   *   member has.
    */
   addLearner(id: NodeId, address: string, options?: CallOptions): Promise<void>;
   /**
-   * Gives a member a vote: adds it as a learner if it is none yet, waits until it has caught up, and promotes it. A newcomer that needs a large
-   * snapshot takes longer than a call by default: give `timeoutMs`. After a `TIMEOUT` it goes on as a learner, and {@link promote} completes it.
-   * Refused for one that is a member at another address: see {@link updateAddress}.
+   * Adds a voter: adds the node as a learner if necessary, waits for it to catch up, and promotes
+   * it. Raise `timeoutMs` if it needs a large snapshot. After a `TIMEOUT` it remains a learner, and
+   * {@link promote} completes the change. Rejected for a member with a different address; see
+   * {@link updateAddress}.
    */
   addVoter(id: NodeId, address: string, options?: CallOptions): Promise<void>;
   /**
-   * Gives a learner its vote once it has caught up: it has received and applied, within about an election timeout, all that the
-   * leader held. Refused after ten rounds in which it did not; give `timeoutMs` where the state is large. Done already for a member that votes.
-   * Source: Raft thesis section 4.2.1.
+   * Promotes a learner to voter once it has caught up, meaning that it received and applied the
+   * leader's whole log within about one election timeout. Rejected after ten unsuccessful rounds.
+   * Raise `timeoutMs` for a large state. Does nothing for a voter. Source: Raft thesis §4.2.1.
    */
   promote(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Takes a member's vote; it still receives the log. Refused for the only voter. */
+  /** Demotes a voter to learner. Rejected for the only voter. */
   demote(id: NodeId, options?: CallOptions): Promise<void>;
-  /** Puts a new member in the place of an old one, once it has caught up. It may have the old one's address. Refused as by {@link addVoter}. */
+  /**
+   * Replaces a member with a new one once that has caught up. The new member may reuse the old
+   * address. Rejected in the same cases as {@link addVoter}.
+   */
   replaceMember(
     oldId: NodeId,
     newId: NodeId,
@@ -36,24 +45,30 @@ export interface ClusterAdmin {
     options?: CallOptions,
   ): Promise<void>;
   /**
-   * Takes a member out, which may be switched off when the call has succeeded. Refused if those that stay could not commit anything. One that
-   * leads hands leadership over.
+   * Removes a member, which can be shut down once the call has succeeded. A removed leader
+   * transfers its leadership. Rejected if the remaining members could not form a quorum.
    */
   remove(id: NodeId, options?: CallOptions): Promise<void>;
-  /** A member is reached at another address from now on: every member learns it through the log, and dials it there. */
+  /**
+   * Changes a member's address. The change is replicated, so every member dials the new address.
+   */
   updateAddress(id: NodeId, address: string, options?: CallOptions): Promise<void>;
-  /** Hands leadership to a voter; resolves when it leads. @throws {CoreError} `TRANSFER_FAILED`. */
+  /**
+   * Transfers leadership to a voter and resolves once it is the leader. @throws {CoreError}
+   * `TRANSFER_FAILED`.
+   */
   transferLeadership(id: NodeId, options?: CallOptions): Promise<void>;
   /**
-   * Has every replica leave out an entry at which all have halted, because the state machine throws there. That is a decision in the log: whoever
-   * restarts, joins later, or gets a snapshot keeps to it. Resolves when the leader applies again. Refused for an entry that any member within
-   * reach has applied. Done already for one that was skipped.
-   * @param index - as {@link NodeStatus.halted} names it.
+   * Makes every replica skip the entry at which the state machine halted. The decision is stored in
+   * the log, so it also holds for nodes that restart, join or restore a snapshot. Resolves when the
+   * leader is applying entries again. Rejected if any reachable member has applied the entry. Does
+   * nothing if it is already skipped.
+   * @param index - The index in {@link NodeStatus.halted}.
    */
   skipEntry(index: number, options?: CallOptions): Promise<void>;
 }
 
-/** {@link ClusterAdmin} for whoever knows how to have a request carried out. */
+/** Implements {@link ClusterAdmin} for the node and the client, on top of one abstract method. */
 export abstract class AdminBase implements ClusterAdmin {
   protected abstract operate(request: AdminRequest, options: CallOptions): Promise<void>;
 

@@ -1,29 +1,32 @@
 import { toDataView } from "@octopii/common";
 
 /**
- * What stands in the log beside plain commands: the life of sessions, and commands that belong to one. A plain command is itself, without a byte
- * more, unless it begins as an envelope does; then it is wrapped, so that nobody's bytes are taken for ours.
+ * The content of a Raft command entry: a plain command, a session operation, or a skip. A plain
+ * command is stored unchanged unless it starts with the magic bytes, in which case it is wrapped.
  *
- * `magic 4 bytes, version u8, kind u8`, then by kind: 0 plain: the command. 1 open: nothing; the index of the entry becomes the session's id.
- * 2 command: `session u64, sequence u64, lowestPendingSequence u64`, then the command. 3 close: `session u64`. 4 skip: `index u64`.
- * Numbers are little-endian.
+ * An envelope is `magic (4 bytes), version u8, kind u8`, followed by these little-endian fields:
+ * - 0 plain: the command.
+ * - 1 open: nothing. The entry's index becomes the session ID.
+ * - 2 command: `session u64, sequence u64, lowestPendingSequence u64`, then the command.
+ * - 3 close: `session u64`.
+ * - 4 skip: `index u64`.
  */
 export type Envelope =
   | { readonly kind: "plain"; readonly command: Uint8Array }
   | { readonly kind: "open" }
   | SessionCommand
   | { readonly kind: "close"; readonly session: number }
-  /** An operator's decision: no replica has the entry at `index` in its state. */
+  /** An operator's decision that every replica skips the entry at `index`. */
   | { readonly kind: "skip"; readonly index: number }
   | { readonly kind: "malformed"; readonly problem: string };
 
-/** A command that is applied once, however often it is in the log. */
+/** A command that is applied once, even if it appears in the log several times. */
 export interface SessionCommand {
   readonly kind: "command";
   readonly session: number;
-  /** Unique in its session. */
+  /** Unique within the session. */
   readonly sequence: number;
-  /** The client waits for no answer to a sequence below this one any more. */
+  /** The client no longer needs the results of commands below this sequence. */
   readonly lowestPendingSequence: number;
   /** A view, not a copy. */
   readonly command: Uint8Array;
@@ -33,13 +36,13 @@ const magic: readonly number[] = [0x00, 0x8c, 0x7e, 0x53];
 const formatVersion = 1;
 const headerBytes = 6;
 const commandHeaderBytes = headerBytes + 24;
-/** How much longer an entry can be than the command in it. */
+/** The most that an envelope adds to a command. */
 export const maxEnvelopeOverheadBytes: number = commandHeaderBytes;
 const kinds = { plain: 0, open: 1, command: 2, close: 3, skip: 4 } as const;
 
-/** A plain command as it stands in the log; itself, as a rule. */
+/** Encodes a command outside a session. Usually returns `command` itself. */
 export function encodePlain(command: Uint8Array): Uint8Array {
-  if (!beginsAsEnvelope(command)) return command;
+  if (!hasMagic(command)) return command;
   const bytes = envelope("plain", headerBytes + command.length);
   bytes.set(command, headerBytes);
   return bytes;
@@ -67,20 +70,20 @@ export function encodeSessionCommand({
   return bytes;
 }
 
-/** Reads an entry's bytes. They may come from a client, so anything is possible, and nothing throws. */
+/** Decodes an entry's bytes. They may come from an untrusted client, so this never throws. */
 export function decodeEnvelope(bytes: Uint8Array): Envelope {
-  if (!beginsAsEnvelope(bytes)) return { kind: "plain", command: bytes };
-  if (bytes.length < headerBytes) return malformed("it ends within its header");
+  if (!hasMagic(bytes)) return { kind: "plain", command: bytes };
+  if (bytes.length < headerBytes) return malformed("the header is truncated");
   if (bytes[4] !== formatVersion)
     return malformed(
-      `its format ${String(bytes[4])} is unknown; this release reads format ${formatVersion}`,
+      `it has format ${String(bytes[4])}, but this release reads format ${formatVersion}`,
     );
   const view = toDataView(bytes);
   switch (bytes[5]) {
     case kinds.plain:
       return { kind: "plain", command: bytes.subarray(headerBytes) };
     case kinds.open:
-      return bytes.length === headerBytes ? { kind: "open" } : malformed("something follows it");
+      return bytes.length === headerBytes ? { kind: "open" } : malformed("it has trailing bytes");
     case kinds.close:
       return bytes.length === headerBytes + 8
         ? { kind: "close", session: getSafe(view, headerBytes) }
@@ -90,7 +93,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
         ? { kind: "skip", index: getSafe(view, headerBytes) }
         : malformed("its length is wrong");
     case kinds.command:
-      if (bytes.length < commandHeaderBytes) return malformed("it ends within its header");
+      if (bytes.length < commandHeaderBytes) return malformed("the header is truncated");
       return {
         kind: "command",
         session: getSafe(view, headerBytes),
@@ -105,7 +108,7 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
 
 const malformed = (problem: string): Envelope => ({ kind: "malformed", problem });
 
-function beginsAsEnvelope(bytes: Uint8Array): boolean {
+function hasMagic(bytes: Uint8Array): boolean {
   return (
     bytes[0] === magic[0] && bytes[1] === magic[1] && bytes[2] === magic[2] && bytes[3] === magic[3]
   );
@@ -132,7 +135,7 @@ function setSafe(view: DataView, at: number, value: number): void {
   view.setUint32(at + 4, value / twoTo32, true);
 }
 
-/** A number that is not exact in JavaScript is no session's or sequence's: none is found under it. */
+/** A value beyond the safe integers loses precision, but then matches no session or sequence. */
 function getSafe(view: DataView, at: number): number {
   return view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
 }

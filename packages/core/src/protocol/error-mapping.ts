@@ -3,7 +3,7 @@ import { isRpcError, RpcError, type RpcStatus } from "@octopii/rpc";
 import { CoreError, type CoreErrorCode, isCoreError } from "../types/errors.js";
 import { isRejection, Rejection } from "../types/state-machine.js";
 
-/** How each of our codes is told in gRPC's terms. */
+/** The RPC status (as in gRPC) of each error code. */
 const statuses: Record<CoreErrorCode, RpcStatus> = {
   OCTOPII_CORE_CONFIGURATION_INVALID: "INVALID_ARGUMENT",
   OCTOPII_CORE_DATA_DIRECTORY_MISMATCH: "FAILED_PRECONDITION",
@@ -30,7 +30,7 @@ const statuses: Record<CoreErrorCode, RpcStatus> = {
 
 const rejectionCode = "OCTOPII_CORE_REJECTED";
 
-const ofRaft: Record<RaftErrorCode, CoreErrorCode> = {
+const raftCodes: Record<RaftErrorCode, CoreErrorCode> = {
   OCTOPII_RAFT_NOT_LEADER: "OCTOPII_CORE_UNAVAILABLE",
   OCTOPII_RAFT_NOT_MEMBER: "OCTOPII_CORE_NOT_MEMBER",
   OCTOPII_RAFT_BUSY: "OCTOPII_CORE_BUSY",
@@ -46,15 +46,21 @@ const ofRaft: Record<RaftErrorCode, CoreErrorCode> = {
   OCTOPII_RAFT_STOPPED: "OCTOPII_CORE_NOT_RUNNING",
 };
 
-/** That another node has stopped, or was removed, is no reason for the caller's own to be called so: there may be a better one to ask. */
-const ofOneNode: readonly CoreErrorCode[] = [
+/**
+ * Codes that describe one remote node. The caller sees them as `UNAVAILABLE`, because another
+ * member may be able to serve the call.
+ */
+const nodeLocalCodes: readonly CoreErrorCode[] = [
   "OCTOPII_CORE_NOT_RUNNING",
   "OCTOPII_CORE_HALTED",
   "OCTOPII_CORE_NOT_MEMBER",
 ];
 
-/** What is not here may pass: even that a method is unknown, on a member that has just begun to listen. */
-const ofRpc: Partial<Record<RpcStatus, CoreErrorCode>> = {
+/**
+ * Any other status is treated as transient. That includes an unknown method, on a member that has
+ * just started listening.
+ */
+const rpcCodes: Partial<Record<RpcStatus, CoreErrorCode>> = {
   INTERNAL: "OCTOPII_CORE_INTERNAL",
   INVALID_ARGUMENT: "OCTOPII_CORE_INTERNAL",
   PERMISSION_DENIED: "OCTOPII_CORE_IDENTITY_REJECTED",
@@ -62,10 +68,13 @@ const ofRpc: Partial<Record<RpcStatus, CoreErrorCode>> = {
   RESOURCE_EXHAUSTED: "OCTOPII_CORE_BUSY",
 };
 
-/** What a caller of a node or client gets for an error from below. Errors that are none of ours pass through. */
+/**
+ * Converts a Raft or RPC error to a {@link CoreError} or {@link Rejection}. Other errors pass
+ * through.
+ */
 export function toCallerError(error: unknown): unknown {
   if (isRaftError(error)) {
-    return new CoreError(ofRaft[error.code], error.message, {
+    return new CoreError(raftCodes[error.code], error.message, {
       outcome: error.outcome,
       cause: error,
       details: error.details,
@@ -75,7 +84,7 @@ export function toCallerError(error: unknown): unknown {
   return error;
 }
 
-/** The error as it travels to another process. */
+/** Converts an error to an `RpcError` for a remote caller. */
 export function toRpcError(error: unknown): unknown {
   const own = toCallerError(error);
   if (isRejection(own))
@@ -96,13 +105,21 @@ function fromRpcError(error: RpcError): Error {
   const code = error.details?.code;
   if (code === rejectionCode) return new Rejection(error.message);
   const known = typeof code === "string" && code in statuses ? (code as CoreErrorCode) : undefined;
-  const fallback = ofRpc[error.status] ?? "OCTOPII_CORE_UNAVAILABLE";
-  const told =
-    known !== undefined && ofOneNode.includes(known) ? "OCTOPII_CORE_UNAVAILABLE" : known;
-  return new CoreError(told ?? fallback, error.message, { outcome: error.outcome, cause: error });
+  const fallback = rpcCodes[error.status] ?? "OCTOPII_CORE_UNAVAILABLE";
+  const reported =
+    known !== undefined && nodeLocalCodes.includes(known) ? "OCTOPII_CORE_UNAVAILABLE" : known;
+  return new CoreError(reported ?? fallback, error.message, {
+    outcome: error.outcome,
+    cause: error,
+  });
 }
 
-/** It may go better with another leader or in a moment, and a repetition does no harm: nothing happened, or nothing can. */
-export function isRetryable(error: unknown, harmless: boolean): boolean {
-  return isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && (harmless || error.outcome === "failed");
+/**
+ * Whether the error is transient and a retry is safe, because the call had no effect or is
+ * idempotent.
+ */
+export function isRetryable(error: unknown, idempotent: boolean): boolean {
+  return (
+    isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && (idempotent || error.outcome === "failed")
+  );
 }

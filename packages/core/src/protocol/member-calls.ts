@@ -10,7 +10,7 @@ import type {
 import { CoreError } from "../types/errors.js";
 import type { RetryContext } from "./retry.js";
 
-/** Calls of the application's own methods on other members, over the connections that the node has anyway. */
+/** Makes RPC calls to other members over the node's existing connections. */
 export class MemberCalls {
   readonly #rpc: Rpc;
   readonly #connectionTo: (member: NodeId) => Connection | null;
@@ -21,7 +21,7 @@ export class MemberCalls {
     this.#connectionTo = connectionTo;
   }
 
-  /** Waits for a connection within the call's time, and then sends once. */
+  /** Waits for a connection until the deadline, then sends the request once. */
   async call<Request, Response>(
     member: NodeId,
     method: Method<Request, Response>,
@@ -29,18 +29,21 @@ export class MemberCalls {
     attempts: RetryContext,
     options: Pick<RpcCallOptions, "metadata">,
   ): Promise<Response> {
-    const client = await attempts.run(async () => this.#clientOf(member));
+    const client = await attempts.run(async () => this.#requireClient(member));
     return client.call(method, request, { ...options, ...attempts.options });
   }
 
-  /** Sends over the connection that there is. @throws {CoreError} `UNAVAILABLE` if there is none. */
+  /**
+   * Sends the request without waiting for a connection. @throws {CoreError} `UNAVAILABLE` if there
+   * is none.
+   */
   callNow<Request, Response>(
     member: NodeId,
     method: Method<Request, Response>,
     request: Request,
     options: RpcCallOptions,
   ): Promise<Response> {
-    return this.#clientOf(member).call(method, request, options);
+    return this.#requireClient(member).call(method, request, options);
   }
 
   notify<Message>(
@@ -53,10 +56,10 @@ export class MemberCalls {
     return connection !== null && this.#clientFor(connection).notify(method, message, options);
   }
 
-  #clientOf(member: NodeId): RpcClient {
+  #requireClient(member: NodeId): RpcClient {
     const connection = this.#connectionTo(member);
     if (connection !== null) return this.#clientFor(connection);
-    const message = `Node ${member} cannot be reached now; it is no member, or there is no connection to it.`;
+    const message = `Cannot reach node ${member}: it is not a member, or it is not connected.`;
     throw new CoreError("OCTOPII_CORE_UNAVAILABLE", message);
   }
 

@@ -1,19 +1,19 @@
 import { bytesCodec, cborCodec, defineMethod, type Method, voidCodec } from "@octopii/rpc";
 import type { NodeStatus } from "../types/status.js";
 
-/** Proposes an entry of the log, as it is, through whichever node is asked; it forwards to the leader. */
+/** Proposes an encoded envelope. The receiving node forwards it to the leader. */
 export const proposeMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.propose", {
   request: bytesCodec,
   response: bytesCodec,
 });
 
-/** A linearizable query of the replica asked. */
+/** Runs a linearizable query on the receiving node. */
 export const queryMethod: Method<Uint8Array, Uint8Array> = defineMethod("octopii.query", {
   request: bytesCodec,
   response: bytesCodec,
 });
 
-/** A query of the replica asked, as far as it has applied. */
+/** Runs a query against whatever the receiving node has applied. */
 export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
   "octopii.query-stale",
   {
@@ -22,12 +22,13 @@ export const staleQueryMethod: Method<Uint8Array, Uint8Array> = defineMethod(
   },
 );
 
+/** Returns the status of the receiving node. */
 export const statusMethod: Method<void, NodeStatus> = defineMethod("octopii.status", {
   request: voidCodec,
   response: cborCodec<NodeStatus>(),
 });
 
-/** Has the node that is asked take a snapshot now. The answer is the index that it holds. */
+/** Makes the receiving node take a snapshot. Returns the last index included. */
 export const snapshotMethod: Method<void, number> = defineMethod("octopii.snapshot", {
   request: voidCodec,
   response: cborCodec<number>(),

@@ -1,88 +1,102 @@
 import { createHash } from "node:crypto";
 import { CoreError, isCoreError } from "../types/errors.js";
 
-/** A command that is in doubt is given up when so many others have ended since: until then the cluster keeps the results of all of them. */
-const maxDoubts = 128;
+/**
+ * A command with an unknown outcome is abandoned after this many later commands have finished.
+ * Until then, the cluster must keep all of their results.
+ */
+const maxUnresolvedAge = 128;
 
-/** A command whose caller does not know what became of it. */
-interface Doubt {
-  /** Of its bytes. */
+/** A command with an unknown outcome. */
+interface UnresolvedCommand {
+  /** The SHA-256 of the command. */
   readonly digest: string;
-  /** How many commands of the session had ended by then. */
+  /** How many of the session's commands had finished when its call ended. */
   readonly since: number;
 }
 
-/** The commands of one session whose results the cluster is to keep: those on their way, and those in doubt, which may be sent again. */
+/**
+ * The commands of a session whose results the cluster must keep: those in flight, and those with an
+ * unknown outcome, which may be retried.
+ */
 export class PendingCommands {
   readonly #session: number;
   #next = 1;
   #ended = 0;
-  /** Their sequences, in order: one that is sent again keeps its place. */
+  /** The pending sequences, in ascending order. A retry keeps its position. */
   readonly #open = new Set<number>();
-  /** Those of the open ones that are not on their way, from the longest in doubt to the latest. */
-  readonly #doubts = new Map<number, Doubt>();
+  /** The pending commands that are not in flight, oldest first. */
+  readonly #unresolved = new Map<number, UnresolvedCommand>();
 
   constructor(session: number) {
     this.#session = session;
   }
 
-  /** Nobody waits for an answer to what was before this sequence. */
+  /** The lowest pending sequence. Results below it are no longer needed. */
   get oldest(): number {
     const [oldest = this.#next] = this.#open;
     return oldest;
   }
 
-  /** @returns the sequence of a new command. */
+  /** Allocates the sequence of a new command. */
   begin(): number {
     const sequence = this.#next++;
     this.#open.add(sequence);
     return sequence;
   }
 
-  /** @returns the sequence of the command that `error` left in doubt. @throws {CoreError} `RESULT_EVICTED`; TypeError if it was another command. */
-  repeat(command: Uint8Array, error: unknown): number {
+  /**
+   * Returns the sequence of the command that failed with `error`, for a retry.
+   * @throws {CoreError} `RESULT_EVICTED` if the command is no longer pending.
+   * @throws {TypeError} if `command` differs from the original.
+   */
+  retry(command: Uint8Array, error: unknown): number {
     const { session, sequence } = isCoreError(error) ? error.details : {};
-    const doubt = session === this.#session ? this.#doubts.get(sequence as number) : undefined;
-    if (doubt === undefined) throw notRepeatable(error);
-    if (doubt.digest !== digestOf(command))
+    const unresolved =
+      session === this.#session ? this.#unresolved.get(sequence as number) : undefined;
+    if (unresolved === undefined) throw resultEvictedError(error);
+    if (unresolved.digest !== computeDigest(command))
       throw new TypeError(
-        "The error in `again` is about another command; send the same bytes again.",
+        "The error passed as \`again\` belongs to another command. Retry with the same bytes.",
       );
-    this.#doubts.delete(sequence as number);
+    this.#unresolved.delete(sequence as number);
     return sequence as number;
   }
 
-  /** Nobody will send it again. */
+  /** Marks a command as finished. It will not be retried. */
   end(sequence: number): void {
     this.#open.delete(sequence);
     this.#countEnded();
   }
 
-  /** Its caller may send it again. */
-  doubt(sequence: number, command: Uint8Array): void {
+  /** Marks a command's outcome as unknown. The caller may retry it. */
+  markUnknown(sequence: number, command: Uint8Array): void {
     this.#countEnded();
-    this.#doubts.set(sequence, { digest: digestOf(command), since: this.#ended });
+    this.#unresolved.set(sequence, { digest: computeDigest(command), since: this.#ended });
   }
 
-  /** Makes room in the cluster, if the command is in doubt and not on its way. */
-  giveUp(sequence: number): void {
-    if (this.#doubts.delete(sequence)) this.#open.delete(sequence);
+  /**
+   * Abandons a command with an unknown outcome, unless it is in flight, to free space in the
+   * session.
+   */
+  abandon(sequence: number): void {
+    if (this.#unresolved.delete(sequence)) this.#open.delete(sequence);
   }
 
   #countEnded(): void {
     this.#ended += 1;
-    for (const [sequence, { since }] of this.#doubts) {
-      if (this.#ended - since < maxDoubts) return;
-      this.giveUp(sequence);
+    for (const [sequence, { since }] of this.#unresolved) {
+      if (this.#ended - since < maxUnresolvedAge) return;
+      this.abandon(sequence);
     }
   }
 }
 
-const digestOf = (command: Uint8Array): string =>
+const computeDigest = (command: Uint8Array): string =>
   createHash("sha256").update(command).digest("base64");
 
-function notRepeatable(cause: unknown): CoreError {
+function resultEvictedError(cause: unknown): CoreError {
   const message =
-    "The session does not keep this command: it was given up, has its answer, is on its way again, or is another session's.";
+    "Cannot retry this command: it was abandoned, has completed, is already being retried, or belongs to another session.";
   return new CoreError("OCTOPII_CORE_RESULT_EVICTED", message, { outcome: "unknown", cause });
 }

@@ -1,7 +1,10 @@
 import type { Scheduler } from "@octopii/interfaces";
 import type { CoreError } from "../types/errors.js";
 
-/** The pauses in the calls of one node or client. They end when it does: its timers may be gone by then, and nobody is to wait for one. */
+/**
+ * The retry delays of one node or client. Closing it rejects them, because its timers may never
+ * fire after that.
+ */
 export class RetryTimers {
   readonly #scheduler: Scheduler;
   readonly #waiting = new Set<(error: unknown) => void>();
@@ -11,8 +14,11 @@ export class RetryTimers {
     this.#scheduler = scheduler;
   }
 
-  /** Rejects with the signal's reason, or with what {@link end} was given. */
-  take(milliseconds: number, signal: AbortSignal | undefined): Promise<void> {
+  /**
+   * Waits for the given time. Rejects with the signal's reason, or with the error passed to
+   * {@link close}.
+   */
+  sleep(delayMs: number, signal: AbortSignal | undefined): Promise<void> {
     return new Promise((resolve, reject) => {
       if (this.#ended !== null) return reject(this.#ended);
       const leave = (): void => {
@@ -25,7 +31,7 @@ export class RetryTimers {
         reject(error);
       };
       const onAbort = (): void => fail(signal?.reason);
-      const timer = this.#scheduler.setTimer(milliseconds, () => {
+      const timer = this.#scheduler.setTimer(delayMs, () => {
         leave();
         resolve();
       });
@@ -34,8 +40,8 @@ export class RetryTimers {
     });
   }
 
-  /** Rejects whoever pauses, and whoever would. */
-  end(error: CoreError): void {
+  /** Rejects all current and future sleeps with `error`. */
+  close(error: CoreError): void {
     this.#ended = error;
     for (const fail of [...this.#waiting]) fail(error);
   }

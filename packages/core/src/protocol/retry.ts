@@ -4,62 +4,74 @@ import { CoreError, isCoreError } from "../types/errors.js";
 import { isRetryable, toCallerError } from "./error-mapping.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-/** The pause between attempts, unless something changes sooner: short against an election, long against a call. */
-const pauseMs = 50;
+/** The delay between attempts: short compared with an election, long compared with a call. */
+const retryDelayMs = 50;
 
-/** How long any call may take: what fits into the system's timers, some 24 days. */
+/** The longest possible deadline, about 24 days, which is the limit of Node.js timers. */
 export const maxCallTimeoutMs: number = 2 ** 31 - 1;
 
-/** What a call is given that may take several attempts. */
+/** Options of a call that may be retried. */
 export interface RetryOptions extends CallOptions {
-  /** Begin no further attempt after this: the caller can turn to another member, and this one may be cut off. Default: the call's time. */
+  /**
+   * Start no new attempt after this long, so that a remote caller can try another member. Default:
+   * the call's deadline.
+   */
   readonly retryMs?: number;
 }
 
-/** Time and cancellation of one call that may take several attempts. */
+/** Tracks the deadline and cancellation of one call across its attempts. */
 export class RetryContext {
   readonly #clock: Clock;
-  readonly #pauses: RetryTimers;
+  readonly #retryTimers: RetryTimers;
   readonly #deadline: number;
   readonly #retryUntil: number;
-  readonly #misuse: RangeError | null;
+  readonly #invalid: RangeError | null;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(clock: Clock, pauses: RetryTimers, options: RetryOptions, defaultTimeoutMs: number) {
+  constructor(
+    clock: Clock,
+    retryTimers: RetryTimers,
+    options: RetryOptions,
+    defaultTimeoutMs: number,
+  ) {
     this.#clock = clock;
-    this.#pauses = pauses;
+    this.#retryTimers = retryTimers;
     this.#signal = options.signal;
     const given = options.timeoutMs ?? defaultTimeoutMs;
-    this.#misuse = isDuration(given)
+    this.#invalid = isDuration(given)
       ? null
-      : new RangeError(
-          `timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(given)}.`,
-        );
+      : new RangeError(`timeoutMs must be a finite number of at least 0, got ${String(given)}.`);
     const timeoutMs = Math.min(given, maxCallTimeoutMs);
     this.#deadline = clock.now() + timeoutMs;
     this.#retryUntil = Math.min(this.#deadline, clock.now() + (options.retryMs ?? timeoutMs));
   }
 
-  /** What an attempt may use. */
+  /** The remaining time and the signal, for the next attempt. */
   get options(): { timeoutMs: number; signal?: AbortSignal } {
     const timeoutMs = Math.max(0, this.#deadline - this.#clock.now());
     return this.#signal === undefined ? { timeoutMs } : { timeoutMs, signal: this.#signal };
   }
 
-  /** What the next attempt may use. @throws RangeError for options that make no sense; the signal's reason when it is aborted. */
+  /**
+   * Like {@link options}. @throws {RangeError} if `timeoutMs` is invalid; or the signal's reason if
+   * it has aborted.
+   */
   checked(): { timeoutMs: number; signal?: AbortSignal } {
     this.#check();
     return this.options;
   }
 
-  /** Waits a moment before another attempt. @returns false at once, if there is no time for one. */
-  async pauseIfTimeIsLeft(): Promise<boolean> {
-    if (this.#clock.now() + pauseMs >= this.#deadline) return false;
-    await this.#pauses.take(pauseMs, this.#signal);
+  /**
+   * Waits for the retry delay. @returns False, immediately, if there is no time for another
+   * attempt.
+   */
+  async sleepIfTimeRemains(): Promise<boolean> {
+    if (this.#clock.now() + retryDelayMs >= this.#deadline) return false;
+    await this.#retryTimers.sleep(retryDelayMs, this.#signal);
     return true;
   }
 
-  /** Runs `attempt` once, and gives its error the form that callers know. */
+  /** Runs `attempt` once and converts its error with `toCallerError`. */
   async once<Value>(
     attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
   ): Promise<Value> {
@@ -72,12 +84,12 @@ export class RetryContext {
   }
 
   /**
-   * Runs `attempt` until it succeeds, fails for good, or time is up; then its last error is thrown.
-   * @param harmless - it changes nothing, so it may be repeated though it may have happened.
+   * Retries `attempt` until it succeeds, fails permanently, or runs out of time.
+   * @param idempotent - Also retry after an unknown outcome.
    */
   async run<Value>(
     attempt: (options: { timeoutMs: number; signal?: AbortSignal }) => Promise<Value>,
-    harmless = false,
+    idempotent = false,
   ): Promise<Value> {
     for (;;) {
       this.#check();
@@ -85,15 +97,15 @@ export class RetryContext {
         return await attempt(this.options);
       } catch (error) {
         const callerError = toCallerError(error);
-        if (!isRetryable(callerError, harmless)) throw callerError;
-        if (this.#clock.now() + pauseMs >= this.#retryUntil) throw outOfTime(callerError);
+        if (!isRetryable(callerError, idempotent)) throw callerError;
+        if (this.#clock.now() + retryDelayMs >= this.#retryUntil) throw deadlineError(callerError);
       }
-      await this.#pauses.take(pauseMs, this.#signal);
+      await this.#retryTimers.sleep(retryDelayMs, this.#signal);
     }
   }
 
   #check(): void {
-    if (this.#misuse !== null) throw this.#misuse;
+    if (this.#invalid !== null) throw this.#invalid;
     this.#signal?.throwIfAborted();
   }
 }
@@ -101,11 +113,11 @@ export class RetryContext {
 const isDuration = (value: unknown): boolean =>
   typeof value === "number" && Number.isFinite(value) && value >= 0;
 
-const outOfTimeWords = "The cluster could not serve this in time: ";
+const deadlinePrefix = "The cluster was unavailable until the deadline: ";
 
-function outOfTime(last: unknown): CoreError {
+function deadlineError(last: unknown): CoreError {
   const why = isCoreError(last) ? last.message : String(last);
-  // The member that was asked may have said so already.
-  const message = why.startsWith(outOfTimeWords) ? why : `${outOfTimeWords}${why}`;
+  // A remote member may have added the prefix already.
+  const message = why.startsWith(deadlinePrefix) ? why : `${deadlinePrefix}${why}`;
   return new CoreError("OCTOPII_CORE_UNAVAILABLE", message, { outcome: "failed", cause: last });
 }

@@ -8,17 +8,20 @@ import { PendingCommands } from "./pending-commands.js";
 import { RetryContext } from "./retry.js";
 import type { RetryTimers } from "./retry-timers.js";
 
-/** How long the first sending of a command may take, while there is time for another; each later one may take twice as long. */
+/** The timeout of the first attempt. It doubles with each retry, up to the call's deadline. */
 const firstAttemptMs = 1_000;
-/** So much longer for all that the session has on its way: sent again too soon, large commands hold each other up. The pace of a slow disk. */
+/**
+ * Extends the timeout by the session's bytes in flight, at the speed of a slow disk. Large commands
+ * that are retried too early delay each other.
+ */
 const bytesPerMs = 1_000;
-const passing = [
+const transientCodes = [
   "OCTOPII_CORE_UNAVAILABLE",
   "OCTOPII_CORE_TIMEOUT",
   "OCTOPII_CORE_BUSY",
   "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED",
 ] as const;
-/** After these the cluster says nothing else of a command, however often it is asked. */
+/** Retrying after one of these errors cannot produce a different result. */
 const final = [
   "OCTOPII_CORE_RESPONSE_TOO_LARGE",
   "OCTOPII_CORE_SESSION_EXPIRED",
@@ -28,52 +31,62 @@ const final = [
 /** Options of a command in a session. */
 export interface SessionCallOptions extends CallOptions {
   /**
-   * The error with which an earlier call with the same command ended. Where its `outcome` is `unknown`, the command is sent again as the same one:
-   * it is applied if it was not before, and the answer is that of the one time. Where it is `failed`, or `again` is undefined, it is a new one. A
-   * `Rejection` was the answer, and is thrown again.
+   * The error of an earlier call with the same command.
+   * - If its `outcome` is `unknown`, this call is a retry: the command is applied only if it was
+   *   not before, and the original result is returned.
+   * - If its `outcome` is `failed`, or `again` is undefined, this is a new command.
+   * - A `Rejection` is the command's result and is thrown again.
    */
   readonly again?: unknown;
 }
 
 /**
- * Commands that are applied once. What is sent in a session is sent again after every doubt, to whichever member answers, until its deadline;
- * the cluster keeps the result of each until the session has it, and gives a repetition that result. It holds across leader changes, snapshots
- * and restarts. Source: Raft thesis section 6.3.
+ * Applies each command exactly once. The session retries a command on any member until its
+ * deadline. The cluster keeps each result until the session has received it, and returns it to
+ * retries, across leader changes, snapshots and restarts. Source: Raft thesis §6.3.
  *
- * The cluster knows 4,096 sessions, and 16 MiB of their results in all; beyond either, the one is forgotten first that was used least recently, in
- * the order of the log. So a session is for as long as somebody works with it, and is closed then.
+ * The cluster keeps up to 4,096 sessions and 16 MiB of results in total, and evicts the least
+ * recently used session beyond either limit. Close a session when you no longer need it.
  */
 export interface Session extends Replicated<SessionCallOptions> {
-  /** The index of the entry that opened it: unique in the cluster until that is recovered from the loss of most of its disks (`recoverCluster`). */
+  /**
+   * The index of the entry that opened the session. Unique in the cluster, except after
+   * `recoverCluster`.
+   */
   readonly id: number;
   /**
-   * As a node's `propose`, but once for certain: an `outcome` of `unknown` means that time ran out, and that it was applied once or not at all.
-   * To find out, call again with the same command and the error: `propose(command, { again: error })`. Without `again` it is another command, and
-   * applied as well. The session keeps a command in doubt until 128 others have ended since, or sooner where the cluster has no more room for their
-   * results. One whose signal is aborted is given up at once.
+   * Like `Node.propose`, but the command is applied at most once. Concurrent commands may be
+   * applied in any order.
    *
-   * Several may be on their way; they are applied in any order.
-   * @throws {CoreError} also `SESSION_EXPIRED`, `SESSION_LIMIT_EXCEEDED` and, for what `again` names, `RESULT_EVICTED`.
+   * An `unknown` outcome means that the deadline passed. To resolve it, retry with the same command
+   * and the error: `propose(command, { again: error })`. Without `again`, it is a new command and
+   * may be applied in addition. A command can be retried until 128 later commands have finished, or
+   * until the session runs out of space for results. Aborting the signal abandons it immediately.
+   * @throws {CoreError} also `SESSION_EXPIRED`, `SESSION_LIMIT_EXCEEDED` and, with `again`,
+   *   `RESULT_EVICTED`.
    */
   propose(command: Uint8Array, options?: SessionCallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options?: QueryOptions): Promise<Uint8Array>;
-  /** Has the cluster forget the session; what is on its way is not waited for. Harmless if it has already. */
+  /** Removes the session from the cluster, without waiting for commands in flight. Idempotent. */
   close(options?: CallOptions): Promise<void>;
 }
 
-/** How a session reaches the cluster. */
+/** What a session needs from its node or client. */
 export interface SessionHost {
   readonly clock: Clock;
-  readonly pauses: RetryTimers;
+  readonly retryTimers: RetryTimers;
   readonly requestTimeoutMs: number;
-  /** What may not be sent; null if nothing is wrong with it. */
+  /** Returns an error if the command must not be sent, otherwise null. */
   validateCommand(command: Uint8Array): Error | null;
-  /** Proposes an entry's bytes as they are. */
+  /** Proposes an encoded envelope. */
   send(bytes: Uint8Array, options: CallOptions): Promise<Uint8Array>;
   query(request: Uint8Array, options: QueryOptions): Promise<Uint8Array>;
 }
 
-/** A sending that is lost leaves an empty session behind, which goes as others come; so it is sent again freely. */
+/**
+ * Opens a session. Retrying is safe: a lost response leaves only an empty session, which is evicted
+ * eventually.
+ */
 export async function openSession(host: SessionHost, options: CallOptions): Promise<Session> {
   const id = await sendUntilDone(host, (limits) => host.send(encodeOpen(), limits), options);
   return new OpenSession(Number(new TextDecoder().decode(id)), host);
@@ -83,7 +96,7 @@ class OpenSession implements Session {
   readonly id: number;
   readonly #host: SessionHost;
   readonly #commands: PendingCommands;
-  #bytesUnderWay = 0;
+  #bytesInFlight = 0;
 
   constructor(id: number, host: SessionHost) {
     this.id = id;
@@ -95,34 +108,34 @@ class OpenSession implements Session {
     command: Uint8Array,
     { again, ...options }: SessionCallOptions = {},
   ): Promise<Uint8Array> {
-    const refusal = this.#host.validateCommand(command);
-    if (refusal !== null) throw refusal;
-    // That was the answer.
+    const rejection = this.#host.validateCommand(command);
+    if (rejection !== null) throw rejection;
+    // A rejection is the command's final result.
     if (isRejection(again)) throw again;
     const isNew = again === undefined || (isCoreError(again) && again.outcome === "failed");
-    const sequence = isNew ? this.#commands.begin() : this.#commands.repeat(command, again);
-    this.#bytesUnderWay += command.length;
+    const sequence = isNew ? this.#commands.begin() : this.#commands.retry(command, again);
+    this.#bytesInFlight += command.length;
     try {
       const send = (limits: CallOptions): Promise<Uint8Array> =>
         this.#send(sequence, command, limits);
       const result = await sendUntilDone(this.#host, send, options, {
-        wasInDoubt: !isNew,
-        bytes: () => this.#bytesUnderWay,
+        wasOutcomeUnknown: !isNew,
+        bytes: () => this.#bytesInFlight,
       });
       this.#commands.end(sequence);
       return result;
     } catch (error) {
-      const isDoubt =
+      const isUnknown =
         isCoreError(error) &&
         error.outcome === "unknown" &&
         !final.some((code) => error.code === code);
-      // A repetition that was aborted says nothing new: the error before it still names the command.
-      const isAsBefore = !isNew && !isCoreError(error) && !isRejection(error);
-      if (isDoubt || isAsBefore) this.#commands.doubt(sequence, command);
+      // An aborted retry changes nothing: the earlier error can still be used to retry again.
+      const isAbortedRetry = !isNew && !isCoreError(error) && !isRejection(error);
+      if (isUnknown || isAbortedRetry) this.#commands.markUnknown(sequence, command);
       else this.#commands.end(sequence);
-      throw isDoubt ? naming(error, this.id, sequence) : error;
+      throw isUnknown ? withCommandId(error, this.id, sequence) : error;
     } finally {
-      this.#bytesUnderWay -= command.length;
+      this.#bytesInFlight -= command.length;
     }
   }
 
@@ -139,7 +152,7 @@ class OpenSession implements Session {
   }
 
   async #send(sequence: number, command: Uint8Array, limits: CallOptions): Promise<Uint8Array> {
-    // Anew for each sending: what was lowestPendingSequence meanwhile makes room for this one.
+    // Read on every attempt, so that responses received since then free space for this command.
     const lowestPendingSequence = this.#commands.oldest;
     try {
       return await this.#host.send(
@@ -148,26 +161,27 @@ class OpenSession implements Session {
       );
     } catch (error) {
       if (isCoreError(error, "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED"))
-        this.#commands.giveUp(lowestPendingSequence);
+        this.#commands.abandon(lowestPendingSequence);
       throw error;
     }
   }
 }
 
 /**
- * Sends until there is an answer: nothing in a session can happen twice.
- * @param about - `wasInDoubt`: an earlier call may have done it. `bytes`: what is on its way.
+ * Retries until there is a result or the deadline passes. This is safe because sessions
+ * deduplicate. In the last argument, `wasOutcomeUnknown` means that an earlier call may have
+ * applied the command, and `bytes` returns the session's bytes in flight.
  */
 async function sendUntilDone(
   host: SessionHost,
   send: (limits: CallOptions) => Promise<Uint8Array>,
   options: CallOptions,
-  { wasInDoubt, bytes } = { wasInDoubt: false, bytes: () => 0 },
+  { wasOutcomeUnknown, bytes } = { wasOutcomeUnknown: false, bytes: () => 0 },
 ): Promise<Uint8Array> {
-  const { clock, pauses, requestTimeoutMs } = host;
-  const attempts = new RetryContext(clock, pauses, options, requestTimeoutMs);
+  const { clock, retryTimers, requestTimeoutMs } = host;
+  const attempts = new RetryContext(clock, retryTimers, options, requestTimeoutMs);
   let attemptMs = firstAttemptMs;
-  let isInDoubt = wasInDoubt;
+  let isOutcomeUnknown = wasOutcomeUnknown;
   for (;;) {
     const { timeoutMs, ...rest } = attempts.checked();
     try {
@@ -176,22 +190,25 @@ async function sendUntilDone(
         timeoutMs: Math.min(timeoutMs, attemptMs + bytes() / bytesPerMs),
       });
     } catch (error) {
-      isInDoubt ||= isCoreError(error) && error.outcome === "unknown";
-      const mayPass = passing.some((code) => isCoreError(error, code));
-      const last = mayPass
-        ? await attempts.pauseIfTimeIsLeft().then((hasTime) => (hasTime ? null : error), ended)
+      isOutcomeUnknown ||= isCoreError(error) && error.outcome === "unknown";
+      const isTransient = transientCodes.some((code) => isCoreError(error, code));
+      const last = isTransient
+        ? await attempts.sleepIfTimeRemains().then((hasTime) => (hasTime ? null : error), ended)
         : error;
-      if (last !== null) throw isInDoubt ? withDoubt(last) : last;
+      if (last !== null) throw isOutcomeUnknown ? withUnknownOutcome(last) : last;
       attemptMs *= 2;
     }
   }
 }
 
-/** A pause that was cut short, by the caller or by a close, is the end of the call. */
+/** A retry delay interrupted by an abort or a close ends the call with that reason. */
 const ended = (reason: unknown): unknown => reason;
 
-/** What the last sending certainly did not do, an earlier one may have done; but a refusal by the cluster itself is its last word. */
-function withDoubt(last: unknown): unknown {
+/**
+ * Marks the last error's outcome as unknown, because an earlier attempt may have applied the
+ * command. A `Rejection` is final and stays as it is.
+ */
+function withUnknownOutcome(last: unknown): unknown {
   if (!isCoreError(last) || last.outcome === "unknown") return last;
   return new CoreError(last.code, last.message, {
     outcome: "unknown",
@@ -200,8 +217,8 @@ function withDoubt(last: unknown): unknown {
   });
 }
 
-/** The error says which command it is about, so that this can be sent again. */
-function naming(error: CoreError, session: number, sequence: number): CoreError {
+/** Adds the session and sequence to an error, so that it can be passed as `again`. */
+function withCommandId(error: CoreError, session: number, sequence: number): CoreError {
   const { code, message, outcome, details } = error;
   return new CoreError(code, message, {
     outcome,

@@ -11,63 +11,65 @@ const formatVersion = 1;
 const headerBytes = 5;
 const memberHeaderBytes = 10;
 const twoTo32 = 2 ** 32;
-/** Beside the length of an address: it was only repeated. */
-const repeatedFlag = 0x8000;
+/** Set in the length field of a secondhand address. */
+const secondhandFlag = 0x8000;
 
 /**
- * Where each member can be reached: what changes of the membership say of it, and until they do, what this node was configured with. What they say
- * is part of the replicated state, the same on every replica, so every member knows the address of every other, whenever it joined.
+ * The address of each member: the one recorded by membership changes, or else the configured one.
+ * The recorded addresses are part of the replicated state, so every member knows all the others,
+ * whenever it joined.
  */
 export class AddressBook {
   readonly #configured: ReadonlyMap<NodeId, string>;
-  /** Where a change that is under way puts somebody: nobody else may come to live there. */
+  /** Addresses reserved by membership changes in progress. */
   readonly claims: Set<Member> = new Set();
   readonly #replicated = new Map<NodeId, string>();
   /**
-   * Those of whom a newcomer was told, and no more. It says what a leader was configured with: founders that have moved together, and were given
-   * their new addresses, would never meet again if that held.
+   * Members whose recorded address is only a copy of a leader's configuration, made for a joining
+   * node. The local configuration overrides these. Otherwise initial members that move together
+   * could never reconnect.
    */
-  readonly #repeated = new Set<NodeId>();
+  readonly #secondhand = new Set<NodeId>();
 
-  /** @param configured - those whom this node was told of when it was set up. */
+  /** @param configured - The `members` option of this node. */
   constructor(configured: readonly Member[]) {
     this.#configured = new Map(configured.map(({ id, address }) => [id, address]));
   }
 
-  addressOf(id: NodeId): string | null {
+  getAddress(id: NodeId): string | null {
     const configured = this.#configured.get(id);
-    if (configured !== undefined && this.#repeated.has(id)) return configured;
+    if (configured !== undefined && this.#secondhand.has(id)) return configured;
     return this.#replicated.get(id) ?? configured ?? null;
   }
 
-  /** Everybody, ascending by id. */
+  /** Returns all known members, sorted by ID. */
   members(): Member[] {
     return sorted(new Map([...this.#configured, ...this.#replicated])).map(({ id, address }) => ({
       id,
-      address: this.addressOf(id) ?? address,
+      address: this.getAddress(id) ?? address,
     }));
   }
 
   /**
-   * What the log is to say of a newcomer: its address, and then, a line for each, the members that there are, for they may be new to it. Of so many
-   * that their addresses find no room, the last ones are left out.
+   * Encodes the change context for a new member: its address, then one line per existing member,
+   * which it may not know yet. Lines that exceed the size limit are dropped from the end.
    */
-  introduce(address: string): Uint8Array {
+  encodeChangeContext(address: string): Uint8Array {
     const lines = [address, ...this.members().map((member) => `${member.id} ${member.address}`)];
     const encode = (): Uint8Array => new TextEncoder().encode(lines.join("\n"));
     while (encode().length > maxChangeContextBytes) lines.pop();
     return encode();
   }
 
-  /** Takes the addresses that stand in changes of the membership. @returns whether any is news. */
-  learn(entries: readonly Entry[]): boolean {
+  /** Records the addresses in applied membership changes. @returns Whether any address changed. */
+  applyChanges(entries: readonly Entry[]): boolean {
     const before = this.members();
     for (const { kind, data } of entries) {
       if (kind !== "configuration") continue;
       const change = decodeConfigurationChange(data);
       if (!change.accepted) continue;
       for (const { nodeId, context } of change.value.changes)
-        if (context !== undefined) this.#take(nodeId, context);
+        if (context !== undefined) this.#applyContext(nodeId, context);
     }
     const after = this.members();
     return (
@@ -76,23 +78,26 @@ export class AddressBook {
     );
   }
 
-  #take(nodeId: NodeId, context: Uint8Array): void {
+  #applyContext(nodeId: NodeId, context: Uint8Array): void {
     const [address = "", ...others] = new TextDecoder().decode(context).split("\n");
     if (address !== "" && address.length <= maxAddressBytes) {
       this.#replicated.set(nodeId, address);
-      this.#repeated.delete(nodeId);
+      this.#secondhand.delete(nodeId);
     }
     for (const line of others) {
       const [word, known] = line.split(" ");
       const id = Number(word);
-      // What the log says of a member itself is newer.
-      if (known === undefined || (this.#replicated.has(id) && !this.#repeated.has(id))) continue;
+      // An address recorded by the member's own change is newer than a secondhand one.
+      if (known === undefined || (this.#replicated.has(id) && !this.#secondhand.has(id))) continue;
       this.#replicated.set(id, known);
-      this.#repeated.add(id);
+      this.#secondhand.add(id);
     }
   }
 
-  /** What is replicated: `version u8, count u32`, then for each member `id u64, length u15, repeated u1, address`; little-endian. */
+  /**
+   * Encodes the replicated addresses, little-endian: `version u8, count u32`, then for each member
+   * `id u64, length u15, secondhand u1, address`.
+   */
   encode(): Uint8Array {
     const members = sorted(this.#replicated).map(({ id, address }) => ({
       id,
@@ -110,35 +115,40 @@ export class AddressBook {
     for (const { id, bytes } of members) {
       view.setUint32(at, id % twoTo32, true);
       view.setUint32(at + 4, id / twoTo32, true);
-      view.setUint16(at + 8, bytes.length | (this.#repeated.has(id) ? repeatedFlag : 0), true);
+      view.setUint16(at + 8, bytes.length | (this.#secondhand.has(id) ? secondhandFlag : 0), true);
       encoded.set(bytes, at + memberHeaderBytes);
       at += memberHeaderBytes + bytes.length;
     }
     return encoded;
   }
 
-  /** Becomes what {@link encode} wrote; what was configured stays. */
+  /**
+   * Replaces the replicated addresses with the output of {@link encode}. Configured addresses are
+   * kept.
+   */
   async restore(reader: ChunkReader): Promise<void> {
     const header = toDataView(await reader.expect(headerBytes));
     const version = header.getUint8(0);
     if (version !== formatVersion)
       throw new Error(
-        `The snapshot has format ${version}; this release reads format ${formatVersion}: run the release that wrote it, or a newer one.`,
+        `The snapshot has format ${version}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
       );
     const count = header.getUint32(1, true);
     if (count > maxMembers)
-      throw new Error(`The snapshot tells of ${count} members; that cannot be.`);
+      throw new Error(
+        `The snapshot is corrupt: it declares ${count} members, but the limit is ${maxMembers}.`,
+      );
     this.#replicated.clear();
-    this.#repeated.clear();
+    this.#secondhand.clear();
     for (let i = 0; i < count; i++) {
       const member = toDataView(await reader.expect(memberHeaderBytes));
       const id = member.getUint32(4, true) * twoTo32 + member.getUint32(0, true);
       const length = member.getUint16(8, true);
       this.#replicated.set(
         id,
-        new TextDecoder().decode(await reader.expect(length & ~repeatedFlag)),
+        new TextDecoder().decode(await reader.expect(length & ~secondhandFlag)),
       );
-      if ((length & repeatedFlag) !== 0) this.#repeated.add(id);
+      if ((length & secondhandFlag) !== 0) this.#secondhand.add(id);
     }
   }
 }

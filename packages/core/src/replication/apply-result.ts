@@ -18,11 +18,11 @@ export function unwrapResult(outcome: ApplyResult): Uint8Array {
   if ("result" in outcome) return outcome.result;
   if ("rejection" in outcome) throw new Rejection(outcome.rejection);
   if ("halted" in outcome) throw haltedError(outcome.halted, "unknown");
-  throw refusalError(outcome.sessionError);
+  throw toSessionError(outcome.sessionError);
 }
 
-function refusalError(refusal: SessionError): CoreError {
-  switch (refusal) {
+function toSessionError(rejection: SessionError): CoreError {
+  switch (rejection) {
     case "expired":
       return new CoreError(
         "OCTOPII_CORE_SESSION_EXPIRED",

@@ -1,9 +1,10 @@
 import type { StateMachine } from "../types/state-machine.js";
 
 /**
- * Keeps the state of a new state machine, so that it can begin again.
- * @param maxBytes - how much may be kept.
- * @returns puts the state back; null if it is larger, or cannot leave the state machine.
+ * Captures the state of a new state machine, so that it can be reset later.
+ * @param maxBytes - The largest state to keep.
+ * @returns A function that restores it; null if it is too large or the state machine has no
+ *   snapshots.
  */
 export async function captureInitialState(
   machine: StateMachine,

@@ -1,10 +1,10 @@
 import type { Entry, Index } from "@octopii/raft";
 
-/** What a node keeps of the past, from which a replica can be built anew. */
+/** The snapshot and log from which a replica's state can be rebuilt. */
 export interface History {
-  /** The newest snapshot; 0 for none. */
+  /** The index of the newest snapshot; 0 if there is none. */
   readonly snapshotIndex: Index;
   snapshot(index: Index): AsyncIterable<Uint8Array>;
-  /** Entries in `[from, to]`, at least one; none if `from` was compacted away. */
+  /** Reads at least one entry of `[from, to]`, or none if `from` has been compacted. */
   read(from: Index, to: Index): Promise<readonly Entry[]>;
 }

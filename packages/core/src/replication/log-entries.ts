@@ -2,32 +2,43 @@ import type { Entry, LogStorage, RaftNode } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
 
 /**
- * A committed entry, as it stands in a node's log. `noop`: a leader began its term. `membership`: members or their addresses. `session`: one was
- * opened or closed. `skip`: an operator's decision. `malformed`: bytes that no release of ours wrote; every replica refuses them.
+ * A committed log entry. Its `kind` is one of:
+ * - `command`: a proposed command.
+ * - `noop`: appended by a new leader.
+ * - `membership`: a change of members or their addresses.
+ * - `session`: opens or closes a session.
+ * - `skip`: an operator's decision to skip an entry.
+ * - `malformed`: an invalid envelope, which every replica rejects.
  */
 export interface LogEntry {
   readonly index: number;
   readonly term: number;
   readonly kind: "command" | "noop" | "membership" | "session" | "skip" | "malformed";
-  /** What was proposed; null for the other kinds. To be read, not changed. */
+  /** The proposed bytes; null for other kinds. Do not modify them. */
   readonly command: Uint8Array | null;
-  /** For a command of a session: entries with the same two numbers are one command that was sent again, and was applied once. Otherwise null. */
+  /**
+   * Set for a command sent in a session. Entries with equal values are retries of one command,
+   * which was applied once.
+   */
   readonly session: { readonly id: number; readonly sequence: number } | null;
-  /** For a `skip`: the index of the entry that no replica applies. Otherwise null. */
+  /** For a `skip` entry, the index of the skipped entry; otherwise null. */
   readonly skips: number | null;
 }
 
 /** How much of the log to read. */
 export interface LogEntriesOptions {
-  /** The last index wanted. Default: all that is committed here, as far as `maxBytes` allow. */
+  /** The last index to read. Default: this node's commit index. */
   readonly to?: number;
-  /** About so many bytes of commands, but at least one entry. Default 1 MiB: little enough to hold in memory. */
+  /** An approximate size limit. At least one entry is always returned. Default: 1 MiB. */
   readonly maxBytes?: number;
 }
 
 const defaultMaxBytes = 1024 * 1024;
 
-/** Reads what is committed, and on stable storage here, from index `from` on; from the first one that is left where `from` was compacted away. */
+/**
+ * Reads entries that are committed and durable on this node, starting at `from` or at the first
+ * entry not yet compacted.
+ */
 export async function readCommittedEntries(
   raft: Pick<RaftNode<unknown>, "status">,
   storage: Pick<LogStorage, "read">,
@@ -36,7 +47,7 @@ export async function readCommittedEntries(
 ): Promise<readonly LogEntry[]> {
   for (const [name, value] of Object.entries({ from, to, maxBytes })) {
     if (!Number.isSafeInteger(value) || value < 1)
-      throw new RangeError(`${name} must be a whole number from 1 on, not ${String(value)}.`);
+      throw new RangeError(`${name} must be a positive integer, got ${String(value)}.`);
   }
   while (true) {
     const { compactedIndex, commitIndex, durableIndex } = raft.status();
@@ -44,7 +55,7 @@ export async function readCommittedEntries(
     const last = Math.min(to, commitIndex, durableIndex);
     if (first > last) return [];
     const entries = await storage.read(0, first, last, maxBytes);
-    // None: they were compacted away meanwhile, and the log begins further on.
+    // An empty result means that the range was compacted in the meantime. Retry from the new start.
     if (entries.length > 0) return entries.map(toLogEntry);
   }
 }

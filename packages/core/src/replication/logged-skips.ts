@@ -1,7 +1,7 @@
 import type { Entry, Index } from "@octopii/raft";
 import { decodeEnvelope } from "../protocol/envelope.js";
 
-/** Finds the decisions to skip an entry in a log that is being read back. */
+/** Collects the skip entries in a log while it is loaded. */
 export class LoggedSkips {
   readonly #decisions: { readonly at: Index; readonly skipped: Index }[] = [];
 
@@ -11,7 +11,9 @@ export class LoggedSkips {
     if (envelope.kind === "skip") this.#decisions.push({ at: index, skipped: envelope.index });
   }
 
-  /** What is skipped for certain; what comes later in the log may still be taken back. */
+  /**
+   * Returns the indexes skipped by committed entries. Uncommitted ones may still be overwritten.
+   */
   committedBy(commitIndex: Index): Index[] {
     return this.#decisions.filter(({ at }) => at <= commitIndex).map(({ skipped }) => skipped);
   }

@@ -31,7 +31,10 @@ export type RaftGroupConfig = Pick<
   "id" | "members" | "join" | "maxAppendBytes" | "raft"
 >;
 
-/** The resources that belong to the node and could be shared by several groups. The group does not close them. */
+/**
+ * The resources that belong to the node and could be shared by several groups. The group does not
+ * close them.
+ */
 export interface RaftGroupHost {
   readonly wal: Walrus;
   readonly snapshots: SnapshotStorage;
@@ -57,7 +60,10 @@ export interface RaftGroupObserver {
   onAddressesChanged(members: readonly Member[]): void;
 }
 
-/** One Raft group on this node: its Raft node, its state machine with the sessions, its view of the log and snapshots, and its members' addresses. */
+/**
+ * One Raft group on this node: its Raft node, its state machine with the sessions, its view of the
+ * log and snapshots, and its members' addresses.
+ */
 export class RaftGroup {
   readonly raft: RaftNode<ApplyResult>;
   readonly stateMachine: ReplicatedStateMachine;
@@ -134,7 +140,11 @@ export class RaftGroup {
     return readCommittedEntries(this.raft, this.#log, from, options);
   }
 
-  /** Whether the group relies on a member's persisted state, because it is a voter or has acknowledged entries. Null unless this node is the leader, since a follower's view may be stale. */
+  /**
+   * Whether the group relies on a member's persisted state, because it is a voter or has
+   * acknowledged entries. Null unless this node is the leader, since a follower's view may be
+   * stale.
+   */
   reliesOn(id: NodeId): boolean | null {
     const { role, configuration, progress } = this.raft.status();
     if (role !== "leader" || this.raft.stoppedBy !== null) return null;

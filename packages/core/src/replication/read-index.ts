@@ -2,24 +2,25 @@ import { isRaftError, type RaftNode, type ReadOptions } from "@octopii/raft";
 import { CoreError } from "../types/errors.js";
 
 /**
- * Has Raft confirm a read that a client has asked for. It can ask another member, which does no harm, and this one may be cut off: so it is told
- * at once that nobody leads, and otherwise has half of its time left.
+ * Confirms a read for a remote client. This node may be partitioned and the client can safely try
+ * another member, so it fails immediately without a leader, and otherwise uses only half of the
+ * deadline.
  */
 export async function readIndexForClient(
   raft: Pick<RaftNode<unknown>, "readIndex" | "leaderId">,
   options: ReadOptions & { readonly timeoutMs: number },
 ): Promise<void> {
-  if (raft.leaderId === 0) throw unconfirmed();
+  if (raft.leaderId === 0) throw unconfirmedError();
   try {
     await raft.readIndex({ ...options, timeoutMs: options.timeoutMs / 2 });
   } catch (error) {
-    throw isRaftError(error, "OCTOPII_RAFT_TIMEOUT") ? unconfirmed(error) : error;
+    throw isRaftError(error, "OCTOPII_RAFT_TIMEOUT") ? unconfirmedError(error) : error;
   }
 }
 
-const unconfirmed = (cause?: unknown): CoreError =>
+const unconfirmedError = (cause?: unknown): CoreError =>
   new CoreError(
     "OCTOPII_CORE_UNAVAILABLE",
-    "No leader confirmed the read to this node; ask another one.",
+    "No leader confirmed the read on this node. Try another member.",
     { cause },
   );

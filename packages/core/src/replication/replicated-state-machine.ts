@@ -2,8 +2,8 @@ import { getErrorMessage } from "@octopii/common";
 import type { Entry, Index, StateMachine as RaftStateMachine } from "@octopii/raft";
 import { decodeEnvelope, type Envelope } from "../protocol/envelope.js";
 import { ChunkReader } from "../storage/snapshots/chunk-reader.js";
-import { concatenated } from "../storage/snapshots/concat-chunks.js";
-import { CoreError, notBytes } from "../types/errors.js";
+import { concatChunks } from "../storage/snapshots/concat-chunks.js";
+import { CoreError, validateBytes } from "../types/errors.js";
 import { type Halt, haltedError } from "../types/halt.js";
 import { isRejection, type StateMachine } from "../types/state-machine.js";
 import { AddressBook } from "./address-book.js";
@@ -54,7 +54,7 @@ const plainView = (bytes: Uint8Array): Uint8Array =>
  */
 export class ReplicatedStateMachine {
   readonly #machine: StateMachine;
-  readonly #book: AddressBook;
+  readonly #addressBook: AddressBook;
   readonly #history: History;
   readonly #events: StateMachineObserver;
   readonly #sessions = new SessionTable();
@@ -67,12 +67,12 @@ export class ReplicatedStateMachine {
 
   constructor(
     machine: StateMachine,
-    book: AddressBook,
+    addressBook: AddressBook,
     history: History,
     events: StateMachineObserver,
   ) {
     this.#machine = machine;
-    this.#book = book;
+    this.#addressBook = addressBook;
     this.#history = history;
     this.#events = events;
   }
@@ -120,7 +120,7 @@ export class ReplicatedStateMachine {
     const machine: RaftStateMachine<ApplyResult> = {
       apply: (commands) => this.#apply(commands, 0, []),
       membershipApplied: (entries) => {
-        if (this.#book.learn(entries)) this.#events.addressesChanged();
+        if (this.#addressBook.applyChanges(entries)) this.#events.addressesChanged();
       },
     };
     if (this.#machine.snapshot === undefined || this.#machine.restore === undefined) return machine;
@@ -166,7 +166,7 @@ export class ReplicatedStateMachine {
 
   #applyOne(entry: Entry, envelope: Envelope): ApplyResult {
     try {
-      return this.#outcomeOf(entry, envelope);
+      return this.#applyEnvelope(entry, envelope);
     } catch (error) {
       const reason = `${(getErrorMessage(error)).replace(/\.$/, "")}. Every replica will halt at this entry. Restart the nodes with a state machine that can apply it, or skip the entry.`;
       this.#halt = { index: entry.index, term: entry.term, reason, needsRestart: false };
@@ -175,7 +175,7 @@ export class ReplicatedStateMachine {
     }
   }
 
-  #outcomeOf(entry: Entry, envelope: Envelope): ApplyResult {
+  #applyEnvelope(entry: Entry, envelope: Envelope): ApplyResult {
     switch (envelope.kind) {
       case "plain":
         return this.#applyCommand(entry, envelope.command);
@@ -201,13 +201,13 @@ export class ReplicatedStateMachine {
   }
 
   #applyCommand({ index, term }: Entry, command: Uint8Array): CachedResult {
-    if (this.#skipped.passes(index)) return skippedResult;
+    if (this.#skipped.trySkip(index)) return skippedResult;
     try {
       const result = this.#machine.apply(plainView(command), { index, term });
       // Check here, so that the mistake shows on the first command and not when the bytes are first
       // needed.
-      const misuse = notBytes("The return value of apply()", result);
-      if (misuse !== null) throw misuse;
+      const invalid = validateBytes("The return value of apply()", result);
+      if (invalid !== null) throw invalid;
       return { result };
     } catch (error) {
       if (isRejection(error)) return { rejection: error.message };
@@ -285,14 +285,14 @@ export class ReplicatedStateMachine {
 
   #snapshot(): AsyncIterable<Uint8Array> {
     if (this.#halt !== null) throw haltedError(this.#halt, "failed");
-    const head = [this.#book.encode(), this.#skipped.encode(), ...this.#sessions.encode()];
-    return concatenated(head, this.#machine.snapshot?.() ?? []);
+    const head = [this.#addressBook.encode(), this.#skipped.encode(), ...this.#sessions.encode()];
+    return concatChunks(head, this.#machine.snapshot?.() ?? []);
   }
 
   /** Replaces the state with a snapshot, loaded at startup or sent by the leader. */
   async #install(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     this.#isRestoring = true;
-    await this.#restore(chunks, this.#book);
+    await this.#restore(chunks, this.#addressBook);
     this.#isRestoring = false;
     const wasHalted = this.#halt !== null;
     this.#halt = null;
@@ -300,10 +300,10 @@ export class ReplicatedStateMachine {
     if (wasHalted) this.#events.resumed();
   }
 
-  async #restore(chunks: AsyncIterable<Uint8Array>, book: AddressBook): Promise<void> {
+  async #restore(chunks: AsyncIterable<Uint8Array>, addressBook: AddressBook): Promise<void> {
     const reader = new ChunkReader(chunks);
     try {
-      await book.restore(reader);
+      await addressBook.restore(reader);
       await this.#skipped.restore(reader);
       await this.#sessions.restore(reader);
       await this.#machine.restore?.(reader.remaining());

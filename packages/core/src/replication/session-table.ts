@@ -2,46 +2,47 @@ import { toDataView } from "@octopii/common";
 import type { SessionCommand } from "../protocol/envelope.js";
 import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 
-/** What is kept of a command's outcome. */
+/** A command's outcome, kept for retries. */
 export type CachedResult = { readonly result: Uint8Array } | { readonly rejection: string };
 
-/** Why a command of a session was not applied. */
+/** Why a session's command was not applied. */
 export type SessionError =
-  /** There is no such session, or no longer. */
+  /** The session does not exist or has been evicted. */
   | "expired"
-  /** It was applied, or given up by its client, before; its result is kept no more. */
+  /** The command was already applied or abandoned by its client, and its result is gone. */
   | "evicted"
-  /** The client has too many commands whose answers it has not confirmed. */
+  /** The client has too many unacknowledged results. */
   | "limitExceeded";
 
 interface Session {
   readonly id: number;
-  /** Below this sequence nothing is applied any more, and no result kept. */
+  /** Commands below this sequence are no longer applied, and their results are dropped. */
   lowestPendingSequence: number;
   readonly results: Map<number, CachedResult>;
   bytes: number;
 }
 
 /**
- * Limits that every replica must share, or the replicas would part: so they are no options. The session that was used least recently, by the
- * order of the log, goes first: the log is the one clock that all replicas read alike. Source: Raft thesis section 6.3.
+ * The limits are constants because replicas with different limits would diverge. Sessions are
+ * evicted least recently used first, in log order, the only clock that all replicas share. Source:
+ * Raft thesis §6.3.
  */
 export const maxSessions = 4_096;
-/** How many results of one session are kept at once: a window of sequences that begins at the oldest without an answer. */
+/** The results kept per session: a window of sequences starting at the lowest pending one. */
 export const maxResults = 1_024;
-/** How many bytes of results are kept for all sessions together. */
+/** The total size of the results kept for all sessions. */
 export const maxResultBytes: number = 16 * 1024 * 1024;
 
-/** What a kept result costs beyond its bytes. */
+/** The size charged for each result in addition to its bytes. */
 const resultOverheadBytes = 64;
 const formatVersion = 1;
 const encoder = new TextEncoder();
-/** Leaves a byte order mark where it is: what a result costs must be the same on every replica. */
+/** Keeps a byte order mark, because a result must have the same size on every replica. */
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 
-/** The sessions of a cluster's clients, as every replica knows them, and what became of their latest commands. Part of the replicated state. */
+/** The client sessions and the results of their recent commands. Part of the replicated state. */
 export class SessionTable {
-  /** From the one least recently used to the latest. */
+  /** Ordered from least to most recently used. */
   readonly #sessions = new Map<number, Session>();
   #bytes = 0;
 
@@ -49,7 +50,7 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** @param id - the index of the entry that opens it. */
+  /** @param id - The index of the entry that opens the session. */
   open(id: number): void {
     this.#sessions.set(id, { id, lowestPendingSequence: 0, results: new Map(), bytes: 0 });
     this.#evict(id);
@@ -60,33 +61,40 @@ export class SessionTable {
     if (session !== undefined) this.#remove(session);
   }
 
-  /** Applies a command unless it was applied before; then its result is what it was. @param apply - called once at most. */
+  /**
+   * Applies a command, or returns its cached result if it was applied before. @param apply - Called
+   * at most once.
+   */
   apply(command: SessionCommand, apply: () => CachedResult): CachedResult | SessionError {
     const session = this.#sessions.get(command.session);
     if (session === undefined) return "expired";
     this.#sessions.delete(session.id);
     this.#sessions.set(session.id, session);
-    this.#forgetAnswered(session, command.lowestPendingSequence);
+    this.#dropAcknowledged(session, command.lowestPendingSequence);
     const known = session.results.get(command.sequence);
-    if (known !== undefined) return copyOf(known);
+    if (known !== undefined) return copyResult(known);
     if (command.sequence < session.lowestPendingSequence) return "evicted";
     if (!hasRoom(session, command.sequence)) return "limitExceeded";
     const outcome = apply();
-    // The caller's result is the caller's to change.
-    const kept = copyOf(outcome);
+    // Keep a copy, because the caller may modify its result.
+    const kept = copyResult(outcome);
     session.results.set(command.sequence, kept);
-    this.#count(session, costOf(kept));
+    this.#count(session, getCost(kept));
     this.#evict(session.id);
     return outcome;
   }
 
-  /** Begins anew, without any. */
+  /** Removes all sessions. */
   clear(): void {
     this.#sessions.clear();
     this.#bytes = 0;
   }
 
-  /** In chunks: `version u8, sessions u32`, then of each, least recently used first: `id u64, lowestPendingSequence u64, results u32`, and of each of these `sequence u64, kind u8, length u32, bytes`. */
+  /**
+   * Encodes the table: `version u8, sessions u32`, then for each session, least recently used
+   * first, `id u64, lowestPendingSequence u64, results u32`, then for each of its results
+   * `sequence u64, kind u8, length u32, bytes`.
+   */
   *encode(): Generator<Uint8Array, void, void> {
     const head = new Uint8Array(5);
     head[0] = formatVersion;
@@ -95,19 +103,21 @@ export class SessionTable {
     for (const session of this.#sessions.values()) yield encodeSession(session);
   }
 
-  /** Becomes what {@link encode} wrote. */
+  /** Replaces the table with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
     this.clear();
     const head = toDataView(await reader.expect(5));
     const version = head.getUint8(0);
     if (version !== formatVersion) {
       throw new Error(
-        `The snapshot's sessions have format ${version}; this release reads format ${formatVersion}: run the one that wrote it.`,
+        `The snapshot's sessions have format ${version}, but this release reads format ${formatVersion}. Run the release that wrote it.`,
       );
     }
     const count = head.getUint32(1, true);
     if (count > maxSessions)
-      throw new Error(`The snapshot tells of ${count} sessions; there are ${maxSessions} at most.`);
+      throw new Error(
+        `The snapshot is corrupt: it declares ${count} sessions, but the limit is ${maxSessions}.`,
+      );
     for (let i = 0; i < count; i++) await this.#restoreOne(reader);
   }
 
@@ -122,32 +132,35 @@ export class SessionTable {
     const count = head.getUint32(16, true);
     if (count > maxResults)
       throw new Error(
-        `The snapshot tells of ${count} results in a session; there are ${maxResults} at most.`,
+        `The snapshot is corrupt: it declares ${count} results in one session, but the limit is ${maxResults}.`,
       );
     this.#sessions.set(session.id, session);
     for (let i = 0; i < count; i++) {
       const result = toDataView(await reader.expect(13));
       const length = result.getUint32(9, true);
-      // One result alone may be longer than all that are kept beside others.
+      // No length check: a single result may exceed `maxResultBytes`.
       const bytes = (await reader.expect(length)).slice();
       const kept =
         result.getUint8(8) === 1 ? { rejection: decoder.decode(bytes) } : { result: bytes };
       session.results.set(getU64(result, 0), kept);
-      this.#count(session, costOf(kept));
+      this.#count(session, getCost(kept));
     }
   }
 
-  #forgetAnswered(session: Session, lowestPendingSequence: number): void {
+  #dropAcknowledged(session: Session, lowestPendingSequence: number): void {
     if (lowestPendingSequence <= session.lowestPendingSequence) return;
     session.lowestPendingSequence = lowestPendingSequence;
     for (const [sequence, kept] of session.results) {
       if (sequence >= lowestPendingSequence) continue;
       session.results.delete(sequence);
-      this.#count(session, -costOf(kept));
+      this.#count(session, -getCost(kept));
     }
   }
 
-  /** Makes room. @param spared - was used just now. */
+  /**
+   * Evicts sessions until the limits hold. @param spared - The session just used, which is never
+   * evicted.
+   */
   #evict(spared: number): void {
     for (const session of this.#sessions.values()) {
       if (this.#sessions.size <= maxSessions && this.#bytes <= maxResultBytes) return;
@@ -166,7 +179,10 @@ export class SessionTable {
   }
 }
 
-/** Only the answer to the oldest command frees room, so those that overtook it must not keep it out: all would wait for each other. */
+/**
+ * The lowest pending command is always admitted. Only its response frees space, so rejecting it
+ * would deadlock the session.
+ */
 function hasRoom({ lowestPendingSequence, bytes }: Session, sequence: number): boolean {
   return (
     sequence === lowestPendingSequence ||
@@ -174,12 +190,12 @@ function hasRoom({ lowestPendingSequence, bytes }: Session, sequence: number): b
   );
 }
 
-/** A result of one's own, which keeps no larger buffer alive. Not by `slice`, which does not copy what is a Buffer. */
-const copyOf = (kept: CachedResult): CachedResult =>
+/** Copies a result so that it does not retain a larger buffer. `slice` would not copy a Buffer. */
+const copyResult = (kept: CachedResult): CachedResult =>
   "result" in kept ? { result: new Uint8Array(kept.result) } : kept;
-const bytesOf = (kept: CachedResult): Uint8Array =>
+const getBytes = (kept: CachedResult): Uint8Array =>
   "result" in kept ? kept.result : encoder.encode(kept.rejection);
-const costOf = (kept: CachedResult): number => bytesOf(kept).length + resultOverheadBytes;
+const getCost = (kept: CachedResult): number => getBytes(kept).length + resultOverheadBytes;
 const twoTo32 = 2 ** 32;
 const getU64 = (view: DataView, at: number): number =>
   view.getUint32(at + 4, true) * twoTo32 + view.getUint32(at, true);
@@ -193,7 +209,7 @@ function encodeSession({ id, lowestPendingSequence, results }: Session): Uint8Ar
   const all = [...results].map(([sequence, kept]) => ({
     sequence,
     isRejection: "rejection" in kept,
-    bytes: bytesOf(kept),
+    bytes: getBytes(kept),
   }));
   const encoded = new Uint8Array(all.reduce((sum, { bytes }) => sum + 13 + bytes.length, 20));
   const view = toDataView(encoded);

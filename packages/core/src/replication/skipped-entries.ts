@@ -3,22 +3,25 @@ import type { ChunkReader } from "../storage/snapshots/chunk-reader.js";
 
 const formatVersion = 1;
 const headerBytes = 5;
-/** Each is an operator's decision: nobody makes so many. */
+/** Each skip is a manual decision, so a larger count means corruption. */
 const maxSkipped = 65_536;
 const twoTo32 = 2 ** 32;
 
-/** The entries that the cluster skips, as far as this replica knows, and those of them that its state was indeed built without. */
+/**
+ * Tracks which entries the cluster has decided to skip, and which of them the current state was
+ * built without.
+ */
 export class SkippedEntries {
   readonly #decided = new Set<Index>();
   readonly #skipped = new Set<Index>();
 
-  /** The cluster skips the entry: {@link passes} says so when it comes, or comes again. */
+  /** Records the decision to skip an entry. It takes effect when the entry is next applied. */
   decide(index: Index): void {
     this.#decided.add(index);
   }
 
-  /** The entry is to be applied now. @returns whether it is left out instead. */
-  passes(index: Index): boolean {
+  /** Called before applying an entry. Returns true, and records the skip, if it must be skipped. */
+  trySkip(index: Index): boolean {
     if (this.#decided.size === 0 || !this.#decided.has(index)) return false;
     this.#skipped.add(index);
     return true;
@@ -29,7 +32,7 @@ export class SkippedEntries {
     return this.#skipped.has(index);
   }
 
-  /** The state begins anew. What the cluster has decided stays. */
+  /** Called when the state is reset. The cluster's decisions are kept. */
   restart(): void {
     this.#skipped.clear();
   }
@@ -47,18 +50,20 @@ export class SkippedEntries {
     return bytes;
   }
 
-  /** Reads what {@link encode} wrote, in the place of what the state was built without until now. */
+  /** Replaces the set of applied skips with the output of {@link encode}. */
   async restore(reader: ChunkReader): Promise<void> {
     const head = await reader.expect(headerBytes);
     const version = head[0];
     const count = new DataView(head.buffer, head.byteOffset).getUint32(1, true);
     if (version !== formatVersion) {
       throw new Error(
-        `The snapshot's list of skipped entries has format ${version}; this release reads format ${formatVersion}.`,
+        `The snapshot's skipped entries have format ${version}, but this release reads format ${formatVersion}.`,
       );
     }
     if (count > maxSkipped)
-      throw new Error(`The snapshot tells of ${count} skipped entries; that cannot be.`);
+      throw new Error(
+        `The snapshot is corrupt: it declares ${count} skipped entries, but the limit is ${maxSkipped}.`,
+      );
     this.#skipped.clear();
     for (let i = 0; i < count; i++) {
       const item = await reader.expect(8);

@@ -17,22 +17,22 @@ import type { CloseSummary, RuntimeCloseOptions, TaskGroup, TaskInfo } from "./t
 import type { RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
-/** What a group has of its runtime. */
+/** What a group needs from its runtime. */
 export interface GroupHost {
   readonly config: RuntimeConfig;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger;
   readonly runs: WorkerRuns;
-  /** Tasks of all groups that run now. */
+  /** The number of running tasks in all groups. */
   taskCount(): number;
-  tell(event: RuntimeEvent): void;
-  /** A task failed whose policy is to close everything. */
+  emit(event: RuntimeEvent): void;
+  /** Closes the runtime because a task with the `close-runtime` policy failed. */
   closeFor(error: unknown): void;
   forget(group: DefaultTaskGroup): void;
 }
 
-/** The only implementation of {@link TaskGroup}. */
+/** The implementation of {@link TaskGroup}. */
 export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   readonly name: string;
   readonly clock: Clock;
@@ -44,7 +44,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   #closing: Promise<CloseSummary> | null = null;
   #isClosed = false;
   #isOwnerClosing = false;
-  /** Told when nothing runs any more. */
+  /** Called when the last task or worker call has finished. */
   #onIdle: (() => void) | null = null;
 
   constructor(name: string, host: GroupHost) {
@@ -52,7 +52,8 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#host = host;
     this.clock = host.clock;
     this.scheduler = new GroupScheduler(host.scheduler);
-    // Each call listens, and as many as the host admits: that is no leak, of which Node would warn from the eleventh on.
+    // Each pending `run` adds a listener. Their number is bounded, so disable Node.js's leak
+    // warning.
     setMaxListeners(0, this.#endOfRuns.signal);
   }
 
@@ -74,13 +75,14 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
       onError = this.#host.config.onError,
       onClose = "join",
     } = options;
-    if (typeof run !== "function") throw new TypeError(`A task is a function, not ${typeof run}.`);
+    if (typeof run !== "function")
+      throw new TypeError(`A task must be a function, got ${typeof run}.`);
     if (!errorPolicies.includes(onError))
       throw new TypeError(
-        `onError must be one of ${errorPolicies.join(", ")}, not ${String(onError)}.`,
+        `onError must be one of ${errorPolicies.join(", ")}, got ${String(onError)}.`,
       );
     if (onClose !== "join" && onClose !== "cancel")
-      throw new TypeError(`onClose must be join or cancel, not ${String(onClose)}.`);
+      throw new TypeError(`onClose must be join or cancel, got ${String(onClose)}.`);
     this.#admit(name);
     const task = new FunctionTask<Value>(
       { name, policy: onError, onClose, signal, scheduler: this.scheduler },
@@ -117,8 +119,9 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   }
 
   /**
-   * Has whoever this group belongs to close itself. Its timers go on until that is over, even if the group is closed meanwhile: without them a
-   * node would wait for a silent peer for ever, and keep its log locked. Never rejects.
+   * Closes the group's owner. Timers keep running until that finishes, even if the group closes
+   * first: without them a node could wait indefinitely for an unresponsive peer and keep its log
+   * locked. Never rejects.
    */
   async closeOwner(close: () => Promise<unknown>): Promise<void> {
     this.#isOwnerClosing = true;
@@ -127,7 +130,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     } catch (error) {
       this.#host.logger.warn(
         { group: this.name, error },
-        "What belongs to a group did not close in full.",
+        "Failed to close the owner of a task group",
       );
     }
     this.#isOwnerClosing = false;
@@ -144,10 +147,10 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     if (policy === "ignore")
       return logger.debug(
         { task: name, group: this.name, error },
-        "A task failed; its owner wants that ignored.",
+        "Task failed; ignored by policy",
       );
-    logger.error({ task: name, group: this.name, error, policy }, "A task failed.");
-    this.#host.tell({ type: "taskFailed", task: name, group: this.name, error, policy });
+    logger.error({ task: name, group: this.name, error, policy }, "Task failed");
+    this.#host.emit({ type: "taskFailed", task: name, group: this.name, error, policy });
     if (policy === "close-runtime") this.#host.closeFor(error);
   }
 
@@ -155,7 +158,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     if (this.#closing !== null) throw this.#closedError("failed", name);
     const { maxTasks } = this.#host.config;
     if (this.#host.taskCount() < maxTasks) return;
-    const message = `The task "${name}" was refused: ${maxTasks} tasks run already; raise maxTasks, or find out why they do not end.`;
+    const message = `Cannot start task "${name}": ${maxTasks} tasks are already running. Raise maxTasks, or find out why they do not finish.`;
     throw new RuntimeError("OCTOPII_RUNTIME_TASKS_FULL", message);
   }
 
@@ -179,9 +182,9 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     this.#tasks.delete(task);
     this.#host.logger.warn(
       { task: task.name, group: this.name },
-      "A task did not stop within the deadline, and was abandoned.",
+      "Task abandoned after the close deadline",
     );
-    this.#host.tell({ type: "taskAbandoned", task: task.name, group: this.name });
+    this.#host.emit({ type: "taskAbandoned", task: task.name, group: this.name });
   }
 
   get #isIdle(): boolean {
@@ -192,7 +195,10 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
     if (this.#isIdle) this.#onIdle?.();
   }
 
-  /** Resolves when nothing runs any more, or time is up; even for 0, tasks get a turn to stop in. */
+  /**
+   * Resolves when the group is idle or `limitMs` has passed. Even with 0, tasks get one turn to
+   * stop.
+   */
   #idleWithin(limitMs: number): Promise<void> {
     if (this.#isIdle) return Promise.resolve();
     return new Promise((resolve) => {
@@ -209,7 +215,7 @@ export class DefaultTaskGroup implements TaskGroup, TaskOwner {
   #closedError(outcome: "failed" | "unknown", what: string): RuntimeError {
     return new RuntimeError(
       "OCTOPII_RUNTIME_CLOSED",
-      `"${what}" cannot run: the group "${this.name}" of the runtime is closed.`,
+      `Cannot run "${what}": task group "${this.name}" is closed.`,
       {
         outcome,
       },

@@ -8,15 +8,18 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * - `OPTIONS_INVALID`: the options contradict each other; the message lists every problem.
- * - `CLOSED`: the runtime, or the group, is closing or closed. What had not begun did not happen; of work that a worker had begun, that is
- *   not known (`outcome`).
- * - `TASK_CANCELLED`: the task was cancelled and stopped; `cause` is the reason.
- * - `TASK_ABANDONED`: the task did not stop within the deadline of the close, and nobody waits for it any more. It may still run.
- * - `TASKS_FULL`: `maxTasks` are running.
- * - `QUEUE_FULL`: as many calls as `maxQueuedRuns` allows wait for a worker. Slow down, or have more workers.
- * - `WORKERS_MISSING`: the runtime has no workers, or the package that makes them is not installed.
- * - `WORKER_LOST`: the thread ended before it answered: the function called `process.exit`, or ran out of memory.
+ * The codes of {@link RuntimeError}:
+ * - `OPTIONS_INVALID`: an option is invalid. The message lists every problem.
+ * - `CLOSED`: the runtime or group is closing or closed. `outcome` is `unknown` for work that may
+ *   have started.
+ * - `TASK_CANCELLED`: the task was cancelled and has stopped. `cause` is the reason.
+ * - `TASK_ABANDONED`: the task did not stop before the close deadline and may still be running.
+ * - `TASKS_FULL`: `maxTasks` tasks are already running.
+ * - `QUEUE_FULL`: `maxQueuedRuns` calls are already waiting for a worker. Submit fewer calls, or
+ *   add workers.
+ * - `WORKERS_MISSING`: the runtime has no workers, or piscina is not installed.
+ * - `WORKER_LOST`: the thread exited before returning a result, because the function called
+ *   `process.exit` or ran out of memory.
  */
 export type RuntimeErrorCode =
   | "OCTOPII_RUNTIME_OPTIONS_INVALID"
@@ -31,7 +34,7 @@ export type RuntimeErrorCode =
 /** Constructor options of {@link RuntimeError}. `outcome` defaults to `failed`. */
 export type RuntimeErrorOptions = CodedErrorOptions;
 
-/** An expected refusal by a runtime. Test the `code`, best by {@link isRuntimeError}. */
+/** An error from a runtime. Check its `code` with {@link isRuntimeError}. */
 export interface RuntimeError extends CodedError {
   readonly code: RuntimeErrorCode;
   readonly outcome: Outcome;

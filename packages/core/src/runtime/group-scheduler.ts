@@ -1,10 +1,11 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 
-const dead: Timer = { cancel: () => undefined };
+const noopTimer: Timer = { cancel: () => undefined };
 
 /**
- * A scheduler whose timers end with it: none of them fires after {@link close}. Turns go to the one below as they are, since somebody may
- * wait for what they settle; and what throws in either ends the process, as it would without this.
+ * A scheduler whose timers are all cancelled by {@link close}. `nextTurn` callbacks still run,
+ * because a caller may be awaiting their result. As with the base scheduler, a callback that throws
+ * crashes the process.
  */
 export class GroupScheduler implements Scheduler {
   readonly #base: Scheduler;
@@ -16,18 +17,18 @@ export class GroupScheduler implements Scheduler {
     this.#base = base;
   }
 
-  /** Timers that wait. */
+  /** The number of pending timers. */
   get timers(): number {
     return this.#timers.size;
   }
 
-  /** Turns that were asked for, since the beginning. */
+  /** The total number of `nextTurn` calls. */
   get turns(): number {
     return this.#turns;
   }
 
   setTimer(delayMs: number, callback: () => void): Timer {
-    if (this.#closed) return dead;
+    if (this.#closed) return noopTimer;
     const timer = new GroupTimer(this.#timers, callback);
     timer.inner = this.#base.setTimer(delayMs, timer.fire);
     this.#timers.add(timer);
@@ -46,7 +47,7 @@ export class GroupScheduler implements Scheduler {
 }
 
 class GroupTimer implements Timer {
-  inner: Timer = dead;
+  inner: Timer = noopTimer;
   readonly #all: Set<GroupTimer>;
   readonly #callback: () => void;
   readonly fire = (): void => {

@@ -1,6 +1,6 @@
 /**
- * Where background work runs: tasks that can be joined and cancelled, and worker threads for CPU work. For programs that want it without a
- * node; `@octopii/core` exports the same.
+ * The runtime for background work: tasks that can be joined and cancelled, and worker threads for
+ * CPU-bound work. It can be used without a node. `@octopii/core` exports the same names.
  *
  * @packageDocumentation
  */

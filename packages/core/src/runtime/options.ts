@@ -11,15 +11,15 @@ import type { ErrorPolicy } from "./task.js";
 
 /** Options of `createRuntime`. Every limit is finite; `undefined` means the default. */
 export interface RuntimeOptions {
-  /** Threads for CPU work. None is started before the first `run`; 0 means that there are none. */
+  /** The number of worker threads, started on demand by `run`. 0 disables them. Default: 4. */
   readonly workers?: number;
-  /** Calls of `run` that may wait for a worker. More are refused. */
+  /** How many calls of `run` may wait for a worker. Further calls are rejected. Default: 1,024. */
   readonly maxQueuedRuns?: number;
-  /** Tasks that may run at once, in all groups together. More are refused. */
+  /** How many tasks may run at once, in all groups. Further tasks are rejected. Default: 65,536. */
   readonly maxTasks?: number;
-  /** What happens when a task fails that does not say so itself. */
+  /** The error policy of tasks that do not set their own. Default: `report`. */
   readonly onError?: ErrorPolicy;
-  /** How long `close` takes at most. */
+  /** The time limit of `close`. Default: 5,000. */
   readonly closeDeadlineMs?: number;
 }
 
@@ -28,13 +28,16 @@ export type RuntimeConfig = Readonly<Required<RuntimeOptions>>;
 
 /** The defaults of {@link RuntimeOptions}. */
 export const runtimeDefaults: RuntimeConfig = Object.freeze({
-  /** As many as Node.js's own thread pool has, which serves the same machine; they end when they are idle. */
+  /** The size of the Node.js thread pool. Idle threads exit. */
   workers: 4,
-  /** Some hundred per worker: a burst fits, and what waits longer than its caller does not pile up. */
+  /** A few hundred per worker: enough for a burst, without queueing calls past their deadlines. */
   maxQueuedRuns: 1_024,
-  /** One for each connection of a busy server, and a runaway loop is noticed before memory is. */
+  /**
+   * Enough for one per connection on a busy server, and stops a runaway loop before memory runs
+   * out.
+   */
   maxTasks: 65_536,
-  /** A failure is told, and nobody else's work ends for it. */
+  /** One failed task does not stop the others. */
   onError: "report",
   /** Half of the 10 s that most supervisors allow between SIGTERM and SIGKILL. */
   closeDeadlineMs: 5_000,

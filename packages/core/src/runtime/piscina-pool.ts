@@ -3,22 +3,25 @@ import type { Piscina as PiscinaPool } from "piscina";
 import { RuntimeError } from "./errors.js";
 import { type WorkerCall, WorkerLostError, type WorkerPool } from "./worker-pool.js";
 
-/** Threads without work end after this long: starting one takes some 50 ms, keeping one some megabytes. */
+/**
+ * Idle threads exit after this long. Starting one takes about 50 ms; keeping one costs a few MB.
+ */
 const idleTimeoutMs = 30_000;
 
-/** What a function threw. Of an error, `fields` and `cause` hold what a copy between threads leaves out. */
+/** A thrown value. For an Error, `fields` and `cause` carry what structured cloning drops. */
 interface Thrown {
   readonly value: unknown;
   readonly fields?: object;
   readonly cause?: Thrown;
 }
 
-/** How a call ended, as piscina-worker.js tells it. */
-type Answer = { readonly value: unknown } | { readonly thrown: Thrown };
+/** The outcome of a call, as returned by piscina-worker.js. */
+type CallOutcome = { readonly value: unknown } | { readonly thrown: Thrown };
 
 /**
- * Piscina's threads. It is an optional peer, loaded here and on its threads only: who never calls `run` needs neither the package nor a thread.
- * @throws {RuntimeError} `WORKERS_MISSING` if the package is not installed.
+ * Creates a worker pool backed by piscina. It is an optional peer dependency, loaded only when
+ * `run` is first called.
+ * @throws {RuntimeError} `WORKERS_MISSING` if piscina is not installed.
  */
 export async function createPiscinaPool(
   workers: number,
@@ -26,10 +29,11 @@ export async function createPiscinaPool(
 ): Promise<WorkerPool> {
   const { Piscina } = await import("piscina").catch((cause: unknown) => {
     const message =
-      "Worker threads need the package piscina, which is not installed: pnpm add piscina.";
+      'Worker threads require the piscina package, which is not installed. Run "pnpm add piscina".';
     throw new RuntimeError("OCTOPII_RUNTIME_WORKERS_MISSING", message, { cause });
   });
-  // Nothing ever waits in here, for what waits behind a call that is aborted would wait until somebody makes another call.
+  // `WorkerRuns` does the queueing. In piscina's queue, a call behind an aborted one would stall
+  // until the next call.
   const pool = new Piscina({
     minThreads: 0,
     maxThreads: workers,
@@ -41,25 +45,25 @@ export async function createPiscinaPool(
 }
 
 async function runOn(pool: PiscinaPool, call: WorkerCall): Promise<unknown> {
-  const answer = await answerOf(pool, call);
-  if ("thrown" in answer) throw putTogether(answer.thrown);
-  return answer.value;
+  const outcome = await callWorker(pool, call);
+  if ("thrown" in outcome) throw deserializeError(outcome.thrown);
+  return outcome.value;
 }
 
-function putTogether({ value, fields, cause }: Thrown): unknown {
+function deserializeError({ value, fields, cause }: Thrown): unknown {
   return fields === undefined
     ? value
     : Object.assign(
         value as Error,
         fields,
-        cause === undefined ? {} : { cause: putTogether(cause) },
+        cause === undefined ? {} : { cause: deserializeError(cause) },
       );
 }
 
-async function answerOf(
+async function callWorker(
   pool: PiscinaPool,
   { module, name, input, transfer, signal }: WorkerCall,
-): Promise<Answer> {
+): Promise<CallOutcome> {
   const filename = new URL("./piscina-worker.js", import.meta.url).href;
   try {
     return await pool.run(
@@ -70,10 +74,10 @@ async function answerOf(
     if (error instanceof Error && error.message.startsWith("worker exited with code")) {
       throw new WorkerLostError(error.message, { cause: error });
     }
-    // All that Node 20 leaves of a DataCloneError between threads.
+    // Node.js 20 turns a DataCloneError into an empty object when it crosses threads.
     if (isDeepStrictEqual(error, {})) {
       throw new DOMException(
-        `The result of "${name}" could not be cloned: return data, without functions or symbols.`,
+        `The result of "${name}" cannot be cloned. Return plain data without functions or symbols.`,
         "DataCloneError",
       );
     }

@@ -1,20 +1,22 @@
 /**
- * What piscina's threads run: it calls the user's function, and answers with how that ended. Left to itself, piscina takes `throw null` for a
- * success, copies errors without their fields, and hands over only what its own `move` has marked. Plain JavaScript, for a thread loads it as it is.
+ * The entry point of worker threads: calls the user's function and returns its outcome. This
+ * wrapper exists because piscina treats `throw null` as success, drops the fields of errors, and
+ * transfers only values marked by its own `move`. It is plain JavaScript because threads load it
+ * without a build step.
  */
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { inspect } from "node:util";
 import { move, transferableSymbol, valueSymbol } from "piscina";
 
-/** Causes can go in a circle. */
+/** A chain of causes can be cyclic. */
 const maxCauses = 8;
-/** An `import` of what is loaded already takes longer than many a call. The thread keeps its modules anyway. */
+/** Even a cached `import` takes longer than many calls, so keep the exports here. */
 const modules = new Map();
 
 export default async function call({ module, name, input }) {
   try {
-    const work = await functionOf(module, name);
+    const work = await loadFunction(module, name);
     const value = await work(input);
     if (value?.[transferableSymbol] === undefined) return { value };
     return move({
@@ -22,27 +24,30 @@ export default async function call({ module, name, input }) {
       [valueSymbol]: { value: value[valueSymbol] },
     });
   } catch (error) {
-    return { thrown: takenApart(error, maxCauses) };
+    return { thrown: serializeError(error, maxCauses) };
   }
 }
 
-async function functionOf(module, name) {
+async function loadFunction(module, name) {
   if (!modules.has(module))
     modules.set(
       module,
-      await exportsOf(module.startsWith("file:") ? fileURLToPath(module) : module),
+      await loadExports(module.startsWith("file:") ? fileURLToPath(module) : module),
     );
   const exported = modules.get(module);
   const work = await (exported[name] ?? (name === "default" ? exported : undefined));
   if (typeof work !== "function")
     throw new TypeError(
-      `${module} exports no function "${name}": give defineWorkerTask the name of one.`,
+      `${module} does not export a function "${name}". Pass the name of an exported function to defineWorkerTask().`,
     );
   return work;
 }
 
-/** As piscina does: `import` does not see all that a CommonJS module exports, and `require` does not load every ES module. */
-function exportsOf(path) {
+/**
+ * Tries `require`, then `import`, as piscina does: `import` misses some CommonJS exports, and
+ * `require` cannot load every ES module.
+ */
+function loadExports(path) {
   try {
     return createRequire(import.meta.url)(path);
   } catch {
@@ -50,25 +55,26 @@ function exportsOf(path) {
   }
 }
 
-/** Makes the `Thrown` of piscina-pool.ts. */
-function takenApart(thrown, causesLeft) {
-  if (!(thrown instanceof Error)) return { value: canBeCopied(thrown) ? thrown : inspect(thrown) };
+/** Serializes a thrown value as the `Thrown` type of piscina-pool.ts. */
+function serializeError(thrown, causesLeft) {
+  if (!(thrown instanceof Error)) return { value: isCloneable(thrown) ? thrown : inspect(thrown) };
   const { name, message, stack, code, cause } = thrown;
   const Kind =
     [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError].find(
       (kind) => thrown instanceof kind,
     ) ?? Error;
   const fields = Object.entries({ ...thrown, name, code }).filter(
-    ([, value]) => value !== undefined && canBeCopied(value),
+    ([, value]) => value !== undefined && isCloneable(value),
   );
   return {
     value: Object.assign(new Kind(message), { stack }),
     fields: Object.fromEntries(fields),
-    cause: cause === undefined || causesLeft === 0 ? undefined : takenApart(cause, causesLeft - 1),
+    cause:
+      cause === undefined || causesLeft === 0 ? undefined : serializeError(cause, causesLeft - 1),
   };
 }
 
-function canBeCopied(value) {
+function isCloneable(value) {
   try {
     structuredClone(value);
     return true;

@@ -1,12 +1,13 @@
 import type { ErrorPolicy } from "./task.js";
 
 /**
- * What happens in a runtime.
- * - `taskFailed`: a task threw and its policy is not `ignore`. With `close-runtime` the runtime closes from here on.
- * - `taskAbandoned`: a task did not stop within the deadline of a close.
- * - `workersFailed`: a worker thread broke while it had nothing to do; it is replaced when it is needed.
- * - `closing`: no new work from here on; `cause` is the failure that began it, or null.
- * - `closed`: everything has settled, and no thread is left.
+ * An event of a runtime.
+ * - `taskFailed`: a task threw, and its policy is not `ignore`. With `close-runtime`, the runtime
+ *   then closes.
+ * - `taskAbandoned`: a task did not stop before the close deadline.
+ * - `workersFailed`: an idle worker thread crashed. It is replaced on demand.
+ * - `closing`: no new work is accepted. `cause` is the failure that triggered the close, or null.
+ * - `closed`: all work has settled and all threads have exited.
  */
 export type RuntimeEvent =
   | {

@@ -12,59 +12,60 @@ import type { CreateWorkerPool } from "./worker-pool.js";
 import { type RunOptions, WorkerRuns } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
-/** What a runtime is made of. */
+/** The objects and callbacks that a runtime uses. */
 export interface RuntimeDependencies {
-  /** Default: the system's. */
+  /** Default: the system clock. */
   readonly clock?: Clock;
-  /** Default: Node's timers and event loop. */
+  /** Default: the Node.js timers and event loop. */
   readonly scheduler?: Scheduler;
-  /** Default: silence. */
+  /** Default: discards all messages. */
   readonly logger?: Logger;
-  /** Told what happens, synchronously. Must not throw. */
+  /** Called synchronously for every event. Must not throw. */
   readonly onEvent?: (event: RuntimeEvent) => void;
-  /** Default: threads of piscina, which has to be installed then; loaded at the first `run`. */
+  /** Default: a piscina pool, loaded on the first `run`. The piscina package must be installed. */
   readonly createWorkerPool?: CreateWorkerPool;
 }
 
-/** Numbers of a runtime, as they are now. */
+/** The current counters of a runtime. */
 export interface RuntimeStats {
-  /** Tasks that run. */
+  /** Running tasks. */
   readonly tasks: number;
-  /** Calls that a worker runs, or that wait for one. */
+  /** Worker calls that are running or queued. */
   readonly runs: number;
-  /** Timers that wait. */
+  /** Pending timers. */
   readonly timers: number;
-  /** Turns of the event loop that somebody asked for, since the beginning; of groups that are open. */
+  /** The total number of `nextTurn` calls in the groups that are still open. */
   readonly turns: number;
 }
 
 /** Options of {@link Runtime.group}. */
 export interface GroupOptions {
   /**
-   * What the group belongs to closes itself here, in its own order, before a close of the runtime ends the group's tasks. The group's timers go on
-   * until this has settled, even beyond the deadline.
+   * Closes the group's owner. A closing runtime calls it before it stops the group's tasks. The
+   * group's timers keep running until it settles, even past the deadline.
    */
   readonly beforeClose?: () => Promise<unknown>;
 }
 
 /**
- * Where background work runs: tasks on this thread, which can be joined and cancelled, and functions on worker threads. One node has it for
- * itself, or several share one; the tasks that are spawned on it directly are a group of their own.
+ * Runs background work: tasks on this thread, which can be joined and cancelled, and functions on
+ * worker threads. Several nodes can share one. Tasks spawned directly on the runtime form their own
+ * group.
  */
 export interface Runtime extends TaskGroup {
-  /** `closing` from the first call of `close`, or from the failure of a task whose policy is `close-runtime`. */
+  /** Becomes `closing` when `close` is called or a task with the `close-runtime` policy fails. */
   readonly state: "open" | "closing" | "closed";
-  /** Makes a group. @throws {RuntimeError} `CLOSED`. */
+  /** Creates a task group. @throws {RuntimeError} `CLOSED`. */
   group(name: string, options?: GroupOptions): TaskGroup;
   stats(): RuntimeStats;
-  /** Resolves when the runtime has closed, whoever began that. */
+  /** Resolves when the runtime has closed, for any reason. */
   readonly closed: Promise<CloseSummary>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * Makes a runtime. It holds nothing, no thread either, until it is given work.
- * @throws {RuntimeError} `OPTIONS_INVALID`, naming all that is wrong.
+ * Creates a runtime. It starts no threads and holds no resources until it is given work.
+ * @throws {RuntimeError} `OPTIONS_INVALID`, listing every invalid option.
  */
 export function createRuntime(
   options: RuntimeOptions = {},
@@ -81,7 +82,7 @@ class GroupedRuntime implements Runtime {
   readonly #config: RuntimeConfig;
   readonly #host: GroupHost;
   readonly #runs: WorkerRuns;
-  /** Of what is spawned on the runtime itself. */
+  /** The group of the tasks spawned directly on the runtime. */
   readonly #own: DefaultTaskGroup;
   readonly #groups = new Map<DefaultTaskGroup, GroupOptions>();
   readonly #onEvent: ((event: RuntimeEvent) => void) | null;
@@ -101,15 +102,15 @@ class GroupedRuntime implements Runtime {
       config,
       dependencies.createWorkerPool ?? createPiscinaPool,
       (error) => {
-        logger.warn({ error }, "A worker thread broke while it had nothing to do.");
-        this.#tell({ type: "workersFailed", error });
+        logger.warn({ error }, "Idle worker thread crashed");
+        this.#emit({ type: "workersFailed", error });
       },
     );
     this.#host = {
       ...{ config, clock, scheduler, logger, runs: this.#runs },
       taskCount: () => this.#sum((group) => group.taskCount),
-      tell: (event) => this.#tell(event),
-      closeFor: (error) => void this.#begin(error, {}),
+      emit: (event) => this.#emit(event),
+      closeFor: (error) => void this.#startClosing(error, {}),
       forget: (group) => this.#groups.delete(group),
     };
     this.closed = new Promise((resolve) => {
@@ -160,17 +161,17 @@ class GroupedRuntime implements Runtime {
   }
 
   close(options: RuntimeCloseOptions = {}): Promise<CloseSummary> {
-    return this.#begin(null, options);
+    return this.#startClosing(null, options);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }
 
-  #begin(cause: unknown, options: RuntimeCloseOptions): Promise<CloseSummary> {
+  #startClosing(cause: unknown, options: RuntimeCloseOptions): Promise<CloseSummary> {
     if (this.#state === "open") {
       this.#state = "closing";
-      this.#tell({ type: "closing", cause });
+      this.#emit({ type: "closing", cause });
       void this.#close(options.deadlineMs ?? this.#config.closeDeadlineMs).then(
         this.#resolveClosed,
       );
@@ -186,24 +187,24 @@ class GroupedRuntime implements Runtime {
     const owners = groups.flatMap(([group, { beforeClose }]) =>
       beforeClose === undefined ? [] : [group.closeOwner(beforeClose)],
     );
-    await this.#within(deadlineMs / 2, owners);
+    await this.#waitUpTo(deadlineMs / 2, owners);
     const summaries = await Promise.all(
       [...this.#groups.keys()].map((group) => group.close({ deadlineMs: leftMs() })),
     );
-    await this.#within(leftMs(), owners);
+    await this.#waitUpTo(leftMs(), owners);
     await this.#runs
       .close()
       .catch((error: unknown) =>
-        this.#host.logger.warn({ error }, "Worker threads could not be ended in full."),
+        this.#host.logger.warn({ error }, "Failed to stop worker threads"),
       );
     this.#state = "closed";
-    this.#tell({ type: "closed" });
+    this.#emit({ type: "closed" });
     const late = groups.flatMap(([{ name, isOwnerClosing }]) => (isOwnerClosing ? [name] : []));
     return { abandoned: [...summaries.flatMap(({ abandoned }) => abandoned), ...late] };
   }
 
-  /** Resolves when all of these have, or time is up. */
-  async #within(limitMs: number, all: readonly Promise<void>[]): Promise<void> {
+  /** Resolves when all promises have resolved or `limitMs` has passed. */
+  async #waitUpTo(limitMs: number, all: readonly Promise<void>[]): Promise<void> {
     if (all.length === 0) return;
     await new Promise<void>((resolve) => {
       const timer: Timer = this.#host.scheduler.setTimer(limitMs, resolve);
@@ -220,9 +221,9 @@ class GroupedRuntime implements Runtime {
     return group;
   }
 
-  #sum(numberOf: (group: DefaultTaskGroup) => number): number {
+  #sum(count: (group: DefaultTaskGroup) => number): number {
     let sum = 0;
-    for (const group of this.#groups.keys()) sum += numberOf(group);
+    for (const group of this.#groups.keys()) sum += count(group);
     return sum;
   }
 
@@ -230,11 +231,11 @@ class GroupedRuntime implements Runtime {
     if (this.#state === "open") return;
     throw new RuntimeError(
       "OCTOPII_RUNTIME_CLOSED",
-      `"${what}" cannot run: the runtime is ${this.#state}.`,
+      `Cannot run "${what}": the runtime is ${this.#state}.`,
     );
   }
 
-  #tell(event: RuntimeEvent): void {
+  #emit(event: RuntimeEvent): void {
     this.#onEvent?.(event);
   }
 }

@@ -3,58 +3,65 @@ import type { Task, TaskContext, TaskOptions, TaskStatus } from "./task.js";
 import type { RunOptions } from "./worker-runs.js";
 import type { WorkerTask } from "./worker-task.js";
 
-/** Options of a close. */
+/** Options of {@link TaskGroup.close}. */
 export interface RuntimeCloseOptions {
   /**
-   * How long it may take: half of it for tasks to come to their end, then all are cancelled, and what has not stopped by the end is abandoned.
-   * 0 cancels and abandons at once. Default: the runtime's `closeDeadlineMs`.
+   * The time limit. Tasks get half of it to finish and are then cancelled. Any still running at the
+   * end are abandoned. With 0, they are cancelled and abandoned immediately. Default: the runtime's
+   * `closeDeadlineMs`.
    */
   readonly deadlineMs?: number;
 }
 
-/** What a close found running. */
+/** The result of {@link TaskGroup.close}. */
 export interface CloseSummary {
   /**
-   * The names of the tasks that were still running at the end of the deadline. They were told so; their functions may still run. Of a runtime also
-   * the groups whose owners, such as `node 1`, are still closing: they go on with that, and their own `close` says when it is done.
+   * The names of the tasks still running at the deadline. They were cancelled, but their functions
+   * may continue. For a runtime it also lists groups, such as `node 1`, whose owner is still
+   * closing; await the owner's `close()` to know when it has finished.
    */
   readonly abandoned: readonly string[];
 }
 
-/** A task that runs. */
+/** A running task. */
 export interface TaskInfo {
   readonly group: string;
   readonly name: string;
   readonly status: TaskStatus;
 }
 
-/** Work that ends together: a part of a runtime, such as what one node does in the background. */
+/** A set of tasks and timers that close together, such as the background work of one node. */
 export interface TaskGroup {
   readonly name: string;
-  /** The runtime's time. */
+  /** The runtime's clock. */
   readonly clock: Clock;
-  /** Runs callbacks on the runtime; timers that wait when the group has closed never fire. */
+  /** Schedules callbacks on the runtime. Timers still pending when the group closes never fire. */
   readonly scheduler: Scheduler;
   /**
-   * Calls a function, up to its first `await` at once, and follows it to its end.
-   * @throws {RuntimeError} `CLOSED`, `TASKS_FULL`; then the function was not called.
+   * Starts a task. The function runs synchronously up to its first `await`.
+   * @throws {RuntimeError} `CLOSED` or `TASKS_FULL`; the function was not called.
    */
   spawn<Value>(
     run: (context: TaskContext) => Value | PromiseLike<Value>,
     options?: TaskOptions,
   ): Task<Value>;
   /**
-   * Has a worker thread call a function. Input and result are copied, or handed over where they are listed for transfer.
-   * @throws what the function threw, copied: an error keeps `name`, `code`, `cause` and the fields that can be copied, but no class of your own;
-   * {@link RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING`, `WORKER_LOST`; the reason of `signal`.
+   * Calls a function on a worker thread. Input and result are copied, unless listed for transfer.
+   * @throws a copy of the function's error, with `name`, `code`, `cause` and cloneable fields, but
+   *   without a custom class.
+   * @throws {RuntimeError} `CLOSED`, `QUEUE_FULL`, `WORKERS_MISSING` or `WORKER_LOST`; or the
+   *   reason of `signal`.
    */
   run<Input, Output>(
     task: WorkerTask<Input, Output>,
     input: Input,
     options?: RunOptions,
   ): Promise<Output>;
-  /** What runs in this group now. */
+  /** Lists the running tasks. */
   tasks(): readonly TaskInfo[];
-  /** Takes no new work, and settles all that runs in this group. Repeating the call waits for the same end. Never rejects. */
+  /**
+   * Stops accepting work and waits for, cancels or abandons the running work. Repeated calls return
+   * the same promise. Never rejects.
+   */
   close(options?: RuntimeCloseOptions): Promise<CloseSummary>;
 }

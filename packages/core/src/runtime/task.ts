@@ -2,72 +2,81 @@ import type { Outcome, Scheduler } from "@octopii/interfaces";
 import { RuntimeError } from "./errors.js";
 
 /**
- * What happens when a task fails. `report`: it is logged and told as an event. `close-runtime`: that, and the whole runtime closes in good
- * order. `ignore`: only who joins the task hears of it. A task that was cancelled has not failed.
+ * What happens when a task fails. A cancelled task does not count as failed.
+ * - `report`: log the error and emit an event.
+ * - `close-runtime`: report it, then close the runtime gracefully.
+ * - `ignore`: only callers of `join` see the error.
  */
 export type ErrorPolicy = "report" | "ignore" | "close-runtime";
 
 /**
- * `running` until the function has settled, also while a cancellation is under way; `succeeded`, `failed`, `cancelled`; `abandoned` if it
- * outlived the close of its runtime.
+ * A task is `running` until its function settles, even after `cancel()`. It is `abandoned` if it
+ * outlives the close deadline.
  */
 export type TaskStatus = "running" | "succeeded" | "failed" | "cancelled" | "abandoned";
 
-/** What the function of a task is given. */
+/** The argument of a task's function. */
 export interface TaskContext {
   readonly name: string;
-  /** Aborts when the task is cancelled. Pass it on to whatever waits. */
+  /** Aborts when the task is cancelled. Pass it to any operation that waits. */
   readonly signal: AbortSignal;
-  /** Waits on the runtime's own time. Rejects with the signal's reason if the task is cancelled meanwhile. */
+  /**
+   * Waits using the runtime's scheduler. Rejects with the signal's reason if the task is cancelled.
+   */
   sleep(delayMs: number): Promise<void>;
 }
 
 /** Options of `spawn`. */
 export interface TaskOptions {
-  /** For logs, events and status. Default `task`. */
+  /** Used in logs, events and status. Default: `task`. */
   readonly name?: string;
   /** Cancels the task when it aborts. */
   readonly signal?: AbortSignal;
-  /** Default: the runtime's. */
+  /** Default: the runtime's `onError`. */
   readonly onError?: ErrorPolicy;
   /**
-   * What a close does first. `join`: it waits, for half of its deadline, and cancels then: for work that should come to its end. `cancel`: it
-   * cancels at once: for loops, which have no end. Default `join`.
+   * What closing does with this task. `join` waits for half of the deadline before cancelling, for
+   * work that should finish. `cancel` cancels immediately, for endless loops. Default: `join`.
    */
   readonly onClose?: "join" | "cancel";
 }
 
-/** A function that runs on a runtime. */
+/** A handle to a function running on a runtime. */
 export interface Task<Value> {
   readonly name: string;
   readonly status: TaskStatus;
   /**
-   * Resolves with what the function gave. Any number of callers may join; that one does not wait any more (`signal`) leaves the task alone.
-   * @throws what the function threw; {@link RuntimeError} `TASK_CANCELLED`, `TASK_ABANDONED`.
+   * Resolves with the function's result. Any number of callers may join. Aborting `signal` stops
+   * the wait, not the task.
+   * @throws the function's error.
+   * @throws {RuntimeError} `TASK_CANCELLED` or `TASK_ABANDONED`.
    */
   join(options?: { readonly signal?: AbortSignal }): Promise<Value>;
-  /** Asks the function to stop, by its signal. What it gives all the same counts. Does nothing once it has settled. */
+  /**
+   * Aborts the task's signal. If the function still returns a result, the task succeeds. Does
+   * nothing once the task has settled.
+   */
   cancel(reason?: unknown): void;
 }
 
-/** Hears how a task ends. Called once; not for one that was abandoned before. */
+/** Notified once when a task ends, unless it was abandoned. */
 export interface TaskOwner {
   settled(task: RunningTask): void;
   failed(task: RunningTask, error: unknown): void;
 }
 
-/** {@link Task}, from the side of its group, which does not care for its value. */
+/** The view that a group has of a {@link Task}. */
 export interface RunningTask {
   readonly name: string;
   readonly policy: ErrorPolicy;
   readonly onClose: "join" | "cancel";
   cancel(reason?: unknown): void;
-  /** Nobody waits any more: whoever joined is told that the outcome is unknown. */
+  /** Stops waiting for the task. `join` rejects with an unknown outcome. */
   abandon(): void;
 }
 
-/** How a task is to be run. */
-export interface TaskPlan {
+/** The resolved options of a task. */
+export interface TaskSettings {
   readonly name: string;
   readonly policy: ErrorPolicy;
   readonly onClose: "join" | "cancel";
@@ -75,7 +84,10 @@ export interface TaskPlan {
   readonly scheduler: Scheduler;
 }
 
-/** A function under way. It has begun, and run up to its first `await`, when {@link start} returns. */
+/**
+ * Implements {@link Task}. When {@link start} returns, the function has run up to its first
+ * `await`.
+ */
 export class FunctionTask<Value> implements Task<Value>, RunningTask {
   readonly name: string;
   readonly policy: ErrorPolicy;
@@ -93,14 +105,14 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     this.#reject = reject;
   });
 
-  constructor(plan: TaskPlan, owner: TaskOwner) {
-    this.name = plan.name;
-    this.policy = plan.policy;
-    this.onClose = plan.onClose;
-    this.#scheduler = plan.scheduler;
+  constructor(settings: TaskSettings, owner: TaskOwner) {
+    this.name = settings.name;
+    this.policy = settings.policy;
+    this.onClose = settings.onClose;
+    this.#scheduler = settings.scheduler;
     this.#owner = owner;
-    this.#outerSignal = plan.signal;
-    // A failure that nobody joins is the policy's to tell; it must not end the process.
+    this.#outerSignal = settings.signal;
+    // The error policy reports failures. An unjoined task must not cause an unhandled rejection.
     this.#settled.catch(() => undefined);
   }
 
@@ -110,14 +122,15 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
 
   start(run: (context: TaskContext) => Value | PromiseLike<Value>): void {
     const { signal } = this.#abort;
-    if (this.#outerSignal?.aborted === true) return this.#neverBegun(this.#outerSignal.reason);
+    if (this.#outerSignal?.aborted === true)
+      return this.#cancelBeforeStart(this.#outerSignal.reason);
     this.#outerSignal?.addEventListener("abort", this.#onOuterAbort, { once: true });
     const context = {
       name: this.name,
       signal,
       sleep: (delayMs: number) => sleep(this.#scheduler, delayMs, signal),
     };
-    // An async function, so that what `run` throws at once is a rejection like any other.
+    // The async wrapper turns a synchronous throw into a rejection.
     (async () => run(context))().then(
       (value) => this.#succeeded(value),
       (error: unknown) => this.#failed(error),
@@ -142,7 +155,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   }
 
   abandon(): void {
-    const message = `The task "${this.name}" did not stop before the deadline of the close; it may still run. Let it watch its signal.`;
+    const message = `Task "${this.name}" did not stop before the close deadline and may still be running. Make it observe its signal.`;
     this.#end("abandoned");
     this.#reject(
       new RuntimeError("OCTOPII_RUNTIME_TASK_ABANDONED", message, { outcome: "unknown" }),
@@ -160,13 +173,13 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
     if (this.#status !== "running") return;
     const { aborted, reason } = this.#abort.signal;
     this.#end(aborted ? "cancelled" : "failed");
-    // If it had more to say than that it stopped, that is the better cause.
+    // Prefer the function's own error to the abort reason as the cause.
     this.#reject(aborted ? this.#cancelled("unknown", error ?? reason) : error);
     if (!aborted) this.#owner.failed(this, error);
     this.#owner.settled(this);
   }
 
-  #neverBegun(reason: unknown): void {
+  #cancelBeforeStart(reason: unknown): void {
     this.#end("cancelled");
     this.#reject(this.#cancelled("failed", reason));
     this.#owner.settled(this);
@@ -175,7 +188,7 @@ export class FunctionTask<Value> implements Task<Value>, RunningTask {
   #cancelled(outcome: Outcome, cause: unknown): RuntimeError {
     return new RuntimeError(
       "OCTOPII_RUNTIME_TASK_CANCELLED",
-      `The task "${this.name}" was cancelled.`,
+      `Task "${this.name}" was cancelled.`,
       { outcome, cause },
     );
   }

@@ -3,25 +3,31 @@ export interface WorkerCall {
   readonly module: string;
   readonly name: string;
   readonly input: unknown;
-  /** What changes hands instead of being copied. */
+  /** Objects to transfer instead of copying. */
   readonly transfer: readonly object[];
-  /** Ends the call: one that waits is dropped, one that runs loses its thread. */
+  /** Aborts the call. A queued call is dropped; a running one has its thread terminated. */
   readonly signal: AbortSignal;
 }
 
-/** Threads that call functions; what a runtime has by default is made of piscina. */
+/** A pool of worker threads. The default implementation uses piscina. */
 export interface WorkerPool {
-  /** @throws what the function threw; {@link WorkerLostError} if its thread ended first; anything once `signal` has aborted. */
+  /**
+   * @throws the function's error; {@link WorkerLostError} if the thread exits first; any error once
+   *   `signal` has aborted.
+   */
   run(call: WorkerCall): Promise<unknown>;
-  /** Ends all threads; resolves when they are gone. */
+  /** Terminates all threads and resolves when they have exited. */
   close(): Promise<void>;
 }
 
-/** Makes a pool of `workers` threads, once, at the first call. @param onFailure - told of a thread that breaks without a call. */
+/**
+ * Creates a pool of `workers` threads. Called on the first `run`. @param onFailure - Called when an
+ * idle thread crashes.
+ */
 export type CreateWorkerPool = (
   workers: number,
   onFailure: (error: unknown) => void,
 ) => Promise<WorkerPool>;
 
-/** The thread of a call ended before it answered. */
+/** A worker thread exited before returning its result. */
 export class WorkerLostError extends Error {}

@@ -5,13 +5,19 @@ import type { WorkerTask } from "./worker-task.js";
 
 /** Options of `run`. */
 export interface RunOptions {
-  /** Buffers and ports of the input that change hands instead of being copied; they cannot be used here any more. */
+  /**
+   * Buffers and `MessagePort`s in the input to transfer instead of copying. They become unusable on
+   * this thread.
+   */
   readonly transfer?: readonly object[];
-  /** Ends the call: one that waits never begins, one that runs loses its thread. It rejects with the signal's reason. */
+  /**
+   * Rejects the call with the signal's reason. A queued call never starts; a running one has its
+   * thread terminated.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** The calls of a runtime's worker threads: how many there may be, and how each ends. The pool is made at the first of them. */
+/** Queues and limits a runtime's worker calls. Creates the pool on the first call. */
 export class WorkerRuns {
   readonly #workers: number;
   readonly #maxQueued: number;
@@ -33,7 +39,7 @@ export class WorkerRuns {
     this.#slots = new Semaphore(limits.workers);
   }
 
-  /** Calls that run or wait. */
+  /** The number of running and queued calls. */
   get pending(): number {
     return this.#pending;
   }
@@ -70,7 +76,7 @@ export class WorkerRuns {
       }
     } catch (error) {
       if (call.signal.aborted) throw call.signal.reason;
-      throw error instanceof WorkerLostError ? lost(task, error) : error;
+      throw error instanceof WorkerLostError ? workerLostError(task, error) : error;
     } finally {
       this.#pending -= 1;
       options.signal?.removeEventListener("abort", onAbort);
@@ -78,7 +84,7 @@ export class WorkerRuns {
     }
   }
 
-  /** Ends the threads. Nothing may be pending any more. */
+  /** Terminates the threads. No call may be pending. */
   async close(): Promise<void> {
     const pool = await this.#pool?.catch(() => null);
     await pool?.close();
@@ -86,17 +92,17 @@ export class WorkerRuns {
 
   #admit(task: WorkerTask<unknown, unknown>): void {
     if (this.#workers === 0) {
-      const message = "The runtime was made without workers; give it some by the option workers.";
+      const message = "The runtime has no worker threads. Set the workers option above 0.";
       throw new RuntimeError("OCTOPII_RUNTIME_WORKERS_MISSING", message);
     }
     if (this.#pending < this.#workers + this.#maxQueued) return;
-    const message = `"${task.name}" was refused: ${this.#maxQueued} calls wait for a worker already. Slow down, or have more workers.`;
+    const message = `Cannot run "${task.name}": ${this.#maxQueued} calls are already waiting for a worker. Submit fewer calls, or add workers.`;
     throw new RuntimeError("OCTOPII_RUNTIME_QUEUE_FULL", message);
   }
 
   #open(): Promise<WorkerPool> {
     this.#pool ??= this.#createPool(this.#workers, this.#onFailure).catch((error: unknown) => {
-      // Somebody may install what is missing.
+      // Try again on the next call: the missing package may have been installed by then.
       this.#pool = null;
       throw error;
     });
@@ -104,7 +110,7 @@ export class WorkerRuns {
   }
 }
 
-function lost(task: WorkerTask<unknown, unknown>, cause: Error): RuntimeError {
-  const message = `The thread that ran "${task.name}" ended before it answered: its function must not exit, nor run out of memory.`;
+function workerLostError(task: WorkerTask<unknown, unknown>, cause: Error): RuntimeError {
+  const message = `The worker thread running "${task.name}" exited before returning a result. Check that the function does not call process.exit() or run out of memory.`;
   return new RuntimeError("OCTOPII_RUNTIME_WORKER_LOST", message, { outcome: "unknown", cause });
 }

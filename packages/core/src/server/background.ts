@@ -46,12 +46,12 @@ export class Background {
    */
   trackReplica(onEvent: ((event: NodeEvent) => void) | null): (event: NodeEvent) => void {
     let stopped: (error: unknown) => void = () => undefined;
-    const life = ({ signal }: { signal: AbortSignal }): Promise<void> =>
+    const run = ({ signal }: { signal: AbortSignal }): Promise<void> =>
       new Promise((resolve, reject) => {
         stopped = reject;
         signal.addEventListener("abort", () => resolve());
       });
-    this.tasks.spawn(life, { name: "replica", onClose: "cancel", ...this.#policy });
+    this.tasks.spawn(run, { name: "replica", onClose: "cancel", ...this.#policy });
     return (event) => {
       if (event.type === "stopped") stopped(event.error);
       onEvent?.(event);
@@ -101,14 +101,14 @@ class SnapshotTask implements SnapshotWriter {
 
   constructor(writer: SnapshotWriter, tasks: TaskGroup, options: TaskOptions) {
     this.#writer = writer;
-    const life = ({ signal }: { signal: AbortSignal }): Promise<void> => {
+    const run = ({ signal }: { signal: AbortSignal }): Promise<void> => {
       this.#signal = signal;
       return new Promise((resolve, reject) => {
         this.#end = resolve;
         this.#fail = reject;
       });
     };
-    tasks.spawn(life, options);
+    tasks.spawn(run, options);
   }
 
   write(chunk: Uint8Array): Promise<void> {

@@ -11,7 +11,7 @@ import type { LogEntriesOptions, LogEntry } from "../replication/log-entries.js"
 import { readIndexForClient } from "../replication/read-index.js";
 import type { TaskContext } from "../runtime/task.js";
 import type { CallOptions, QueryOptions } from "../types/call-options.js";
-import { CoreError, configurationError, notBytes, validateCommand } from "../types/errors.js";
+import { CoreError, configurationError, validateBytes, validateCommand } from "../types/errors.js";
 import type { NodeConfig, NodeOptions } from "../types/node-options.js";
 import type { StateMachine } from "../types/state-machine.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
@@ -56,7 +56,7 @@ export function createNode(options: NodeOptions, dependencies: NodeDependencies)
 class ClusterNode extends AdminBase implements Node {
   readonly shippingLane: NodeLane;
   readonly #context: NodeContext;
-  readonly #pauses: RetryTimers;
+  readonly #retryTimers: RetryTimers;
   #running: RunningNode | null = null;
   #starting: Promise<void> | null = null;
   #closing: Promise<void> | null = null;
@@ -64,14 +64,14 @@ class ClusterNode extends AdminBase implements Node {
   constructor(config: NodeConfig, provided: NodeDependencies) {
     super();
     const dependencies = resolveDependencies(provided, config, () => this.close());
-    this.#pauses = new RetryTimers(dependencies.scheduler);
+    this.#retryTimers = new RetryTimers(dependencies.scheduler);
     const lane = createShippingLane(
       { ...dependencies, random: dependencies.random.fork("shipping-lane") },
       config.shippingLane,
     );
     lane.onOffer = dependencies.onOffer;
     this.shippingLane = new MemberLane(lane, (getConnection, options) =>
-      this.#attempts(options).run(async () => getConnection(this.#expectRunning().peers)),
+      this.#createRetryContext(options).run(async () => getConnection(this.#expectRunning().peers)),
     );
     this.#context = {
       config,
@@ -102,10 +102,10 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   propose(command: Uint8Array, options: CallOptions = {}): Promise<Uint8Array> {
-    const refusal = validateCommand(command, this.#context.config.maxEntryBytes);
-    return refusal === null
+    const rejection = validateCommand(command, this.#context.config.maxEntryBytes);
+    return rejection === null
       ? this.#proposeEntry(encodePlain(command), options)
-      : Promise.reject(refusal);
+      : Promise.reject(rejection);
   }
 
   openSession(options: CallOptions = {}): Promise<Session> {
@@ -113,7 +113,7 @@ class ClusterNode extends AdminBase implements Node {
     const { maxEntryBytes, requestTimeoutMs } = this.#context.config;
     const host = {
       clock,
-      pauses: this.#pauses,
+      retryTimers: this.#retryTimers,
       requestTimeoutMs,
       validateCommand: (command: Uint8Array) => validateCommand(command, maxEntryBytes),
       send: (bytes: Uint8Array, limits: CallOptions) => this.#proposeEntry(bytes, limits),
@@ -128,9 +128,9 @@ class ClusterNode extends AdminBase implements Node {
 
   async #query(request: Uint8Array, options: QueryOptions & RetryOptions): Promise<Uint8Array> {
     const { consistency, retryMs } = options;
-    const misuse = notBytes("A query", request);
-    if (misuse !== null) throw misuse;
-    return this.#attempts(options).run(async (attempt) => {
+    const invalid = validateBytes("The query", request);
+    if (invalid !== null) throw invalid;
+    return this.#createRetryContext(options).run(async (attempt) => {
       const { raft, stateMachine } = this.#expectRunning().group;
       const limits = { lease: consistency === "lease", ...attempt };
       if (consistency !== "stale")
@@ -165,7 +165,7 @@ class ClusterNode extends AdminBase implements Node {
   }
 
   snapshot(options: CallOptions = {}): Promise<number> {
-    return this.#attempts(options).once(
+    return this.#createRetryContext(options).once(
       async (attempt) => (await this.#expectRunning().group.raft.snapshot(attempt)).index,
     );
   }
@@ -193,7 +193,7 @@ class ClusterNode extends AdminBase implements Node {
       member,
       method,
       request,
-      this.#attempts(options),
+      this.#createRetryContext(options),
       metadata === undefined ? {} : { metadata },
     );
   }
@@ -231,8 +231,8 @@ class ClusterNode extends AdminBase implements Node {
     const { clientRetryMs: retryMs, maxEntryBytes } = this.#context.config;
     const served: ServedNode = {
       propose: async (data, options) => {
-        const refusal = validateEntry(data, maxEntryBytes);
-        if (refusal !== null) throw refusal;
+        const rejection = validateEntry(data, maxEntryBytes);
+        if (rejection !== null) throw rejection;
         return this.#proposeEntry(data, { ...options, retryMs });
       },
       query: (request, options) => this.#query(request, { ...options, retryMs }),
@@ -259,19 +259,19 @@ class ClusterNode extends AdminBase implements Node {
 
   /** @param data - The entry's bytes, already encoded as an envelope. */
   #proposeEntry(data: Uint8Array, options: RetryOptions): Promise<Uint8Array> {
-    return this.#attempts(options).run((attempt) =>
+    return this.#createRetryContext(options).run((attempt) =>
       this.#expectRunning().group.propose(data, attempt),
     );
   }
 
   #operate(message: AdminMessage, options: RetryOptions): Promise<void> {
     const expectRunning = (): RunningNode => this.#expectRunning();
-    const attempts = (one: RetryOptions): RetryContext => this.#attempts(one);
+    const attempts = (one: RetryOptions): RetryContext => this.#createRetryContext(one);
     return runOrForward({ id: this.id, expectRunning, attempts }, message, options);
   }
 
   async #close(): Promise<void> {
-    this.#pauses.end(closed());
+    this.#retryTimers.close(closed());
     // Let a start in progress finish, or fail and clean up, before closing anything.
     await this.#starting?.catch(() => undefined);
     const { lane, dependencies } = this.#context;
@@ -289,9 +289,14 @@ class ClusterNode extends AdminBase implements Node {
       : closed();
   }
 
-  #attempts(options: RetryOptions): RetryContext {
+  #createRetryContext(options: RetryOptions): RetryContext {
     const { dependencies, config } = this.#context;
-    return new RetryContext(dependencies.clock, this.#pauses, options, config.requestTimeoutMs);
+    return new RetryContext(
+      dependencies.clock,
+      this.#retryTimers,
+      options,
+      config.requestTimeoutMs,
+    );
   }
 }
 

@@ -18,7 +18,7 @@ const pollDelayMs = { initial: 500, max: 10_000 };
 const maxListings = 4;
 
 /** Log a warning after this many inconclusive responses in a row (about 15 seconds). */
-const maxDoubts = 6;
+const maxInconclusivePolls = 6;
 
 /**
  * Asks the seed member to add this node as a learner, and retries until it is a member. Does
@@ -45,7 +45,7 @@ export async function joinCluster(
     { transport: shared, clock, scheduler, random: random.fork("joining"), logger },
   );
   let listings = 0;
-  let doubts = 0;
+  let inconclusivePolls = 0;
   let wasHalted = false;
   /** The seed's commit index in its previous response. */
   let committed: number | null = null;
@@ -59,18 +59,19 @@ export async function joinCluster(
         if (status.halted !== null && !wasHalted)
           logger.warn({ seedAddress }, haltedMessage(seedAddress, status.halted));
         wasHalted = status.halted !== null;
-        let answer = getJoinState(status, committed, config.id, raft.status());
+        let state = getJoinState(status, committed, config.id, raft.status());
         committed = status.commitIndex;
-        if (answer === "absent") {
+        if (state === "absent") {
           await client.addLearner(config.id, config.address, { signal });
-          answer = "listed";
+          state = "listed";
         }
-        if (answer === "removed") logger.warn({ seedAddress }, removedMessage(config));
-        listings = answer === "listed" ? listings + 1 : 0;
-        if (listings === maxListings) logger.warn({ seedAddress }, unreachedMessage(config));
-        doubts = answer === "unknown" ? doubts + 1 : 0;
-        if (doubts === maxDoubts) logger.warn({ seedAddress }, doubtMessage(seedAddress));
-        if (answer === "member" || answer === "removed" || listings === maxListings) return;
+        if (state === "removed") logger.warn({ seedAddress }, removedMessage(config));
+        listings = state === "listed" ? listings + 1 : 0;
+        if (listings === maxListings) logger.warn({ seedAddress }, notContactedMessage(config));
+        inconclusivePolls = state === "unknown" ? inconclusivePolls + 1 : 0;
+        if (inconclusivePolls === maxInconclusivePolls)
+          logger.warn({ seedAddress }, staleSeedMessage(seedAddress));
+        if (state === "member" || state === "removed" || listings === maxListings) return;
       } catch (error) {
         if (signal.aborted) return;
         logger.warn(
@@ -129,7 +130,7 @@ function removedMessage({
   return `This node appears to have been removed from the cluster and will not rejoin. To add it back, run "octopii members add ${id} ${address}" or call addLearner().`;
 }
 
-function unreachedMessage({
+function notContactedMessage({
   id,
   address,
 }: {
@@ -143,6 +144,6 @@ function haltedMessage(seedAddress: string, { index, reason }: Halt): string {
   return `Joining through a halted member: ${seedAddress} has halted at entry ${index}: ${reason}`;
 }
 
-function doubtMessage(seedAddress: string): string {
+function staleSeedMessage(seedAddress: string): string {
   return `Still waiting to join the cluster: ${seedAddress} has no leader or has not applied its committed entries, so its member list may be stale. If "octopii status" does not show it recovering, join through another member.`;
 }

@@ -48,7 +48,7 @@ export class NodeEventEmitter {
   readonly #scheduler: Scheduler;
   readonly #logger: Logger;
   /** Events to emit in the next turn, in order. */
-  #untold: (() => void)[] = [];
+  #pending: (() => void)[] = [];
   #leaderId: NodeId = 0;
 
   constructor(scheduler: Scheduler, logger: Logger) {
@@ -58,14 +58,14 @@ export class NodeEventEmitter {
 
   emit<Name extends keyof NodeEventMap>(name: Name, ...args: NodeEventMap[Name]): void {
     if (this.emitter.listenerCount(name) === 0) return;
-    if (this.#untold.length === 0) this.#scheduler.nextTurn(() => this.#tellAll());
-    this.#untold.push(() => (this.emitter as EventEmitter).emit(name, ...args));
+    if (this.#pending.length === 0) this.#scheduler.nextTurn(() => this.#emitPending());
+    this.#pending.push(() => (this.emitter as EventEmitter).emit(name, ...args));
   }
 
-  #tellAll(): void {
-    const untold = this.#untold;
-    this.#untold = [];
-    for (const emit of untold) {
+  #emitPending(): void {
+    const pending = this.#pending;
+    this.#pending = [];
+    for (const emit of pending) {
       try {
         emit();
       } catch (error) {

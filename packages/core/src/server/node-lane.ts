@@ -45,7 +45,7 @@ export interface NodeLane {
 
 /** Retries `getConnection` until it returns a connection or the deadline passes. */
 type Connect = (
-  connectionNow: (peers: ConnectedPeers) => Connection,
+  getConnection: (peers: ConnectedPeers) => Connection,
   options: CallOptions,
 ) => Promise<Connection>;
 

@@ -33,7 +33,7 @@ export function getStatus(
 
 function toMemberStatuses(
   { configuration, progress }: RaftStatus,
-  book: AddressBook,
+  addressBook: AddressBook,
 ): MemberStatus[] {
   const { voters, learners } = configuration;
   return idsOf(configuration).map((id): MemberStatus => {
@@ -44,7 +44,7 @@ function toMemberStatuses(
         : "leaving";
     return {
       id,
-      address: book.addressOf(id),
+      address: addressBook.getAddress(id),
       membership,
       matchIndex: progress.find((peer) => peer.id === id)?.matchIndex ?? null,
     };

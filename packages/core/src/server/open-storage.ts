@@ -1,8 +1,8 @@
 import { isWalrusError, openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { computeClusterId } from "../network/peers/known-peers.js";
-import { authorityFingerprints } from "../network/tls/authorities.js";
+import { getAuthorityFingerprints } from "../network/tls/authorities.js";
 import { DataDirectory } from "../storage/directory/data-directory.js";
-import { logLimits } from "../storage/log/log-limits.js";
+import { getLogLimits } from "../storage/log/log-limits.js";
 import { FileSnapshotStorage } from "../storage/snapshots/file-snapshot-storage.js";
 import type { NodeConfig } from "../types/node-options.js";
 import type { ResolvedDependencies } from "./dependencies.js";
@@ -20,15 +20,16 @@ export interface StorageContext {
 export function createDataDirectory({ config, dependencies }: StorageContext): DataDirectory {
   const { cluster, id, directory, credentials, join, members } = config;
   const { clock, random, fileSystem } = dependencies;
-  const authorities = credentials === null ? null : authorityFingerprints(credentials.authorities);
+  const authorities =
+    credentials === null ? null : getAuthorityFingerprints(credentials.authorities);
   // Mix in the time, because a seeded `random` repeats its sequence after every restart.
   const storageId = (random.fork("disk").uint32() ^ Math.floor(clock.wallTime())) >>> 0 || 1;
-  const origin = {
+  const initialIdentity = {
     storageId,
     clusterId: join ? 0 : computeClusterId(members.map((member) => member.id)),
     isInitialMember: !join,
   };
-  return new DataDirectory(fileSystem, directory, { cluster, nodeId: id, authorities, origin });
+  return new DataDirectory(fileSystem, directory, { cluster, nodeId: id, authorities, initialIdentity });
 }
 
 /** Creates the node's snapshot storage. Performs no I/O. */
@@ -53,7 +54,7 @@ export async function openLog(
   // A new log needs a unique ID, even if every start of every node uses the same random seed.
   const random = dependencies.random.fork(`log ${config.id} ${Math.floor(clock.wallTime())}`);
   const { logPath, expectedLogId } = directory;
-  const limits = logLimits(config.maxEntryBytes, config.raft);
+  const limits = getLogLimits(config.maxEntryBytes, config.raft);
   // A node reads its whole log before it votes. Detect corruption before modifying anything.
   const options = {
     directory: logPath,
@@ -69,6 +70,6 @@ export async function openLog(
     if (!isWalrusError(error, "OCTOPII_WALRUS_WRONG_LOG")) throw error;
     const lostData = error.details?.lostData === true;
     if (lostData && allowDataLoss) return open(options);
-    throw directory.logMissing(error, lostData);
+    throw directory.logMissingError(error, lostData);
   }
 }

@@ -73,19 +73,19 @@ export function recoverCluster(
   options: NodeOptions,
   provided: StorageDependencies = {},
 ): Promise<RecoveryInfo> {
-  return withSurvivor(options, provided, async ({ directory, wal, disk, found }) => {
+  return withSurvivor(options, provided, async ({ directory, wal, groupStorage, found }) => {
     // Change the cluster ID first. After a crash here the node matches no cluster, and another call
     // completes the recovery.
-    await directory.secede();
+    await directory.startNewCluster();
     await directory.record(wal.status().logId);
-    await recoverGroup(disk, options.id, found);
+    await recoverGroup(groupStorage, options.id, found);
   });
 }
 
 interface Survivor {
   readonly directory: DataDirectory;
   readonly wal: Walrus;
-  readonly disk: GroupStorage;
+  readonly groupStorage: GroupStorage;
   readonly found: GroupRecoveryInfo;
 }
 
@@ -109,21 +109,21 @@ async function withSurvivor(
     throw new CoreError("OCTOPII_CORE_LOG_MISSING", message);
   }
   const wal = await openLog({ config, dependencies }, directory, true);
-  let survey: RecoveryInfo;
+  let info: RecoveryInfo;
   try {
-    const disk = {
+    const groupStorage = {
       storage: new WalrusLogStorage(wal),
       snapshots: createSnapshotStorage({ config, dependencies }),
     };
-    const found = await inspectGroup(disk);
-    await use({ directory, wal, disk, found });
+    const found = await inspectGroup(groupStorage);
+    await use({ directory, wal, groupStorage, found });
     const { lastTerm, lastIndex, commitIndex } = found;
-    survey = { lastTerm, lastIndex, commitIndex };
+    info = { lastTerm, lastIndex, commitIndex };
   } catch (error) {
     // Report the original error, not a failure to close.
     await wal.close().catch(() => undefined);
     throw error;
   }
   await wal.close();
-  return survey;
+  return info;
 }

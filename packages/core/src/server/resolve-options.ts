@@ -1,13 +1,4 @@
-import {
-  boolean,
-  integer,
-  OptionValidator,
-  oneOf,
-  optional,
-  type Rules,
-  rule,
-  text,
-} from "@octopii/common";
+import { integer, OptionValidator, oneOf, optional, type Rules, rule, text } from "@octopii/common";
 import {
   type RaftCoreConfig,
   type RaftNodeOptions,
@@ -69,9 +60,9 @@ const rules: Partial<Rules<NodeOptions>> = {
  */
 export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
   if (typeof options !== "object" || options === null)
-    throw configurationError(["its options are missing"]);
+    throw configurationError(["the options argument is missing"]);
   validateNodeOptions(options, hasTransport);
-  const raft = { ...raftCoreDefaults, ...raftPart(options) };
+  const raft = { ...raftCoreDefaults, ...pickRaftOptions(options) };
   const { requestTimeoutMs, tickMs } = resolveRaftNodeOptions(options);
   const address = options.members.find(({ id }) => id === options.id)?.address ?? "";
   return {
@@ -95,7 +86,7 @@ export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean):
     maxEntryBytes: raft.maxEntryBytes,
     maxAppendBytes: raft.maxAppendBytes,
     maxInflightBytes: raft.maxInflightBytes,
-    raft: raftWithRoom(options, raft),
+    raft: addEnvelopeOverhead(options, raft),
   };
 }
 
@@ -108,8 +99,8 @@ function validateNodeOptions(options: NodeOptions, hasTransport: boolean): void 
     .check(options, rules);
   validateMembers(options, validator);
   validator
-    .include(() => resolveRaftCoreOptions(raftPart(options)))
-    .include(() => resolveRaftNodeOptions(raftPart(options)))
+    .include(() => resolveRaftCoreOptions(pickRaftOptions(options)))
+    .include(() => resolveRaftNodeOptions(pickRaftOptions(options)))
     .include(
       () => resolveWalrusOptions({ directory: "log", segmentBytes: options.logSegmentBytes }),
       () => "logSegmentBytes",
@@ -155,7 +146,7 @@ const raftNames = [...Object.keys(raftCoreDefaults), ...Object.keys(raftNodeDefa
   (name) => !raftOnlyOptions.some((one) => one === name),
 );
 
-function raftPart(options: NodeOptions): RaftNodeOptions {
+function pickRaftOptions(options: NodeOptions): RaftNodeOptions {
   return Object.fromEntries(
     Object.entries(options).filter(
       ([name, value]) => raftNames.includes(name) && value !== undefined,
@@ -167,13 +158,13 @@ function raftPart(options: NodeOptions): RaftNodeOptions {
  * Adds the envelope overhead to Raft's limits, so that `maxEntryBytes` applies to the command
  * alone.
  */
-function raftWithRoom(
+function addEnvelopeOverhead(
   options: NodeOptions,
   { maxEntryBytes, maxUncommittedBytes }: RaftCoreConfig,
 ): RaftNodeOptions {
   const bytes = maxEntryBytes + maxEnvelopeOverheadBytes;
   return {
-    ...raftPart(options),
+    ...pickRaftOptions(options),
     maxEntryBytes: bytes,
     maxUncommittedBytes: Math.max(maxUncommittedBytes, bytes),
   };

@@ -14,7 +14,7 @@ import type { DataDirectory } from "../storage/directory/data-directory.js";
 import { CoreError } from "../types/errors.js";
 import type { NodeContext, RunningNode } from "./node-context.js";
 import { createDataDirectory, createSnapshotStorage, openLog } from "./open-storage.js";
-import { nodeRouter } from "./rpc/node-router.js";
+import { createNodeRouter } from "./rpc/node-router.js";
 import { ManagedTransport } from "./transport/managed-transport.js";
 
 /** Extra space for the headers around a command in an RPC context or a Raft message. */
@@ -164,7 +164,7 @@ function openRpc({
 }: NodeContext): Rpc {
   const maxFrameBytes = config.maxEntryBytes + envelopeBytes;
   const maxQueuedBytes = Math.max(4 * maxFrameBytes, 64 * 1024 * 1024);
-  const router = nodeRouter(services, authorize, logger);
+  const router = createNodeRouter(services, authorize, logger);
   const limits = {
     maxFrameBytes,
     maxQueuedBytes,

@@ -1,24 +1,26 @@
 /** Deadline and cancellation of one call. */
 export interface CallOptions {
-  /** Ends the wait; the call rejects with the signal's reason. A command may be committed all the same. */
+  /** Rejects the call with the signal's reason. The command may still be committed. */
   readonly signal?: AbortSignal;
   /**
-   * How long to wait, elections and retries included; finite. Default: `requestTimeoutMs` of the node or client. Anything else than a number of
-   * 0 or more rejects the call with a `RangeError`.
+   * The deadline of the call, including elections and retries. Must be finite and at least 0, or
+   * the call rejects with a `RangeError`. Default: `requestTimeoutMs` of the node or client.
    */
   readonly timeoutMs?: number;
 }
 
 /**
- * How fresh an answer must be. `linearizable`: it reflects every write that was acknowledged, anywhere, before the query began; it
- * costs one round between the nodes. `lease`: the same, but where `leaseReads` is on, the leader's lease takes the place of the round, and so
- * the answer rests on clocks that keep within `maxClockDrift`; a client that is no member gets `linearizable`. `stale`: whatever this replica
- * has applied so far.
+ * The consistency level of a query.
+ * - `linearizable`: reflects every write acknowledged anywhere before the query started. Costs one
+ *   round trip between the nodes.
+ * - `lease`: the same, but with `leaseReads` enabled the leader's lease replaces the round trip, so
+ *   it relies on clock drift staying within `maxClockDrift`. A remote client gets `linearizable`.
+ * - `stale`: reflects whatever this replica has applied so far.
  */
 export type Consistency = "linearizable" | "lease" | "stale";
 
 /** Options of a query. */
 export interface QueryOptions extends CallOptions {
-  /** Default `linearizable`: the answer that cannot surprise. */
+  /** Default: `linearizable`. */
   readonly consistency?: Consistency;
 }

@@ -8,33 +8,41 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * - `CONFIGURATION_INVALID`: the options contradict each other or the credentials; `details.problems` lists every problem.
- * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. Nothing in it was changed.
- * - `DIRECTORY_UNUSABLE`: the data directory cannot be made, read or written; the system's own error is the `cause`.
- * - `LOG_MISSING`: the data directory is this node's, and its log is missing, another one, or has lost something in a repair. Nothing in
- *   it was changed. Or, on a node that runs: its leader knows it by another directory, and it stops.
- * - `IDENTITY_REFUSED`: the members that a client reached do not accept its identity, or it does not accept theirs; `details.refusals`
- *   lists them. Waiting does not help. Or the member's `authorize` keeps the caller from using the cluster.
- * - `ADDRESS_IN_USE`: another program listens there.
- * - `NOT_RUNNING`: the node is not started yet, closed, or has stopped on an error, in `cause`.
- * - `NOT_MEMBER`: this node was removed from the cluster; ask a member, or add it again.
- * - `UNAVAILABLE`: no leader, or no quorum, could be reached in time.
- * - `BUSY`: queues are full; try again later.
- * - `TIMEOUT`: the deadline passed while the outcome was open.
- * - `TOO_LARGE`: the command exceeds the limit of the cluster.
- * - `RESPONSE_TOO_LARGE`: the answer is larger than what nodes send to clients. A command, whose `outcome` is `unknown` then, was applied: to send it
- *   again gives no answer either.
- * - `CHANGE_REFUSED`: the membership cannot change like that, or not now; nothing was changed.
- * - `TRANSFER_FAILED`: leadership stayed, or went to another.
- * - `SESSION_EXPIRED`: the cluster has forgotten the session, for others were used since; open another. With an `outcome` of `unknown`, the
- *   command may have been applied before that.
- * - `SESSION_LIMIT_EXCEEDED`: the cluster keeps as many results for the session as it can; wait for the answers that are on their way.
- * - `RESULT_EVICTED`: the session does not keep the command that was to be sent again, so nobody can say any more whether it was applied.
- * - `HALTED`: this node's state machine has stopped at an entry, `details.index`; every replica will, unless it is mended, or the cluster skips
- *   that entry (`skipEntry`).
- * - `SNAPSHOT_FAILED`: no snapshot could be taken; nothing is lost.
- * - `INTERNAL`: the member that was asked failed in a way that nobody expected, such as an error in the state machine's `query`. Its log says more;
- *   to ask again brings the same.
+ * The codes of {@link CoreError}:
+ * - `CONFIGURATION_INVALID`: an option or the credentials are invalid. `details.problems` lists
+ *   every problem.
+ * - `DATA_DIRECTORY_MISMATCH`: the data directory belongs to another node or cluster. It was not
+ *   modified.
+ * - `DIRECTORY_UNUSABLE`: the data directory cannot be created, read or written. `cause` is the
+ *   system error.
+ * - `LOG_MISSING`: the node's log is missing, was replaced, or lost data in a repair. The directory
+ *   was not modified. A running node also stops with this code if the leader knows it with a
+ *   different data directory.
+ * - `IDENTITY_REJECTED`: authentication between the client and the members failed
+ *   (`details.rejections` lists each failure), or the member's `authorize` denied the caller.
+ *   Retrying does not help.
+ * - `ADDRESS_IN_USE`: another program listens on the node's address.
+ * - `NOT_RUNNING`: the node is not started, is closed, or has stopped on the error in `cause`.
+ * - `NOT_MEMBER`: this node was removed from the cluster. Use a member, or add the node again.
+ * - `UNAVAILABLE`: no leader or quorum could be reached before the deadline.
+ * - `BUSY`: a queue is full. Retry later.
+ * - `TIMEOUT`: the deadline passed before the outcome was known.
+ * - `TOO_LARGE`: the command exceeds `maxEntryBytes`.
+ * - `RESPONSE_TOO_LARGE`: the response is too large to send to a client. For a command, `outcome`
+ *   is `unknown` although it was applied, and a retry fails the same way.
+ * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. Nothing was changed.
+ * - `TRANSFER_FAILED`: the target did not become the leader.
+ * - `SESSION_EXPIRED`: the cluster has evicted the session. Open a new one. If `outcome` is
+ *   `unknown`, the command may have been applied before that.
+ * - `SESSION_LIMIT_EXCEEDED`: the session has too many unacknowledged results. Wait for the
+ *   commands in flight.
+ * - `RESULT_EVICTED`: the command can no longer be retried in its session, so its outcome stays
+ *   unknown.
+ * - `HALTED`: the state machine halted at entry `details.index`. Every replica will halt there
+ *   until the state machine is fixed or the entry is skipped with `skipEntry`.
+ * - `SNAPSHOT_FAILED`: a snapshot could not be taken. No data is lost.
+ * - `INTERNAL`: the member failed unexpectedly, for example in the state machine's `query`. See its
+ *   log. Retrying does not help.
  */
 export type CoreErrorCode =
   | "OCTOPII_CORE_CONFIGURATION_INVALID"
@@ -62,7 +70,7 @@ export type CoreErrorCode =
 /** Constructor options of {@link CoreError}. `outcome` defaults to `failed`. */
 export type CoreErrorOptions = CodedErrorOptions;
 
-/** An expected refusal by a node or a client. Test the `code`, best by {@link isCoreError}. */
+/** An error from a node or client. Check its `code` with {@link isCoreError}. */
 export interface CoreError extends CodedError {
   readonly code: CoreErrorCode;
   readonly outcome: Outcome;
@@ -78,27 +86,33 @@ export const CoreError: CodedErrorClass<CoreError> = defineError("CoreError", {
 /** Tests for a {@link CoreError}, optionally with a given code. Works across package copies. */
 export const isCoreError: CodedErrorGuard<CoreError> = defineErrorGuard({ name: "CoreError" });
 
-/** One error for any number of problems with the options of a node or client. */
+/** Creates one `CONFIGURATION_INVALID` error that lists all `problems`. */
 export function configurationError(problems: readonly string[], cause?: unknown): CoreError {
-  const message = `The node cannot start like this: ${problems.join("; ")}.`;
+  const message = `Invalid configuration: ${problems.join("; ")}.`;
   return new CoreError("OCTOPII_CORE_CONFIGURATION_INVALID", message, {
     cause,
     details: { problems },
   });
 }
 
-/** What is wrong with bytes that a caller gives, for those whom no type checker helps; null if nothing is. */
-export function notBytes(what: string, value: unknown): TypeError | null {
+/** Returns a TypeError if `value` is not a Uint8Array, otherwise null. For JavaScript callers. */
+export function validateBytes(what: string, value: unknown): TypeError | null {
   if (value instanceof Uint8Array) return null;
-  return new TypeError(
-    `${what} is a Uint8Array, not ${Array.isArray(value) ? "an array" : typeof value}; encode it first.`,
-  );
+  const type = Array.isArray(value)
+    ? "an array"
+    : value instanceof Promise
+      ? "a Promise"
+      : typeof value;
+  return new TypeError(`${what} must be a Uint8Array, got ${type}. Encode it first.`);
 }
 
-/** The refusal of a command, or null: said before it is sent anywhere, so that every node says the same. */
+/**
+ * Returns an error if a command is invalid, otherwise null. Checked before sending, so that every
+ * node and client reports the same error.
+ */
 export function validateCommand(command: Uint8Array, maxEntryBytes: number): Error | null {
-  const misuse = notBytes("A command", command);
-  if (misuse !== null || command.length <= maxEntryBytes) return misuse;
-  const message = `The command has ${command.length} bytes, more than the ${maxEntryBytes} of maxEntryBytes; split it, or raise the limit on every node.`;
+  const invalid = validateBytes("The command", command);
+  if (invalid !== null || command.length <= maxEntryBytes) return invalid;
+  const message = `The command is ${command.length} bytes, which exceeds maxEntryBytes (${maxEntryBytes}). Split it, or raise the limit on every node.`;
   return new CoreError("OCTOPII_CORE_TOO_LARGE", message);
 }

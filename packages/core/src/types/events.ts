@@ -1,7 +1,10 @@
 import type { RaftNodeEvent } from "@octopii/raft";
 import type { Halt } from "./halt.js";
 
-/** Every internal event of a node's Raft group, in order, for traces and tests. `stopped` occurs once, if a storage or Raft failure stops the node; its `error` is the cause. */
+/**
+ * Every internal event of a node's Raft group, in order, for traces and tests. `stopped` occurs
+ * once, if a storage or Raft failure stops the node; its `error` is the cause.
+ */
 export type NodeEvent = RaftNodeEvent | ReplicaHalted;
 
 /** The state machine threw an error other than a rejection. No entry from `index` on is applied. */

@@ -2,23 +2,28 @@ import type { Index } from "@octopii/raft";
 import { CoreError } from "./errors.js";
 
 /**
- * Where a replica has stopped: its state machine threw something that is no rejection. The entries from there on are kept, and not applied; the
- * node still votes, replicates and commits.
+ * The entry at which a state machine threw an error other than a rejection. That entry and later
+ * ones are stored but not applied. The node still votes, replicates and commits.
  */
 export interface Halt {
   readonly index: Index;
   readonly term: number;
-  /** What the state machine threw, or what an operator has to do now. */
+  /** The error message and what the operator should do. */
   readonly reason: string;
-  /** The cluster skips the entry, and this node goes on when it is started again: its state machine cannot go back by itself. */
+  /**
+   * The cluster has skipped the entry, but the state machine cannot roll back. Restart the node.
+   */
   readonly needsRestart: boolean;
 }
 
-/** What callers of a halted replica hear. @param outcome - `unknown` for a command that is in the log already: it may be applied some day. */
+/**
+ * Builds the error for callers of a halted replica. @param outcome - `unknown` if the command is
+ * already in the log and may be applied later.
+ */
 export function haltedError(
   { index, term, reason }: Halt,
   outcome: "failed" | "unknown",
 ): CoreError {
-  const message = `This node's state machine has stopped at entry ${index} of term ${term}: ${reason}`;
+  const message = `This node's state machine halted at entry ${index} of term ${term}: ${reason}`;
   return new CoreError("OCTOPII_CORE_HALTED", message, { outcome, details: { index, term } });
 }

@@ -2,12 +2,13 @@ import { defineError } from "@octopii/common";
 import type { CodedError, CodedErrorClass } from "@octopii/interfaces";
 
 /**
- * - `SNAPSHOT_DAMAGED`: a snapshot's file is not what was written; `details` has its `path`, and the `offset` where that shows. Nothing in
- *   it was changed.
- * - `SNAPSHOT_VERSION_UNKNOWN`: another release wrote the file, in `details.path`.
- * - `SNAPSHOT_MISSING`: there is no such snapshot.
- * - `SNAPSHOT_REFUSED`: the peer did not take the snapshot; its reason is in the message.
- * - `SNAPSHOT_INTERRUPTED`: a snapshot did not come through: the stream broke, or the peer sent what makes no sense.
+ * The codes of {@link SnapshotError}:
+ * - `SNAPSHOT_CORRUPT`: the file at `details.path` is corrupt at `details.offset`. It was not
+ *   modified.
+ * - `SNAPSHOT_VERSION_UNKNOWN`: the file at `details.path` was written by another release.
+ * - `SNAPSHOT_MISSING`: the snapshot does not exist.
+ * - `SNAPSHOT_REJECTED`: the peer rejected the snapshot. The message includes its reason.
+ * - `SNAPSHOT_INTERRUPTED`: the stream failed, or the peer sent invalid data.
  */
 export type SnapshotErrorCode =
   | "OCTOPII_CORE_SNAPSHOT_CORRUPT"
@@ -16,7 +17,7 @@ export type SnapshotErrorCode =
   | "OCTOPII_CORE_SNAPSHOT_REJECTED"
   | "OCTOPII_CORE_SNAPSHOT_INTERRUPTED";
 
-/** Why a snapshot could not be read, or did not reach a peer. Test the `code`. */
+/** A failure to read a snapshot or to transfer it to a peer. */
 export interface SnapshotError extends CodedError {
   readonly code: SnapshotErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
@@ -27,13 +28,13 @@ export const SnapshotError: CodedErrorClass<SnapshotError> = defineError("Snapsh
   details: {},
 });
 
-export function damaged(path: string, offset: number, problem: string): SnapshotError {
-  const message = `The snapshot ${path} is damaged at offset ${offset}: ${problem}; restore the file from a backup, or replace this node by a new one.`;
+export function corruptionError(path: string, offset: number, problem: string): SnapshotError {
+  const message = `Snapshot ${path} is corrupt at offset ${offset}: ${problem}. Restore the file from a backup, or replace this node.`;
   return new SnapshotError("OCTOPII_CORE_SNAPSHOT_CORRUPT", message, { details: { path, offset } });
 }
 
-export function unknownVersion(path: string, found: number, known: number): SnapshotError {
-  const message = `The snapshot ${path} has format ${found}; this release reads format ${known}: run the release that wrote it, or a newer one.`;
+export function unknownVersionError(path: string, found: number, known: number): SnapshotError {
+  const message = `Snapshot ${path} has format ${found}, but this release reads format ${known}. Run the release that wrote it, or a newer one.`;
   return new SnapshotError("OCTOPII_CORE_SNAPSHOT_VERSION_UNKNOWN", message, {
     details: {
       path,

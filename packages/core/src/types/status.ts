@@ -1,55 +1,61 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Halt } from "./halt.js";
 
-/** What a node does now. `stopped`: it has stopped on an error and takes no part any more. */
+/** A node's Raft role, or `stopped` if it is not running. */
 export type NodeRole = "follower" | "preCandidate" | "candidate" | "leader" | "stopped";
 
-/** A member's part. `leaving`: it votes until the change that removes it, or makes it a learner, has come to its end. */
+/**
+ * A member's voting status. `leaving`: it votes until the change that removes or demotes it
+ * completes.
+ */
 export type Membership = "voter" | "learner" | "leaving";
 
-/** One member as a node sees it. */
+/** One member, as seen by a node. */
 export interface MemberStatus {
   readonly id: NodeId;
-  /** Null where the node has not learned it yet. */
+  /** Null if this node has not learned it yet. */
   readonly address: string | null;
   readonly membership: Membership;
-  /** On the leader: up to where the member holds the log; null elsewhere. */
+  /** The highest index replicated to the member. Null unless this node is the leader. */
   readonly matchIndex: number | null;
 }
 
-/** How far another member is, as its leader sees it. */
+/** A member's replication progress, as seen by the leader. */
 export interface PeerProgress {
   readonly id: NodeId;
-  /** Up to here it holds the log, on stable storage. */
+  /** The highest index that the member has persisted. */
   readonly matchIndex: number;
-  /** How many entries of the leader's log it does not hold yet. */
+  /** The number of entries by which the member trails the leader's log. */
   readonly lag: number;
-  /** `probe`: the leader looks for where the logs agree. `replicate`: entries flow. `snapshot`: it is being sent one. */
+  /**
+   * `probe`: the leader is finding where the logs match. `replicate`: entries are streaming.
+   * `snapshot`: a snapshot is being sent.
+   */
   readonly state: "probe" | "replicate" | "snapshot";
-  /** It was heard of since the last check of the quorum. */
+  /** Whether the member has responded since the last quorum check. */
   readonly recentlyActive: boolean;
 }
 
-/** A node's own view of itself and its cluster. */
+/** A node's view of itself and its cluster. */
 export interface NodeStatus {
   readonly id: NodeId;
   readonly cluster: string;
   readonly address: string;
   readonly role: NodeRole;
   readonly term: number;
-  /** Whom this node voted for in that term; 0 for nobody. */
+  /** The candidate that this node voted for in the current term; 0 for none. */
   readonly votedFor: NodeId;
   /** 0 when unknown. */
   readonly leaderId: NodeId;
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
-  /** Up to here the log was compacted; 0 for not at all. */
+  /** The last compacted index; 0 if the log has never been compacted. */
   readonly compactedIndex: number;
-  /** What the newest snapshot holds; 0 for none. */
+  /** The last index included in the newest snapshot; 0 if there is none. */
   readonly snapshotIndex: number;
-  /** Where the state machine has stopped; null while it applies what is committed. The node votes and replicates all the same. */
+  /** Where the state machine has halted, or null. A halted node still votes and replicates. */
   readonly halted: Halt | null;
-  /** In the configuration that is in effect on this node; empty for one that waits to be added. */
+  /** The membership in effect on this node. Empty while the node waits to be added. */
   readonly members: readonly MemberStatus[];
 }

@@ -1,6 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 
-/** Identifies a node's data directory and the cluster it was created for. Sent in handshakes, in addition to the node ID that the certificate proves. */
+/**
+ * Identifies a node's data directory and the cluster it was created for. Sent in handshakes, in
+ * addition to the node ID that the certificate proves.
+ */
 export interface StorageIdentity {
   /** A random ID generated when the data directory was claimed; 0 if unknown. */
   readonly storageId: number;

@@ -254,6 +254,6 @@ describe("a node's shipping lane", () => {
         { id: 1, cluster: "test", directory: "/data", members, shippingLane: { chunkBytes: 1 } },
         { stateMachine: keyValueStore(), transport },
       );
-    expect(make).toThrow(/shippingLane: chunkBytes must be an integer from 1024 to 4194304, not 1/);
+    expect(make).toThrow(/shippingLane\.chunkBytes must be an integer from 1024 to 4194304, not 1/);
   });
 });

@@ -45,7 +45,7 @@ it.each([
     const session = await openSession(
       {
         clock: { now: () => now } as never,
-        pauses: new RetryTimers(scheduler as Scheduler),
+        retryTimers: new RetryTimers(scheduler as Scheduler),
         requestTimeoutMs: 10_000,
         validateCommand: () => null,
         send: async (bytes) => unwrapResult(apply(bytes)),

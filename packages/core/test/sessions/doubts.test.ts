@@ -71,7 +71,7 @@ async function sessionWith(table: SessionTable) {
   };
   const ports = {
     clock: { now: () => now } as never,
-    pauses: new RetryTimers({ setTimer } as never),
+    retryTimers: new RetryTimers({ setTimer } as never),
     requestTimeoutMs: 1_000,
   };
   const session = await openSession(
@@ -200,7 +200,7 @@ it("a large command is given time to arrive before it is sent again, and so is w
   };
   const ports = {
     clock: { now: () => 0 } as never,
-    pauses: new RetryTimers({} as never),
+    retryTimers: new RetryTimers({} as never),
     requestTimeoutMs: 60_000,
   };
   const session = await openSession(

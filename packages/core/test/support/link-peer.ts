@@ -6,7 +6,7 @@ const kinds = ["hello", "accept", "yield", "storageIdMismatch", "clusterIdMismat
 /** The bytes of a greeting, as `octopii/link/1` has them. */
 export function greeting(
   kind: (typeof kinds)[number],
-  life: number,
+  incarnation: number,
   hellos: number,
   storageId = 0,
   clusterId = 0,
@@ -14,7 +14,7 @@ export function greeting(
   const bytes = new Uint8Array(18);
   const view = new DataView(bytes.buffer);
   view.setUint8(0, kinds.indexOf(kind));
-  for (const [at, word] of [life, hellos, storageId, clusterId].entries())
+  for (const [at, word] of [incarnation, hellos, storageId, clusterId].entries())
     view.setUint32(1 + 4 * at, word);
   return bytes;
 }

@@ -1,5 +1,5 @@
-import type { Replicated } from "../../types/replicated.js";
 import type { CallOptions, QueryOptions } from "../../types/call-options.js";
+import type { Replicated } from "../../types/replicated.js";
 import { decodeFound, decodeKeys, encodeKeyValueRequest } from "./key-value-codec.js";
 
 /**

@@ -1,9 +1,9 @@
 import { readU32, toDataView, writeU32 } from "@octopii/common";
-import { notBytes } from "../../types/errors.js";
+import { validateBytes } from "../../types/errors.js";
 
 /**
- * Commands and queries of the key-value store as bytes: `version u8, operation u8, key length u32, key in UTF-8, value`; numbers are
- * little-endian. Answers of queries: `found u8, value`.
+ * A command or query of the key-value store. Encoded little-endian as `version u8, operation u8,
+ * key length u32, UTF-8 key, value`. The result of a `get` is `found u8, value`.
  */
 export type KeyValueRequest =
   | { readonly operation: "put"; readonly key: string; readonly value: Uint8Array }
@@ -13,26 +13,24 @@ export type KeyValueRequest =
 
 const formatVersion = 1;
 const headerBytes = 6;
-/** Position in the list is the number in the bytes: append only. */
+/** The array index is the encoded value, so only append to this list. */
 const operations: readonly KeyValueRequest["operation"][] = ["put", "delete", "get", "keys"];
 const empty = new Uint8Array(0);
 const encoder = new TextEncoder();
-/** A byte order mark is a part of its key: left out, two keys would be one. */
+/** Keeps a byte order mark, or two different keys would decode to the same string. */
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
 export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
-  // Whatever is no text would be stored under a name that nobody gave it.
+  // The encoder would coerce any other value to a string and store it under an unintended key.
   if (typeof request.key !== "string")
-    throw new TypeError(`A key is a string, not ${typeof request.key}.`);
+    throw new TypeError(`The key must be a string, got ${typeof request.key}.`);
   if (/\p{Surrogate}/u.test(request.key)) {
-    throw new TypeError(
-      "A key is text, and this one has half of a character in it, which UTF-8 cannot tell from any other half.",
-    );
+    throw new TypeError("The key contains a lone surrogate, which cannot be encoded as UTF-8.");
   }
   const key = encoder.encode(request.key);
   const value = request.operation === "put" ? request.value : empty;
-  const misuse = notBytes("A value", value);
-  if (misuse !== null) throw misuse;
+  const invalid = validateBytes("The value", value);
+  if (invalid !== null) throw invalid;
   const bytes = new Uint8Array(headerBytes + key.length + value.length);
   bytes[0] = formatVersion;
   bytes[1] = operations.indexOf(request.operation);
@@ -42,12 +40,12 @@ export function encodeKeyValueRequest(request: KeyValueRequest): Uint8Array {
   return bytes;
 }
 
-/** @returns a sentence instead, if the bytes are no request of this format. The value is a view, not a copy. */
+/** Returns the request, or an error message if it is invalid. The value is a view of `bytes`. */
 export function decodeKeyValueRequest(bytes: Uint8Array): KeyValueRequest | string {
   if (bytes.length < headerBytes)
-    return `A key-value request has at least ${headerBytes} bytes, not ${bytes.length}.`;
+    return `A key-value request must be at least ${headerBytes} bytes, got ${bytes.length}.`;
   if (bytes[0] !== formatVersion)
-    return `Key-value requests of format ${String(bytes[0])} are unknown; this store reads format ${formatVersion}.`;
+    return `The key-value request has format ${String(bytes[0])}, but this store reads format ${formatVersion}.`;
   const operation = operations[bytes[1] as number];
   if (operation === undefined) return `Key-value operation ${String(bytes[1])} is unknown.`;
   const keyEnd = headerBytes + readU32(bytes, 2);
@@ -55,7 +53,9 @@ export function decodeKeyValueRequest(bytes: Uint8Array): KeyValueRequest | stri
   const key = decodeText(bytes.subarray(headerBytes, keyEnd));
   if (key === null) return "The key of a key-value request is not valid UTF-8.";
   if (operation === "put") return { operation, key, value: bytes.subarray(keyEnd) };
-  return keyEnd === bytes.length ? { operation, key } : `A ${operation} request carries no value.`;
+  return keyEnd === bytes.length
+    ? { operation, key }
+    : `A ${operation} request must not have a value.`;
 }
 
 function decodeText(bytes: Uint8Array): string | null {
@@ -66,7 +66,7 @@ function decodeText(bytes: Uint8Array): string | null {
   }
 }
 
-/** An optional value as bytes. */
+/** Encodes the result of a `get`. */
 export function encodeFound(value: Uint8Array | undefined): Uint8Array {
   if (value === undefined) return new Uint8Array([0]);
   const bytes = new Uint8Array(1 + value.length);
@@ -79,7 +79,7 @@ export function decodeFound(bytes: Uint8Array): Uint8Array | null {
   return bytes[0] === 1 ? bytes.subarray(1) : null;
 }
 
-/** Keys as bytes: each with its length as u32 before it. */
+/** Encodes each key with a u32 length prefix. */
 export function encodeKeys(keys: readonly string[]): Uint8Array {
   const encoded = keys.map((key) => encoder.encode(key));
   const bytes = new Uint8Array(encoded.reduce((sum, key) => sum + 4 + key.length, 0));

@@ -3,12 +3,15 @@ import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
 
 const snapshotVersion = 1;
 const lengthsBytes = 8;
-/** More than any command can carry: a longer one is damage, and nothing is allocated for it. */
+/** Larger than any command. A longer field means corruption, so no memory is allocated for it. */
 const maxFieldBytes = 2 ** 30;
-/** How much is gathered into one chunk of a snapshot. */
+/** The target size of a snapshot chunk. */
 const snapshotChunkBytes = 256 * 1024;
 
-/** A store as bytes: `version u8`, then for each pair `key length u32, value length u32, key, value`; little-endian. */
+/**
+ * Encodes the store, little-endian: `version u8`, then for each pair
+ * `key length u32, value length u32, key, value`.
+ */
 export function* snapshotChunks(
   pairs: readonly (readonly [string, Uint8Array])[],
 ): Generator<Uint8Array, void, void> {
@@ -39,17 +42,17 @@ function joined(parts: readonly Uint8Array[], bytes: number): Uint8Array {
   return whole;
 }
 
-/** The pairs that {@link snapshotChunks} wrote. */
+/** Decodes the output of {@link snapshotChunks}. */
 export async function* readSnapshot(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<[string, Uint8Array], void, void> {
   const reader = new ChunkReader(chunks);
-  // As the store's codec does, or this replica would have other keys than the rest.
+  // Keep a byte order mark, as the codec does, or this replica's keys would diverge.
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const version = (await reader.expect(1))[0];
   if (version !== snapshotVersion)
     throw new Error(
-      `The store's snapshot has format ${String(version)}; this release reads format ${snapshotVersion}.`,
+      `The key-value snapshot has format ${String(version)}, but this release reads format ${snapshotVersion}.`,
     );
   for (
     let lengths = await reader.read(lengthsBytes);
@@ -64,6 +67,6 @@ export async function* readSnapshot(
 
 function readField(reader: ChunkReader, length: number): Promise<Uint8Array> {
   if (length > maxFieldBytes)
-    throw new Error(`The store's snapshot announces ${length} bytes in one piece; it is damaged.`);
+    throw new Error(`The key-value snapshot is corrupt: it declares a field of ${length} bytes.`);
   return reader.expect(length);
 }

@@ -1,5 +1,5 @@
-import { Rejection } from "../../types/state-machine.js";
 import type { Restorable } from "../../types/state-machine.js";
+import { Rejection } from "../../types/state-machine.js";
 import {
   decodeKeyValueRequest,
   encodeFound,
@@ -8,15 +8,17 @@ import {
 } from "./key-value-codec.js";
 import { readSnapshot, snapshotChunks } from "./key-value-snapshot.js";
 
-/** A key-value store in memory: keys are any text, values any bytes. {@link keyValueClient} speaks to it. */
+/** An in-memory store with string keys and byte values. Use it through {@link keyValueClient}. */
 export interface KeyValueStore extends Restorable {
-  /** How many keys this replica holds. */
+  /** The number of keys on this replica. */
   readonly size: number;
-  /** A copy of everything that this replica holds, sorted by key: for comparing replicas, and for tests. */
+  /**
+   * Returns a copy of this replica's contents, sorted by key. For tests and for comparing replicas.
+   */
   entries(): [key: string, value: Uint8Array][];
 }
 
-/** The state machine of a replicated key-value store. Each node of the cluster makes one of its own. */
+/** Creates a key-value state machine. Each node needs its own instance. */
 export function keyValueStore(): KeyValueStore {
   const values = new Map<string, Uint8Array>();
   return {
@@ -29,22 +31,24 @@ export function keyValueStore(): KeyValueStore {
       const request = decode(command);
       if (request.operation === "put") {
         const existed = values.has(request.key);
-        // A copy, so that a value does not keep the whole message alive in which it came.
+        // Copy the value, so that it does not retain the whole message it arrived in.
         values.set(request.key, request.value.slice());
         return new Uint8Array([existed ? 1 : 0]);
       }
       if (request.operation === "delete")
         return new Uint8Array([values.delete(request.key) ? 1 : 0]);
-      throw new Rejection(`A ${request.operation} changes nothing: send it as a query.`);
+      throw new Rejection(`A ${request.operation} request is read-only. Send it as a query.`);
     },
     query(bytes) {
       const request = decode(bytes);
       if (request.operation === "get") return encodeFound(values.get(request.key));
       if (request.operation === "keys")
         return encodeKeys([...values.keys()].filter((key) => key.startsWith(request.key)).sort());
-      throw new Rejection(`A ${request.operation} changes the store: propose it.`);
+      throw new Rejection(
+        `A ${request.operation} request modifies the store. Send it with propose().`,
+      );
     },
-    // Values are never changed in place, so a copy of the references is a copy of the state.
+    // Values are never modified in place, so a shallow copy captures the state.
     snapshot: () => snapshotChunks([...values]),
     async restore(chunks) {
       values.clear();

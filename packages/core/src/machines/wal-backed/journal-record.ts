@@ -1,15 +1,18 @@
 import { readU64, writeU64 } from "@octopii/common";
 
 /**
- * Records of a {@link walBacked} state machine's own log: `version u8, kind u8`, then by kind: 0 a command: `index u64, term u64, command`.
- * 1 a snapshot begins, and replaces all before it once it has ended: `index u64`. 2 a chunk of it. 3 its end: `index u64`.
- * Numbers are little-endian.
+ * A record in the journal of a {@link walBacked} state machine: `version u8, kind u8`, followed by
+ * these little-endian fields:
+ * - 0 command: `index u64, term u64`, then the command.
+ * - 1 begin: `index u64`. Starts a snapshot that, once complete, replaces all earlier records.
+ * - 2 chunk: snapshot data.
+ * - 3 end: `index u64`.
  */
 export interface JournalRecord {
   readonly kind: "command" | "begin" | "chunk" | "end";
   /** 0 for a chunk. */
   readonly index: number;
-  /** 0 for all but a command. */
+  /** 0 unless this is a command. */
   readonly term: number;
   readonly bytes: Uint8Array;
 }
@@ -34,18 +37,16 @@ export function encodeRecord(
   return record;
 }
 
-/** @throws Error for a record of another format, or of another program. */
+/** @throws {Error} if the record is invalid or has another format. */
 export function decodeRecord(record: Uint8Array): JournalRecord {
   const kind = kinds[record[1] ?? 255];
   if (record[0] !== formatVersion || kind === undefined) {
     throw new Error(
-      "The state machine's log holds a record of another format; open it with the release that wrote it, or begin an empty one: Raft gives the state again.",
+      "Unsupported record format in the state machine journal. Open it with the release that wrote it, or start with an empty journal: Raft restores the state.",
     );
   }
   if (record.length < headBytes[kind])
-    throw new Error(
-      "The state machine's log holds a record that is too short; it is none of this program.",
-    );
+    throw new Error("Invalid record in the state machine journal: shorter than the record header.");
   const index = kind === "chunk" ? 0 : readU64(record, 2);
   return {
     kind,

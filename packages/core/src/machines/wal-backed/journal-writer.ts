@@ -1,6 +1,6 @@
 import { isWalrusError, type Walrus } from "@octopii/walrus";
 
-/** So much may wait here before commands are held up: enough that a batch of small ones is applied without a pause. */
+/** The backlog at which back-pressure starts. A batch of small commands fits without pausing. */
 const maxBacklogBytes = 256 * 1024;
 
 const isBusy = (error: unknown): boolean => isWalrusError(error, "OCTOPII_WALRUS_BUSY");
@@ -10,7 +10,10 @@ interface Waiting {
   readonly resolve: (appended: Promise<number>) => void;
 }
 
-/** Appends records to a topic, in order and without gaps. Where the log's queue is full they wait; after any other failure none is appended. */
+/**
+ * Appends records to a topic in order and without gaps. Records wait while the WAL's queue is full.
+ * After any other failure, nothing more is appended.
+ */
 export class JournalWriter {
   readonly #wal: Walrus;
   readonly #topic: string;
@@ -25,17 +28,20 @@ export class JournalWriter {
     this.#topic = topic;
   }
 
-  /** What the first append that failed was rejected with; null if none was. */
+  /** The error of the first failed append, or null. */
   get failure(): unknown {
     return this.#failure;
   }
 
-  /** Null while there is room for more; otherwise it resolves when there is. Never rejects. */
+  /** Returns null if there is capacity, or a promise that resolves when there is. Never rejects. */
   backPressure(): Promise<void> | null {
     return this.#backlogBytes > maxBacklogBytes ? this.#draining : null;
   }
 
-  /** @returns the record's index in the topic. Nobody has to wait for it: a failure is kept. */
+  /**
+   * Returns the record's index in the topic. The promise may be ignored, because {@link failure}
+   * keeps any error.
+   */
   append(record: Uint8Array): Promise<number> {
     const appended = new Promise<number>((resolve) => this.#backlog.push({ record, resolve }));
     this.#backlogBytes += record.length;
@@ -46,7 +52,7 @@ export class JournalWriter {
     return appended;
   }
 
-  /** Drops the records before `index`. That takes room in the log's queue, too. */
+  /** Removes the records before `index`, retrying while the WAL's queue is full. */
   async truncateFront(index: number): Promise<void> {
     for (;;) {
       try {
@@ -59,7 +65,7 @@ export class JournalWriter {
     }
   }
 
-  /** Resolves when all records so far are in the log. @throws the failure */
+  /** Resolves when all records so far are in the WAL. @throws {@link failure}, if set. */
   async settled(): Promise<void> {
     await this.#last;
     if (this.#failure !== null) throw this.#failure;
@@ -68,27 +74,32 @@ export class JournalWriter {
   async #drain(): Promise<void> {
     while (this.#backlog.length > 0) {
       for (const waiting of this.#backlog.splice(0)) {
-        await this.#handOver(waiting);
+        await this.#enqueue(waiting);
         this.#backlogBytes -= waiting.record.length;
       }
     }
     this.#draining = null;
   }
 
-  /** Resolves when the log has taken the record, not when it has written it: records go on sharing their flushes. */
-  async #handOver({ record, resolve }: Waiting): Promise<void> {
+  /**
+   * Resolves when the WAL has queued the record, not when it is written, so that records share
+   * fsyncs.
+   */
+  async #enqueue({ record, resolve }: Waiting): Promise<void> {
     while (this.#failure === null) {
       const appended = this.#wal.append(this.#topic, record);
       try {
-        // A refusal is a promise that is rejected already, and so wins. It must be known before a shorter record takes this one's place.
+        // A rejected append is an already rejected promise and wins the race. Detect it before a
+        // smaller record can take this one's place.
         await Promise.race([appended, Promise.resolve()]);
-        // At `maxDiskBytes` a record waits for room and may be refused later, when a shorter one behind it would still be taken.
+        // At `maxDiskBytes`, a record waits for space and may be rejected later, while a smaller
+        // one behind it succeeds.
         if (this.#wal.status().waitingBytes > 0) await appended;
         return resolve(appended);
       } catch (error) {
         if (!isBusy(error)) this.#failure ??= error;
       }
-      // Not our own last append: others may have filled the queue.
+      // Wait for the whole WAL, because other writers may have filled its queue.
       await this.#wal.sync().catch((error: unknown) => {
         this.#failure ??= error;
       });

@@ -1,7 +1,7 @@
 import type { Walrus } from "@octopii/walrus";
 import { captureInitialState } from "../../replication/capture-initial-state.js";
 import { ChunkReader } from "../../storage/snapshots/chunk-reader.js";
-import { concatenated } from "../../storage/snapshots/concat-chunks.js";
+import { concatChunks } from "../../storage/snapshots/concat-chunks.js";
 import { configurationError } from "../../types/errors.js";
 import type { Restorable } from "../../types/state-machine.js";
 import { type ApplyContext, isRejection, type StateMachine } from "../../types/state-machine.js";
@@ -28,7 +28,7 @@ export interface WalBacked extends StateMachine {
 
 const headBytes = 9;
 /** Snapshot chunks are split into records of at most this size, because WAL records are limited. */
-const pieceBytes = 1024 * 1024;
+const maxRecordBytes = 1024 * 1024;
 const snapshotVersion = 1;
 const twoTo32 = 2 ** 32;
 
@@ -68,10 +68,10 @@ export async function walBacked(
       "walBacked() requires a state machine with snapshot() and restore() methods",
     ]);
   }
-  const remembered =
+  const restoreInitial =
     inner.reset === undefined ? await captureInitialState(inner, Number.POSITIVE_INFINITY) : null;
   const machine = new WalBackedStateMachine(inner, wal, topic, async () =>
-    remembered === null ? inner.reset?.() : remembered(),
+    restoreInitial === null ? inner.reset?.() : restoreInitial(),
   );
   await machine.replay();
   return machine;
@@ -90,7 +90,7 @@ class WalBackedStateMachine implements WalBacked {
    * False while the state is being replaced, and after a throw that may have left it half modified.
    * Compaction, which can happen at any time, must not snapshot it then.
    */
-  #isWhole = true;
+  #isConsistent = true;
   /** Set while a snapshot is being written to the journal. */
   #writing: Promise<void> | null = null;
 
@@ -127,7 +127,7 @@ class WalBackedStateMachine implements WalBacked {
     try {
       return this.#inner.apply(command, context);
     } catch (error) {
-      if (!isRejection(error)) this.#isWhole = false;
+      if (!isRejection(error)) this.#isConsistent = false;
       throw error;
     }
   }
@@ -142,18 +142,18 @@ class WalBackedStateMachine implements WalBacked {
     head[0] = snapshotVersion;
     view.setUint32(1, this.#appliedIndex % twoTo32, true);
     view.setUint32(5, this.#appliedIndex / twoTo32, true);
-    return concatenated([head], this.#inner.snapshot());
+    return concatChunks([head], this.#inner.snapshot());
   }
 
   async reset(): Promise<void> {
-    this.#isWhole = false;
+    this.#isConsistent = false;
     await this.#resetInner();
     this.#appliedIndex = 0;
-    this.#isWhole = true;
+    this.#isConsistent = true;
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    this.#isWhole = false;
+    this.#isConsistent = false;
     const reader = new ChunkReader(chunks);
     const head = await reader.expect(headBytes);
     if (head[0] !== snapshotVersion)
@@ -169,23 +169,23 @@ class WalBackedStateMachine implements WalBacked {
       this.#loggedIndex = index;
     }
     this.#appliedIndex = index;
-    this.#isWhole = true;
+    this.#isConsistent = true;
   }
 
   async compact(index: number): Promise<void> {
     // Start both now: the journal must capture the current state, and the inner state machine must
     // see compactions in order.
-    const passOn = async (): Promise<void> => this.#inner.compact?.(index);
-    await Promise.all([this.#shorten(), passOn()]);
+    const compactInner = async (): Promise<void> => this.#inner.compact?.(index);
+    await Promise.all([this.#compactJournal(), compactInner()]);
   }
 
   /** Replaces the journal's contents with a snapshot of the current state. */
-  async #shorten(): Promise<void> {
-    if (this.#journal.failure !== null || this.#writing !== null || !this.#isWhole) return;
+  async #compactJournal(): Promise<void> {
+    if (this.#journal.failure !== null || this.#writing !== null || !this.#isConsistent) return;
     // Records beyond the applied index are truncated too, and journaled again when they are
     // applied.
     this.#loggedIndex = this.#appliedIndex;
-    await this.#write(this.#appliedIndex, concatenated([], this.#inner.snapshot()));
+    await this.#write(this.#appliedIndex, concatChunks([], this.#inner.snapshot()));
   }
 
   flush(): Promise<void> {
@@ -264,9 +264,9 @@ class WalBackedStateMachine implements WalBacked {
     chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of chunks) {
-      for (let from = 0; from < chunk.length; from += pieceBytes) {
+      for (let from = 0; from < chunk.length; from += maxRecordBytes) {
         await this.#journal.append(
-          encodeRecord("chunk", 0, chunk.subarray(from, from + pieceBytes)),
+          encodeRecord("chunk", 0, chunk.subarray(from, from + maxRecordBytes)),
         );
       }
       yield chunk;

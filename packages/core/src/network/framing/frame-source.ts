@@ -3,15 +3,16 @@ import type { Stream } from "@octopii/interfaces";
 import { interrupted } from "../../types/snapshot-error.js";
 
 /**
- * Pulls frames from a stream, no faster than they are asked for: what nobody asked for stays in the stream's window, and holds its sender up.
- * At most one frame and one chunk of the stream are kept here. For one reader.
+ * Reads frames from a stream on demand. Unread data stays in the stream's flow-control window and
+ * applies back-pressure to the sender. Buffers at most one frame and one chunk. Supports a single
+ * reader.
  */
 export class FrameSource {
   readonly #stream: Stream;
   readonly #reader: FrameReader;
   readonly #maxFrameBytes: number;
   #frames: Uint8Array[] = [];
-  #given = 0;
+  #nextFrame = 0;
   #failure: { readonly reason: unknown } | null = null;
   #closure: { readonly reason: unknown } | null = null;
   #wake: (() => void) | null = null;
@@ -23,30 +24,34 @@ export class FrameSource {
     stream.onReadable = () => this.#wake?.();
   }
 
-  /** The next frame; null when the peer has ended its direction. @throws what {@link fail} or {@link closed} was given. */
+  /**
+   * Returns the next frame, or null at the end of the stream. @throws the reason passed to
+   * {@link fail} or {@link closed}.
+   */
   async next(): Promise<Uint8Array | null> {
     for (;;) {
-      if (this.#given < this.#frames.length) return this.#frames[this.#given++] as Uint8Array;
+      if (this.#nextFrame < this.#frames.length)
+        return this.#frames[this.#nextFrame++] as Uint8Array;
       this.#frames = [];
-      this.#given = 0;
+      this.#nextFrame = 0;
       if (this.#failure !== null) throw this.#failure.reason;
       const chunk = this.#stream.read();
       if (chunk !== null) this.#take(chunk);
       else if (this.#stream.ended) return null;
       else if (this.#closure !== null) throw this.#closure.reason;
       else if (this.#stream.resetCode !== null)
-        throw interrupted(`The peer gave the stream up with code ${this.#stream.resetCode}.`);
-      else await this.#more();
+        throw interrupted(`The peer reset the stream with code ${this.#stream.resetCode}.`);
+      else await this.#waitForData();
     }
   }
 
-  /** Ends the wait for frames, the present one and all that come. The first reason holds. */
+  /** Rejects the pending read and all later ones. The first reason wins. */
   fail(reason: unknown): void {
     this.#failure ??= { reason };
     this.#wake?.();
   }
 
-  /** The stream is closed: what it still has to give is given, and then `reason` thrown. */
+  /** Marks the stream as closed. Buffered frames are still returned, then `reason` is thrown. */
   closed(reason: unknown): void {
     this.#closure ??= { reason };
     this.#wake?.();
@@ -59,7 +64,7 @@ export class FrameSource {
       this.fail(interrupted(`A frame is longer than ${this.#maxFrameBytes} bytes.`));
   }
 
-  #more(): Promise<void> {
+  #waitForData(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = () => {
         this.#wake = null;

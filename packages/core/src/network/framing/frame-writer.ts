@@ -1,13 +1,13 @@
 import type { Stream } from "@octopii/interfaces";
 
-/** Writes frames to a stream and holds back, up to a limit, what the stream has no room for. */
+/** Writes frames to a stream, queueing up to a limit while the stream applies back-pressure. */
 export class FrameWriter {
   readonly #stream: Stream;
   readonly #maxQueuedBytes: number;
   #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   #blocked = false;
-  /** What the stream threw when it was written to from its own callback, where nobody could catch it. */
+  /** An error thrown by the stream inside `onDrain`, kept for the next `write` to throw. */
   #failure: unknown = null;
 
   constructor(stream: Stream, maxQueuedBytes: number) {
@@ -17,14 +17,14 @@ export class FrameWriter {
   }
 
   /**
-   * @returns false if the frame was dropped because too much is waiting.
-   * @throws what the stream throws when it is over, or the peer has stopped reading.
+   * @returns False if the frame was dropped because the queue is full.
+   * @throws the stream's error if it is closed or the peer has stopped reading.
    */
   write(chunks: readonly Uint8Array[]): boolean {
     if (this.#failure !== null) throw this.#failure;
     let bytes = 0;
     for (const chunk of chunks) bytes += chunk.length;
-    // A frame is sent whole or not at all; alone, it may exceed the limit.
+    // A frame is queued whole or not at all. A single frame may exceed the limit.
     if (this.#queuedBytes > 0 && this.#queuedBytes + bytes > this.#maxQueuedBytes) return false;
     for (const chunk of chunks) {
       if (this.#blocked) {

@@ -1,12 +1,12 @@
 import type { Random, Scheduler, Timer } from "@octopii/interfaces";
 
-/** When to try again after a failed dial: at first soon, then ever later, and never in step with others. */
+/** The bounds of the exponential backoff. */
 export interface BackoffOptions {
   readonly minMs: number;
   readonly maxMs: number;
 }
 
-/** The pauses between dials to one peer. */
+/** Exponential backoff with jitter between dials to one peer. */
 export class Backoff {
   readonly #options: BackoffOptions;
   readonly #scheduler: Scheduler;
@@ -25,14 +25,18 @@ export class Backoff {
     return this.#timer !== null;
   }
 
-  /** A connection was lost after `aliveMs`. One that a peer accepts only to close again is as good as one that it refuses. */
+  /**
+   * Records the loss of a connection that lasted `aliveMs`. A short-lived one counts as a failed
+   * dial.
+   */
   lost(aliveMs: number): void {
     if (aliveMs > this.#options.maxMs) this.#delayMs = this.#options.minMs;
     else this.pause();
   }
 
   pause(): void {
-    // Between half and all of the delay, so that peers that lost each other together do not come back together.
+    // Wait 50% to 100% of the delay, so that peers that disconnected together do not redial
+    // together.
     const delayMs = this.#delayMs / 2 + (this.#random.uint32() % (this.#delayMs / 2 + 1));
     this.#delayMs = Math.min(this.#delayMs * 2, this.#options.maxMs);
     this.#timer?.cancel();
@@ -41,13 +45,13 @@ export class Backoff {
     });
   }
 
-  /** Ends the pause that is under way, if one is. */
+  /** Cancels the current wait, if any. */
   end(): void {
     this.#timer?.cancel();
     this.#timer = null;
   }
 
-  /** Forgets all failures. */
+  /** Cancels the current wait and resets the delay to its minimum. */
   reset(): void {
     this.end();
     this.#delayMs = this.#options.minMs;

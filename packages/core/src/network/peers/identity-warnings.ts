@@ -1,96 +1,110 @@
-import type { IdentityRefusal, Logger, NodeId } from "@octopii/interfaces";
+import type { IdentityRejection, Logger, NodeId } from "@octopii/interfaces";
 import type { HandshakeError } from "./known-peers.js";
 
-/** Different refusals that are told between two connections. Their words may be the peer's, so they must not gather without end. */
+/**
+ * Distinct warnings per disconnection. Their text may come from the peer, so the set must be
+ * bounded.
+ */
 const maxWarnings = 10;
 
-/** With pauses that grow to seconds. */
-const maxDoubts = 10;
+/** Warn after this many undecided handshakes. With backoff, that takes several seconds. */
+const maxUndecided = 10;
 
 const certificateRemedy =
-  "see that the certificates of both are valid, of one cluster, and signed by an authority that the other accepts";
+  "Check that both certificates are valid, belong to the same cluster, and are signed by a CA that the other side trusts";
 const addressRemedy =
-  "see that members gives its address, and that the node there has a certificate of its own";
+  "Check its address in members, and that the node at that address has its own certificate";
 
-/** @param by - who objects. */
-const objections: Readonly<
+/** The reason and remedy for each handshake error. `by` is the side that rejected. */
+const handshakeErrors: Readonly<
   Record<
     HandshakeError,
-    (by: IdentityRefusal["by"]) => { readonly reason: string; readonly remedy: string }
+    (by: IdentityRejection["by"]) => { readonly reason: string; readonly remedy: string }
   >
 > = {
   storageIdMismatch: (by) => ({
-    reason: `${by === "local" ? "it" : "this one"} is a member, and comes without the data directory that it had`,
+    reason: `${by === "local" ? "it" : "this node"} is a member but no longer has its original data directory`,
     remedy:
-      "restore that directory, or remove the node from the cluster, and have it join again with an empty one",
+      "Restore that directory, or remove the node from the cluster and let it join again with an empty one",
   }),
   clusterIdMismatch: () => ({
-    reason: "the two were set up as clusterId of different clusters, or some of them began anew",
+    reason:
+      "cluster ID mismatch (the nodes were bootstrapped with different initial members, or some were bootstrapped again)",
     remedy:
-      "give all clusterId the same members, and keep their directories; a node that is to join later needs join, and an empty directory",
+      "Give all initial members the same members option and keep their directories. A node that joins later needs the join option and an empty directory",
   }),
 };
 
-/** Tells the operator that an identity was refused, once for each cause until the next success: unlike a peer that is down, it does not mend itself. */
+/**
+ * Warns about identity rejections, once per cause until the next successful connection. Unlike a
+ * peer that is down, they need an operator's attention.
+ */
 export class IdentityWarnings {
   readonly #logger: Logger;
   readonly #peerId: NodeId;
-  readonly #told = new Set<string>();
-  #doubts = 0;
-  /** Told once and for all: such a peer is reached again and again, and nothing changes by that. */
-  readonly #objections = new Set<string>();
+  readonly #logged = new Set<string>();
+  #undecided = 0;
+  /** Handshake errors are logged only once, because redialing such a peer changes nothing. */
+  readonly #loggedErrors = new Set<string>();
 
   constructor(logger: Logger, peerId: NodeId) {
     this.#logger = logger;
     this.#peerId = peerId;
   }
 
-  refused(address: string, refusal: IdentityRefusal): void {
-    this.#tell(address, refusal, certificateRemedy);
+  rejected(address: string, rejection: IdentityRejection): void {
+    this.#log(address, rejection, certificateRemedy);
   }
 
-  /** Another node than the one that was to be dialed has answered. */
+  /** The node at `address` is not the one that was dialed. */
   wrongNode(address: string, found: string): void {
-    this.#tell(
+    this.#log(
       address,
-      { by: "local", reason: `the certificate there is that of ${found}` },
+      { by: "local", reason: `the certificate at that address belongs to ${found}` },
       addressRemedy,
     );
   }
 
-  objected(address: string, by: IdentityRefusal["by"], objection: HandshakeError): void {
-    if (this.#objections.has(`${by} ${objection}`)) return;
-    this.#objections.add(`${by} ${objection}`);
-    const { reason, remedy } = objections[objection](by);
-    this.#tell(address, { by, reason }, remedy);
+  handshakeRejected(
+    address: string,
+    by: IdentityRejection["by"],
+    handshakeError: HandshakeError,
+  ): void {
+    if (this.#loggedErrors.has(`${by} ${handshakeError}`)) return;
+    this.#loggedErrors.add(`${by} ${handshakeError}`);
+    const { reason, remedy } = handshakeErrors[handshakeError](by);
+    this.#log(address, { by, reason }, remedy);
   }
 
-  /** It is to be seen whether a peer that has lost its directory has a vote. A newcomer is admitted by a leader before this is told. */
-  doubted(address: string): void {
-    this.#doubts += 1;
-    if (this.#doubts !== maxDoubts) return;
-    const reason = "it comes without the data directory that it had, and no leader has admitted it";
-    this.#tell(
+  /**
+   * Counts a handshake with a changed storage ID that only a leader can decide. A leader normally
+   * admits a joining node before the warning.
+   */
+  undecided(address: string): void {
+    this.#undecided += 1;
+    if (this.#undecided !== maxUndecided) return;
+    const reason = "it no longer has its original data directory, and no leader has admitted it";
+    this.#log(
       address,
       { by: "local", reason },
-      "bring the other members back with theirs, or restore its own",
+      "Restart the other members with their directories, or restore this member's directory",
     );
   }
 
-  /** The peer was reached: the next refusal is news again. */
+  /** Called after a successful connection, so that the next rejection is logged again. */
   clear(): void {
-    this.#told.clear();
+    this.#logged.clear();
   }
 
-  #tell(address: string, { by, reason }: IdentityRefusal, remedy: string): void {
+  #log(address: string, { by, reason }: IdentityRejection, remedy: string): void {
     const peer = `node ${this.#peerId} at ${address}`;
     const who =
       by === "local"
-        ? `This node refuses the identity of ${peer}`
-        : `N${peer.slice(1)} refuses the identity of this node`;
-    const message = `${who}: ${reason}; ${remedy}.`;
-    const isNews = !this.#told.has(message) && this.#told.size < maxWarnings;
-    if (isNews) this.#told.add(message);
-    this.#logger[isNews ? "warn" : "debug"]({ peer: this.#peerId, by }, message);
+        ? `This node rejected the identity of ${peer}`
+        : `N${peer.slice(1)} rejected the identity of this node`;
+    const message = `${who}: ${reason}. ${remedy}.`;
+    const isNew = !this.#logged.has(message) && this.#logged.size < maxWarnings;
+    if (isNew) this.#logged.add(message);
+    this.#logger[isNew ? "warn" : "debug"]({ peer: this.#peerId, by }, message);
   }
 }

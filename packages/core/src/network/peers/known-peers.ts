@@ -32,7 +32,7 @@ export class KnownPeers {
   readonly #own: Pick<StorageIdentity, "storageId" | "isInitialMember">;
   readonly #storageIds: Map<NodeId, number>;
   readonly #view: ClusterView;
-  readonly #remember: (memory: PersistedPeers) => void;
+  readonly #save: (persisted: PersistedPeers) => void;
   #clusterId: number;
 
   /**
@@ -41,19 +41,19 @@ export class KnownPeers {
    */
   constructor(
     storageId: number,
-    memory: PersistedPeers,
+    persisted: PersistedPeers,
     view: ClusterView,
-    remember: (memory: PersistedPeers) => void,
+    save: (persisted: PersistedPeers) => void,
   ) {
-    this.#own = { storageId, isInitialMember: memory.isInitialMember };
-    this.#clusterId = memory.clusterId;
-    this.#storageIds = new Map(memory.storageIds);
+    this.#own = { storageId, isInitialMember: persisted.isInitialMember };
+    this.#clusterId = persisted.clusterId;
+    this.#storageIds = new Map(persisted.storageIds);
     this.#view = view;
-    this.#remember = remember;
+    this.#save = save;
   }
 
   /** This node's identity, as sent in handshakes. */
-  get origin(): StorageIdentity {
+  get identity(): StorageIdentity {
     const { storageId, isInitialMember } = this.#own;
     return {
       storageId,
@@ -67,7 +67,7 @@ export class KnownPeers {
    * Checks a peer's identity against the recorded one. Returns `yield` if this node cannot decide
    * yet.
    */
-  judge(
+  verify(
     id: NodeId,
     { storageId, clusterId, isInitialMember, isLogEmpty }: StorageIdentity,
   ): "accept" | "yield" | HandshakeError {
@@ -85,21 +85,21 @@ export class KnownPeers {
   }
 
   /** Records a peer's identity after a successful handshake. */
-  met(id: NodeId, { storageId, clusterId }: StorageIdentity): void {
-    const isNews =
+  record(id: NodeId, { storageId, clusterId }: StorageIdentity): void {
+    const isNew =
       (storageId !== 0 && storageId !== this.#storageIds.get(id)) ||
       (this.#clusterId === 0 && clusterId !== 0);
-    if (!isNews) return;
-    if (storageId !== 0) this.#keep(id, storageId);
+    if (!isNew) return;
+    if (storageId !== 0) this.#storePeer(id, storageId);
     if (this.#clusterId === 0) this.#clusterId = clusterId;
-    this.#remember({
+    this.#save({
       clusterId: this.#clusterId,
       isInitialMember: this.#own.isInitialMember,
       storageIds: this.#storageIds,
     });
   }
 
-  #keep(id: NodeId, storageId: number): void {
+  #storePeer(id: NodeId, storageId: number): void {
     this.#storageIds.delete(id);
     this.#storageIds.set(id, storageId);
     const [oldest] = this.#storageIds.keys();

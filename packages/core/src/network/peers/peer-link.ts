@@ -14,7 +14,7 @@ import { type Handshake, sendHandshake } from "./handshake.js";
 import { IdentityWarnings } from "./identity-warnings.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
 
-/** What a {@link PeerLink} needs of its node. */
+/** What a {@link PeerLink} needs from its node. */
 export interface LinkDependencies {
   readonly transport: Transport;
   readonly clock: Clock;
@@ -23,24 +23,26 @@ export interface LinkDependencies {
   readonly logger: Logger;
 }
 
-/** Who we are in a {@link PeerLink}'s greetings. */
+/** This node's identity in handshakes. */
 export interface LocalNode {
   readonly id: NodeId;
-  /** Drawn when the node starts. */
-  readonly life: number;
-  readonly acquaintances: KnownPeers;
+  /** A random number chosen at each start. */
+  readonly incarnation: number;
+  readonly knownPeers: KnownPeers;
 }
 
-/** Told what becomes of a link's connections. */
+/** Receives the connection events of a {@link PeerLink}. */
 export interface LinkObserver {
-  /** A connection that we dialed is open: the peer may send on it from now on, before the two have agreed to use it. */
+  /**
+   * A dial succeeded. The peer may open streams on the connection before the handshake completes.
+   */
   dialed(connection: Connection): void;
-  /** The link has lost the connection that it had, or the peer could not be reached. */
+  /** The connection was lost, or the peer could not be reached. */
   disconnected(): void;
-  /** Whether `address` is where another member is known to be. */
-  isHomeOf(id: NodeId | null, address: string): boolean;
-  /** The peer will have nothing to do with us. */
-  refused(objection: HandshakeError): void;
+  /** Whether `address` is the known address of member `id`. */
+  isAddressOf(id: NodeId | null, address: string): boolean;
+  /** The peer permanently rejected this node's handshake. */
+  rejected(handshakeError: HandshakeError): void;
 }
 
 /** Close codes of connections between members. */
@@ -48,31 +50,33 @@ const closeCodes = {
   gone: 0,
   wrongNode: 1,
   superseded: 2,
-  noAnswer: 3,
+  noResponse: 3,
   storageIdMismatch: 4,
   clusterIdMismatch: 5,
-  unsure: 6,
+  undecided: 6,
 };
 
-/** How long a peer that has just shown its certificate may take to answer: an event loop that is held up longer is as good as down. */
-const answerTimeoutMs = 5_000;
+/** The handshake timeout. A peer that completed TLS but stalls for longer is treated as down. */
+const handshakeTimeoutMs = 5_000;
 
-/** A dial, and the question that follows it. */
+/** A dial and the handshake that follows it. */
 interface Attempt {
   readonly address: string;
   readonly abort: AbortController;
-  /** Set when the dial has succeeded, and the peer was asked. */
-  asked: { readonly connection: Connection; readonly timer: Timer; stop: () => void } | null;
+  /** Set once the dial has succeeded and the hello has been sent. */
+  handshake: { readonly connection: Connection; readonly timer: Timer; stop: () => void } | null;
 }
 
 /**
- * Our connection to one peer, whoever dialed it. It is dialed when somebody wants to send, kept while it lives, dialed again with growing
- * delays after a failure. Dials to different peers never wait for each other; concurrent wishes for one peer share a dial.
+ * The connection to one peer, dialed by either side. It is dialed on demand, kept open, and
+ * redialed with backoff after a failure. Concurrent senders share one dial, and dials to different
+ * peers are independent.
  *
- * Two members use one connection between them, in both directions. Before the dialer uses a new one it asks by a greeting, and the other
- * says whether this is to be the one; so nothing is ever sent on a connection that gives way. If both ask at once, the question of the
- * lower node id goes before the other. Each question has a number, and an answer tells which questions of the answerer's own it takes back:
- * that is how a question that comes late is told from that of a peer that has lost the connection without our knowing.
+ * Two members share one connection for both directions. The dialer uses a new connection only after
+ * the other side has accepted it in a handshake, so nothing is sent on a connection that is then
+ * discarded. If both send a hello at once, the lower node ID wins. Hellos are numbered, and a
+ * response carries the number of hellos that its sender withdraws. This distinguishes a delayed
+ * hello from one sent by a peer that has really lost the connection.
  */
 export class PeerLink {
   readonly peerId: NodeId;
@@ -85,12 +89,12 @@ export class PeerLink {
   #connection: Connection | null = null;
   #isDialed = false;
   #attempt: Attempt | null = null;
-  #hellos = 0;
-  /** The peer's word by which {@link #connection} came about. */
-  #agreed: Handshake | null = null;
+  #helloCount = 0;
+  /** The peer's handshake message that established the current connection. */
+  #establishedBy: Handshake | null = null;
   #closed = false;
 
-  /** @param address - null for a peer that may come to us, but whose address we have not learned. */
+  /** @param address - Null if it is not known yet. The peer can still dial this node. */
   constructor(
     peerId: NodeId,
     address: string | null,
@@ -108,23 +112,23 @@ export class PeerLink {
     this.#warnings = new IdentityWarnings(dependencies.logger, peerId);
   }
 
-  /** The connection, if there is one now. If not, this call starts to make one. */
+  /** The current connection. If there is none, starts dialing and returns null. */
   get connection(): Connection | null {
     this.dial();
     return this.#connection;
   }
 
-  /** Where the peer is dialed; null if we have not learned it. */
+  /** The address to dial; null if unknown. */
   get address(): string | null {
     return this.#address;
   }
 
-  /** There is neither a connection nor an address to dial. */
+  /** Whether the link has neither a connection nor an address. */
   get isUnused(): boolean {
     return this.#connection === null && this.#address === null;
   }
 
-  /** Starts to make a connection if there is none, and none is being made. */
+  /** Starts dialing, unless the link is connected, dialing or backing off. */
   dial(): void {
     const address = this.#address;
     if (
@@ -135,7 +139,7 @@ export class PeerLink {
       address === null
     )
       return;
-    const attempt: Attempt = { address, abort: new AbortController(), asked: null };
+    const attempt: Attempt = { address, abort: new AbortController(), handshake: null };
     this.#attempt = attempt;
     this.#dependencies.transport.connect(address, { signal: attempt.abort.signal }).then(
       (connection) => this.#dialed(attempt, connection),
@@ -143,162 +147,164 @@ export class PeerLink {
     );
   }
 
-  /** The peer is to be reached there from now on, or nowhere. A connection that it made to us itself stays. */
+  /**
+   * Changes the peer's address. Closes a connection dialed by this node, but keeps one dialed by
+   * the peer.
+   */
   moveTo(address: string | null): void {
     if (address === this.#address) return;
     this.#address = address;
-    this.#withdraw(closeCodes.gone, "the member has another address");
+    this.#cancelAttempt(closeCodes.gone, "member address changed");
     this.#backoff.reset();
     const connection = this.#connection;
     if (connection === null || !this.#isDialed) return;
     this.#forget();
-    connection.close(closeCodes.gone, "the member has another address");
+    connection.close(closeCodes.gone, "member address changed");
     this.#observer.disconnected();
   }
 
-  /** The peer dialed us, and asks for that connection to be the one. @returns our answer. */
-  take(connection: Connection, hello: Handshake): Handshake {
-    const verdict = this.#self.acquaintances.judge(this.peerId, hello);
+  /** Handles a hello on a connection that the peer dialed. @returns The response. */
+  acceptHello(connection: Connection, hello: Handshake): Handshake {
+    const verdict = this.#self.knownPeers.verify(this.peerId, hello);
     if (verdict !== "accept") {
-      this.#judged(connection.remoteAddress, verdict);
-      return this.#greeting(verdict);
+      this.#warnRejected(connection.remoteAddress, verdict);
+      return this.#createHandshake(verdict);
     }
-    if (!this.#givesWayTo(connection, hello)) return this.#greeting("yield");
-    this.#withdraw(closeCodes.superseded, "the peer's own connection is used");
+    if (!this.#shouldAccept(connection, hello)) return this.#createHandshake("yield");
+    this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
     this.#backoff.end();
     const old = this.#connection;
-    this.#settle(connection, false, hello);
+    this.#establish(connection, false, hello);
     if (old !== null) {
-      // The peer would not have asked if it still had this one: what was on its way there is lost.
-      old.close(closeCodes.superseded, "the peer has made another connection");
+      // The peer has lost the old connection, or it would not have dialed. Messages in flight on it
+      // are lost.
+      old.close(closeCodes.superseded, "the peer opened a new connection");
       this.#observer.disconnected();
     }
-    return this.#greeting("accept");
+    return this.#createHandshake("accept");
   }
 
   close(): void {
     this.#closed = true;
     this.#backoff.end();
-    this.#withdraw(closeCodes.gone, "the node closes");
-    this.#connection?.close(closeCodes.gone, "the node closes");
+    this.#cancelAttempt(closeCodes.gone, "node is closing");
+    this.#connection?.close(closeCodes.gone, "node is closing");
   }
 
-  #givesWayTo(connection: Connection, { life, hellos }: Handshake): boolean {
+  #shouldAccept(connection: Connection, { incarnation, helloCount }: Handshake): boolean {
     if (this.#closed || connection === this.#connection) return false;
-    const agreed = this.#agreed;
-    if (agreed?.life === life && hellos <= agreed.hellos) return false;
-    const hasAsked = this.#attempt !== null && this.#attempt.asked !== null;
-    return !(hasAsked && this.#self.id < this.peerId);
+    const agreed = this.#establishedBy;
+    if (agreed?.incarnation === incarnation && helloCount <= agreed.helloCount) return false;
+    const hasSentHello = this.#attempt !== null && this.#attempt.handshake !== null;
+    return !(hasSentHello && this.#self.id < this.peerId);
   }
 
   #dialed(attempt: Attempt, connection: Connection): void {
-    if (attempt !== this.#attempt)
-      return connection.close(closeCodes.superseded, "the dial was given up");
+    if (attempt !== this.#attempt) return connection.close(closeCodes.superseded, "dial cancelled");
     const { name, nodeId } = connection.peer;
     if (nodeId !== this.peerId) {
       connection.close(
         closeCodes.wrongNode,
         `expected node ${this.peerId} at ${attempt.address}, found ${name}`,
       );
-      // Whoever took the peer's place may have taken its address too.
-      if (this.#observer.isHomeOf(nodeId, attempt.address))
+      // A member that replaced the peer may have taken over its address.
+      if (this.#observer.isAddressOf(nodeId, attempt.address))
         this.#dependencies.logger.debug(
           { peer: this.peerId, found: nodeId },
-          "Another member is where a peer was.",
+          "Peer's address now belongs to another member",
         );
       else this.#warnings.wrongNode(attempt.address, name);
-      return this.#unreached();
+      return this.#onUnreachable();
     }
     this.#observer.dialed(connection);
-    this.#ask(attempt, connection);
+    this.#startHandshake(attempt, connection);
   }
 
-  #ask(attempt: Attempt, connection: Connection): void {
-    this.#hellos += 1;
-    const noAnswer = (): void => this.#answered(attempt, connection, null);
-    const asked = {
+  #startHandshake(attempt: Attempt, connection: Connection): void {
+    this.#helloCount += 1;
+    const noResponse = (): void => this.#onResponse(attempt, connection, null);
+    const handshake = {
       connection,
-      timer: this.#dependencies.scheduler.setTimer(answerTimeoutMs, noAnswer),
+      timer: this.#dependencies.scheduler.setTimer(handshakeTimeoutMs, noResponse),
       stop: (): void => undefined,
     };
-    attempt.asked = asked;
+    attempt.handshake = handshake;
     try {
-      asked.stop = sendHandshake(connection, this.#greeting("hello"), (answer) =>
-        this.#answered(attempt, connection, answer),
+      handshake.stop = sendHandshake(connection, this.#createHandshake("hello"), (response) =>
+        this.#onResponse(attempt, connection, response),
       );
     } catch {
-      // It was closed in this very moment.
-      noAnswer();
+      // The connection has just closed.
+      noResponse();
     }
   }
 
-  #answered(attempt: Attempt, connection: Connection, answer: Handshake | null): void {
+  #onResponse(attempt: Attempt, connection: Connection, response: Handshake | null): void {
     if (attempt !== this.#attempt) return;
-    if (answer?.kind === "storageIdMismatch" || answer?.kind === "clusterIdMismatch") {
-      this.#refused(attempt.address, answer.kind);
-      return this.#giveUp(answer.kind);
+    if (response?.kind === "storageIdMismatch" || response?.kind === "clusterIdMismatch") {
+      this.#onRejected(attempt.address, response.kind);
+      return this.#rejectAttempt(response.kind);
     }
-    if (answer?.kind === "accept") {
-      const verdict = this.#self.acquaintances.judge(this.peerId, answer);
+    if (response?.kind === "accept") {
+      const verdict = this.#self.knownPeers.verify(this.peerId, response);
       if (verdict !== "accept") {
-        this.#judged(attempt.address, verdict);
-        return this.#giveUp(verdict);
+        this.#warnRejected(attempt.address, verdict);
+        return this.#rejectAttempt(verdict);
       }
-      attempt.asked?.timer.cancel();
+      attempt.handshake?.timer.cancel();
       this.#attempt = null;
-      return this.#settle(connection, true, answer);
+      return this.#establish(connection, true, response);
     }
-    if (answer === null) {
-      this.#withdraw(closeCodes.noAnswer, "the peer did not say whether to use this connection");
+    if (response === null) {
+      this.#cancelAttempt(closeCodes.noResponse, "no handshake response");
       this.#dependencies.logger.debug(
         { peer: this.peerId },
-        "A peer was reached, but did not answer.",
+        "Peer did not respond to the handshake",
       );
-      return this.#unreached();
+      return this.#onUnreachable();
     }
-    // No failure: the peer is about to give us a connection of its own. Should it not, we ask again after the pause.
-    this.#withdraw(closeCodes.superseded, "the peer's own connection is used");
+    // Not a failure: the peer is about to provide its own connection. If it does not, dial again
+    // after the backoff.
+    this.#cancelAttempt(closeCodes.superseded, "using the connection dialed by the peer");
     this.#backoff.pause();
   }
 
-  #judged(address: string, verdict: HandshakeError | "yield"): void {
-    if (verdict === "yield") this.#warnings.doubted(address);
-    else this.#warnings.objected(address, "local", verdict);
+  #warnRejected(address: string, verdict: HandshakeError | "yield"): void {
+    if (verdict === "yield") this.#warnings.undecided(address);
+    else this.#warnings.handshakeRejected(address, "local", verdict);
   }
 
-  #refused(address: string, objection: HandshakeError): void {
-    this.#warnings.objected(address, "remote", objection);
-    this.#observer.refused(objection);
+  #onRejected(address: string, handshakeError: HandshakeError): void {
+    this.#warnings.handshakeRejected(address, "remote", handshakeError);
+    this.#observer.rejected(handshakeError);
   }
 
-  #giveUp(verdict: HandshakeError | "yield"): void {
-    const code = verdict === "yield" ? closeCodes.unsure : closeCodes[verdict];
-    this.#withdraw(
+  #rejectAttempt(verdict: HandshakeError | "yield"): void {
+    const code = verdict === "yield" ? closeCodes.undecided : closeCodes[verdict];
+    this.#cancelAttempt(
       code,
       verdict === "yield"
-        ? "nobody can tell yet whether it is the member that it was"
-        : "the two do not belong together",
+        ? "cannot verify the storage ID without a leader"
+        : "storage ID or cluster ID mismatch",
     );
-    this.#unreached();
+    this.#onUnreachable();
   }
 
-  #settle(connection: Connection, isDialed: boolean, word: Handshake): void {
+  #establish(connection: Connection, isDialed: boolean, message: Handshake): void {
     this.#connection = connection;
     this.#isDialed = isDialed;
-    this.#agreed = word;
+    this.#establishedBy = message;
     this.#warnings.clear();
-    this.#self.acquaintances.met(this.peerId, word);
+    this.#self.knownPeers.record(this.peerId, message);
     const openedAt = this.#dependencies.clock.now();
     void connection.closed.then((close) => {
       if (connection !== this.#connection) return;
-      this.#dependencies.logger.debug(
-        { peer: this.peerId, ...close },
-        "The connection to a peer was closed.",
-      );
+      this.#dependencies.logger.debug({ peer: this.peerId, ...close }, "Peer connection closed");
       this.#forget();
-      // A peer that dialed us learned only by our answer who we are.
-      const objection = close.by === "remote" ? objectionOf(close.code) : null;
-      if (objection !== null) this.#refused(connection.remoteAddress, objection);
+      // A dialer learns this node's identity only from the response, so its rejection arrives as a
+      // close code.
+      const handshakeError = close.by === "remote" ? toHandshakeError(close.code) : null;
+      if (handshakeError !== null) this.#onRejected(connection.remoteAddress, handshakeError);
       if (!this.#closed) this.#backoff.lost(this.#dependencies.clock.now() - openedAt);
       this.#observer.disconnected();
     });
@@ -307,50 +313,47 @@ export class PeerLink {
   #forget(): void {
     this.#connection = null;
     this.#isDialed = false;
-    this.#agreed = null;
+    this.#establishedBy = null;
   }
 
-  /** Gives the attempt up that is under way, if one is. */
-  #withdraw(code: number, reason: string): void {
+  /** Cancels the dial or handshake in progress, if any. */
+  #cancelAttempt(code: number, reason: string): void {
     const attempt = this.#attempt;
     if (attempt === null) return;
     this.#attempt = null;
     attempt.abort.abort();
-    attempt.asked?.timer.cancel();
-    attempt.asked?.stop();
-    attempt.asked?.connection.close(code, reason);
+    attempt.handshake?.timer.cancel();
+    attempt.handshake?.stop();
+    attempt.handshake?.connection.close(code, reason);
   }
 
   #failed(attempt: Attempt, error: unknown): void {
     if (attempt !== this.#attempt) return;
     const { address } = attempt;
-    const refusal = getIdentityRejection(error);
-    if (refusal === null)
-      this.#dependencies.logger.debug(
-        { peer: this.peerId, address, error },
-        "A peer could not be reached.",
-      );
-    else this.#warnings.refused(address, refusal);
-    this.#unreached();
+    const rejection = getIdentityRejection(error);
+    if (rejection === null)
+      this.#dependencies.logger.debug({ peer: this.peerId, address, error }, "Failed to dial peer");
+    else this.#warnings.rejected(address, rejection);
+    this.#onUnreachable();
   }
 
-  #unreached(): void {
+  #onUnreachable(): void {
     this.#attempt = null;
     this.#backoff.pause();
     this.#observer.disconnected();
   }
 
-  #greeting(kind: Handshake["kind"]): Handshake {
+  #createHandshake(kind: Handshake["kind"]): Handshake {
     return {
       kind,
-      life: this.#self.life,
-      hellos: this.#hellos,
-      ...this.#self.acquaintances.origin,
+      incarnation: this.#self.incarnation,
+      helloCount: this.#helloCount,
+      ...this.#self.knownPeers.identity,
     };
   }
 }
 
-function objectionOf(code: number): HandshakeError | null {
+function toHandshakeError(code: number): HandshakeError | null {
   if (code === closeCodes.storageIdMismatch) return "storageIdMismatch";
   return code === closeCodes.clusterIdMismatch ? "clusterIdMismatch" : null;
 }

@@ -8,24 +8,30 @@ import { acceptHandshake, type Handshake, linkProtocol } from "./handshake.js";
 import type { HandshakeError, KnownPeers } from "./known-peers.js";
 import { type LinkDependencies, type LocalNode, PeerLink } from "./peer-link.js";
 
-/** The stream codes for a protocol that this node does not speak, and for one that is not the peer's to speak. */
+/** Stream reset codes: the protocol is unknown; the peer may not use it. */
 const unknownProtocol = 3;
-const notForYou = 4;
+const notPermitted = 4;
 
-/** All connections of a node: one to each other member, whoever dialed it, and those of clients; their streams are sorted by protocol. */
+/**
+ * Manages a node's connections, one per member plus those of clients, and routes their streams by
+ * protocol.
+ */
 export class Peers {
-  /** To the other members, and to members that came to us before we have learned their address, a newcomer's leader for one. */
+  /**
+   * Includes members that connected before their address was known, such as the leader of a joining
+   * node.
+   */
   readonly #links = new Map<NodeId, PeerLink>();
   readonly #id: NodeId;
-  readonly #life: number;
+  readonly #incarnation: number;
   readonly #cluster: string;
   readonly #rpc: Pick<Rpc, "acceptStream">;
   readonly #dependencies: LinkDependencies;
   readonly #backoff: BackoffOptions;
   #network: TransportPeerNetwork | null = null;
   #self: LocalNode | null = null;
-  /** Told that a member refuses us. */
-  onRejected: ((by: NodeId, objection: HandshakeError) => void) | null = null;
+  /** Called when a member rejects this node's handshake. */
+  onRejected: ((by: NodeId, handshakeError: HandshakeError) => void) | null = null;
 
   constructor(
     own: { readonly cluster: string; readonly id: NodeId },
@@ -34,26 +40,26 @@ export class Peers {
     backoff: BackoffOptions,
   ) {
     this.#id = own.id;
-    this.#life = dependencies.random.uint32();
+    this.#incarnation = dependencies.random.uint32();
     this.#cluster = own.cluster;
     this.#rpc = rpc;
     this.#dependencies = dependencies;
     this.#backoff = backoff;
   }
 
-  /** Where Raft's streams go; set once, before any connection comes in. */
+  /** The handler of Raft streams. Set it once, before any connection is accepted. */
   set network(network: TransportPeerNetwork) {
     this.#network = network;
   }
 
-  /** We know who we are, and whom we have met. Whoever comes before that is put off. */
-  start(acquaintances: KnownPeers): void {
-    this.#self = { id: this.#id, life: this.#life, acquaintances };
+  /** Enables handshakes. Until then, every hello gets a `yield` response. */
+  start(knownPeers: KnownPeers): void {
+    this.#self = { id: this.#id, incarnation: this.#incarnation, knownPeers };
   }
 
   /**
-   * These are the members now, at these addresses. One that is new, or at a new address, is dialed; one that is gone is let go. Has no effect until
-   * we are introduced.
+   * Updates the members and their addresses. Dials new and moved members, and stops dialing removed
+   * ones. Has no effect before {@link start}.
    */
   setMembers(members: readonly Member[]): void {
     const self = this.#self;
@@ -62,7 +68,7 @@ export class Peers {
       if (id === this.#id) continue;
       const link = this.#linkTo(id, self);
       link.moveTo(address);
-      // Dialed at once: the first thing that we have to say may be a request for a vote, which nobody repeats.
+      // Dial now: the first message may be a vote request, which is not retransmitted.
       link.dial();
     }
     for (const [id, link] of this.#links) {
@@ -72,16 +78,19 @@ export class Peers {
     }
   }
 
-  /** The live connection to a member, or null while it is being made. One whose address we have not learned is answered where it came. */
+  /**
+   * Returns the connection to a member, or null while there is none. A member with an unknown
+   * address is reached over the connection it dialed.
+   */
   connectionTo(id: NodeId): Connection | null {
     return this.#links.get(id)?.connection ?? null;
   }
 
-  /** Takes a connection that came in. */
+  /** Handles an incoming connection. */
   accept(connection: Connection): void {
     connection.onStream = (stream) => {
-      if (stream.protocol === linkProtocol) this.#greeted(stream, connection);
-      else this.#take(stream, connection);
+      if (stream.protocol === linkProtocol) this.#onHandshake(stream, connection);
+      else this.#routeStream(stream, connection);
     };
   }
 
@@ -89,19 +98,19 @@ export class Peers {
     for (const link of this.#links.values()) link.close();
   }
 
-  #greeted(stream: Stream, connection: Connection): void {
+  #onHandshake(stream: Stream, connection: Connection): void {
     const { nodeId } = connection.peer;
     if (nodeId === null || nodeId === this.#id || this.#isForeign(connection))
-      return refuse(stream, notForYou);
+      return rejectStream(stream, notPermitted);
     acceptHandshake(stream, (hello) => {
-      if (this.#self === null) return notYet(this.#life);
-      const answer = this.#linkTo(nodeId, this.#self).take(connection, hello);
+      if (this.#self === null) return createYield(this.#incarnation);
+      const response = this.#linkTo(nodeId, this.#self).acceptHello(connection, hello);
       this.#forgetUnused(nodeId);
-      return answer;
+      return response;
     });
   }
 
-  #take(stream: Stream, connection: Connection): void {
+  #routeStream(stream: Stream, connection: Connection): void {
     if (this.#network !== null && !this.#isForeign(connection)) {
       if (stream.protocol === raftProtocol) return this.#network.accept(stream, connection);
       if (stream.protocol === snapshotProtocol)
@@ -110,12 +119,15 @@ export class Peers {
     if (this.#rpc.acceptStream(stream, connection)) return;
     this.#dependencies.logger.warn(
       { peer: connection.peer.name, protocol: stream.protocol },
-      "A peer asked for a protocol that this node does not speak.",
+      "Peer requested an unsupported protocol",
     );
-    refuse(stream, unknownProtocol);
+    rejectStream(stream, unknownProtocol);
   }
 
-  /** Of another cluster: a transport may admit such peers for the application's methods, and their node ids are not ours. */
+  /**
+   * Whether the peer belongs to another cluster. A transport may admit it for application methods,
+   * but its node ID has no meaning here.
+   */
   #isForeign({ peer }: Connection): boolean {
     return peer.cluster !== null && peer.cluster !== this.#cluster;
   }
@@ -125,14 +137,15 @@ export class Peers {
     if (known !== undefined) return known;
     const link = new PeerLink(id, null, self, this.#dependencies, this.#backoff, {
       dialed: (connection) => {
-        connection.onStream = (stream) => this.#take(stream, connection);
+        connection.onStream = (stream) => this.#routeStream(stream, connection);
       },
       disconnected: () => {
         this.#network?.disconnected(id);
         this.#forgetUnused(id);
       },
-      refused: (objection) => this.onRejected?.(id, objection),
-      isHomeOf: (other, address) => other !== null && this.#links.get(other)?.address === address,
+      rejected: (handshakeError) => this.onRejected?.(id, handshakeError),
+      isAddressOf: (other, address) =>
+        other !== null && this.#links.get(other)?.address === address,
     });
     this.#links.set(id, link);
     return link;
@@ -143,18 +156,21 @@ export class Peers {
   }
 }
 
-/** The peer asks again after a pause, or is asked. */
-const notYet = (life: number): Handshake => ({
+/**
+ * The response before {@link Peers.start}. The peer retries after its backoff, or this node dials
+ * it.
+ */
+const createYield = (incarnation: number): Handshake => ({
   kind: "yield",
-  life,
-  hellos: 0,
+  incarnation,
+  helloCount: 0,
   storageId: 0,
   clusterId: 0,
   isInitialMember: false,
   isLogEmpty: false,
 });
 
-function refuse(stream: Stream, code: number): void {
+function rejectStream(stream: Stream, code: number): void {
   stream.reset(code);
   stream.stop(code);
 }

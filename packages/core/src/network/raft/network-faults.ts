@@ -2,23 +2,25 @@ import type { NodeId, Random, Scheduler } from "@octopii/interfaces";
 import type { Message, PeerNetwork, PeerReceiver } from "@octopii/raft";
 
 /**
- * Faults between one node and the others, for tests of your own on real nodes: what its Raft sends and receives passes through here. Where
- * both ends of a link have faults, they add up. Members that are not named are all of them; a later call replaces an earlier one for the same
- * members and kind of fault.
+ * Injects network faults between one real node and its peers, for application tests. Faults apply
+ * to Raft traffic in both directions, and faults set on both ends of a link add up. Omitting
+ * `members` means all members. A later call replaces an earlier fault of the same kind for the same
+ * members.
  */
 export interface NetworkFaults {
-  /** Loses each of Raft's messages with this probability, from 0 to 1. */
+  /** Drops each Raft message with this probability, from 0 to 1. */
   drop(probability: number, members?: readonly NodeId[]): void;
-  /** Holds each of Raft's messages back for so long, in each direction. */
+  /** Delays each Raft message by `delayMs`, in each direction. */
   delay(delayMs: number, members?: readonly NodeId[]): void;
   /**
-   * Cuts the node off: neither Raft's messages nor snapshots pass, and no call or transfer of this node's begins. Connections stay open, so it does
-   * not stop clients, calls and transfers under way, or those that another member begins, unless that is partitioned too.
+   * Blocks Raft messages and snapshots, and stops this node from starting calls and transfers.
+   * Connections stay open, so it does not affect clients, calls and transfers in progress, or those
+   * started by a member that is not partitioned itself.
    */
   partition(members?: readonly NodeId[]): void;
-  /** Ends all faults. */
+  /** Removes all faults. */
   clear(members?: readonly NodeId[]): void;
-  /** What is in effect between the node and a member. */
+  /** Returns the faults in effect between this node and `member`. */
   of(member: NodeId): LinkFaults;
 }
 
@@ -31,7 +33,7 @@ export interface LinkFaults {
 
 const none: LinkFaults = { drop: 0, delayMs: 0, isCut: false };
 
-/** Makes faults for one node, none of them in effect: `createNode(options, { stateMachine, faults })`. */
+/** Creates an empty set of faults for one node: `createNode(options, { stateMachine, faults })`. */
 export function createNetworkFaults(): NetworkFaults {
   return new FaultTable();
 }
@@ -42,13 +44,15 @@ class FaultTable implements NetworkFaults {
 
   drop(probability: number, members?: readonly NodeId[]): void {
     if (!(probability >= 0 && probability <= 1))
-      throw new RangeError(`A probability is a number from 0 to 1, not ${String(probability)}.`);
+      throw new RangeError(`probability must be a number from 0 to 1, got ${String(probability)}.`);
     this.#set({ drop: probability }, members);
   }
 
   delay(delayMs: number, members?: readonly NodeId[]): void {
     if (!(delayMs >= 0 && Number.isFinite(delayMs)))
-      throw new RangeError(`A delay is a number of milliseconds, not ${String(delayMs)}.`);
+      throw new RangeError(
+        `delayMs must be a finite number of at least 0, got ${String(delayMs)}.`,
+      );
     this.#set({ delayMs }, members);
   }
 
@@ -72,7 +76,7 @@ class FaultTable implements NetworkFaults {
   }
 }
 
-/** A network with faults. */
+/** Applies {@link NetworkFaults} to a peer network. */
 export class FaultyNetwork implements PeerNetwork {
   readonly #network: PeerNetwork;
   readonly #faults: NetworkFaults;
@@ -87,7 +91,7 @@ export class FaultyNetwork implements PeerNetwork {
   }
 
   send(to: NodeId, messages: readonly Message[]): void {
-    this.#pass(to, messages, (passed) => this.#network.send(to, passed));
+    this.#applyFaults(to, messages, (passed) => this.#network.send(to, passed));
   }
 
   async sendSnapshot(
@@ -96,20 +100,20 @@ export class FaultyNetwork implements PeerNetwork {
     chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): Promise<void> {
-    await this.#network.sendSnapshot(to, message, this.#passing(to, chunks), signal);
+    await this.#network.sendSnapshot(to, message, this.#filterChunks(to, chunks), signal);
   }
 
   attach(group: number, receiver: PeerReceiver): () => void {
     return this.#network.attach(group, {
       receive: (from, messages) =>
-        this.#pass(from, messages, (passed) => receiver.receive(from, passed)),
+        this.#applyFaults(from, messages, (passed) => receiver.receive(from, passed)),
       receiveSnapshot: (from, message, chunks) =>
-        receiver.receiveSnapshot(from, message, this.#passing(from, chunks)),
+        receiver.receiveSnapshot(from, message, this.#filterChunks(from, chunks)),
       unreachable: (peer) => receiver.unreachable(peer),
     });
   }
 
-  #pass(
+  #applyFaults(
     member: NodeId,
     messages: readonly Message[],
     deliver: (messages: readonly Message[]) => void,
@@ -121,20 +125,18 @@ export class FaultyNetwork implements PeerNetwork {
     if (passed.length === 0) return;
     if (delayMs === 0) return deliver(passed);
     this.#scheduler.setTimer(delayMs, () => {
-      // Cut meanwhile: what was on its way is lost, too.
+      // A partition also drops messages that were already delayed.
       if (!this.#faults.of(member).isCut) deliver(passed);
     });
   }
 
-  async *#passing(
+  async *#filterChunks(
     member: NodeId,
     chunks: AsyncIterable<Uint8Array>,
   ): AsyncGenerator<Uint8Array, void, void> {
     const check = (): void => {
       if (this.#faults.of(member).isCut)
-        throw new Error(
-          `A partition that a test has made lies between this node and node ${member}.`,
-        );
+        throw new Error(`An injected partition separates this node from node ${member}.`);
     };
     check();
     for await (const chunk of chunks) {

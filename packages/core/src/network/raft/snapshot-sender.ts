@@ -2,19 +2,19 @@ import type { Stream } from "@octopii/interfaces";
 import type { InstallSnapshot } from "@octopii/raft";
 import { interrupted, SnapshotError } from "../../types/snapshot-error.js";
 import { FrameSource } from "../framing/frame-source.js";
-import { decodeAnswer, maxDataBytes, maxFrameBytes, SnapshotEncoder } from "./snapshot-frames.js";
+import { decodeResponse, maxDataBytes, maxFrameBytes, SnapshotEncoder } from "./snapshot-frames.js";
 
-/** One snapshot on its way to a peer. */
+/** Sends one snapshot to a peer. */
 export class SnapshotSender {
   readonly #stream: Stream;
   readonly #peerName: string;
   readonly #source: FrameSource;
-  /** Settles with the peer's answer, or with what kept it from coming. */
-  readonly #answered: Promise<void>;
-  #isOver = false;
+  /** Settles when the peer responds or the transfer fails. */
+  readonly #response: Promise<void>;
+  #isFinished = false;
   #isEnded = false;
-  #isTaken = false;
-  /** Ends the one wait that is under way, when there is nothing more to send. */
+  #isAccepted = false;
+  /** Ends the pending wait once the transfer is over. */
   #interrupt: (() => void) | null = null;
 
   constructor(stream: Stream, peerName: string) {
@@ -23,50 +23,55 @@ export class SnapshotSender {
     this.#source = new FrameSource(stream, maxFrameBytes);
     stream.onClose = ({ error }) => {
       const how = error === null ? "" : ` (${error.by}, code ${error.code})`;
-      this.#source.closed(interrupted(`The stream to ${peerName} broke${how} before the answer.`));
+      this.#source.closed(
+        interrupted(`The stream to ${peerName} closed${how} before the response arrived.`),
+      );
     };
-    this.#answered = this.#readAnswer();
+    this.#response = this.#readResponse();
     const over = (): void => {
-      this.#isOver = true;
+      this.#isFinished = true;
       this.#interrupt?.();
     };
-    this.#answered.then(over, over);
+    this.#response.then(over, over);
   }
 
-  /** Sends all of it, unless the answer comes before. Resolves when the peer has taken it. Pulls `chunks` only when there is room. */
+  /**
+   * Sends the snapshot, stopping early if the peer responds first. Resolves when the peer has
+   * accepted it. Reads from `chunks` only when the stream has capacity.
+   */
   async send(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const iterator = chunks[Symbol.asyncIterator]();
     let isDone = false;
     try {
       const encoder = new SnapshotEncoder();
       await this.#write(encoder.message(message));
-      while (!this.#isOver) {
-        const next = await this.#unlessOver(iterator.next());
+      while (!this.#isFinished) {
+        const next = await this.#unlessFinished(iterator.next());
         isDone = next?.done === true;
         if (next === null || next.done === true) break;
         await this.#writeData(encoder, next.value);
       }
       if (isDone && (await this.#write(encoder.end()))) this.#end();
     } finally {
-      // Not awaited: a source that hangs in `next` would hang here as well.
+      // Not awaited: if the source is stuck in `next`, `return` would hang too.
       if (!isDone) iterator.return?.().catch(() => undefined);
     }
-    await this.#answered;
-    this.#isTaken = true;
+    await this.#response;
+    this.#isAccepted = true;
   }
 
-  /** Ends everything with `reason`, unless the answer is there already. */
-  giveUp(reason: unknown): void {
+  /** Fails the transfer with `reason`, unless the response has already arrived. */
+  abort(reason: unknown): void {
     this.#source.fail(reason);
   }
 
-  /** Lets go of the stream. */
+  /** Releases the stream, resetting it if the transfer is incomplete. */
   close(): void {
     this.#stream.onClose = null;
     this.#stream.onReadable = null;
     this.#stream.onDrain = null;
-    this.giveUp(interrupted("The transfer is over."));
-    if (!this.#isEnded || !this.#isTaken) this.#stream.reset(0);
+    this.abort(interrupted("The snapshot transfer was closed."));
+    if (!this.#isEnded || !this.#isAccepted) this.#stream.reset(0);
     this.#stream.stop(0);
   }
 
@@ -75,38 +80,41 @@ export class SnapshotSender {
     this.#stream.end();
   }
 
-  async #readAnswer(): Promise<void> {
+  async #readResponse(): Promise<void> {
     const frame = await this.#source.next();
     if (frame === null)
-      throw interrupted(`${this.#peerName} ended the stream of a snapshot without an answer.`);
-    const refusal = decodeAnswer(frame);
-    if (refusal === null) return;
-    const message = `${this.#peerName} refused the snapshot: ${refusal}`;
+      throw interrupted(`${this.#peerName} ended the snapshot stream without a response.`);
+    const rejection = decodeResponse(frame);
+    if (rejection === null) return;
+    const message = `${this.#peerName} rejected the snapshot: ${rejection}`;
     throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_REJECTED", message, {
       details: {
         peer: this.#peerName,
-        reason: refusal,
+        reason: rejection,
       },
     });
   }
 
   async #writeData(encoder: SnapshotEncoder, data: Uint8Array): Promise<void> {
-    for (let at = 0; at < data.length && !this.#isOver; at += maxDataBytes) {
+    for (let at = 0; at < data.length && !this.#isFinished; at += maxDataBytes) {
       await this.#write(encoder.data(data.subarray(at, at + maxDataBytes)));
     }
   }
 
-  /** Resolves when there is room for the next frame. @returns false if the peer takes no more; its answer says why. */
+  /**
+   * Writes a frame and waits for capacity. @returns False if the peer has stopped reading; its
+   * response says reason.
+   */
   async #write(chunks: readonly Uint8Array[]): Promise<boolean> {
     let hasRoom = true;
     try {
       for (const chunk of chunks) hasRoom = this.#stream.write(chunk) && hasRoom;
     } catch {
-      await this.#unlessOver(this.#answered);
+      await this.#unlessFinished(this.#response);
       return false;
     }
-    if (!hasRoom) await this.#unlessOver(this.#drained());
-    return !this.#isOver;
+    if (!hasRoom) await this.#unlessFinished(this.#drained());
+    return !this.#isFinished;
   }
 
   #drained(): Promise<void> {
@@ -115,11 +123,14 @@ export class SnapshotSender {
     });
   }
 
-  /** What `work` gives; null if everything is over before. Leaves nothing behind on a promise that lives long. */
-  #unlessOver<Value>(work: Promise<Value>): Promise<Value | null> {
+  /**
+   * Resolves with the result of `work`, or null if the transfer ends first. Unlike `Promise.race`,
+   * it leaks no reactions on a long-lived promise.
+   */
+  #unlessFinished<Value>(work: Promise<Value>): Promise<Value | null> {
     return new Promise((resolve, reject) => {
       this.#interrupt = () => resolve(null);
-      if (this.#isOver) resolve(null);
+      if (this.#isFinished) resolve(null);
       work.then(resolve, reject);
     });
   }

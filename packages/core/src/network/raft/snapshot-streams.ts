@@ -3,7 +3,7 @@ import type { InstallSnapshot } from "@octopii/raft";
 import { interrupted } from "../../types/snapshot-error.js";
 import { FrameSource } from "../framing/frame-source.js";
 import {
-  encodeAnswer,
+  encodeResponse,
   maxFrameBytes,
   SnapshotDecoder,
   snapshotProtocol,
@@ -14,14 +14,17 @@ export { snapshotProtocol };
 
 /** Limits of {@link SnapshotStreams}. */
 export interface SnapshotStreamLimits {
-  /** Snapshots that come in from one peer at once; others are refused. */
+  /** Concurrent incoming snapshots per peer. Further ones are rejected. */
   readonly maxReceivingPerPeer: number;
 }
 
-/** One: a leader sends a follower of its group one at a time, and so do we. */
+/** A leader sends a follower one snapshot at a time. */
 export const snapshotStreamDefaults: SnapshotStreamLimits = { maxReceivingPerPeer: 1 };
 
-/** Takes a snapshot: {@link PeerReceiver.receiveSnapshot} of its group. */
+/**
+ * Handles an incoming snapshot, usually by calling its group's
+ * {@link PeerReceiver.receiveSnapshot}.
+ */
 export type ReceiveSnapshot = (
   from: NodeId,
   message: InstallSnapshot,
@@ -29,8 +32,9 @@ export type ReceiveSnapshot = (
 ) => Promise<void>;
 
 /**
- * Carries each snapshot on a stream of its own, `snapshotProtocol`, at the pace of its receiver: on either side no more is in memory than the
- * stream's window and a frame. What arrives is checked, whole, before the last `next` of the receiver's iteration says that it was the last.
+ * Transfers each snapshot on its own stream, at the receiver's pace. Neither side buffers more than
+ * the stream's window and one frame. The receiver's iteration ends only after the whole snapshot
+ * has been verified.
  */
 export class SnapshotStreams {
   readonly #limits: SnapshotStreamLimits;
@@ -43,10 +47,14 @@ export class SnapshotStreams {
   }
 
   /**
-   * Sends a snapshot; resolves when the peer has taken it. If that fails, the stream is reset and the iteration of `chunks` ended.
-   * @param chunks - of any length; they belong to the stream from then on. Pulled one at a time, when the stream has room.
-   * @throws {SnapshotError} `SNAPSHOT_REFUSED` with the peer's sentence; `SNAPSHOT_INTERRUPTED` if the stream broke. What `chunks` threw, the
-   * reason of `signal`, or what the connection throws if it cannot open a stream.
+   * Sends a snapshot and resolves when the peer has accepted it. On failure, the stream is reset
+   * and the iteration of `chunks` is ended.
+   * @param chunks - Chunks of any size, read one at a time as the stream has capacity. The stream
+   *   takes ownership of them.
+   * @throws {SnapshotError} `SNAPSHOT_REJECTED` with the peer's reason, or `SNAPSHOT_INTERRUPTED`
+   *   if the stream failed.
+   * @throws the error of `chunks`, the reason of `signal`, or the connection's error if it cannot
+   *   open a stream.
    */
   async sendSnapshot(
     connection: Connection,
@@ -59,7 +67,7 @@ export class SnapshotStreams {
       connection.openStream(snapshotProtocol),
       connection.peer.name,
     );
-    const aborted = (): void => sender.giveUp(signal.reason);
+    const aborted = (): void => sender.abort(signal.reason);
     signal.addEventListener("abort", aborted, { once: true });
     try {
       await sender.send(message, chunks);
@@ -70,25 +78,26 @@ export class SnapshotStreams {
   }
 
   /**
-   * Takes over a stream that a peer opened for `snapshotProtocol`. Never throws; everything that goes wrong is logged, and told to the peer.
-   * @param receive - called once the message has come and was found sound. Its `chunks` can be iterated once; the iteration throws when the
-   * stream breaks or holds what it should not. It may settle at any time: the sender is told at once, a wait for chunks ends, and the rest is
-   * not read.
+   * Handles an incoming `snapshotProtocol` stream. Never throws: failures are logged and reported
+   * to the peer.
+   * @param receive - Called once a valid message has arrived. Its `chunks` can be iterated once,
+   *   and throw if the stream fails or is invalid. If it settles early, the response is sent
+   *   immediately and the remaining data is not read.
    */
   acceptSnapshot(stream: Stream, connection: Connection, receive: ReceiveSnapshot): void {
     const { nodeId, name } = connection.peer;
-    if (nodeId === null) return this.#answer(stream, name, "only a member may send one.");
+    if (nodeId === null) return this.#respond(stream, name, "only members may send snapshots.");
     const receiving = this.#receiving.get(nodeId) ?? 0;
     if (receiving >= this.#limits.maxReceivingPerPeer)
-      return this.#answer(stream, name, "another one from the same node is on its way.");
+      return this.#respond(stream, name, "another snapshot from the same node is in progress.");
     this.#receiving.set(nodeId, receiving + 1);
-    void this.#receive(stream, nodeId, name, receive).then((refusal) => {
+    void this.#receive(stream, nodeId, name, receive).then((rejection) => {
       this.#forget(nodeId);
-      this.#answer(stream, name, refusal);
+      this.#respond(stream, name, rejection);
     });
   }
 
-  /** @returns why the snapshot is refused; null if it was taken. Never rejects. */
+  /** Returns the reason for a rejection, or null if the snapshot was accepted. Never rejects. */
   async #receive(
     stream: Stream,
     from: NodeId,
@@ -97,27 +106,27 @@ export class SnapshotStreams {
   ): Promise<string | null> {
     const source = new FrameSource(stream, maxFrameBytes);
     stream.onClose = () =>
-      source.closed(interrupted("The stream broke before the snapshot's end."));
+      source.closed(interrupted("The stream closed before the end of the snapshot."));
     try {
       const decoder = new SnapshotDecoder();
       const message = decoder.message(await nextFrame(source), from);
       await receive(from, message, incoming(source, decoder));
       return null;
     } catch (error) {
-      this.#logger.warn({ peer, error }, "A snapshot that a peer sent was not taken.");
-      return error instanceof Error ? error.message : "it could not be taken.";
+      this.#logger.warn({ peer, error }, "Incoming snapshot rejected");
+      return error instanceof Error ? error.message : "the receiver failed.";
     } finally {
       stream.onClose = null;
-      // Whoever still waits for a chunk waits in vain.
-      source.fail(interrupted("Nobody reads this snapshot any more."));
+      // Unblock any read that is still waiting for a chunk.
+      source.fail(interrupted("The snapshot is no longer being read."));
     }
   }
 
-  #answer(stream: Stream, peer: string, refusal: string | null): void {
+  #respond(stream: Stream, peer: string, rejection: string | null): void {
     try {
-      for (const chunk of encodeAnswer(refusal)) stream.write(chunk);
+      for (const chunk of encodeResponse(rejection)) stream.write(chunk);
     } catch (error) {
-      this.#logger.debug({ peer, error }, "A peer did not wait for the answer to its snapshot.");
+      this.#logger.debug({ peer, error }, "Peer closed the snapshot stream before the response");
     }
     stream.onReadable = null;
     stream.end();
@@ -140,11 +149,12 @@ async function* incoming(
     if (data === null) break;
     yield data;
   }
-  if ((await source.next()) !== null) throw interrupted("The snapshot goes on after its end.");
+  if ((await source.next()) !== null)
+    throw interrupted("The snapshot stream has data after its end frame.");
 }
 
 async function nextFrame(source: FrameSource): Promise<Uint8Array> {
   const frame = await source.next();
-  if (frame === null) throw interrupted("The stream ended before the snapshot did.");
+  if (frame === null) throw interrupted("The stream ended before the end of the snapshot.");
   return frame;
 }

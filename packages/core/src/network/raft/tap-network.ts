@@ -1,9 +1,9 @@
 import type { Message, PeerNetwork } from "@octopii/raft";
 
-/** Sees a message of Raft's as the node hands it to the network, which may lose it, or as it is given one. */
+/** Observes each Raft message that a node sends or receives. A sent message may still be lost. */
 export type MessageTap = (direction: "sent" | "received", message: Message) => void;
 
-/** The same network, at the same pace, with somebody looking on. */
+/** Wraps a network to pass every message to `tap`, without changing its timing. */
 export function tapNetwork(network: PeerNetwork, tap: MessageTap): PeerNetwork {
   return {
     send: (to, messages) => {

@@ -12,7 +12,7 @@ import {
 import { FrameWriter } from "../framing/frame-writer.js";
 import { SnapshotStreams, snapshotStreamDefaults } from "./snapshot-streams.js";
 
-/** Names the streams that carry Raft's messages. */
+/** The protocol name and version of streams that carry Raft messages. */
 export const raftProtocol = "octopii/raft/1";
 
 /** Reset codes of a Raft stream. */
@@ -21,34 +21,34 @@ const notAMember = 2;
 
 /** Limits of a {@link TransportPeerNetwork}. */
 export interface PeerNetworkLimits {
-  /** The longest frame that is accepted; a longer one resets the stream. */
+  /** The largest frame accepted. A larger one stops the stream. */
   readonly maxFrameBytes: number;
-  /** Bytes that wait for a slow peer; what comes beyond is lost, as Raft allows. */
+  /** Bytes queued for a slow peer. Further messages are dropped, which Raft tolerates. */
   readonly maxQueuedBytes: number;
 }
 
-/** The two streams to a peer; they live and die together. */
+/** The two outgoing streams to a peer. They are opened and reset together. */
 class PeerStreams {
   readonly connection: Connection;
   readonly control: FrameWriter;
   readonly entries: FrameWriter;
   readonly #streams: readonly [Stream, Stream];
 
-  /** @param onOver - called when either stream has ended, whoever ended it. */
+  /** @param onClose - Called when either stream closes, for any reason. */
   constructor(
     connection: Connection,
     maxQueuedBytes: number,
-    onOver: (streams: PeerStreams) => void,
+    onClose: (streams: PeerStreams) => void,
   ) {
     this.connection = connection;
     const open = (): Stream => connection.openStream(raftProtocol, { unidirectional: true });
     this.#streams = [open(), open()];
-    for (const stream of this.#streams) stream.onClose = () => onOver(this);
+    for (const stream of this.#streams) stream.onClose = () => onClose(this);
     this.control = new FrameWriter(this.#streams[0], maxQueuedBytes);
     this.entries = new FrameWriter(this.#streams[1], maxQueuedBytes);
   }
 
-  /** Gives both up, so that a fresh pair can take their place. */
+  /** Resets both streams, so that a new pair can replace them. */
   abandon(): void {
     for (const stream of this.#streams) {
       stream.onClose = null;
@@ -58,8 +58,9 @@ class PeerStreams {
 }
 
 /**
- * Carries Raft's messages on two streams to each peer: one for whatever carries data, which must not overtake each other, and one for all the
- * rest, so that a heartbeat never waits behind a long append. Each snapshot has a stream of its own.
+ * Carries Raft messages over transport connections, on two streams per peer. One is for messages
+ * with entries, which must stay in order. The other is for the rest, so that a heartbeat never
+ * waits behind a large append. Each snapshot uses its own stream.
  */
 export class TransportPeerNetwork implements PeerNetwork {
   readonly #connectionTo: (peer: NodeId) => Connection | null;
@@ -69,7 +70,7 @@ export class TransportPeerNetwork implements PeerNetwork {
   readonly #streams = new Map<NodeId, PeerStreams>();
   readonly #snapshots: SnapshotStreams;
 
-  /** @param connectionTo - the live connection to a peer, or null while there is none; it is dialed then. */
+  /** @param connectionTo - Returns the connection to a peer, or starts dialing and returns null. */
   constructor(
     connectionTo: (peer: NodeId) => Connection | null,
     limits: PeerNetworkLimits,
@@ -88,20 +89,20 @@ export class TransportPeerNetwork implements PeerNetwork {
 
   send(to: NodeId, messages: readonly Message[]): void {
     const connection = this.#connectionTo(to);
-    if (connection === null) return this.#lost(to);
+    if (connection === null) return this.#reportUnreachable(to);
     try {
-      const streams = this.#streamsOf(to, connection);
+      const streams = this.#getStreams(to, connection);
       const entries = messages.filter(isOrdered);
       const control =
         entries.length === 0 ? messages : messages.filter((message) => !isOrdered(message));
       const delivered =
         this.#write(streams.control, control) && this.#write(streams.entries, entries);
-      if (!delivered) this.#lost(to);
+      if (!delivered) this.#reportUnreachable(to);
     } catch (error) {
-      // The connection or stream went away under us: the same as a message lost on the way.
-      this.#logger.debug({ peer: to, error }, "Messages to a peer were lost.");
+      // The connection or stream has closed. Treat it as message loss.
+      this.#logger.debug({ peer: to, error }, "Failed to send Raft messages");
       this.#forget(to);
-      this.#lost(to);
+      this.#reportUnreachable(to);
     }
   }
 
@@ -112,35 +113,34 @@ export class TransportPeerNetwork implements PeerNetwork {
     signal: AbortSignal,
   ): Promise<void> {
     const connection = this.#connectionTo(to);
-    if (connection === null) throw new Error(`Node ${to} cannot be reached now.`);
+    if (connection === null)
+      throw new Error(`Cannot send a snapshot: node ${to} is not connected.`);
     await this.#snapshots.sendSnapshot(connection, message, chunks, signal);
   }
 
-  /** Takes over a stream that a peer opened for `snapshotProtocol`. */
+  /** Handles an incoming `snapshotProtocol` stream. */
   acceptSnapshot(stream: Stream, connection: Connection): void {
     this.#snapshots.acceptSnapshot(stream, connection, async (from, message, chunks) => {
       const receiver = this.#receivers.get(message.group);
-      if (receiver === undefined) throw new Error(`This node is not in group ${message.group}.`);
+      if (receiver === undefined)
+        throw new Error(`This node is not a member of group ${message.group}.`);
       await receiver.receiveSnapshot(from, message, chunks);
     });
   }
 
-  /** The connection to `peer` is gone: what was on its way is probably lost. */
+  /** Reports that the connection to `peer` has closed. Messages in flight are probably lost. */
   disconnected(peer: NodeId): void {
     this.#forget(peer);
-    this.#lost(peer);
+    this.#reportUnreachable(peer);
   }
 
-  /** Takes over a stream that a peer opened for {@link raftProtocol}. */
+  /** Handles an incoming {@link raftProtocol} stream. */
   accept(stream: Stream, connection: Connection): void {
     const { nodeId, name } = connection.peer;
     if (nodeId === null) return stream.stop(notAMember);
     const reader = new FrameReader(this.#limits.maxFrameBytes);
-    const refuse = (why: string): void => {
-      this.#logger.warn(
-        { peer: name, why },
-        "A peer sent Raft messages that make no sense; its stream was stopped.",
-      );
+    const reject = (reason: string): void => {
+      this.#logger.warn({ peer: name, reason }, "Stopped a Raft stream after an invalid frame");
       stream.onReadable = null;
       stream.stop(malformedFrame);
     };
@@ -152,14 +152,14 @@ export class TransportPeerNetwork implements PeerNetwork {
       ) {
         reader.push(chunk);
         while (reader.next()) {
-          // What follows nonsense is nonsense.
+          // Ignore everything after an invalid frame.
           if (stream.onReadable === null) continue;
           const messages = decodeMessages(reader.frame);
-          if (typeof messages === "string") refuse(messages);
+          if (typeof messages === "string") reject(messages);
           else this.#deliver(nodeId, messages);
         }
         if (reader.invalidLength !== null)
-          refuse(`A frame is longer than ${this.#limits.maxFrameBytes} bytes.`);
+          reject(`A frame is longer than ${this.#limits.maxFrameBytes} bytes.`);
       }
       if (stream.ended) stream.end();
     };
@@ -175,15 +175,15 @@ export class TransportPeerNetwork implements PeerNetwork {
     }
   }
 
-  #streamsOf(to: NodeId, connection: Connection): PeerStreams {
+  #getStreams(to: NodeId, connection: Connection): PeerStreams {
     const known = this.#streams.get(to);
     if (known?.connection === connection) return known;
     this.#forget(to);
     const streams = new PeerStreams(connection, this.#limits.maxQueuedBytes, (over) => {
       if (this.#streams.get(to) !== over) return;
-      // What it still carried is probably lost.
+      // Messages still in flight on these streams are probably lost.
       this.#forget(to);
-      this.#lost(to);
+      this.#reportUnreachable(to);
     });
     this.#streams.set(to, streams);
     return streams;
@@ -194,13 +194,15 @@ export class TransportPeerNetwork implements PeerNetwork {
     this.#streams.delete(peer);
   }
 
-  /** Writes as few frames as their limit allows. @returns whether all of them found room. */
+  /**
+   * Writes the messages in as few frames as the limit allows. @returns False if any was dropped.
+   */
   #write(writer: FrameWriter, messages: readonly Message[]): boolean {
     let batch: Message[] = [];
     let bytes = 0;
     let delivered = true;
     for (const message of messages) {
-      const size = sizeOf(message);
+      const size = estimateSize(message);
       if (batch.length > 0 && bytes + size > this.#limits.maxFrameBytes) {
         delivered = writer.write(addLengthPrefix(encodeMessages(batch))) && delivered;
         batch = [];
@@ -214,14 +216,15 @@ export class TransportPeerNetwork implements PeerNetwork {
       : writer.write(addLengthPrefix(encodeMessages(batch))) && delivered;
   }
 
-  #lost(peer: NodeId): void {
+  #reportUnreachable(peer: NodeId): void {
     for (const receiver of this.#receivers.values()) receiver.unreachable(peer);
   }
 }
 
 /**
- * Appends must not overtake each other, nor the word of where a forwarded proposal stands be overtaken by the append that commits it:
- * the proposer could not tell its entry apart any more.
+ * Whether a message must use the ordered stream. Appends must stay in order. The response to a
+ * forwarded proposal must also arrive before the append that commits it, or the proposer cannot
+ * recognize its entry.
  */
 function isOrdered({ type }: Message): boolean {
   return (
@@ -229,8 +232,8 @@ function isOrdered({ type }: Message): boolean {
   );
 }
 
-/** A bound on a message's encoded size. */
-function sizeOf(message: Message): number {
+/** An upper bound on a message's encoded size. */
+function estimateSize(message: Message): number {
   let bytes = 128;
   if (message.type === "AppendEntries")
     for (const { data } of message.entries) bytes += 16 + data.length;

@@ -3,17 +3,17 @@ import { configurationError } from "../../types/errors.js";
 
 const certificatePattern = /-----BEGIN CERTIFICATE-----[\s\S]+?-----END CERTIFICATE-----/g;
 
-/** Far more than a change of authority needs; a data directory records them all. */
+/** Far more than a CA rotation needs. The limit exists because `node.json` records them all. */
 const maxAuthorities = 256;
 
-/** The certificates in a PEM text; what cannot be read is left out. */
+/** Parses the certificates in a PEM string, ignoring any that are invalid. */
 export function parseAuthorities(pem: string): X509Certificate[] {
   return (pem.match(certificatePattern) ?? [])
     .map(parseCertificate)
     .filter((certificate) => certificate !== null);
 }
 
-/** The first certificate in a PEM text; null if it cannot be read. */
+/** Parses the first certificate in a PEM string. Returns null if it is invalid. */
 export function parseCertificate(pem: string): X509Certificate | null {
   try {
     return new X509Certificate(pem);
@@ -23,15 +23,15 @@ export function parseCertificate(pem: string): X509Certificate | null {
 }
 
 /**
- * What stays the same of authorities when their certificates are renewed: the SHA-256 of each public key (SPKI, RFC 5280 section 4.1), in
- * hexadecimal, sorted. Null if the text holds none.
+ * Returns the sorted hex SHA-256 of each authority's public key (SPKI, RFC 5280 §4.1), which stays
+ * the same when its certificate is renewed. Returns null if there are no certificates.
  * @throws {CoreError} `CONFIGURATION_INVALID` if there are too many to record.
  */
-export function authorityFingerprints(pem: string): readonly string[] | null {
+export function getAuthorityFingerprints(pem: string): readonly string[] | null {
   const authorities = parseAuthorities(pem);
   if (authorities.length > maxAuthorities) {
     throw configurationError([
-      `authorities holds ${authorities.length} certificates, more than the ${maxAuthorities} that a node may trust`,
+      `authorities contains ${authorities.length} certificates, but the limit is ${maxAuthorities}`,
     ]);
   }
   const fingerprints = authorities.map(({ publicKey }) =>

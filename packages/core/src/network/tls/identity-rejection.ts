@@ -1,17 +1,21 @@
 import { sanitizeText } from "@octopii/common";
-import type { IdentityRefusal } from "@octopii/interfaces";
+import type { IdentityRejection } from "@octopii/interfaces";
 
-/** A peer may have written the reason; it goes into logs and onto terminals. */
+/** The reason may come from a peer and is printed to logs and terminals, so it is sanitized. */
 const maxReasonChars = 512;
 
-/** What a transport's error says of a refused identity; null if the peer was only unreachable, or slow, or something else failed. */
-export function getIdentityRejection(error: unknown): IdentityRefusal | null {
-  const refusal = (error as { details?: { refusal?: Partial<IdentityRefusal> } } | null | undefined)
-    ?.details?.refusal;
-  if (typeof refusal?.reason !== "string" || (refusal.by !== "local" && refusal.by !== "remote"))
+/** Extracts the identity rejection from a transport error. Returns null for any other failure. */
+export function getIdentityRejection(error: unknown): IdentityRejection | null {
+  const rejection = (
+    error as { details?: { rejection?: Partial<IdentityRejection> } } | null | undefined
+  )?.details?.rejection;
+  if (
+    typeof rejection?.reason !== "string" ||
+    (rejection.by !== "local" && rejection.by !== "remote")
+  )
     return null;
   return {
-    by: refusal.by,
-    reason: sanitizeText(refusal.reason, maxReasonChars),
+    by: rejection.by,
+    reason: sanitizeText(rejection.reason, maxReasonChars),
   };
 }

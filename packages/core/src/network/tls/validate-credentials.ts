@@ -4,10 +4,10 @@ import type { Clock, NodeId, TlsCredentials } from "@octopii/interfaces";
 import { parseAuthorities, parseCertificate } from "./authorities.js";
 
 /**
- * What is wrong with a node's own credentials, in sentences without a full stop; empty if they fit. Every peer would refuse a
- * handshake with them, but only this node can tell why.
+ * Validates a node's own credentials. Returns one clause per problem, without a final period. Peers
+ * would reject invalid credentials in the TLS handshake, but only this node can explain why.
  */
-export function credentialProblems(
+export function validateCredentials(
   credentials: TlsCredentials,
   cluster: string,
   nodeId: NodeId,
@@ -16,63 +16,59 @@ export function credentialProblems(
   const certificate = parseCertificate(credentials.certificate);
   if (certificate === null)
     return [
-      "the certificate is not readable PEM; give one that this cluster's authority has issued for the node",
+      "the certificate is not valid PEM (use the one that the cluster's CA issued for this node)",
     ];
   return [
-    ...identityProblems(credentials.certificate, cluster, nodeId),
-    ...keyProblems(certificate, credentials.privateKey),
-    ...authorityProblems(certificate, credentials.authorities),
-    ...validityProblems(credentials.certificate, clock),
+    ...validateIdentity(credentials.certificate, cluster, nodeId),
+    ...validateKey(certificate, credentials.privateKey),
+    ...validateIssuer(certificate, credentials.authorities),
+    ...validateExpiry(credentials.certificate, clock),
   ];
 }
 
-function identityProblems(pem: string, cluster: string, nodeId: NodeId): string[] {
+function validateIdentity(pem: string, cluster: string, nodeId: NodeId): string[] {
   const info = readCertificate(pem);
   if (info.kind !== "node")
     return [
-      `the certificate is not a node's but is of kind "${info.kind}"; give one that this cluster's authority has issued for the node`,
+      `the certificate is of kind "${info.kind}", not a node certificate (use the one that the cluster's CA issued for this node)`,
     ];
   const problems: string[] = [];
   if (info.cluster !== cluster)
     problems.push(
-      `the certificate is for cluster ${String(info.cluster)}, not ${cluster}: give one of this cluster`,
+      `the certificate is for cluster ${String(info.cluster)}, not ${cluster} (use one issued for this cluster)`,
     );
   if (info.nodeId !== nodeId)
     problems.push(
-      `the certificate is for node ${String(info.nodeId)}, not ${nodeId}: give each node its own`,
+      `the certificate is for node ${String(info.nodeId)}, not ${nodeId} (each node needs its own)`,
     );
   return problems;
 }
 
-function keyProblems(certificate: X509Certificate, privateKey: string): string[] {
+function validateKey(certificate: X509Certificate, privateKey: string): string[] {
   try {
     return certificate.checkPrivateKey(createPrivateKey(privateKey))
       ? []
-      : [
-          "the private key does not belong to the certificate: give the pair that was made together",
-        ];
+      : ["the private key does not match the certificate (use the key that was generated with it)"];
   } catch {
-    return ["the private key is not readable PEM; give the one that was made with the certificate"];
+    return [
+      "the private key is not valid PEM (use the key that was generated with the certificate)",
+    ];
   }
 }
 
-function authorityProblems(certificate: X509Certificate, authorities: string): string[] {
+function validateIssuer(certificate: X509Certificate, authorities: string): string[] {
   const known = parseAuthorities(authorities);
   if (known.length === 0)
-    return [
-      "no authority's certificate is given, or none is readable PEM; give that of this cluster's authority",
-    ];
+    return ["authorities contains no valid PEM certificate (add the cluster's CA certificate)"];
   const signed = known.some(
     (authority) => certificate.checkIssued(authority) && certificate.verify(authority.publicKey),
   );
   return signed
     ? []
-    : [
-        "the certificate was signed by another authority than the one given; issue it with this cluster's authority",
-      ];
+    : ["the certificate is not signed by any CA in authorities (issue it with the cluster's CA)"];
 }
 
-function validityProblems(pem: string, clock: Clock): string[] {
+function validateExpiry(pem: string, clock: Clock): string[] {
   const { state, message } = checkValidity(pem, { clock });
   return state === "valid" || state === "expiring" ? [] : [message.replace(/\.$/, "")];
 }

@@ -41,12 +41,12 @@ async function changeMembers(
     case "addLearner":
       await raft.addLearner(id, {
         ...limits,
-        context: addressBook.introduce(request.address),
+        context: addressBook.encodeChangeContext(request.address),
         keepVote: true,
       });
       return;
     case "addVoter":
-      await raft.addVoter(id, { ...limits, ...introduction(leader, id, request.address) });
+      await raft.addVoter(id, { ...limits, ...createChangeContext(leader, id, request.address) });
       return;
     case "promote":
       return promote(raft, id, limits);
@@ -56,7 +56,7 @@ async function changeMembers(
     case "replace":
       await raft.replaceMember(id, request.newId, {
         ...limits,
-        ...introduction(leader, request.newId, request.address),
+        ...createChangeContext(leader, request.newId, request.address),
       });
       return;
     case "remove":
@@ -70,14 +70,14 @@ async function changeMembers(
 }
 
 async function promote(raft: RaftNode<unknown>, id: NodeId, limits: Limits): Promise<void> {
-  if (await isSoAlready(raft, ({ configuration }) => configuration.voters.includes(id), limits))
+  if (await isAlreadyDone(raft, ({ configuration }) => configuration.voters.includes(id), limits))
     return;
   await raft.addVoter(id, { ...limits, membersOnly: true });
 }
 
 async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits): Promise<void> {
   if (
-    await isSoAlready(
+    await isAlreadyDone(
       raft,
       ({ id, transferTarget }) => id === target && transferTarget === 0,
       limits,
@@ -91,15 +91,15 @@ async function transfer(raft: RaftNode<unknown>, target: NodeId, limits: Limits)
  * Whether this node is the leader and the operation is already in effect. A quorum confirms the
  * leadership first, because this node may have been deposed.
  */
-async function isSoAlready(
+async function isAlreadyDone(
   raft: RaftNode<unknown>,
   isDone: (status: RaftStatus) => boolean,
   limits: Limits,
 ): Promise<boolean> {
-  const seemsSo = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
-  if (!seemsSo(raft.status())) return false;
+  const appearsDone = (status: RaftStatus): boolean => status.role === "leader" && isDone(status);
+  if (!appearsDone(raft.status())) return false;
   await raft.readIndex(limits);
-  return seemsSo(raft.status());
+  return appearsDone(raft.status());
 }
 
 async function updateAddress(
@@ -132,13 +132,13 @@ function claimAddress(
   const { id, address } = request;
   const { role, configuration } = raft.status();
   const claim = { id: request.type === "replace" ? request.newId : id, address };
-  const mayHaveIt = [id, claim.id];
+  const allowedHolders = [id, claim.id];
   const members = membersOf(configuration).map((member) => ({
     id: member,
-    address: addressBook.addressOf(member),
+    address: addressBook.getAddress(member),
   }));
   const holder = [...members, ...addressBook.claims].find(
-    (other) => !mayHaveIt.includes(other.id) && other.address === address,
+    (other) => !allowedHolders.includes(other.id) && other.address === address,
   );
   if (role === "leader" && holder !== undefined) {
     const message = `Address ${address} belongs to node ${holder.id}. Use another address, or remove or replace node ${holder.id}.`;
@@ -152,14 +152,14 @@ function claimAddress(
  * Returns the change context for a node that becomes a voter. An existing member gets none: its
  * address may change before the promotion, and neither the promotion nor a retry may revert that.
  */
-function introduction(
+function createChangeContext(
   { group: { raft, addressBook } }: LeaderContext,
   id: NodeId,
   address: string,
 ): { readonly context?: Uint8Array } {
   const { role, configuration } = raft.status();
-  const current = membersOf(configuration).includes(id) ? addressBook.addressOf(id) : null;
-  if (current === null) return { context: addressBook.introduce(address) };
+  const current = membersOf(configuration).includes(id) ? addressBook.getAddress(id) : null;
+  if (current === null) return { context: addressBook.encodeChangeContext(address) };
   if (role !== "leader" || current === address) return {};
   const message = `Node ${id} is already a member at ${current}. Change its address first with updateAddress() or "octopii members move", then make it a voter.`;
   throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", message);

@@ -11,7 +11,7 @@ import { runOnLeader } from "./run-on-leader.js";
 import type { LeaderContext } from "./skip-entry.js";
 
 /** What {@link runOrForward} needs from the node. */
-interface Passing {
+interface ForwardingContext {
   readonly id: NodeId;
   /** @throws {CoreError} `NOT_RUNNING` */
   expectRunning(): LeaderContext;
@@ -20,7 +20,7 @@ interface Passing {
 
 /** Runs an admin operation if this node is the leader, and otherwise forwards it to the leader. */
 export async function runOrForward(
-  { id, expectRunning, attempts }: Passing,
+  { id, expectRunning, attempts }: ForwardingContext,
   { request, forwarded }: AdminMessage,
   options: CallOptions,
 ): Promise<void> {
@@ -38,9 +38,9 @@ export async function runOrForward(
   try {
     await tries.run(attempt);
   } catch (error) {
-    const isAnswerLost =
+    const isResponseLost =
       isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown";
-    if (request.type !== "updateAddress" || !isAnswerLost) throw error;
+    if (request.type !== "updateAddress" || !isResponseLost) throw error;
     // Changing the address of this node or the leader may close their connection before the
     // response arrives. The operation is idempotent, so retry it.
     await tries.run(attempt, true).catch((later: unknown) => {

@@ -13,7 +13,7 @@ import { CoreError } from "../../types/errors.js";
  * How long to wait for another member's status, so that a member that is down does not block a
  * skip.
  */
-const askMs = 1_000;
+const statusTimeoutMs = 1_000;
 
 /** The components that the leader needs to run an admin operation. */
 export interface LeaderContext {
@@ -40,35 +40,37 @@ export async function skipOnLeader(
     );
   if (stateMachine.hasSkipped(index)) return;
   if (stateMachine.halt?.index !== index)
-    throw refused(
-      `the leader, node ${id}, has not halted at entry ${index}${haltedElsewhere(stateMachine)}`,
+    throw rejectedError(
+      `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
     );
   const others = membersOf(configuration).filter((member) => member !== id);
-  const applied = await Promise.all(others.map((member) => appliedIndexOf(leader, member, limits)));
+  const applied = await Promise.all(
+    others.map((member) => fetchAppliedIndex(leader, member, limits)),
+  );
   const healthy = others.filter((_, i) => (applied[i] as Index) >= index);
   if (healthy.length > 0) {
-    throw refused(
+    throw rejectedError(
       `node ${healthy.join(" and ")} applied entry ${index} successfully. Find out how the halted nodes differ, then restart them`,
     );
   }
   unwrapResult(await raft.propose(encodeSkip(index), limits));
 }
 
-function haltedElsewhere({ halt }: ReplicatedStateMachine): string {
+function describeHalt({ halt }: ReplicatedStateMachine): string {
   return halt === null ? "" : `, but at entry ${halt.index}`;
 }
 
-const refused = (why: string): CoreError =>
+const rejectedError = (why: string): CoreError =>
   new CoreError("OCTOPII_CORE_CHANGE_REJECTED", `Cannot skip the entry: ${why}.`);
 
 /** Returns the member's applied index, or 0 if it does not respond. */
-async function appliedIndexOf(
+async function fetchAppliedIndex(
   { memberCalls }: LeaderContext,
   member: NodeId,
   { timeoutMs, signal }: CallOptions,
 ): Promise<Index> {
   const options = {
-    timeoutMs: Math.min(askMs, timeoutMs ?? askMs),
+    timeoutMs: Math.min(statusTimeoutMs, timeoutMs ?? statusTimeoutMs),
     ...(signal !== undefined && { signal }),
   };
   try {

@@ -15,7 +15,7 @@ const ownPrefix = "octopii.";
  * application handlers authorize their own callers.
  * @param application - Handlers may be added and removed while the node runs.
  */
-export function nodeRouter(
+export function createNodeRouter(
   application: RpcRouter | null,
   mayUseCluster: (peer: PeerIdentity) => boolean,
   logger: Logger,
@@ -24,7 +24,7 @@ export function nodeRouter(
   const guarded = new Map<RpcHandler, RpcHandler>();
   const guard = (handler: RpcHandler, method: string): RpcHandler => {
     const wrapped: RpcHandler = (payload, context) => {
-      if (!mayUseCluster(context.peer)) throw notForYou(method, context.peer);
+      if (!mayUseCluster(context.peer)) throw permissionDeniedError(method, context.peer);
       return handler(payload, context);
     };
     guarded.set(handler, wrapped);
@@ -54,7 +54,7 @@ export function nodeRouter(
   };
 }
 
-function notForYou(method: string, { name, cluster }: PeerIdentity): RpcError {
+function permissionDeniedError(method: string, { name, cluster }: PeerIdentity): RpcError {
   const message = `${name}${cluster === null ? "" : ` of cluster ${cluster}`} is not authorized to call "${method}" on this cluster.`;
   return new RpcError("PERMISSION_DENIED", message, { outcome: "failed" });
 }

@@ -25,43 +25,43 @@ export interface ServedNode {
 /**
  * How much a response may exceed `maxEntryBytes`, since a stored value is returned with a header.
  */
-const answerRoomBytes = 32 * 1024;
+const responseOverheadBytes = 32 * 1024;
 
 /** Registers the handlers of the node's built-in methods. */
 export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: number): void {
-  const checked = async (answer: Promise<Uint8Array>, outcome: Outcome): Promise<Uint8Array> => {
-    const bytes = await answer;
-    if (bytes.length > maxEntryBytes + answerRoomBytes)
-      throw answerTooLarge(bytes.length, maxEntryBytes, outcome);
+  const checked = async (response: Promise<Uint8Array>, outcome: Outcome): Promise<Uint8Array> => {
+    const bytes = await response;
+    if (bytes.length > maxEntryBytes + responseOverheadBytes)
+      throw responseTooLargeError(bytes.length, maxEntryBytes, outcome);
     return bytes;
   };
   router.handle(
     proposeMethod,
-    translated((command: Uint8Array, options) =>
+    wrapHandler((command: Uint8Array, options) =>
       checked(node.propose(command.slice(), options), "unknown"),
     ),
   );
   router.handle(
     queryMethod,
-    translated((request: Uint8Array, options) =>
+    wrapHandler((request: Uint8Array, options) =>
       checked(node.query(request.slice(), options), "failed"),
     ),
   );
   router.handle(
     staleQueryMethod,
-    translated((request: Uint8Array, options) =>
+    wrapHandler((request: Uint8Array, options) =>
       checked(node.query(request.slice(), { ...options, consistency: "stale" }), "failed"),
     ),
   );
   router.handle(
     adminMethod,
-    translated((message: AdminMessage, options) =>
-      node.operate(message, withTimeToAnswer(options)),
+    wrapHandler((message: AdminMessage, options) =>
+      node.operate(message, shortenDeadline(options)),
     ),
   );
   router.handle(
     snapshotMethod,
-    translated((_request: unknown, options) => node.snapshot(options)),
+    wrapHandler((_request: unknown, options) => node.snapshot(options)),
   );
   router.handle(statusMethod, () => node.status());
 }
@@ -71,7 +71,7 @@ export function serveNode(router: RpcRouter, node: ServedNode, maxEntryBytes: nu
  * `RpcError`. Request bytes are views of transport buffers, so handlers copy them before the log
  * retains them.
  */
-function translated<Request, Response>(
+function wrapHandler<Request, Response>(
   handler: (request: Request, options: CallOptions) => Promise<Response>,
 ) {
   return async (request: Request, context: RpcContext): Promise<Response> => {
@@ -87,13 +87,13 @@ function translated<Request, Response>(
  * Shortens the deadline by 10%, at most 250 ms. A timeout error reports how far the operation got,
  * and must reach the caller before its own deadline.
  */
-function withTimeToAnswer(options: CallOptions): CallOptions {
+function shortenDeadline(options: CallOptions): CallOptions {
   const { timeoutMs = 0 } = options;
   return { ...options, timeoutMs: timeoutMs - Math.min(timeoutMs / 10, 250) };
 }
 
 /** @param outcome - `failed` for a query, `unknown` for a command. */
-function answerTooLarge(bytes: number, limit: number, outcome: Outcome): CoreError {
+function responseTooLargeError(bytes: number, limit: number, outcome: Outcome): CoreError {
   const what = outcome === "failed" ? "The response" : "The command was applied, but its response";
   const message = `${what} is ${bytes} bytes, which exceeds maxEntryBytes (${limit}). Request less data, or raise the limit on every node and client.`;
   return new CoreError("OCTOPII_CORE_RESPONSE_TOO_LARGE", message, { outcome });

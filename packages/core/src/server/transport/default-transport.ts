@@ -8,7 +8,7 @@ import type {
   Scheduler,
   TlsCredentials,
 } from "@octopii/interfaces";
-import { credentialProblems } from "../../network/tls/validate-credentials.js";
+import { validateCredentials } from "../../network/tls/validate-credentials.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 
@@ -39,7 +39,7 @@ export async function loadDefaultTransport(
   const { credentials, cluster, id } = config;
   if (credentials === null) throw configurationError(["credentials are missing"]);
   const { clock, scheduler, random, logger } = dependencies;
-  const problems = credentialProblems(credentials, cluster, id, clock);
+  const problems = validateCredentials(credentials, cluster, id, clock);
   if (problems.length > 0) throw configurationError(problems);
   const create = await loadFactory(config.transport);
   return create(

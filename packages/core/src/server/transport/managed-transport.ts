@@ -1,5 +1,5 @@
 import type { RotatingTransport, TlsCredentials } from "@octopii/interfaces";
-import { credentialProblems } from "../../network/tls/validate-credentials.js";
+import { validateCredentials } from "../../network/tls/validate-credentials.js";
 import { configurationError } from "../../types/errors.js";
 import type { NodeConfig } from "../../types/node-options.js";
 import type { TransportDependencies } from "./default-transport.js";
@@ -45,7 +45,7 @@ export class ManagedTransport {
    */
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const { cluster, id } = this.#config;
-    const problems = credentialProblems(credentials, cluster, id, this.#dependencies.clock);
+    const problems = validateCredentials(credentials, cluster, id, this.#dependencies.clock);
     if (problems.length > 0) throw configurationError(problems);
     await this.transport.replaceCredentials(credentials);
     this.#watch.replace(credentials);

@@ -1,31 +1,37 @@
 import type { FileSystem, NodeId } from "@octopii/interfaces";
 import { CoreError } from "../../types/errors.js";
 
-/** The file that says whose directory it is. */
+/** The file that records the owner of a data directory. */
 export const identityFile = "node.json";
 const formatVersion = 1;
-/** More than any identity needs, with as many authorities as a node may trust; a larger file is none. */
+/** Enough for any valid file, even with the maximum number of authorities. */
 const maxIdentityBytes = 64 * 1024;
 
-/** Whose a data directory is, as its `node.json` says. */
+/** The contents of `node.json`. */
 export interface DirectoryIdentity {
   readonly cluster: string;
   readonly nodeId: NodeId;
-  /** Fingerprints of the authorities that the node trusted when it last ran, sorted; absent if it never ran with credentials. */
+  /**
+   * Sorted fingerprints of the authorities trusted at the last start; absent if the node never had
+   * credentials.
+   */
   readonly authorities?: readonly string[];
-  /** The id of the log in it, in hexadecimal; absent until there is one. From then on the node may have voted. */
+  /** The WAL's ID in hex; absent until the WAL exists. Once it is set, the node may have voted. */
   readonly log?: string;
-  /** Drawn with the file: by this other members know whether the node still has the directory that it had. */
+  /** A random ID generated with this file. Peers use it to detect a replaced directory. */
   readonly storageId: number;
-  /** With whom the node began; 0 if it is yet to learn that. */
+  /** A hash of the initial members' IDs; 0 until a joining node has learned it. */
   readonly clusterId: number;
-  /** Whether it began as one of them. */
+  /** Whether the node was one of the initial members. */
   readonly isInitialMember: boolean;
-  /** The same of every member that it has met, as `[id, storageId]`. */
+  /** The storage ID of each known peer, as `[nodeId, storageId]`. */
   readonly peers: readonly (readonly [NodeId, number])[];
 }
 
-/** What a directory's file says; null if there is none. @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if it makes no sense. */
+/**
+ * Reads `node.json`. Returns null if it does not exist. @throws {CoreError}
+ * `DATA_DIRECTORY_MISMATCH` if it is invalid.
+ */
 export async function readIdentity(
   fileSystem: FileSystem,
   directory: string,
@@ -34,23 +40,23 @@ export async function readIdentity(
   const text = await readText(fileSystem, path);
   if (text === null) return null;
   const parsed = parse(text);
-  // Older ones do not say whom the node has met.
+  // Files written by older versions lack these fields.
   const value: Record<string, unknown> | null =
     parsed === null
       ? null
       : { storageId: 0, clusterId: 0, isInitialMember: false, peers: [], ...parsed };
   if (typeof value?.format === "number" && value.format !== formatVersion) {
-    throw foreign(
-      `${path} has format ${value.format}; this release reads format ${formatVersion}: run the release that wrote it, or a newer one.`,
+    throw mismatchError(
+      `${path} has format ${value.format}, but this release reads format ${formatVersion}. Run the release that wrote it, or a newer one.`,
     );
   }
   if (value === null || !isIdentity(value))
-    throw foreign(`${path} is damaged; restore it from a backup, or choose another directory.`);
+    throw mismatchError(`${path} is corrupt. Restore it from a backup, or use another directory.`);
   const { format: _, ...identity } = value;
   return identity;
 }
 
-/** Puts an identity in place of what a directory's file says, durably: after a crash the file is the old one or the new one. */
+/** Replaces `node.json` atomically and durably. */
 export async function writeIdentity(
   fileSystem: FileSystem,
   directory: string,
@@ -72,12 +78,12 @@ export async function writeIdentity(
   await fileSystem.syncDirectory(directory);
 }
 
-/** The refusal of a directory. */
-export function foreign(message: string): CoreError {
+/** Creates a `DATA_DIRECTORY_MISMATCH` error. */
+export function mismatchError(message: string): CoreError {
   return new CoreError("OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", message);
 }
 
-/** Takes `value` where a file or directory is not there. */
+/** Returns a `catch` handler that maps ENOENT to `value`. */
 export const ifMissing =
   <T>(value: T) =>
   (error: unknown): T => {

@@ -2,20 +2,24 @@ import { readU64, writeU64 } from "@octopii/common";
 import type { Entry, EntryKind, HardState } from "@octopii/raft";
 
 /**
- * Raft's records in the log, numbers little-endian.
- * An entry: `version u8, kind u8, term u64, data`. Its index is the record's own in its topic.
- * A hard state: `version u8, currentTerm u64, votedFor u64, commitIndex u64`, and on a node that has joined `nonVotingUntilIndex u64`.
- * A base, the entry after which the log begins: `version u8, index u64, term u64`.
+ * Raft's records in the log, numbers little-endian. An entry:
+ * `version u8, kind u8, term u64, data`. Its index is the record's own in its topic. A hard state:
+ * `version u8, currentTerm u64, votedFor u64, commitIndex
+ * u64`, and on a node that has joined `nonVotingUntilIndex
+ * u64`. A base, the entry after which the log begins: `version u8, index u64, term u64`.
  */
 const formatVersion = 1;
 const entryHeaderBytes = 10;
 const hardStateBytes = 25;
-const newcomerStateBytes = 33;
+const joinedHardStateBytes = 33;
 const baseBytes = 17;
-/** Position in the list is the number on disk: append only. */
+/** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/** A stored record that this release cannot make sense of: written by a newer one, or not by Raft at all. */
+/**
+ * A stored record that this release cannot make sense of: written by a newer one, or not by Raft at
+ * all.
+ */
 export class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
 
@@ -34,17 +38,18 @@ export function encodeEntry(entry: Entry): Uint8Array {
   return bytes;
 }
 
-/** V8 keeps arrays of up to so many bytes on its heap. A view would move them off it, which costs far more than a copy. */
+/**
+ * V8 keeps typed arrays up to this size on its heap. Creating a view moves them off it, which costs
+ * far more than a copy.
+ */
 const maxHeapBytes = 64;
 
-/** The entry's data may be a view of `bytes`. */
+/** The returned entry's data may be a view of `bytes`. */
 export function decodeEntry(index: number, bytes: Uint8Array): Entry {
   checkVersion(bytes, entryHeaderBytes, `Entry ${index}`);
   const kind = kinds[bytes[1] as number];
   if (kind === undefined)
-    throw new UnreadableRecordError(
-      `Entry ${index} of the log is of kind ${String(bytes[1])}, which is unknown.`,
-    );
+    throw new UnreadableRecordError(`Log entry ${index} has unknown kind ${String(bytes[1])}.`);
   const data =
     bytes.length <= maxHeapBytes ? bytes.slice(entryHeaderBytes) : bytes.subarray(entryHeaderBytes);
   return { index, term: readU64(bytes, 2), kind, data };
@@ -52,7 +57,7 @@ export function decodeEntry(index: number, bytes: Uint8Array): Entry {
 
 export function encodeHardState(state: HardState): Uint8Array {
   const { nonVotingUntilIndex = 0 } = state;
-  const bytes = new Uint8Array(nonVotingUntilIndex === 0 ? hardStateBytes : newcomerStateBytes);
+  const bytes = new Uint8Array(nonVotingUntilIndex === 0 ? hardStateBytes : joinedHardStateBytes);
   bytes[0] = formatVersion;
   writeU64(bytes, 1, state.currentTerm);
   writeU64(bytes, 9, state.votedFor);
@@ -69,14 +74,14 @@ export function decodeHardState(bytes: Uint8Array): HardState {
     commitIndex: readU64(bytes, 17),
   };
   const nonVotingUntilIndex =
-    bytes.length < newcomerStateBytes ? 0 : readU64(bytes, hardStateBytes);
+    bytes.length < joinedHardStateBytes ? 0 : readU64(bytes, hardStateBytes);
   return {
     ...state,
     ...(nonVotingUntilIndex !== 0 && { nonVotingUntilIndex }),
   };
 }
 
-/** The entry after which a log begins, once entries before it were compacted away. */
+/** The last compacted entry. The log starts right after it. */
 export interface LogBase {
   readonly index: number;
   readonly term: number;
@@ -91,7 +96,7 @@ export function encodeBase({ index, term }: LogBase): Uint8Array {
 }
 
 export function decodeBase(bytes: Uint8Array): LogBase {
-  checkVersion(bytes, baseBytes, "The base");
+  checkVersion(bytes, baseBytes, "The log base");
   return { index: readU64(bytes, 1), term: readU64(bytes, 9) };
 }
 
@@ -99,10 +104,10 @@ function checkVersion(bytes: Uint8Array, length: number, what: string): void {
   const version = bytes[0];
   if (version !== formatVersion)
     throw new UnreadableRecordError(
-      `${what} in the log has format ${String(version)}; this release reads format ${formatVersion}.`,
+      `${what} in the log has format ${String(version)}, but this release reads format ${formatVersion}.`,
     );
   if (bytes.length < length)
     throw new UnreadableRecordError(
-      `${what} in the log has ${bytes.length} bytes, at least ${length} were expected.`,
+      `${what} in the log is ${bytes.length} bytes long, expected at least ${length}.`,
     );
 }

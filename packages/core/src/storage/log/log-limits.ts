@@ -1,13 +1,16 @@
 import { type RaftNodeOptions, raftCoreDefaults } from "@octopii/raft";
 import { type WalrusOptions, walrusDefaults } from "@octopii/walrus";
 
-/** What an entry takes in a record besides its bytes: more than enough. */
-const roomBytes = 64 * 1024;
-/** The most that the log can be set to. */
+/** A generous bound on the size of a WAL record beyond the entry's data. */
+const recordOverheadBytes = 64 * 1024;
+/** The highest values that Walrus accepts. */
 const highest = { maxRecordBytes: 1024 ** 3, maxQueuedBytes: 2 * 1024 ** 3 };
 
-/** The log must take whatever Raft may have on its way to it: a refusal there stops the node for good. */
-export function logLimits(
+/**
+ * Sizes the WAL's limits to hold everything Raft may have in flight, because a rejected append
+ * stops the node.
+ */
+export function getLogLimits(
   maxEntryBytes: number,
   {
     maxUncommittedBytes = raftCoreDefaults.maxUncommittedBytes,
@@ -17,10 +20,10 @@ export function logLimits(
 ): Required<Pick<WalrusOptions, "maxRecordBytes" | "maxQueuedBytes">> {
   const maxRecordBytes = Math.min(
     highest.maxRecordBytes,
-    Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + roomBytes),
+    Math.max(walrusDefaults.maxRecordBytes, maxEntryBytes + recordOverheadBytes),
   );
-  // As a leader, and as a follower.
-  const underWayBytes = Math.max(maxUncommittedBytes, maxInflightBytes + maxAppendBytes);
-  const queuedBytes = Math.max(walrusDefaults.maxQueuedBytes, underWayBytes + maxRecordBytes);
+  // The worst case as a leader or as a follower.
+  const inFlightBytes = Math.max(maxUncommittedBytes, maxInflightBytes + maxAppendBytes);
+  const queuedBytes = Math.max(walrusDefaults.maxQueuedBytes, inFlightBytes + maxRecordBytes);
   return { maxRecordBytes, maxQueuedBytes: Math.min(highest.maxQueuedBytes, queuedBytes) };
 }

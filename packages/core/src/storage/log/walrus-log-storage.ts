@@ -19,24 +19,25 @@ import {
   encodeHardState,
 } from "./entry-record.js";
 
-/** How much of the log is read at once while a node starts. */
+/** Limits of one read while loading the log at startup. */
 const maxLoadBytes = 4 * 1024 * 1024;
 const maxLoadEntries = 16_384;
 
-/** Old hard states, and bases, are dropped from the log's books when this many have gathered. */
+/** Superseded hard states are truncated once this many have accumulated. */
 const maxSuperseded = 1024;
 
-/** Who wants to know what a start finds in the log. */
+/** Observes the log while {@link WalrusLogStorage.load} reads it. */
 export interface LoadObserver {
-  /** Told of each entry, in order; its data are valid during the call. */
+  /** Called for each entry, in order. Its data is valid only during the call. */
   readonly onEntry?: (entry: Entry) => void;
-  /** Awaited when a group was read back in full, before Raft takes part with it. */
+  /** Awaited after a group's log has been read, before Raft starts to use it. */
   readonly onLoaded?: (stored: StoredLog) => Promise<void>;
 }
 
 /**
- * Keeps Raft's log in a Walrus: per group a topic for the entries, one for hard states and one for bases, so that one flush covers all and
- * one batch makes all durable or none. A record's index in its topic is the entry's index in the Raft log; of the other two, the newest counts.
+ * Stores Raft logs in a Walrus WAL. Each group has three topics: entries, hard states and bases.
+ * One atomic batch and one fsync cover all three. A record's index in the entries topic is its Raft
+ * index. In the other two topics, only the latest record matters.
  */
 export class WalrusLogStorage implements LogStorage {
   readonly #wal: Walrus;
@@ -47,7 +48,7 @@ export class WalrusLogStorage implements LogStorage {
     this.#observer = observer;
   }
 
-  /** Reads every entry once, checksums included: a node reads its live range before it votes. */
+  /** Reads and checksums every entry, so that corruption is detected before the node votes. */
   async load(group: GroupId): Promise<StoredLog> {
     const { first, next } = this.#wal.bounds(entryTopic(group));
     const terms: TermRun[] = [
@@ -81,7 +82,7 @@ export class WalrusLogStorage implements LogStorage {
     const first = entries[0];
     if (first !== undefined) {
       const topic = entryTopic(group);
-      // `bounds` counts what is queued as well, so several appends may be on their way.
+      // `bounds` includes queued records, so several appends may be in flight.
       if (first.index < this.#wal.bounds(topic).next)
         operations.push({ topic, truncateBack: first.index });
       operations.push({ topic, append: entries.map(encodeEntry) });
@@ -109,11 +110,11 @@ export class WalrusLogStorage implements LogStorage {
 
   async compact(group: GroupId, index: number): Promise<void> {
     const [last] = await this.read(group, index, index, 1);
-    // A snapshot was installed meanwhile, and went further.
+    // A snapshot with a higher index was installed in the meantime.
     if (last === undefined || index < this.#wal.bounds(entryTopic(group)).first) return;
     const base = this.#supersede(baseTopic(group), encodeBase({ index, term: last.term }), 0);
     const compacted: BatchOperation = { topic: entryTopic(group), truncateFront: index + 1 };
-    await this.#wal.appendBatch([...base, compacted, ...this.#forgetOldHardStates(group)]);
+    await this.#wal.appendBatch([...base, compacted, ...this.#truncateOldHardStates(group)]);
   }
 
   async install(
@@ -128,11 +129,11 @@ export class WalrusLogStorage implements LogStorage {
       encodeBase({ index, term }),
       0,
     );
-    // Nothing of the old log may stay, not even what is beyond the snapshot.
+    // Discard the whole old log, including entries after the snapshot.
     operations.push(
       { topic, truncateBack: first },
       { topic, truncateFront: index + 1 },
-      ...this.#forgetOldHardStates(group),
+      ...this.#truncateOldHardStates(group),
     );
     if (hardState !== null)
       operations.push(...this.#supersede(hardStateTopic(group), encodeHardState(hardState)));
@@ -145,8 +146,9 @@ export class WalrusLogStorage implements LogStorage {
   }
 
   /**
-   * The term of the entry after which the log begins. Where a repair has taken entries from its beginning, or the base, nothing tells that any more:
-   * then it is taken to be the next entry's. A snapshot of that term which ends there is by the same leader, so the log does go on behind it.
+   * Returns the term of the entry before `first`. If a repair removed the base or the first
+   * entries, that term is unknown and the next entry's term is used. A snapshot of that term ending
+   * at that index came from the same leader, so the log does continue from it.
    */
   async #termBefore(group: GroupId, first: Index): Promise<Term> {
     if (first === 1) return 0;
@@ -164,14 +166,17 @@ export class WalrusLogStorage implements LogStorage {
     return record?.payload ?? null;
   }
 
-  /** All hard states but the newest go, so that nothing old but the log's own entries holds a segment of the disk. */
-  #forgetOldHardStates(group: GroupId): BatchOperation[] {
+  /** Truncates all hard states but the latest, so that old ones do not keep a WAL segment alive. */
+  #truncateOldHardStates(group: GroupId): BatchOperation[] {
     const topic = hardStateTopic(group);
     const { first, next } = this.#wal.bounds(topic);
     return next - first > 1 ? [{ topic, truncateFront: next - 1 }] : [];
   }
 
-  /** A record that takes the place of all before it in its topic. @param keep - how many of those may stay for now. */
+  /**
+   * Appends a record that supersedes all earlier ones in its topic. @param keep - Truncate the
+   * earlier ones once there are this many.
+   */
   #supersede(topic: string, record: Uint8Array, keep: number = maxSuperseded): BatchOperation[] {
     const append: BatchOperation = { topic, append: [record] };
     const { first, next } = this.#wal.bounds(topic);

@@ -1,7 +1,10 @@
-/** So many bytes are made room for at the word of a length; for more, only as they come. */
-const trustedBytes = 16 * 1024 * 1024;
+/**
+ * The most that is allocated up front for a declared length. Beyond it, the buffer grows as data
+ * arrives.
+ */
+const maxPreallocatedBytes = 16 * 1024 * 1024;
 
-/** Reads fields of known lengths from a stream of chunks that are cut anywhere. */
+/** Reads fixed-length fields from a stream of chunks with arbitrary boundaries. */
 export class ChunkReader {
   readonly #chunks: AsyncIterator<Uint8Array>;
   #rest: Uint8Array = new Uint8Array(0);
@@ -10,14 +13,17 @@ export class ChunkReader {
     this.#chunks = chunks[Symbol.asyncIterator]();
   }
 
-  /** The next `length` bytes, the caller's own. Null at the end of the stream. @throws Error if the stream ends within them. */
+  /**
+   * Returns a copy of the next `length` bytes, or null at the end of the stream. @throws {Error} if
+   * the stream ends partway through them.
+   */
   async read(length: number): Promise<Uint8Array | null> {
-    let bytes = new Uint8Array(Math.min(length, trustedBytes));
+    let bytes = new Uint8Array(Math.min(length, maxPreallocatedBytes));
     let filled = 0;
     while (filled < length) {
       if (this.#rest.length === 0 && !(await this.#next())) {
         if (filled === 0) return null;
-        throw new Error(`The snapshot ends after ${filled} of ${length} bytes.`);
+        throw new Error(`The snapshot is truncated: it ends after ${filled} of ${length} bytes.`);
       }
       if (filled === bytes.length) {
         const grown = new Uint8Array(Math.min(length, 2 * filled));
@@ -32,15 +38,15 @@ export class ChunkReader {
     return bytes;
   }
 
-  /** As {@link read}, where the stream must not end. */
+  /** Like {@link read}, but throws at the end of the stream. */
   async expect(length: number): Promise<Uint8Array> {
     const bytes = await this.read(length);
     if (bytes === null)
-      throw new Error(`The snapshot ends where ${length} more bytes were expected.`);
+      throw new Error(`The snapshot is truncated: ${length} more bytes were expected.`);
     return bytes;
   }
 
-  /** All that is left, chunk by chunk. */
+  /** Yields the unread chunks. */
   async *remaining(): AsyncGenerator<Uint8Array, void, void> {
     if (this.#rest.length > 0) yield this.#rest;
     this.#rest = new Uint8Array(0);
@@ -50,7 +56,7 @@ export class ChunkReader {
     }
   }
 
-  /** Nobody reads on: what the stream holds is let go of, wherever it stands. */
+  /** Stops reading and releases the underlying stream. */
   async end(): Promise<void> {
     await this.#chunks.return?.();
   }

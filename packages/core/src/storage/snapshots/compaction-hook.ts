@@ -1,8 +1,9 @@
 import type { SnapshotStorage } from "@octopii/raft";
 
 /**
- * Snapshot storage that tells when the log behind a snapshot is gone for good: then the older snapshots go too.
- * @param compacted - a throw stops the node, as one of the state machine's other methods does.
+ * Wraps snapshot storage to report log compaction. Raft calls `removeBelow` once the log before a
+ * snapshot has been durably removed.
+ * @param compacted - Called with the snapshot's index. A throw stops the node.
  */
 export function withCompactionHook(
   storage: SnapshotStorage,

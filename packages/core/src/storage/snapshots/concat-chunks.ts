@@ -1,20 +1,20 @@
 /**
- * `head`, and then `rest`, which begins now: were it a generator, its body would otherwise wait until somebody has read the head, and find the
- * state of that moment.
+ * Yields `head`, then `rest`. Starts `rest` immediately: a generator would otherwise run only after
+ * the head had been read, and capture a later state.
  */
-export function concatenated(
+export function concatChunks(
   head: readonly Uint8Array[],
   rest: Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
 ): AsyncGenerator<Uint8Array, void, void> {
   const iterator =
     Symbol.asyncIterator in rest ? rest[Symbol.asyncIterator]() : rest[Symbol.iterator]();
   const first = Promise.resolve(iterator.next());
-  // Whoever reads gets to know; perhaps nobody does.
+  // The reader receives any error. Avoid an unhandled rejection if there is no reader.
   first.catch(() => undefined);
-  return chunksOf(head, first, iterator);
+  return yieldChunks(head, first, iterator);
 }
 
-async function* chunksOf(
+async function* yieldChunks(
   head: readonly Uint8Array[],
   first: Promise<IteratorResult<Uint8Array>>,
   iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>,

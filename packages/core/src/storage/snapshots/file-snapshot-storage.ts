@@ -12,19 +12,20 @@ import { checkSnapshot, readSnapshotChunks } from "./snapshot-reader.js";
 import { createSnapshotWriter } from "./snapshot-writer.js";
 
 /**
- * Keeps each snapshot in a file of its own, in one directory for all groups, in the format of snapshot-format.ts.
+ * Stores each snapshot in its own file (see snapshot-format.ts), in one directory for all groups.
+ * The caller must ensure exclusive use of the directory. Each reader and writer buffers one chunk.
  *
- * A snapshot is written under a temporary name, flushed, renamed, and the directory flushed: a file with a final name was complete when it got
- * it, and a crash cannot leave half of one. If one is damaged all the same, {@link list} refuses all of them rather than leave it out: which
- * one the log goes on from, only the log knows, and entries that it has compacted are nowhere else. Memory is bounded by a chunk for each
- * reader and writer. The directory has one user: that is for the node to see to.
+ * A snapshot is written under a temporary name, fsynced and renamed, and then the directory is
+ * fsynced. A crash therefore cannot leave a partial file under a final name. If a snapshot is
+ * corrupt anyway, {@link list} throws instead of omitting it: the log may depend on that snapshot,
+ * which is the only copy of the compacted entries.
  */
 export class FileSnapshotStorage implements SnapshotStorage {
   readonly #fileSystem: FileSystem;
   readonly #logger: Logger;
   readonly #directory: SnapshotDirectory;
 
-  /** @param directory - made by {@link prepare}, or when the first snapshot is. */
+  /** @param directory - Created by {@link prepare}, or with the first snapshot. */
   constructor(fileSystem: FileSystem, directory: string, logger: Logger) {
     this.#fileSystem = fileSystem;
     this.#logger = logger;
@@ -32,17 +33,22 @@ export class FileSnapshotStorage implements SnapshotStorage {
   }
 
   /**
-   * Makes the directory, so that it outlives a crash. Who cannot have that should not begin: once the log has been compacted, nothing else holds
-   * what a snapshot stands for. A flush that fails here is final until the machine is booted anew. @throws whatever the file system throws.
+   * Creates the directory durably. Do not start a node if this fails, because snapshots hold the
+   * only copy of compacted entries. A failed fsync here is fatal until the machine reboots.
+   * @throws the file system's error.
    */
   prepare(): Promise<void> {
     return this.#directory.prepare();
   }
 
-  /** @throws {SnapshotError} `SNAPSHOT_DAMAGED`, `SNAPSHOT_VERSION_UNKNOWN`. Nothing of what is complete has been changed then. */
+  /**
+   * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`. No complete snapshot
+   *   is modified in that case.
+   */
   async list(group: GroupId): Promise<readonly SnapshotMetadata[]> {
-    const entries = await this.#directory.entriesOf(group);
-    // A crash between a commit and the removal of what it replaced leaves two of one index; the newest is the last.
+    const entries = await this.#directory.listEntries(group);
+    // A crash between a commit and the removal of the file it replaces leaves two snapshots with
+    // one index. The newest sorts last.
     const newest = entries.filter((entry, at) => entries[at + 1]?.index !== entry.index);
     const snapshots: SnapshotMetadata[] = [];
     for (const entry of newest) {
@@ -53,19 +59,21 @@ export class FileSnapshotStorage implements SnapshotStorage {
     return snapshots;
   }
 
-  /** @throws RangeError if the configuration is unsound; whatever the file system throws. */
+  /** @throws {RangeError} if the configuration is invalid; or the file system's error. */
   create(group: GroupId, metadata: SnapshotMetadata): Promise<SnapshotWriter> {
     return createSnapshotWriter(this.#directory, group, metadata, this.#logger);
   }
 
   /**
-   * Claims the snapshot at the first `next`, not at the call: who never begins holds nothing. Chunks have up to 256 KiB and are the caller's.
-   * @throws {SnapshotError} (from the iteration) `SNAPSHOT_MISSING`, `SNAPSHOT_DAMAGED`, `SNAPSHOT_VERSION_UNKNOWN`.
+   * Reads a snapshot in chunks of up to 256 KiB, which the caller owns. The file is held from the
+   * first `next`, so an iterator that is never started holds nothing.
+   * @throws {SnapshotError} during iteration: `SNAPSHOT_MISSING`, `SNAPSHOT_CORRUPT` or
+   *   `SNAPSHOT_VERSION_UNKNOWN`.
    */
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
     const entry = await this.#directory.find(group, index);
     if (entry === null) {
-      const message = `There is no snapshot of index ${index} of group ${group}; a newer one has taken its place, or it was never finished.`;
+      const message = `Group ${group} has no snapshot at index ${index}. It was replaced by a newer one or never completed.`;
       throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_MISSING", message, {
         details: { group, index },
       });
@@ -82,10 +90,13 @@ export class FileSnapshotStorage implements SnapshotStorage {
     }
   }
 
-  /** Nobody finds those snapshots any more; a file goes when its last reader has. One that cannot be removed is logged and tried again later. */
+  /**
+   * Removes the snapshots below `index`. A file is deleted once its last reader has finished. A
+   * failed deletion is logged and retried later.
+   */
   async removeBelow(group: GroupId, index: Index): Promise<void> {
     await this.#directory.sweep(group);
-    for (const entry of await this.#directory.entriesOf(group))
+    for (const entry of await this.#directory.listEntries(group))
       if (entry.index < index) await this.#directory.drop(entry);
   }
 
@@ -102,11 +113,11 @@ export class FileSnapshotStorage implements SnapshotStorage {
     }
   }
 
-  /** @throws {SnapshotError} `SNAPSHOT_MISSING` if somebody else has removed the file. */
+  /** @throws {SnapshotError} `SNAPSHOT_MISSING` if another process has deleted the file. */
   #open({ path, group, index }: SnapshotEntry): Promise<File> {
     return this.#fileSystem.open(path, { mode: "read" }).catch((error: unknown) => {
       if ((error as { code?: unknown }).code !== "ENOENT") throw error;
-      const message = `The snapshot ${path} is gone; restore the file from a backup, or replace this node by a new one.`;
+      const message = `Snapshot ${path} is missing. Restore the file from a backup, or replace this node.`;
       throw new SnapshotError("OCTOPII_CORE_SNAPSHOT_MISSING", message, {
         details: { path, group, index },
       });

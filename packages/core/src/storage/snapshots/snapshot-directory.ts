@@ -4,15 +4,21 @@ import type { GroupId, Index, SnapshotMetadata } from "@octopii/raft";
 import { ifMissing } from "../directory/identity-file.js";
 import { formatSnapshotName, parseSnapshotName, type SnapshotName } from "./snapshot-name.js";
 
-/** What flushing a directory says where we may not. */
-const harmless: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS", "ENOTSUP"]);
+/** Error codes from fsyncing a directory without permission or file system support. */
+const ignorableSyncErrors: ReadonlySet<unknown> = new Set([
+  "EACCES",
+  "EPERM",
+  "EINVAL",
+  "EROFS",
+  "ENOTSUP",
+]);
 
 /** A complete snapshot in the directory. */
 export interface SnapshotEntry extends SnapshotName {
   readonly path: string;
-  /** While it is above 0, the file stays, even if nobody is to find it any more. */
+  /** The file is not deleted while this is above 0, even if the entry was dropped. */
   readers: number;
-  /** Nobody is to find it any more. */
+  /** The snapshot is no longer listed, and its file is due for deletion. */
   isDropped: boolean;
 }
 
@@ -23,10 +29,12 @@ export interface TemporaryFile {
 }
 
 /**
- * The files of all groups, and who reads which. It is the only one that changes the directory, so it reads it just once.
+ * Tracks the snapshot files of all groups and their readers. It is the directory's only writer, so
+ * it lists the directory once.
  *
- * A finished file never changes, and its name is never given to another: one that takes its place has a higher sequence. So a reader is safe
- * from whatever happens beside it, also on Windows, where a file that is open can neither be replaced nor, for sure, removed.
+ * A finished file never changes and its name is never reused: a replacement gets a higher sequence
+ * number. Readers are therefore safe from concurrent changes, even on Windows, where an open file
+ * cannot be replaced or reliably deleted.
  */
 export class SnapshotDirectory {
   readonly #fileSystem: FileSystem;
@@ -34,13 +42,22 @@ export class SnapshotDirectory {
   readonly #logger: Logger;
   #loading: Promise<void> | null = null;
   #preparing: Promise<void> | null = null;
-  /** A flush failed while the directory was prepared: whatever was made may be gone after a crash, and no later flush would tell. */
-  #isLost = false;
-  /** One at a time: a flush that fails takes down with it what others have renamed, and theirs would succeed afterwards. */
+  /**
+   * An fsync failed while creating the directory. It may vanish in a crash, and a later fsync would
+   * not report that.
+   */
+  #syncFailed = false;
+  /**
+   * Serializes publishing. A failed directory fsync can lose concurrent renames, whose own fsync
+   * would then succeed.
+   */
   #publishing: Promise<unknown> = Promise.resolve();
   #entries: SnapshotEntry[] = [];
-  /** Files to be removed, and where that failed, to be tried again: what writers of an earlier process left, and what was dropped. */
-  readonly #unwanted = new Map<string, GroupId>();
+  /**
+   * Files to delete, or to retry deleting: temporary files of an earlier process, and dropped
+   * snapshots.
+   */
+  readonly #obsolete = new Map<string, GroupId>();
   #sequence = 0;
 
   constructor(fileSystem: FileSystem, path: string, logger: Logger) {
@@ -49,15 +66,17 @@ export class SnapshotDirectory {
     this.#logger = logger;
   }
 
-  /** The complete snapshots of a group, by index; of one index the newest last. */
-  async entriesOf(group: GroupId): Promise<readonly SnapshotEntry[]> {
+  /** Returns a group's complete snapshots, sorted by index and then by sequence. */
+  async listEntries(group: GroupId): Promise<readonly SnapshotEntry[]> {
     await this.#load();
     return this.#entries
       .filter((entry) => entry.group === group)
       .sort((a, b) => (a.index === b.index ? a.sequence - b.sequence : a.index - b.index));
   }
 
-  /** Claims the newest snapshot of `index` for a reader; null if there is none. Give it back by {@link release}. */
+  /**
+   * Holds and returns the newest snapshot at `index`, or null. The caller must {@link release} it.
+   */
   async find(group: GroupId, index: Index): Promise<SnapshotEntry | null> {
     await this.#load();
     const found = this.#entries.filter((entry) => entry.group === group && entry.index === index);
@@ -68,7 +87,7 @@ export class SnapshotDirectory {
     return newest !== null && this.hold(newest) ? newest : null;
   }
 
-  /** Claims a snapshot for a reader. @returns false if it was dropped meanwhile. */
+  /** Holds a snapshot for a reader. @returns False if it has been dropped. */
   hold(entry: SnapshotEntry): boolean {
     if (entry.isDropped) return false;
     entry.readers += 1;
@@ -77,42 +96,45 @@ export class SnapshotDirectory {
 
   async release(entry: SnapshotEntry): Promise<void> {
     entry.readers -= 1;
-    if (entry.isDropped && entry.readers === 0) await this.#erase(entry.path, entry.group);
+    if (entry.isDropped && entry.readers === 0) await this.#deleteFile(entry.path, entry.group);
   }
 
-  /** From now on nobody finds the snapshot; its file goes when its last reader has. */
+  /** Unlists a snapshot. Its file is deleted once its last reader has released it. */
   async drop(entry: SnapshotEntry): Promise<void> {
     if (entry.isDropped) return;
     entry.isDropped = true;
     this.#entries = this.#entries.filter((one) => one !== entry);
-    if (entry.readers === 0) await this.#erase(entry.path, entry.group);
+    if (entry.readers === 0) await this.#deleteFile(entry.path, entry.group);
   }
 
-  /** Removes what is left of a group's files that nobody wants. Failures are logged: they cost space, nothing else. */
+  /** Deletes a group's obsolete files. Failures only waste space, so they are just logged. */
   async sweep(group: GroupId): Promise<void> {
     await this.#load();
-    for (const [path, owner] of [...this.#unwanted])
-      if (owner === group) await this.#erase(path, group);
+    for (const [path, owner] of [...this.#obsolete])
+      if (owner === group) await this.#deleteFile(path, group);
   }
 
-  /** Makes the directory, durably, if that was not done yet. A flush that failed is final: see RULE 4 of the design. */
+  /** Creates the directory durably, once (invariant: a failed fsync is fatal). */
   prepare(): Promise<void> {
     this.#preparing ??= this.#prepare(this.#path).catch((error: unknown) => {
-      if (!this.#isLost) this.#preparing = null;
+      if (!this.#syncFailed) this.#preparing = null;
       throw error;
     });
     return this.#preparing;
   }
 
-  /** Makes a file for a snapshot that is to be written. */
+  /** Creates the temporary file for a new snapshot. */
   async create(group: GroupId, metadata: SnapshotMetadata): Promise<TemporaryFile> {
     await this.#load();
     await this.prepare();
-    const path = this.#pathOf(this.#nextName(group, metadata, true));
+    const path = this.#getPath(this.#nextName(group, metadata, true));
     return { path, file: await this.#fileSystem.open(path, { mode: "create" }) };
   }
 
-  /** Makes a file, all of it on stable storage, a snapshot; resolves when that is so after a crash as well. Earlier ones of its index go. */
+  /**
+   * Durably renames an fsynced temporary file to its final name, and drops older snapshots at the
+   * same index.
+   */
   publish(temporary: string, group: GroupId, metadata: SnapshotMetadata): Promise<void> {
     const published = this.#publishing.then(() => this.#publish(temporary, group, metadata));
     this.#publishing = published.catch(() => undefined);
@@ -121,12 +143,12 @@ export class SnapshotDirectory {
 
   async #publish(temporary: string, group: GroupId, metadata: SnapshotMetadata): Promise<void> {
     const name = this.#nextName(group, metadata, false);
-    const path = this.#pathOf(name);
+    const path = this.#getPath(name);
     try {
       await this.#fileSystem.rename(temporary, path);
       await this.#fileSystem.syncDirectory(this.#path);
     } catch (error) {
-      await this.#erase(path, group);
+      await this.#deleteFile(path, group);
       throw error;
     }
     const replaced = this.#entries.filter(
@@ -138,7 +160,7 @@ export class SnapshotDirectory {
 
   /** Removes a file that was never published. */
   discard(path: string, group: GroupId): Promise<void> {
-    return this.#erase(path, group);
+    return this.#deleteFile(path, group);
   }
 
   #load(): Promise<void> {
@@ -154,16 +176,16 @@ export class SnapshotDirectory {
     for (const text of texts) {
       const name = parseSnapshotName(text);
       if (name === null) continue;
-      const path = this.#pathOf(name);
+      const path = this.#getPath(name);
       this.#sequence = Math.max(this.#sequence, name.sequence);
-      if (name.isTemporary) this.#unwanted.set(path, name.group);
+      if (name.isTemporary) this.#obsolete.set(path, name.group);
       else this.#entries.push({ ...name, path, readers: 0, isDropped: false });
     }
   }
 
   /**
-   * Makes a directory, and its missing parents, so that none of them goes away in a crash. Those that are there are flushed as well, further up
-   * as far as we may: a process that died may have made them, and not got to that.
+   * Durably creates a directory and its missing parents. Existing ancestors are fsynced too, where
+   * permitted, because a process that crashed may have created them without an fsync.
    */
   async #prepare(path: string): Promise<void> {
     const parent = getParentDirectory(path);
@@ -174,8 +196,8 @@ export class SnapshotDirectory {
     await this.#prepare(parent);
     if (isMissing) await this.#fileSystem.makeDirectory(path);
     await this.#fileSystem.syncDirectory(parent).catch((error: unknown) => {
-      if (!isMissing && path !== this.#path && harmless.has(getErrorCode(error))) return;
-      this.#isLost = true;
+      if (!isMissing && path !== this.#path && ignorableSyncErrors.has(getErrorCode(error))) return;
+      this.#syncFailed = true;
       throw error;
     });
   }
@@ -185,24 +207,21 @@ export class SnapshotDirectory {
     return { group, index, term, sequence: this.#sequence, isTemporary };
   }
 
-  #pathOf(name: SnapshotName): string {
+  #getPath(name: SnapshotName): string {
     return `${this.#path}/${formatSnapshotName(name)}`;
   }
 
-  /** Need not be durable: a file that comes back in a crash is as good as it was. */
-  async #erase(path: string, group: GroupId): Promise<void> {
+  /** Deletion need not be durable: a file that reappears after a crash is still valid. */
+  async #deleteFile(path: string, group: GroupId): Promise<void> {
     try {
       await this.#fileSystem.remove(path).catch(ifMissing(undefined));
-      this.#unwanted.delete(path);
+      this.#obsolete.delete(path);
     } catch (error) {
-      this.#unwanted.set(path, group);
-      this.#logger.warn(
-        { path, error },
-        "A snapshot's file that is not needed any more could not be removed; that is tried again later.",
-      );
+      this.#obsolete.set(path, group);
+      this.#logger.warn({ path, error }, "Failed to delete an obsolete snapshot file; will retry");
     }
   }
 }
 
-/** One that we may not list is there. */
+/** Any other error, such as a missing permission, means that the directory exists. */
 const isMissingDirectory = (error: unknown): boolean => getErrorCode(error) === "ENOENT";

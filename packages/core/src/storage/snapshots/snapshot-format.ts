@@ -7,46 +7,47 @@ import {
   maxConfigurationMembers,
   type SnapshotMetadata,
 } from "@octopii/raft";
-import { damaged, unknownVersion } from "../../types/snapshot-error.js";
+import { corruptionError, unknownVersionError } from "../../types/snapshot-error.js";
 
 /**
- * A snapshot as a file, format 1, numbers little-endian: a header, chunks, a footer.
+ * The snapshot file format, version 1: a header, chunks and a footer. Numbers are little-endian.
  *
- * | header | what |
+ * | header | content |
  * | --- | --- |
  * | 8 bytes | `OCTOSNAP` |
  * | u32 | format version: 1 |
  * | u32 | length of the configuration |
  * | u64 × 3 | group, index, term |
- * | … | the configuration, by Raft's `encodeConfiguration` |
- * | 32 bytes | SHA-256 of all that is above |
+ * | … | the configuration, encoded by Raft's `encodeConfiguration` |
+ * | 32 bytes | SHA-256 of the fields above |
  *
- * | chunk | what |
+ * | chunk | content |
  * | --- | --- |
  * | u32 | length of the data: 1 to 262,144 |
  * | … | the data |
- * | 32 bytes | SHA-256 of the checksum before this chunk, and of the length and data |
+ * | 32 bytes | SHA-256 of the previous checksum, the length and the data |
  *
- * | footer | what |
+ * | footer | content |
  * | --- | --- |
- * | u32 | 0, where a chunk would have its length |
- * | u64 × 2 | how many chunks, and how many bytes of data |
- * | 32 bytes | SHA-256 of the checksum before the footer, and of the 20 bytes above |
+ * | u32 | 0, in place of a chunk length |
+ * | u64 × 2 | number of chunks, total bytes of data |
+ * | 32 bytes | SHA-256 of the previous checksum and the 20 bytes above |
  *
- * Each checksum takes the one before it in, from the header's on, so a chunk fits in one place of one file only, the footer's speaks for the
- * whole, and all of it is hashed just once. A file without its whole footer is not complete.
+ * The checksums form a chain from the header, so a chunk is valid at only one position of one file,
+ * the footer's checksum covers the whole file, and each byte is hashed once. A file without a
+ * complete footer is incomplete.
  *
- * SHA-256, because the file may hold the only copy of what the log has forgotten, which is too much to stake on the 32 bits of a CRC; because
- * every supported Node.js has it built in; and because at nearly 2 GB/s it is faster than the disks that it checks. xxHash, the log's own,
- * would be a dependency more.
+ * SHA-256 is used because the file may be the only copy of compacted entries, for which a 32-bit
+ * CRC is too weak. It is built into Node.js and, at nearly 2 GB/s, faster than the disk. xxHash,
+ * which the WAL uses, would add a dependency.
  */
 const snapshotFormatVersion = 1;
 
-/** The data of a full chunk. Bounds the memory of whoever writes or reads. */
+/** The data size of a full chunk. It bounds the memory of a reader or writer. */
 export const maxChunkBytes: number = 256 * 1024;
 export const checksumBytes = 32;
 export const chunkLengthBytes = 4;
-/** What a chunk takes besides its data. */
+/** The size of a chunk beyond its data. */
 export const chunkOverheadBytes: number = chunkLengthBytes + checksumBytes;
 export const footerBytes: number = chunkLengthBytes + 16 + checksumBytes;
 
@@ -55,11 +56,11 @@ const versionOffset = 8;
 const configurationLengthOffset = 12;
 const idsOffset = 16;
 const configurationOffset = 40;
-/** Four lists of ids at most, and what surrounds them. */
+/** At most four lists of IDs, plus their headers. */
 const maxConfigurationBytes = 64 + 4 * 8 * maxConfigurationMembers;
 export const maxHeaderBytes: number = configurationOffset + maxConfigurationBytes + checksumBytes;
 
-/** What a header says. */
+/** A decoded header. */
 export interface SnapshotHeader {
   readonly group: GroupId;
   readonly metadata: SnapshotMetadata;
@@ -67,24 +68,24 @@ export interface SnapshotHeader {
   readonly checksum: Uint8Array;
 }
 
-/** How much a footer says is before it. */
+/** The totals stored in the footer. */
 export interface SnapshotExtent {
   readonly chunks: number;
   readonly bytes: number;
 }
 
-/** The SHA-256 of `parts`, one after the other. */
-export function checksumOf(...parts: readonly Uint8Array[]): Uint8Array {
+/** Returns the SHA-256 of the concatenation of `parts`. */
+export function computeChecksum(...parts: readonly Uint8Array[]): Uint8Array {
   const hash = createHash("sha256");
   for (const part of parts) hash.update(part);
   return hash.digest();
 }
 
-export function isSame(a: Uint8Array, b: Uint8Array): boolean {
+export function bytesEqual(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, at) => byte === b[at]);
 }
 
-/** The header, its checksum included. @throws RangeError if the configuration is unsound. */
+/** Encodes the header with its checksum. @throws {RangeError} if the configuration is invalid. */
 export function encodeHeader(
   group: GroupId,
   { index, term, configuration }: SnapshotMetadata,
@@ -100,37 +101,39 @@ export function encodeHeader(
     view.setBigUint64(idsOffset + 8 * at, BigInt(id), true);
   });
   header.set(encoded, configurationOffset);
-  header.set(checksumOf(header.subarray(0, end)), end);
+  header.set(computeChecksum(header.subarray(0, end)), end);
   return header;
 }
 
 /**
- * Reads a header back from the first bytes of a file, at least {@link maxHeaderBytes} of them if there are as many.
- * @throws {SnapshotError} `DAMAGED`, `VERSION_UNKNOWN`.
+ * Decodes the header from the first {@link maxHeaderBytes} of a file, or from the whole file if it
+ * is shorter.
+ * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`.
  */
 export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   if (bytes.length < configurationOffset)
-    throw damaged(path, bytes.length, "it ends within its header");
-  if (!isSame(bytes.subarray(0, magic.length), magic))
-    throw damaged(path, 0, "it does not begin as a snapshot does");
+    throw corruptionError(path, bytes.length, "the header is truncated");
+  if (!bytesEqual(bytes.subarray(0, magic.length), magic))
+    throw corruptionError(path, 0, "the magic number is wrong");
   const view = toDataView(bytes);
   const version = view.getUint32(versionOffset, true);
-  if (version !== snapshotFormatVersion) throw unknownVersion(path, version, snapshotFormatVersion);
+  if (version !== snapshotFormatVersion)
+    throw unknownVersionError(path, version, snapshotFormatVersion);
   const configurationLength = view.getUint32(configurationLengthOffset, true);
   const end = configurationOffset + configurationLength;
   if (configurationLength > maxConfigurationBytes)
-    throw damaged(path, configurationLengthOffset, "its header is impossibly long");
+    throw corruptionError(path, configurationLengthOffset, "the header length is out of range");
   if (bytes.length < end + checksumBytes)
-    throw damaged(path, bytes.length, "it ends within its header");
+    throw corruptionError(path, bytes.length, "the header is truncated");
   const checksum = bytes.slice(end, end + checksumBytes);
-  if (!isSame(checksum, checksumOf(bytes.subarray(0, end))))
-    throw damaged(path, 0, "its header's checksum does not fit");
+  if (!bytesEqual(checksum, computeChecksum(bytes.subarray(0, end))))
+    throw corruptionError(path, 0, "the header checksum does not match");
   const [group, index, term] = [0, 8, 16].map((at) =>
     Number(view.getBigUint64(idsOffset + at, true)),
   ) as [number, number, number];
   const configuration = decodeConfiguration(bytes.subarray(configurationOffset, end));
   if (!configuration.accepted)
-    throw damaged(path, configurationOffset, configuration.rejection.message);
+    throw corruptionError(path, configurationOffset, configuration.rejection.message);
   return {
     group,
     metadata: { index, term, configuration: configuration.value },
@@ -139,22 +142,23 @@ export function decodeHeader(bytes: Uint8Array, path: string): SnapshotHeader {
   };
 }
 
-/** @param checksum - the one before the footer. */
+/** @param checksum - The checksum that precedes the footer. */
 export function encodeFooter({ chunks, bytes }: SnapshotExtent, checksum: Uint8Array): Uint8Array {
   const footer = new Uint8Array(footerBytes);
   const view = new DataView(footer.buffer);
   view.setBigUint64(chunkLengthBytes, BigInt(chunks), true);
   view.setBigUint64(chunkLengthBytes + 8, BigInt(bytes), true);
   const end = footerBytes - checksumBytes;
-  footer.set(checksumOf(checksum, footer.subarray(0, end)), end);
+  footer.set(computeChecksum(checksum, footer.subarray(0, end)), end);
   return footer;
 }
 
-/** What a footer says; null if it is none, or does not fit the checksum before it. */
+/** Returns null if the footer is invalid or does not chain from the preceding checksum. */
 export function decodeFooter(footer: Uint8Array, checksum: Uint8Array): SnapshotExtent | null {
   if (footer.length !== footerBytes) return null;
   const end = footerBytes - checksumBytes;
-  if (!isSame(footer.subarray(end), checksumOf(checksum, footer.subarray(0, end)))) return null;
+  if (!bytesEqual(footer.subarray(end), computeChecksum(checksum, footer.subarray(0, end))))
+    return null;
   const view = toDataView(footer);
   if (view.getUint32(0, true) !== 0) return null;
   const chunks = Number(view.getBigUint64(chunkLengthBytes, true));

@@ -1,19 +1,22 @@
 import type { GroupId, Index, Term } from "@octopii/raft";
 
-/** What the name of a snapshot's file says. */
+/** The fields of a snapshot's file name. */
 export interface SnapshotName {
   readonly group: GroupId;
   readonly index: Index;
   readonly term: Term;
-  /** Tells files of one snapshot apart; the highest is the newest. */
+  /** Distinguishes files of the same snapshot. The highest is the newest. */
   readonly sequence: number;
-  /** Its writer has not finished it. */
+  /** The file is still being written, or was left unfinished. */
   readonly isTemporary: boolean;
 }
 
 const pattern = /^(\d+)-(\d{16})-(\d+)-(\d+)\.snapshot(\.new)?$/;
 
-/** `<group>-<index>-<term>-<sequence>.snapshot`, the index with leading zeros so that a directory lists them in order; `.new` while unfinished. */
+/**
+ * Formats `<group>-<index>-<term>-<sequence>.snapshot`, plus `.new` for a temporary file. The index
+ * is zero-padded so that listings sort by it.
+ */
 export function formatSnapshotName({
   group,
   index,
@@ -24,7 +27,7 @@ export function formatSnapshotName({
   return `${group}-${String(index).padStart(16, "0")}-${term}-${sequence}.snapshot${isTemporary ? ".new" : ""}`;
 }
 
-/** Reads such a name; null if it is another file's. */
+/** Parses a snapshot's file name. Returns null for any other file. */
 export function parseSnapshotName(text: string): SnapshotName | null {
   const match = pattern.exec(text);
   if (match === null) return null;

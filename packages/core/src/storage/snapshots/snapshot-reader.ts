@@ -1,15 +1,15 @@
 import type { File } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "@octopii/raft";
-import { damaged } from "../../types/snapshot-error.js";
+import { corruptionError } from "../../types/snapshot-error.js";
 import {
+  bytesEqual,
   checksumBytes,
-  checksumOf,
   chunkLengthBytes,
   chunkOverheadBytes,
+  computeChecksum,
   decodeFooter,
   decodeHeader,
   footerBytes,
-  isSame,
   maxChunkBytes,
   maxHeaderBytes,
   type SnapshotHeader,
@@ -17,8 +17,8 @@ import {
 import { formatSnapshotName, type SnapshotName } from "./snapshot-name.js";
 
 /**
- * Checks a snapshot's header and footer, and that its length is theirs; not the data between them.
- * @throws {SnapshotError} `DAMAGED`, `VERSION_UNKNOWN`.
+ * Verifies a snapshot's header, footer and file size, but not its data.
+ * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`.
  */
 export async function checkSnapshot(
   file: File,
@@ -28,23 +28,24 @@ export async function checkSnapshot(
   const { metadata, byteLength } = await readHeader(file, path, name);
   const size = await file.size();
   const footerAt = size - footerBytes;
-  if (footerAt < byteLength) throw damaged(path, size, "it ends too early");
-  // The checksum before the footer is the last chunk's, or the header's.
+  if (footerAt < byteLength) throw corruptionError(path, size, "the file is truncated");
+  // The checksum before the footer belongs to the last chunk, or to the header if there is none.
   const end = new Uint8Array(checksumBytes + footerBytes);
   const filled = await file.read(end, footerAt - checksumBytes);
   const extent =
     filled === end.length
       ? decodeFooter(end.subarray(checksumBytes), end.subarray(0, checksumBytes))
       : null;
-  if (extent === null) throw damaged(path, footerAt, "it does not end with a snapshot's footer");
+  if (extent === null) throw corruptionError(path, footerAt, "the footer is missing or invalid");
   const expected = byteLength + extent.bytes + extent.chunks * chunkOverheadBytes + footerBytes;
-  if (size !== expected) throw damaged(path, size, `it should have ${expected} bytes`);
+  if (size !== expected)
+    throw corruptionError(path, size, `the file size should be ${expected} bytes`);
   return metadata;
 }
 
 /**
- * The data of a snapshot, chunk by chunk, each in memory of its own.
- * @throws {SnapshotError} `DAMAGED`, `VERSION_UNKNOWN`; before anything that was changed has been given out.
+ * Reads a snapshot's data. Each chunk has its own buffer and is verified before it is yielded.
+ * @throws {SnapshotError} `SNAPSHOT_CORRUPT` or `SNAPSHOT_VERSION_UNKNOWN`.
  */
 export async function* readSnapshotChunks(
   file: File,
@@ -60,21 +61,21 @@ export async function* readSnapshotChunks(
     const block = new Uint8Array(maxChunkBytes + chunkOverheadBytes);
     const found = block.subarray(0, await file.read(block, position));
     if (found.length < chunkLengthBytes)
-      throw damaged(path, position + found.length, "it ends too early");
+      throw corruptionError(path, position + found.length, "the file is truncated");
     const length = new DataView(block.buffer).getUint32(0, true);
     if (length === 0) {
       const extent = decodeFooter(found, checksum);
       if (extent?.chunks === chunks && extent.bytes === bytes) return;
-      throw damaged(path, position, "its footer does not fit what is before it");
+      throw corruptionError(path, position, "the footer does not match the preceding chunks");
     }
     const end = chunkLengthBytes + length;
     if (length > maxChunkBytes)
-      throw damaged(path, position, `a chunk claims to have ${length} bytes`);
+      throw corruptionError(path, position, `a chunk has an invalid length of ${length} bytes`);
     if (found.length < end + checksumBytes)
-      throw damaged(path, position + found.length, "it ends too early");
-    const expected = checksumOf(checksum, found.subarray(0, end));
-    if (!isSame(found.subarray(end, end + checksumBytes), expected))
-      throw damaged(path, position, "the checksum of a chunk does not fit");
+      throw corruptionError(path, position + found.length, "the file is truncated");
+    const expected = computeChecksum(checksum, found.subarray(0, end));
+    if (!bytesEqual(found.subarray(end, end + checksumBytes), expected))
+      throw corruptionError(path, position, "a chunk checksum does not match");
     checksum = expected;
     chunks += 1;
     bytes += length;
@@ -89,5 +90,5 @@ async function readHeader(file: File, path: string, name: SnapshotName): Promise
   const { index, term } = header.metadata;
   if (header.group === name.group && index === name.index && term === name.term) return header;
   const own = formatSnapshotName({ ...name, group: header.group, index, term });
-  throw damaged(path, 0, `by its content it should be called ${own}`);
+  throw corruptionError(path, 0, `the header does not match the file name, which should be ${own}`);
 }

@@ -3,18 +3,24 @@ import type { GroupId, SnapshotMetadata, SnapshotWriter } from "@octopii/raft";
 import type { SnapshotDirectory, TemporaryFile } from "./snapshot-directory.js";
 import {
   checksumBytes,
-  checksumOf,
   chunkLengthBytes,
   chunkOverheadBytes,
+  computeChecksum,
   encodeFooter,
   encodeHeader,
   maxChunkBytes,
 } from "./snapshot-format.js";
 
-/** So much is written before it is flushed: neither our last flush nor the log's, on the same disk, waits for gigabytes of ours. */
+/**
+ * Fsync after this many bytes, so that neither the final fsync nor the WAL's fsyncs on the same
+ * disk wait for gigabytes.
+ */
 const maxUnsyncedBytes = 8 * 1024 * 1024;
 
-/** Begins a snapshot in a file of its own. @throws RangeError if the configuration is unsound; whatever the file system throws. */
+/**
+ * Starts writing a snapshot to a temporary file.
+ * @throws {RangeError} if the configuration is invalid; or the file system's error.
+ */
 export async function createSnapshotWriter(
   directory: SnapshotDirectory,
   group: GroupId,
@@ -37,21 +43,25 @@ export async function createSnapshotWriter(
   }
 }
 
-/** What a writer writes about. */
-interface WriterSubject {
+interface WriterOptions {
   readonly group: GroupId;
   readonly metadata: SnapshotMetadata;
   readonly header: Uint8Array;
   readonly logger: Logger;
 }
 
-/** Calls take effect one after the other; after a failure all but `abort` fail in the same way. */
+/**
+ * Runs calls in sequence. After a failure, every call except `abort` rejects with the same error.
+ */
 class FileSnapshotWriter implements SnapshotWriter {
   readonly #directory: SnapshotDirectory;
   readonly #file: File;
   readonly #path: string;
-  readonly #subject: WriterSubject;
-  /** The chunk that is being filled, with its length before it and room for its checksum behind. Grows, as many states are small. */
+  readonly #options: WriterOptions;
+  /**
+   * The chunk being filled, with space for its length and checksum. It grows on demand, because
+   * many states are small.
+   */
   #block: Uint8Array = new Uint8Array(0);
   #filled = 0;
   #position = 0;
@@ -60,20 +70,22 @@ class FileSnapshotWriter implements SnapshotWriter {
   #chunks = 0;
   #bytes = 0;
   #state: "open" | "committed" | "aborted" = "open";
-  /** What was called last; once anything has failed, all that follows has. */
+  /**
+   * The most recent operation. Each one chains on it, so a failure propagates to all later ones.
+   */
   #last: Promise<void> = Promise.resolve();
   #aborting: Promise<void> | null = null;
 
-  constructor(directory: SnapshotDirectory, { file, path }: TemporaryFile, subject: WriterSubject) {
+  constructor(directory: SnapshotDirectory, { file, path }: TemporaryFile, options: WriterOptions) {
     this.#directory = directory;
     this.#file = file;
     this.#path = path;
-    this.#subject = subject;
-    this.#checksum = subject.header.subarray(-checksumBytes);
+    this.#options = options;
+    this.#checksum = options.header.subarray(-checksumBytes);
   }
 
   begin(): Promise<void> {
-    return this.#next(() => this.#append(this.#subject.header));
+    return this.#next(() => this.#append(this.#options.header));
   }
 
   write(chunk: Uint8Array): Promise<void> {
@@ -97,13 +109,13 @@ class FileSnapshotWriter implements SnapshotWriter {
       );
       await this.#file.sync();
       await this.#file.close();
-      await this.#directory.publish(this.#path, this.#subject.group, this.#subject.metadata);
+      await this.#directory.publish(this.#path, this.#options.group, this.#options.metadata);
       this.#state = "committed";
     });
   }
 
   abort(): Promise<void> {
-    // After what is under way: a handle must not be closed while the file is written.
+    // Wait for the pending operation: the file must not be closed during a write.
     this.#aborting ??= this.#last.then(
       () => this.#abort(),
       () => this.#abort(),
@@ -115,18 +127,18 @@ class FileSnapshotWriter implements SnapshotWriter {
     if (this.#state === "committed") return;
     this.#state = "aborted";
     await this.#file.close().catch((error: unknown) => {
-      this.#subject.logger.warn(
+      this.#options.logger.warn(
         { path: this.#path, error },
-        "The file of a snapshot that was given up could not be closed.",
+        "Failed to close the file of an aborted snapshot",
       );
     });
-    await this.#directory.discard(this.#path, this.#subject.group);
+    await this.#directory.discard(this.#path, this.#options.group);
   }
 
   #next(operation: () => Promise<void>): Promise<void> {
     this.#last = this.#last.then(() => {
       if (this.#state !== "open")
-        throw new Error(`This snapshot is ${this.#state} already; begin another.`);
+        throw new Error(`The snapshot writer is already ${this.#state}. Create a new one.`);
       return operation();
     });
     return this.#last;
@@ -142,7 +154,7 @@ class FileSnapshotWriter implements SnapshotWriter {
   async #appendChunk(): Promise<void> {
     const end = chunkLengthBytes + this.#filled;
     new DataView(this.#block.buffer).setUint32(0, this.#filled, true);
-    this.#checksum = checksumOf(this.#checksum, this.#block.subarray(0, end));
+    this.#checksum = computeChecksum(this.#checksum, this.#block.subarray(0, end));
     this.#block.set(this.#checksum, end);
     await this.#append(this.#block.subarray(0, end + checksumBytes));
     this.#chunks += 1;
