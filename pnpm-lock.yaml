@@ -33,9 +33,15 @@ catalogs:
     cbor-x:
       specifier: 1.6.9
       version: 1.6.9
+    commander:
+      specifier: 14.0.3
+      version: 14.0.3
     dependency-cruiser:
       specifier: 17.4.3
       version: 17.4.3
+    diff:
+      specifier: 10.0.1
+      version: 10.0.1
     fast-check:
       specifier: 4.10.2
       version: 4.10.2
@@ -51,6 +57,9 @@ catalogs:
     piscina:
       specifier: 5.3.2
       version: 5.3.2
+    prettier:
+      specifier: 3.10.3
+      version: 3.10.3
     publint:
       specifier: 0.3.25
       version: 0.3.25
@@ -60,6 +69,9 @@ catalogs:
     sherif:
       specifier: 1.13.0
       version: 1.13.0
+    tar:
+      specifier: 7.5.24
+      version: 7.5.24
     tsup:
       specifier: 8.5.1
       version: 8.5.1
@@ -101,6 +113,9 @@ importers:
       dependency-cruiser:
         specifier: 'catalog:'
         version: 17.4.3
+      diff:
+        specifier: 'catalog:'
+        version: 10.0.1
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
@@ -113,12 +128,18 @@ importers:
       oxlint-tsgolint:
         specifier: 'catalog:'
         version: 7.0.2007
+      prettier:
+        specifier: 'catalog:'
+        version: 3.10.3
       publint:
         specifier: 'catalog:'
         version: 0.3.25
       sherif:
         specifier: 'catalog:'
         version: 1.13.0
+      tar:
+        specifier: 'catalog:'
+        version: 7.5.24
       tsup:
         specifier: 'catalog:'
         version: 8.5.1(jiti@2.7.0)(postcss@8.5.33)(supports-color@7.2.0)(tsx@4.23.15)(typescript@6.0.3)(yaml@2.9.1)
@@ -321,6 +342,9 @@ importers:
         specifier: 'catalog:'
         version: 0.2.2
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -351,10 +375,22 @@ importers:
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../walrus
+      commander:
+        specifier: 'catalog:'
+        version: 14.0.3
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
+
+  packages/common:
+    dependencies:
+      '@octopii/interfaces':
+        specifier: workspace:^
+        version: link:../interfaces
 
   packages/core:
     dependencies:
@@ -377,6 +413,9 @@ importers:
         specifier: workspace:^
         version: link:../walrus
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -401,6 +440,9 @@ importers:
         specifier: workspace:^
         version: link:../interfaces
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -414,6 +456,9 @@ importers:
         specifier: workspace:^
         version: link:../interfaces
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -433,6 +478,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -466,6 +514,10 @@ importers:
       '@octopii/walrus':
         specifier: workspace:^
         version: link:../walrus
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
 
   packages/streams:
     dependencies:
@@ -476,6 +528,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/testing':
         specifier: workspace:*
         version: link:../testing
@@ -497,6 +552,10 @@ importers:
       '@octopii/interfaces':
         specifier: workspace:^
         version: link:../interfaces
+    devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
 
   packages/transport-quic:
     dependencies:
@@ -513,6 +572,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -529,6 +591,9 @@ importers:
       '@octopii/certificates':
         specifier: workspace:*
         version: link:../certificates
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -545,6 +610,9 @@ importers:
         specifier: 'catalog:'
         version: 1.1.0
     devDependencies:
+      '@octopii/common':
+        specifier: workspace:*
+        version: link:../common
       '@octopii/system':
         specifier: workspace:*
         version: link:../system
@@ -1018,6 +1086,10 @@ packages:
     peerDependenciesMeta:
       '@types/node':
         optional: true
+
+  '@isaacs/fs-minipass@4.0.1':
+    resolution: {integrity: sha512-wgm9Ehl2jpeqP3zw/7mo3kRHFp5MEDhqAdwy1fTGkHAwnkGOVsgpvQhL8B5n1qlb01jV3n/bI0ZfZp5lWA1k4w==}
+    engines: {node: '>=18.0.0'}
 
   '@jridgewell/gen-mapping@0.3.13':
     resolution: {integrity: sha512-2kkt/7niJ6MgEPxF0bYdQ6etZaA+fQvDcLKckhy1yIQOzaoKjBBjSj63/aLVjYE3qhRt5dvM+uUyfCg6UKCBbA==}
@@ -1874,6 +1946,10 @@ packages:
     resolution: {integrity: sha512-Qgzu8kfBvo+cA4962jnP1KkS6Dop5NS6g7R5LFYJr4b8Ub94PPQXUksCw9PvXoeXPRRddRNC5C1JQUR2SMGtnA==}
     engines: {node: '>= 14.16.0'}
 
+  chownr@3.0.0:
+    resolution: {integrity: sha512-+IxzY9BZOQd/XuYPRmrvEVjF/nqj5kgT4kEq7VofrDoM1MxoRjEWkrCC3EtLi59TVawxTAn+orJwFQcrqEN1+g==}
+    engines: {node: '>=18'}
+
   cjs-module-lexer@1.4.3:
     resolution: {integrity: sha512-9z8TZaGM1pfswYeXrUpzPrkx8UnWYdhJclsiYMm6x/w5+nN+8Tf/LnAgfLGQCm59qAOxU8WwHEq2vNwF6i4j+Q==}
 
@@ -1943,6 +2019,9 @@ packages:
   detect-libc@2.1.2:
     resolution: {integrity: sha512-Btj2BOOO83o3WyH59e8MgXsxEQVcarkUOpEYrubB0urwnN10yQ364rsiByU11nZlqWYZm05i/of7io4mzihBtQ==}
     engines: {node: '>=8'}
+
+  diff@10.0.1:
+    resolution: {integrity: sha512-fWUzbsVHDNoW/++dd0s3nrRiidk2uU12VJYV+km5D1KrDmYeBytG2aNcdHQqB/M2dHGBtrKAV2/sFVCvk1392w==}
 
   dir-glob@3.0.1:
     resolution: {integrity: sha512-WkrWp9GR4KXfKGYzOLmTuGVi1UWFfws377n9cc55/tb6DuqyF6pcQ5AbiHEshaDpY9v6oaSr2XCDidGmMwdzIA==}
@@ -2338,6 +2417,14 @@ packages:
   minimist@1.2.8:
     resolution: {integrity: sha512-2yyAR8qBkN3YuheJanUpWC5U3bb5osDywNB8RzDVlDwDHbocAJveqqj1u8+SVD7jkWT4yvsHCpWqqWqAxb0zCA==}
 
+  minipass@7.1.3:
+    resolution: {integrity: sha512-tEBHqDnIoM/1rXME1zgka9g6Q2lcoCkxHLuc7ODJ5BxbP5d4c2Z5cGgtXAku59200Cx7diuHTOYfSBD8n6mm8A==}
+    engines: {node: '>=16 || 14 >=14.17'}
+
+  minizlib@3.1.0:
+    resolution: {integrity: sha512-KZxYo1BUkWD2TVFLr0MQoM8vUUigWD3LlD83a/75BqC+4qE0Hb1Vo5v1FgcfaNXvfXzr+5EhQ6ing/CaBijTlw==}
+    engines: {node: '>= 18'}
+
   mlly@1.8.2:
     resolution: {integrity: sha512-d+ObxMQFmbt10sretNDytwt85VrbkhhUA/JBGm1MPaWJ65Cl4wOgLaB1NYvJSZ0Ef03MMEU/0xpPMXUIQ29UfA==}
 
@@ -2507,6 +2594,11 @@ packages:
   prettier@2.8.8:
     resolution: {integrity: sha512-tdN8qQGvNjw4CHbY+XXk0JgCXn9QiF21a55rBe5LJAU+kDyC4WQn4+awm2Xfk2lQMk5fKup9XgzTZtGkjBdP9Q==}
     engines: {node: '>=10.13.0'}
+    hasBin: true
+
+  prettier@3.10.3:
+    resolution: {integrity: sha512-BTnIlluKDaNehpeqxmLdnGWzqQymkp9A7bk0oPcKBeXaTGreVa0Kc/Wmu/T1baKNCbxvDPBVCaRP4ZGCfL16QA==}
+    engines: {node: '>=14'}
     hasBin: true
 
   prompts@2.4.2:
@@ -2740,6 +2832,10 @@ packages:
   tapable@2.3.4:
     resolution: {integrity: sha512-NHFiWnAbMJxNNpBwiO7jJVGDuqMxT9/oV8v57RR+fgBQShkJil5inGD8/xWy0hjLyHQyX1tu27QANhlz3KBqCg==}
     engines: {node: '>=6'}
+
+  tar@7.5.24:
+    resolution: {integrity: sha512-to/OxuCk5DeVONcjjODT7aeoRq5NIPPlfPc0tNML+wLlnf6u5BcJz97Uukv3pT3jzorkFhUevylkAiBr+ZmV2w==}
+    engines: {node: '>=18'}
 
   term-size@2.2.1:
     resolution: {integrity: sha512-wK0Ri4fOGjv/XPy8SBHZChl8CM7uMc5VML7SqiQ0zG7+J5Vr+RMQDoHa2CNT6KHUnTGIXH34UDMkPzAUyapBZg==}
@@ -2976,6 +3072,10 @@ packages:
   y18n@5.0.8:
     resolution: {integrity: sha512-0pfFzegeDWJHJIAmTLRP2DwHjdF5s7jo9tuztdQxAhINCdvS+3nGINqPd00AphqJR/0LhANUS6/+7SCb98YOfA==}
     engines: {node: '>=10'}
+
+  yallist@5.0.0:
+    resolution: {integrity: sha512-YgvUTfwqyc7UXVMrB+SImsVYSmTS8X/tSrtdNZMImM+n7+QTriRXyXim0mBrTXNeqzVF0KWGgHPeiyViFFrNDw==}
+    engines: {node: '>=18'}
 
   yaml@2.9.1:
     resolution: {integrity: sha512-3NxN8+78OdzbT7C/WjGsyfPAtJaN3FNDsWxv7Y7mcDsT/oOmgW8BpyQQFFBnvZE3j9Y2Sdz1ULFLezL7Eb2yFw==}
@@ -3406,6 +3506,10 @@ snapshots:
       iconv-lite: 0.7.3
     optionalDependencies:
       '@types/node': 20.19.43
+
+  '@isaacs/fs-minipass@4.0.1':
+    dependencies:
+      minipass: 7.1.3
 
   '@jridgewell/gen-mapping@0.3.13':
     dependencies:
@@ -4127,6 +4231,8 @@ snapshots:
     dependencies:
       readdirp: 4.1.2
 
+  chownr@3.0.0: {}
+
   cjs-module-lexer@1.4.3: {}
 
   cli-highlight@2.1.11:
@@ -4204,6 +4310,8 @@ snapshots:
   detect-indent@6.1.0: {}
 
   detect-libc@2.1.2: {}
+
+  diff@10.0.1: {}
 
   dir-glob@3.0.1:
     dependencies:
@@ -4592,6 +4700,12 @@ snapshots:
 
   minimist@1.2.8: {}
 
+  minipass@7.1.3: {}
+
+  minizlib@3.1.0:
+    dependencies:
+      minipass: 7.1.3
+
   mlly@1.8.2:
     dependencies:
       acorn: 8.19.0
@@ -4766,6 +4880,8 @@ snapshots:
       source-map-js: 1.2.4
 
   prettier@2.8.8: {}
+
+  prettier@3.10.3: {}
 
   prompts@2.4.2:
     dependencies:
@@ -4978,6 +5094,14 @@ snapshots:
 
   tapable@2.3.4: {}
 
+  tar@7.5.24:
+    dependencies:
+      '@isaacs/fs-minipass': 4.0.1
+      chownr: 3.0.0
+      minipass: 7.1.3
+      minizlib: 3.1.0
+      yallist: 5.0.0
+
   term-size@2.2.1: {}
 
   thenify-all@1.6.0:
@@ -5152,6 +5276,8 @@ snapshots:
   xxhash-wasm@1.1.0: {}
 
   y18n@5.0.8: {}
+
+  yallist@5.0.0: {}
 
   yaml@2.9.1: {}
 

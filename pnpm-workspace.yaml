@@ -3,7 +3,7 @@ packages:
   - examples/*
   - bench
 
-# One version of each dependency for the whole house; docs/DEPENDENCIES.md gives the reason for each line.
+# One version of each dependency for the whole repository. docs/DEPENDENCIES.md explains each entry.
 catalog:
   "@arethetypeswrong/cli": 0.18.5
   "@biomejs/biome": 2.6.8
@@ -14,15 +14,19 @@ catalog:
   "@types/node": 20.19.43
   "@vitest/coverage-v8": 4.1.12
   cbor-x: 1.6.9
+  commander: 14.0.3
   dependency-cruiser: 17.4.3
+  diff: 10.0.1
   fast-check: 4.10.2
   knip: 6.44.2
   oxlint: 1.94.0
   oxlint-tsgolint: 7.0.2007
   piscina: 5.3.2
+  prettier: 3.10.3
   publint: 0.3.25
   reflect-metadata: 0.2.2
   sherif: 1.13.0
+  tar: 7.5.24
   tsup: 8.5.1
   tsx: 4.23.15
   turbo: 2.11.11
@@ -30,10 +34,10 @@ catalog:
   vitest: 4.1.12
   xxhash-wasm: 1.1.0
 
-# None of these needs its install script: their binaries come as packages of their own.
+# These install scripts are not needed, because the binaries ship as separate packages.
 allowBuilds:
   cbor-extract: false
   esbuild: false
 
-# `pnpm start` and `pnpm test` on a fresh checkout install first.
+# Lets `pnpm start` and `pnpm test` work on a fresh checkout by installing first.
 verifyDepsBeforeRun: install

@@ -2,8 +2,8 @@ import { CoreError, isCoreError } from "@octopii/core";
 import { CliError } from "./errors.js";
 import { type RepeatOptions, repeatUntilDone } from "./repeat.js";
 
-/** What a person at a terminal waits for an answer, an election included. */
-const patienceMs = 10_000;
+/** The default timeout of a command. Long enough to include an election. */
+export const defaultTimeoutMs = 10_000;
 /** What one member gets of it at first, where another one may be asked instead. */
 const memberMs = 1_000;
 
@@ -13,7 +13,10 @@ export interface Change {
   readonly what: string;
   /** The command that shows what came of it. */
   readonly check: string;
-  /** It waits for a newcomer too, and may have added it by then: when time is up, only the cluster can say why, and what stays. */
+  /**
+   * It waits for a newcomer too, and may have added it by then: when time is up, only the cluster
+   * can say why, and what stays.
+   */
   readonly waitsForNewcomer?: boolean | undefined;
   /** How long to wait. Default: what a person at a terminal waits. */
   readonly timeoutMs?: number | undefined;
@@ -27,7 +30,7 @@ export interface Change {
  */
 export async function read<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  { timeoutMs = patienceMs, signal }: Pick<Change, "timeoutMs" | "signal"> = {},
+  { timeoutMs = defaultTimeoutMs, signal }: Pick<Change, "timeoutMs" | "signal"> = {},
 ): Promise<Value> {
   try {
     return await repeatUntilDone(call, {
@@ -48,9 +51,10 @@ export async function read<Value>(
  */
 export async function change<Value>(
   call: (timeoutMs: number) => Promise<Value>,
-  { what, check, waitsForNewcomer = false, timeoutMs = patienceMs, signal }: Change,
+  { what, check, waitsForNewcomer = false, timeoutMs = defaultTimeoutMs, signal }: Change,
 ): Promise<Value> {
-  // The client turns to other members by itself for as long as nothing has happened; cutting it short would only sow doubt.
+  // The client turns to other members by itself for as long as nothing has happened; cutting it
+  // short would only sow doubt.
   const options: RepeatOptions = {
     timeoutMs,
     attemptTimeoutMs: timeoutMs,

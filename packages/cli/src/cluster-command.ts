@@ -1,79 +1,49 @@
 import type { Client } from "@octopii/core";
-import {
-  type Command,
-  type CommandLine,
-  type Io,
-  type Options,
-  parseCommandLine,
-  wholeNumber,
-} from "./command.js";
+import type { Command } from "commander";
+import type { Io } from "./command.js";
 import {
   type ClientConfig,
   clientConfigDefault,
   connect,
   readClientConfig,
 } from "./config/client-config.js";
+import { integerParser } from "./operator-arguments.js";
 
-/** What a command has to ask a running cluster with. */
+/** A cluster client and the options shared by all commands that use one. */
 export interface ClusterCall {
   readonly client: Client;
   readonly config: ClientConfig;
-  /** By `--timeout`, in milliseconds; undefined if that was not given. */
+  /** The value of `--timeout` in milliseconds, or undefined if the option was omitted. */
   readonly timeoutMs: number | undefined;
   readonly json: boolean;
   readonly io: Io;
 }
 
-/** A command that asks something of a running cluster. */
-interface ClusterCommand<Request> {
-  readonly name: string;
-  readonly summary: string;
-  readonly help: string;
-  /** Besides `--config`, `--timeout`, `--json` and `--help`. */
-  readonly options?: Options;
-  /** Reads the command line, before anything is asked of the cluster. @throws {CliError} `USAGE`. */
-  readonly parse: (line: CommandLine) => Request;
-  /** @returns the exit code. */
-  readonly run: (request: Request, call: ClusterCall) => Promise<number>;
+/** Adds `--config`, `--timeout` and `--json`, which {@link withCluster} reads. */
+export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
+  return command
+    .option("--config <file>", "client configuration", clientConfigDefault)
+    .option(
+      "--timeout <seconds>",
+      `how long to wait for the cluster (default: ${defaultTimeoutMs / 1_000})`,
+      integerParser(1, 86_400),
+    )
+    .option("--json", "print the result as JSON");
 }
 
-/** The command, with a client that is connected before it runs and closed after it. */
-export function clusterCommand<Request>({
-  name,
-  summary,
-  help,
-  options,
-  parse,
-  run,
-}: ClusterCommand<Request>): Command {
-  const all: Options = {
-    ...options,
-    config: { type: "string" },
-    timeout: { type: "string" },
-    json: { type: "boolean" },
-  };
-  return {
-    name,
-    summary,
-    async run(args, io) {
-      const line = parseCommandLine(name, args, all, true);
-      if (line.help) {
-        io.stdout.write(help);
-        return 0;
-      }
-      const request = parse(line);
-      const { config: path, timeout, json } = line.values;
-      const timeoutMs =
-        typeof timeout === "string"
-          ? 1_000 * wholeNumber(name, "timeout", timeout, 1, 86_400)
-          : undefined;
-      const config = readClientConfig(typeof path === "string" ? path : clientConfigDefault);
-      const client = connect(config);
-      try {
-        return await run(request, { client, config, timeoutMs, json: json === true, io });
-      } finally {
-        await client.close();
-      }
-    },
-  };
+/** Creates a client from the options of `command`, calls `run`, and closes the client. */
+export async function withCluster<Result>(
+  command: Command,
+  io: Io,
+  run: (call: ClusterCall) => Promise<Result>,
+): Promise<Result> {
+  const options = command.optsWithGlobals<{ config: string; timeout?: number; json?: true }>();
+  const timeoutMs = options.timeout === undefined ? undefined : options.timeout * 1_000;
+  const config = readClientConfig(options.config);
+  const client = connect(config);
+  try {
+    return await run({ client, config, timeoutMs, json: options.json === true, io });
+  } finally {
+    await client.close();
+  }
 }

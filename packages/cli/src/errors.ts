@@ -1,4 +1,5 @@
-import type { CodedError } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
 /**
  * - `USAGE`: the command line makes no sense.
@@ -27,27 +28,18 @@ export type CliErrorCode =
   | "OCTOPII_CLI_INTERRUPTED";
 
 /** A refusal by this program. Test it with {@link isCliError}. */
-export class CliError extends Error implements CodedError {
+export interface CliError extends CodedError {
   readonly code: CliErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(
-    code: CliErrorCode,
-    message: string,
-    options: { cause?: unknown; details?: Readonly<Record<string, unknown>> } = {},
-  ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "CliError";
-    this.code = code;
-    this.details = options.details ?? {};
-  }
 }
 
-/** Whether `error` is a {@link CliError}, by its shape, so that it holds across copies of this package. */
-export function isCliError(error: unknown, code?: CliErrorCode): error is CliError {
-  const actual = codeOf(error) ?? "";
-  return actual.startsWith("OCTOPII_CLI_") && (code === undefined || actual === code);
-}
+/** The class of {@link CliError}. */
+export const CliError: CodedErrorClass<CliError> = defineError("CliError", { details: {} });
+
+/** Tests for a {@link CliError}, optionally with a given code. Works across package copies. */
+export const isCliError: CodedErrorGuard<CliError> = defineErrorGuard({
+  codePrefix: "OCTOPII_CLI_",
+});
 
 /** The stable code of an error of any Octopii package; null for all others. */
 function codeOf(error: unknown): string | null {
@@ -64,15 +56,15 @@ const runtimeCodes: ReadonlySet<string> = new Set([
   "OCTOPII_CLI_NO_SUCH_KEY",
   "OCTOPII_CLI_UNREACHABLE",
   "OCTOPII_CLI_INTERRUPTED",
-  "OCTOPII_CORE_ANSWER_TOO_LARGE",
+  "OCTOPII_CORE_RESPONSE_TOO_LARGE",
   "OCTOPII_CORE_BUSY",
-  "OCTOPII_CORE_CHANGE_REFUSED",
+  "OCTOPII_CORE_CHANGE_REJECTED",
   "OCTOPII_CORE_HALTED",
   "OCTOPII_CORE_INTERNAL",
-  "OCTOPII_CORE_NOT_REPEATABLE",
+  "OCTOPII_CORE_RESULT_EVICTED",
   "OCTOPII_CORE_NOT_RUNNING",
   "OCTOPII_CORE_REJECTED",
-  "OCTOPII_CORE_SESSION_CROWDED",
+  "OCTOPII_CORE_SESSION_LIMIT_EXCEEDED",
   "OCTOPII_CORE_SESSION_EXPIRED",
   "OCTOPII_CORE_SNAPSHOT_FAILED",
   "OCTOPII_CORE_TIMEOUT",

@@ -1,15 +1,27 @@
-import { usageError } from "./command.js";
+import { InvalidArgumentError } from "commander";
 
-/** A node's id on the command line. @throws {CliError} `USAGE`. */
-export function nodeId(command: string, text: string | undefined): number {
-  const id = /^\d{1,15}$/.test(text ?? "") ? Number(text) : 0;
-  if (id > 0) return id;
-  throw usageError(`A node's id is a whole number above 0, not "${text ?? ""}"`, command);
+/** Creates a commander parser for a decimal integer from `min` to `max`, inclusive. */
+export function integerParser(min: number, max?: number): (text: string) => number {
+  return (text) => {
+    const value = /^\d{1,15}$/.test(text) ? Number(text) : Number.NaN;
+    if (value >= min && value <= (max ?? value)) return value;
+    const range = max === undefined ? `of at least ${min}` : `from ${min} to ${max}`;
+    throw new InvalidArgumentError(`Expected an integer ${range}.`);
+  };
 }
 
-/** A node's address on the command line. @throws {CliError} `USAGE`. */
-export function nodeAddress(command: string, text: string | undefined): string {
-  const port = Number(/^(?:\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/.exec(text ?? "")?.[1]);
-  if (text !== undefined && port >= 1 && port <= 65_535) return text;
-  throw usageError(`A node's address is host:port, not "${text ?? ""}"`, command);
+/** Parses a node ID. */
+export const parseNodeId: (text: string) => number = integerParser(1);
+
+/** Rejects the empty string, which usually comes from an unset shell variable. */
+export function parsePath(text: string): string {
+  if (text === "") throw new InvalidArgumentError("Expected a path.");
+  return text;
+}
+
+/** Validates a node address of the form `host:port`. */
+export function parseNodeAddress(text: string): string {
+  const port = Number(/^(?:\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/.exec(text)?.[1]);
+  if (port >= 1 && port <= 65_535) return text;
+  throw new InvalidArgumentError("Expected host:port.");
 }

@@ -1,74 +1,64 @@
 import { readFileSync } from "node:fs";
-import type { Command, Io } from "./command.js";
-import { usageError } from "./command.js";
-import { certsCommand } from "./commands/certs.js";
-import { devCommand } from "./commands/dev.js";
-import { kvCommand } from "./commands/kv.js";
-import { membersCommand } from "./commands/members.js";
-import { nodeCommand } from "./commands/node.js";
-import { receiveCommand } from "./commands/receive.js";
-import { recoverCommand } from "./commands/recover.js";
-import { sendCommand } from "./commands/send.js";
-import { simCommand } from "./commands/sim.js";
-import { skipCommand } from "./commands/skip.js";
-import { snapshotCommand } from "./commands/snapshot.js";
-import { statusCommand } from "./commands/status.js";
-import { transferCommand } from "./commands/transfer.js";
-import { walCommand } from "./commands/wal.js";
+import { Command, CommanderError } from "commander";
+import { type CommandContext, type Io, usageError } from "./command.js";
+import { addCertsCommand } from "./commands/certs.js";
+import { addDevCommand } from "./commands/dev.js";
+import { addKvCommand } from "./commands/kv.js";
+import { addMembersCommand } from "./commands/members.js";
+import { addNodeCommand } from "./commands/node.js";
+import { addReceiveCommand } from "./commands/receive.js";
+import { addRecoverCommand } from "./commands/recover.js";
+import { addSendCommand } from "./commands/send.js";
+import { addSimCommand } from "./commands/sim.js";
+import { addSkipCommand } from "./commands/skip.js";
+import { addSnapshotCommand } from "./commands/snapshot.js";
+import { addStatusCommand } from "./commands/status.js";
+import { addTransferCommand } from "./commands/transfer.js";
+import { addWalCommand } from "./commands/wal.js";
 import { describeError, exitCodeOf, oneLine } from "./errors.js";
 import { watchOutput } from "./output.js";
-import { suggestion } from "./suggest.js";
 
-const commands: readonly Command[] = [
-  devCommand,
-  nodeCommand,
-  statusCommand,
-  membersCommand,
-  transferCommand,
-  snapshotCommand,
-  skipCommand,
-  recoverCommand,
-  kvCommand,
-  sendCommand,
-  receiveCommand,
-  certsCommand,
-  walCommand,
-  simCommand,
+/** In the order in which the help lists them. */
+const commands = [
+  addDevCommand,
+  addNodeCommand,
+  addStatusCommand,
+  addMembersCommand,
+  addTransferCommand,
+  addSnapshotCommand,
+  addSkipCommand,
+  addRecoverCommand,
+  addKvCommand,
+  addSendCommand,
+  addReceiveCommand,
+  addCertsCommand,
+  addWalCommand,
+  addSimCommand,
 ];
 
-const help = `Runs and asks Octopii clusters.
+const help = `
+Examples:
+  octopii dev                    run a three-node cluster on this machine
+  octopii kv put colour green    store a value, from another terminal
+  octopii status                 show the status of the nodes
 
-usage: octopii COMMAND [OPTIONS]
+Data goes to stdout; logs and errors go to stderr. NO_COLOR disables colours.
 
-${commands.map(({ name, summary }) => `  ${name.padEnd(9)} ${summary}`).join("\n")}
-
-  --help       print this, or the help of a command
-  --version    print the version
-
-examples:
-  octopii dev                    a three-node cluster on this machine
-  octopii kv put colour green    store a value in it, from another terminal
-  octopii status                 how its nodes are
-
-Data goes to stdout, logs to stderr. NO_COLOR is respected.
-
-Exit code: 0 done, 1 it failed, 2 bad input.
-`;
+Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
 /**
- * Runs the program. It never rejects: errors are told on stderr in one sentence, without a stack trace if they are expected ones.
- * @returns the exit code: 0 done, 1 failed, 2 bad input.
+ * Runs the `octopii` command. Never rejects: an expected error is printed to stderr as one line,
+ * and any other error with its stack trace.
+ * @returns The exit code: 0 for success, 1 for a failure, 2 for invalid input.
  */
 export async function run(args: readonly string[], io: Io): Promise<number> {
-  const lossOfOutput = watchOutput(io.stdout);
+  const getWriteError = watchOutput(io.stdout);
   watchOutput(io.stderr);
   try {
     const code = await dispatch(args, io);
-    const loss = lossOfOutput();
-    if (loss === null) return code;
-    io.stderr.write(
-      `octopii: The output could not be written in full: ${oneLine(loss.message)}.\n`,
-    );
+    const writeError = getWriteError();
+    if (writeError === null) return code;
+    io.stderr.write(`octopii: Failed to write to stdout: ${oneLine(writeError.message)}.\n`);
     return Math.max(code, 1);
   } catch (error) {
     io.stderr.write(`octopii: ${describeError(error)}\n`);
@@ -76,27 +66,57 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
   }
 }
 
-async function dispatch([name, ...rest]: readonly string[], io: Io): Promise<number> {
-  if (name === "--version" || name === "-v") {
-    io.stdout.write(`${version()}\n`);
-    return 0;
+async function dispatch(args: readonly string[], io: Io): Promise<number> {
+  const context: CommandContext = { io, exitCode: 0 };
+  // The simulator prints its own help.
+  const argv = args[0] === "help" && args[1] === "sim" ? ["sim", "--help"] : args;
+  try {
+    await createProgram(context).parseAsync(argv, { from: "user" });
+    return context.exitCode;
+  } catch (error) {
+    if (!(error instanceof CommanderError)) throw error;
+    // Commander also throws after printing the version or the help. The help counts as an error
+    // when it was printed because a command was missing.
+    if (error.exitCode === 0) return 0;
+    if (error.code === "commander.help") return 2;
+    throw usageError(error.message.replace(/^error: /, ""));
   }
-  if (name === "--help" || name === "-h" || (name === "help" && rest.length === 0)) {
-    io.stdout.write(help);
-    return 0;
-  }
-  if (name === undefined) throw usageError("A command is missing", "");
-  const wanted = name === "help" ? rest[0] : name;
-  const command = commands.find((one) => one.name === wanted);
-  const names = commands.map((one) => one.name);
-  if (command === undefined)
-    throw usageError(`There is no command "${wanted}"${suggestion(String(wanted), names)}`, "");
-  return command.run(name === "help" ? ["--help"] : rest, io);
 }
 
-function version(): string {
-  const manifest = JSON.parse(
-    readFileSync(new URL("../package.json", import.meta.url), "utf8"),
-  ) as { version: string };
-  return manifest.version;
+function createProgram(context: CommandContext): Command {
+  const program = new Command("octopii")
+    .description("Run, inspect and administer Octopii clusters")
+    .version(readVersion(), "-v, --version", "print the version")
+    .addHelpText("after", help)
+    .enablePositionalOptions()
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => context.io.stdout.write(text),
+      writeErr: (text) => context.io.stderr.write(text),
+      // `run` prints usage errors, in the same form as all other errors.
+      outputError: () => undefined,
+    })
+    .configureHelp({
+      helpWidth: 80,
+      showGlobalOptions: true,
+      // Subcommands accept the options of their group (such as `kv`), but not `--version`.
+      visibleGlobalOptions: ({ parent }) => (parent?.parent ? [...parent.options] : []),
+    })
+    .hook("preAction", (_program, command) => rejectOptionsAsValues(command));
+  for (const addCommand of commands) addCommand(program, context);
+  return program;
+}
+
+/** Commander would parse `--directory --once` as a directory named "--once". */
+function rejectOptionsAsValues(command: Command): void {
+  const values = command.optsWithGlobals();
+  for (const option of [...command.options, ...(command.parent?.options ?? [])]) {
+    if (String(values[option.attributeName()]).startsWith("--"))
+      throw usageError(`option '${option.flags}' argument missing`);
+  }
+}
+
+function readVersion(): string {
+  const manifest = readFileSync(new URL("../package.json", import.meta.url), "utf8");
+  return (JSON.parse(manifest) as { version: string }).version;
 }

@@ -10,7 +10,7 @@ const authority = join(directory, "authority");
 const certs = (...args: string[]) => octopii("certs", ...args);
 
 describe("octopii certs", () => {
-  it("makes an authority, certificates of nodes and clients, and rotates them in place", async () => {
+  it("creates an authority, issues certificates and rotates them in place", async () => {
     expect(await certs("init", "--cluster", "reef", "--authority", authority)).toMatchObject({
       code: 0,
     });
@@ -45,7 +45,7 @@ describe("octopii certs", () => {
     expect(shown.stdout).toContain("client laptop of cluster reef");
   });
 
-  it("rotates nothing by an authority that the configuration does not trust, nor into one file for both parts", async () => {
+  it("does not rotate with an untrusted authority or a combined PEM file", async () => {
     const other = join(directory, "staging");
     await certs("init", "--cluster", "reef", "--authority", other);
     const pair = (): string =>
@@ -62,7 +62,7 @@ describe("octopii certs", () => {
     );
     expect(untrusted).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("is not among the authorities"),
+      stderr: expect.stringContaining("is not listed in"),
     });
     expect(pair()).toBe(before);
     const [both, config] = [join(directory, "both.pem"), join(directory, "both.json")];
@@ -81,7 +81,7 @@ describe("octopii certs", () => {
     expect(readFileSync(both, "utf8")).toBe(before);
   });
 
-  it("shows as JSON, and by its exit code that one will expire soon", async () => {
+  it("prints JSON and exits with 1 if a certificate expires soon", async () => {
     const made = await certs(
       "issue",
       "--client",
@@ -105,7 +105,7 @@ describe("octopii certs", () => {
     ]);
   });
 
-  it("shows every certificate of a file, as a cluster has them that moves to a new authority", async () => {
+  it("shows every certificate in a PEM file", async () => {
     const both = join(directory, "both.pem");
     writeFileSync(
       both,
@@ -121,22 +121,23 @@ describe("octopii certs", () => {
   });
 
   it.each([
-    [["init", "--cluster", "reef", "--authority", authority], /is there already/],
+    [["init", "--cluster", "reef", "--authority", authority], /already exists/],
     [
       ["init", "--cluster", "reef", "--authority", import.meta.filename],
-      /certs\.test\.ts is no directory; give the path of one/,
+      /certs\.test\.ts is not a directory\. Pass the path of a directory/,
     ],
     [
       ["issue", "--node", "5", "--authority", authority, "--out", import.meta.filename],
-      /certs\.test\.ts is no directory; give the path of one/,
+      /certs\.test\.ts is not a directory\. Pass the path of a directory/,
     ],
     [["init", "--cluster", "no good!", "--authority", join(directory, "other")], /cluster must be/],
-    [["init"], /--cluster NAME is missing/],
-    [["issue", "--authority", authority], /either --node ID or --client NAME/],
-    [["issue", "--node", "x", "--authority", authority], /whole number/],
-    [["issue", "--node", "3", "--authority", authority, "--out", directory], /is there already/],
+    [["init"], /required option '--cluster <name>' not specified/],
+    [["issue", "--authority", authority], /either --node <id> or --client <name>/],
+    [["issue", "--node", "3", "--client", "ada"], /'--node <id>' cannot be used with .*--client/],
+    [["issue", "--node", "x", "--authority", authority], /Expected an integer/],
+    [["issue", "--node", "3", "--authority", authority, "--out", directory], /already exists/],
     [["issue", "--node", "3", "--authority", join(directory, "nowhere")], /octopii certs init/],
-    [["rotate"], /--config FILE is missing/],
+    [["rotate"], /required option '--config <file>' not specified/],
     [
       [
         "issue",
@@ -149,15 +150,15 @@ describe("octopii certs", () => {
         "--out",
         directory,
       ],
-      /--cluster does not go with certs issue/,
+      /unknown option '--cluster'/,
     ],
-    [["show"], /Name the files/],
+    [["show"], /missing required argument 'files'/],
     [["show", join(directory, "nothing.pem")], /does not exist/],
-    [["show", import.meta.filename], /certs\.test\.ts holds no certificate/],
-    [["renew"], /no "certs renew"/],
-  ])("refuses %j", async (args, complaint) => {
+    [["show", import.meta.filename], /certs\.test\.ts contains no PEM certificate/],
+    [["renew"], /unknown command 'renew'/],
+  ])("rejects %j", async (args, message) => {
     const { code, stderr } = await certs(...args);
     expect(code).toBe(2);
-    expect(stderr).toMatch(complaint);
+    expect(stderr).toMatch(message);
   });
 });

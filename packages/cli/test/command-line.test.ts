@@ -27,15 +27,15 @@ describe("octopii", () => {
     for (const name of commands) expect(stdout).toMatch(new RegExp(`^  ${name} `, "m"));
   });
 
-  it.each(commands)("prints the help of %s, with examples", async (name) => {
+  it.each(commands)("prints the help of %s with examples", async (name) => {
     const { code, stdout } = await octopii(name, "--help");
     expect(code).toBe(0);
-    expect(stdout).toMatch(/^usage: octopii /m);
-    expect(stdout).toMatch(/^examples?:$/m);
+    expect(stdout).toMatch(/^usage: octopii /im);
+    expect(stdout).toMatch(/^examples?:$/im);
     expect((await octopii("help", name)).stdout).toBe(stdout);
   });
 
-  it.each([...commands, ""])("fits the help of %j into a terminal", async (name) => {
+  it.each([...commands, ""])("fits the help of %j into 80 columns", async (name) => {
     const { stdout } = await octopii(...[name, "--help"].filter(Boolean));
     expect(stdout.split("\n").filter((line) => line.length > 80)).toEqual([]);
   });
@@ -45,91 +45,91 @@ describe("octopii", () => {
   });
 
   it.each([
-    [[], 'A command is missing; see "octopii --help".'],
-    [["stauts"], 'There is no command "stauts" (did you mean status?); see "octopii --help".'],
-    [["constructor"], 'There is no command "constructor"; see "octopii --help".'],
+    [[], ["dev", "node", "status"]],
+    [["wal"], ["info", "dump", "verify", "repair", "tail"]],
+    [["kv"], ["put", "get", "del", "keys"]],
+  ])("lists the commands on stderr if none follows %j", async (args, names) => {
+    const { code, stdout, stderr } = await octopii(...args);
+    expect({ code, stdout }).toEqual({ code: 2, stdout: "" });
+    for (const name of names) expect(stderr).toMatch(new RegExp(`^  ${name} `, "m"));
+  });
+
+  const missingConfig = "required option '--config <file>' not specified";
+  const valueOrFile = "kv put requires either a value or --file, but not both";
+
+  it.each([
+    ["stauts", "unknown command 'stauts' (Did you mean status?)"],
+    ["constructor", "unknown command 'constructor'"],
+    ["dev --nods 3", "unknown option '--nods' (Did you mean --nodes?)"],
+    ["kv put flags -v", "unknown option '-v'"],
+    ["dev extra", "too many arguments for 'dev'. Expected 0 arguments but got 1"],
     [
-      ["dev", "--nods", "3"],
-      'There is no option --nods (did you mean --nodes?); see "octopii dev --help".',
+      "dev --nodes 0",
+      "option '--nodes <n>' argument '0' is invalid. Expected an integer from 1 to 9",
     ],
     [
-      ["kv", "put", "degrees", "-5"],
-      'There is no option -5; write -- before words that begin with a dash; see "octopii kv --help".',
+      "dev --nodes 3.5",
+      "option '--nodes <n>' argument '3.5' is invalid. Expected an integer from 1 to 9",
     ],
-    [["dev", "extra"], 'Unexpected argument "extra"; see "octopii dev --help".'],
+    ["dev --base-port 65535", "--base-port must be at most 65527, not 65535"],
+    ["dev --json", "--json requires --once"],
+    ["dev --directory=", "option '--directory <dir>' argument '' is invalid. Expected a path"],
+    ["recover", missingConfig],
+    ["node", missingConfig],
     [
-      ["dev", "--nodes", "0"],
-      '--nodes must be a whole number from 1 to 9, not "0"; see "octopii dev --help".',
+      "node --config x --log-level loud",
+      "option '--log-level <level>' argument 'loud' is invalid. Allowed choices are trace, debug, info, warn, error",
     ],
+    ["send --to a:1", "missing required argument 'files'"],
+    ["send x", "required option '--to <address>' not specified"],
+    ["send x y --to a:1 --name z", "--name requires a single file"],
+    ["receive", missingConfig],
+    ["receive --config x", "required option '--listen <address>' not specified"],
     [
-      ["dev", "--nodes", "3.5"],
-      '--nodes must be a whole number from 1 to 9, not "3.5"; see "octopii dev --help".',
+      "receive --config x --listen a:1 --count 0",
+      "option '--count <n>' argument '0' is invalid. Expected an integer of at least 1",
     ],
+    ["wal inof x", "unknown command 'inof' (Did you mean info?)"],
+    ["wal info", "missing required argument 'dir'"],
+    ["skip", "missing required argument 'index'"],
     [
-      ["dev", "--base-port", "65535"],
-      '--base-port must be a whole number from 1 to 65527, not "65535"; see "octopii dev --help".',
+      "skip last",
+      "command-argument value 'last' is invalid for argument 'index'. Expected an integer of at least 1",
     ],
-    [["dev", "--json"], '--json goes with --once; see "octopii dev --help".'],
-    [["dev", "--directory", ""], '--directory must be a path; see "octopii dev --help".'],
-    [["recover"], '--config FILE is missing; see "octopii recover --help".'],
-    [["node"], '--config FILE is missing; see "octopii node --help".'],
-    [
-      ["node", "--config", "x", "--log-level", "loud"],
-      '--log-level must be one of trace, debug, info, warn, error; see "octopii node --help".',
-    ],
-    [["send", "--to", "a:1"], 'Name the files to send; see "octopii send --help".'],
-    [["send", "x"], '--to ADDRESS is missing; see "octopii send --help".'],
-    [
-      ["send", "x", "y", "--to", "a:1", "--name", "z"],
-      '--name goes with one file; see "octopii send --help".',
-    ],
-    [["receive"], '--config FILE is missing; see "octopii receive --help".'],
-    [["receive", "--config", "x"], '--listen ADDRESS is missing; see "octopii receive --help".'],
-    [
-      ["receive", "--config", "x", "--listen", "a:1", "--count", "0"],
-      '--count must be a whole number from 1 to 9007199254740991, not "0"; see "octopii receive --help".',
-    ],
-    [
-      ["wal"],
-      'What to do is missing: info, dump, verify, repair or tail; see "octopii wal --help".',
-    ],
-    [["wal", "inof", "x"], 'wal cannot "inof" (did you mean info?); see "octopii wal --help".'],
-    [["wal", "info"], 'wal info takes DIR; see "octopii wal --help".'],
-    [
-      ["skip"],
-      'skip takes the INDEX of an entry, a whole number above 0; see "octopii skip --help".',
-    ],
-    [
-      ["skip", "last"],
-      'skip takes the INDEX of an entry, a whole number above 0; see "octopii skip --help".',
-    ],
-    [["kv"], 'What to do is missing: put, get, del or keys; see "octopii kv --help".'],
-    [["kv", "pit", "a"], 'kv cannot "pit" (did you mean put?); see "octopii kv --help".'],
-    [["kv", "put", "a"], 'kv put takes KEY VALUE, or KEY --file FILE; see "octopii kv --help".'],
-    [
-      ["kv", "put", "a", "b", "--file", "x"],
-      'kv put takes KEY VALUE, or KEY --file FILE; see "octopii kv --help".',
-    ],
-    [["kv", "get"], 'kv get takes KEY; see "octopii kv --help".'],
-    [["kv", "keys", "a", "b"], 'kv keys takes [PREFIX]; see "octopii kv --help".'],
-    [["kv", "get", "a", "--config"], '--config needs a value; see "octopii kv --help".'],
-    [["kv", "get", "a", "--config", "--json"], '--config needs a value; see "octopii kv --help".'],
-    [["kv", "get", "a", "--json=yes"], '--json takes no value; see "octopii kv --help".'],
-    [["kv", "get", "a", "--file", "x"], '--file goes with put; see "octopii kv --help".'],
-    [
-      ["status", "--config", "/nowhere.json"],
-      "The configuration cannot be read: /nowhere.json does not exist; give the path of a JSON file.",
-    ],
-  ])("refuses %j in one sentence", async (args, sentence) => {
-    expect(await octopii(...args)).toEqual({
+    ["kv pit a", "unknown command 'pit' (Did you mean put?)"],
+    ["kv put a", valueOrFile],
+    ["kv put a b --file x", valueOrFile],
+    ["kv get", "missing required argument 'key'"],
+    ["kv keys a b", "too many arguments for 'keys'. Expected 1 argument but got 2"],
+    ["kv get a --config", "option '--config <file>' argument missing"],
+    ["kv get a --config --json", "option '--config <file>' argument missing"],
+    ["kv get a --json=yes", "unknown option '--json=yes'"],
+    ["kv get a --file x", "unknown option '--file'"],
+  ])("rejects %j with a one-line error", async (line, problem) => {
+    expect(await octopii(...line.split(" "))).toEqual({
       code: 2,
       stdout: "",
-      stderr: `octopii: ${sentence}\n`,
+      stderr: `octopii: ${problem}; add --help for usage.\n`,
+    });
+  });
+
+  it.each([
+    "status --config /nowhere.json",
+    "kv --config /nowhere.json get a",
+    "kv put --config /nowhere.json -- flags -v",
+    "members --config /nowhere.json",
+    "snapshot --config /nowhere.json",
+  ])("parses %j and reports the missing configuration", async (line) => {
+    expect(await octopii(...line.split(" "))).toEqual({
+      code: 2,
+      stdout: "",
+      stderr:
+        "octopii: The configuration cannot be read: /nowhere.json does not exist; give the path of a JSON file.\n",
     });
   });
 });
 
-describe("suggestions", () => {
+describe("suggestion", () => {
   const known = ["put", "get", "status", "restart"];
 
   it.each([
@@ -138,7 +138,7 @@ describe("suggestions", () => {
     ["pt", " (did you mean put?)"],
     ["banana", ""],
     ["", ""],
-  ])("for %j are %j", (word, expected) => {
+  ])("maps %j to %j", (word, expected) => {
     expect(suggestion(word, known)).toBe(expected);
   });
 });

@@ -5,9 +5,9 @@ import { describeError, exitCodeOf } from "../src/errors.js";
 describe("the exit code", () => {
   it.each<[CoreErrorCode, 1 | 2]>([
     ["OCTOPII_CORE_CONFIGURATION_INVALID", 2],
-    ["OCTOPII_CORE_DIRECTORY_FOREIGN", 2],
+    ["OCTOPII_CORE_DATA_DIRECTORY_MISMATCH", 2],
     ["OCTOPII_CORE_LOG_MISSING", 2],
-    ["OCTOPII_CORE_IDENTITY_REFUSED", 2],
+    ["OCTOPII_CORE_IDENTITY_REJECTED", 2],
     ["OCTOPII_CORE_ADDRESS_IN_USE", 2],
     ["OCTOPII_CORE_UNAVAILABLE", 1],
     ["OCTOPII_CORE_TIMEOUT", 1],

@@ -7,7 +7,8 @@ import { octopii, octopiiWithInput } from "./support/in-process.js";
 import { type LossyNode, openLossyNode } from "./support/lossy-node.js";
 
 const directory = temporaryDirectory();
-const tooLarge = /^octopii: The value has more than 16777216 bytes, .*; store it in parts\.\n$/;
+const tooLarge =
+  /^octopii: The value exceeds the limit of 16777216 bytes\. Split it across several keys\.\n$/;
 let node: LossyNode;
 
 beforeAll(async () => {
@@ -19,7 +20,7 @@ describe("octopii kv put --file", () => {
   const put = (file: string): ReturnType<typeof octopii> =>
     octopii("kv", "put", "key", "--file", file, "--config", node.config);
 
-  it("stores a file, and standard input", async () => {
+  it("stores the contents of a file or of stdin", async () => {
     const path = join(directory, "value");
     writeFileSync(path, "from a file");
     expect(await put(path)).toEqual({ code: 0, stdout: "", stderr: "" });
@@ -41,13 +42,13 @@ describe("octopii kv put --file", () => {
     });
   });
 
-  it("refuses a file that cannot be read, in one sentence", async () => {
+  it("rejects an unreadable file with a one-line error", async () => {
     const folder = join(directory, "folder");
     mkdirSync(folder);
     const sentence = (path: string, reason: string): object => ({
       code: 2,
       stdout: "",
-      stderr: `octopii: ${path} ${reason}; give --file the path of a file.\n`,
+      stderr: `octopii: ${path} ${reason}. Pass a readable file to --file.\n`,
     });
     expect(await put(join(directory, "gone"))).toEqual(
       sentence(join(directory, "gone"), "does not exist"),
@@ -55,7 +56,7 @@ describe("octopii kv put --file", () => {
     expect(await put(folder)).toEqual(sentence(folder, "is a directory"));
   });
 
-  it("refuses what no node takes, before it is in memory", async () => {
+  it("rejects an oversized file without loading it into memory", async () => {
     const path = join(directory, "huge");
     writeFileSync(path, "");
     truncateSync(path, 3 * 2 ** 30);
@@ -64,7 +65,7 @@ describe("octopii kv put --file", () => {
     expect(code).toBe(2);
   });
 
-  it("stops to read an input that is too long", async () => {
+  it("stops reading stdin once it exceeds the limit", async () => {
     const endless = new PassThrough();
     const chunk = Buffer.alloc(1024 * 1024);
     let chunks = 0;
@@ -91,10 +92,10 @@ describe("octopii kv put --file", () => {
 });
 
 describe("octopii kv del", () => {
-  it("ends with the same code whether it prints JSON or not", async () => {
+  it("exits with the same code with and without --json", async () => {
     const del = (...more: string[]): ReturnType<typeof octopii> =>
       octopii("kv", "del", "nothing", "--config", node.config, ...more);
-    const stderr = 'octopii: There is no "nothing".\n';
+    const stderr = 'octopii: Key "nothing" not found.\n';
     expect(await del()).toEqual({ code: 1, stdout: "", stderr });
     expect(await del("--json")).toEqual({
       code: 1,
@@ -104,17 +105,17 @@ describe("octopii kv del", () => {
   });
 });
 
-it("octopii kv get tells as JSON, too, that there is no such key", async () => {
+it("reports a missing key as a null value with --json", async () => {
   const found = await octopii("kv", "get", "nothing", "--config", node.config, "--json");
   expect(found).toEqual({
     code: 1,
     stdout: '{"key":"nothing","value":null}\n',
-    stderr: 'octopii: There is no "nothing".\n',
+    stderr: 'octopii: Key "nothing" not found.\n',
   });
 });
 
 describe("octopii kv without a cluster", () => {
-  it("says how to get one", async () => {
+  it("explains how to start one", async () => {
     const back = process.cwd();
     process.chdir(directory);
     try {

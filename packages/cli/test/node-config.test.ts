@@ -77,9 +77,9 @@ describe("the configuration of a node", () => {
       "directory must be a path, not missing",
       "certificate must be a path, not 7",
       `authorities: ${join(directory, "gone.crt")} does not exist`,
-      "id must be a whole number above 0, not 0",
-      "cluster must be 1 to 63 of a-z, 0-9 and -, not missing",
-      "electionTicks must be a whole number above 0, not many",
+      "id must be a positive integer, not 0",
+      "cluster must be 1 to 63 of a-z, 0-9 and -, not undefined",
+      'electionTicks must be a positive integer, not "many"',
     ]);
   });
 
@@ -99,9 +99,9 @@ describe("the configuration of a node", () => {
       { id: 2, address: "nowhere" },
     ];
     expect(problemsOf(() => readNodeConfig(write({ ...good, members })))).toEqual([
-      'address "10.0.0.1:7001" is listed twice',
+      'members[1].address "10.0.0.1:7001" is listed twice',
       'members[2].address must be host:port, not "nowhere"',
-      "member 2 is listed twice",
+      "members[2].id 2 is listed twice",
     ]);
   });
 

@@ -18,20 +18,20 @@ async function helpInto(code: string): Promise<{ code: number; stderr: string }>
   return { code: await run(["--help"], io), stderr: String(stderr.read() ?? "") };
 }
 
-describe("output that does not arrive", () => {
-  it("is a failure where the disk is full", async () => {
+describe("a failed write to stdout", () => {
+  it("fails the command if the disk is full", async () => {
     expect(await helpInto("ENOSPC")).toEqual({
       code: 1,
-      stderr: "octopii: The output could not be written in full: ENOSPC.\n",
+      stderr: "octopii: Failed to write to stdout: ENOSPC.\n",
     });
   });
 
-  it("is none where its reader has had enough", async () => {
+  it("does not fail the command if the reader closed the pipe", async () => {
     expect(await helpInto("EPIPE")).toEqual({ code: 0, stderr: "" });
   });
 
-  it("is a failure where a file takes only its beginning", ({ skip }) => {
-    skip(process.platform === "win32", "Windows has no limit on the size of a process's files");
+  it("fails the command after a short write to a file", ({ skip }) => {
+    skip(process.platform === "win32", "Windows has no per-process file size limit");
     checkBuild();
     const script = 'ulimit -f 1; exec "$0" "$1" kv --help > "$2"';
     const { status, stderr } = spawnSync(
@@ -41,7 +41,7 @@ describe("output that does not arrive", () => {
     );
     expect({ status, stderr }).toEqual({
       status: 1,
-      stderr: expect.stringContaining("could not be written in full: EFBIG"),
+      stderr: expect.stringContaining("Failed to write to stdout: EFBIG"),
     });
   });
 });

@@ -15,7 +15,7 @@ async function started(config: string): Promise<Node> {
   return node;
 }
 
-it("a survivor is looked at, and refused while it runs; then it goes on alone with what it had", async () => {
+it("rejects a running node, inspects a stopped one and recovers it with its data", async () => {
   const lone = await createLoneNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const untouched = await octopii("recover", "--config", config);
@@ -33,7 +33,7 @@ it("a survivor is looked at, and refused while it runs; then it goes on alone wi
     code: 0,
     stderr: "",
     stdout: expect.stringMatching(
-      /^Node 1 has the state of all entries up to 2, .+\.\nNothing was changed\. With --yes node 1 becomes the only member .+\n$/,
+      /^Node 1 has all entries up to index 2 .+\.\nNothing was changed\. With --yes, node 1 becomes the only member .+\n$/,
     ),
   });
   const done = await octopii("recover", "--config", config, "--yes", "--json");
@@ -50,7 +50,7 @@ it("a survivor is looked at, and refused while it runs; then it goes on alone wi
   await again.close();
 });
 
-it("what a repair of the log has cost is told, and the cluster goes on from a snapshot", async () => {
+it("reports the entries lost in a log repair and recovers from the snapshot", async () => {
   const lone = await createLoneNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const node = await started(config);
@@ -67,7 +67,7 @@ it("what a repair of the log has cost is told, and the cluster goes on from a sn
   expect(await octopii("wal", "repair", log)).toMatchObject({ code: 0 });
   const { stdout } = await octopii("recover", "--config", config, "--yes");
   expect(stdout).toMatch(
-    /^Node 1 has the state of all entries up to 2, which is of term 1; those up to 5 were committed, and are lost\.\n/,
+    /^Node 1 has all entries up to index 2 \(term 1\); later entries up to 5 were committed but are lost\.\n/,
   );
   const again = await started(config);
   expect(await keyValueClient(again).get("colour")).toEqual(bytes("green"));

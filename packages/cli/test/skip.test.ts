@@ -70,7 +70,7 @@ it("an operator sees where the nodes have halted, has the entry skipped, and all
   });
   expect(await ask("skip", String(index))).toEqual({
     code: 0,
-    stdout: `Entry ${index} is skipped.\n`,
+    stdout: `Entry ${index} was skipped.\n`,
     stderr: "",
   });
   expect(await ask("kv", "get", "colour")).toEqual({ code: 0, stdout: "green", stderr: "" });

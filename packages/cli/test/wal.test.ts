@@ -62,7 +62,7 @@ describe("octopii wal", () => {
   });
 
   it("verify and dump say on stderr how far they are in a long log", async () => {
-    const log = await openWalrus({ directory, flush: "never" });
+    const log = await openWalrus({ directory, sync: "never" });
     const payload = new Uint8Array(16 * 1024 * 1024);
     for (let at = 0; at < 17; at++) await log.append("long", payload);
     await log.close();
@@ -76,7 +76,7 @@ describe("octopii wal", () => {
     const damaged = await octopii("wal", "verify", directory, "--json");
     expect(damaged.code).toBe(1);
     expect(JSON.parse(damaged.stdout)).toMatchObject({
-      sound: false,
+      valid: false,
       problem: { code: "OCTOPII_WALRUS_CORRUPT", file: segment(2) },
     });
     expect((await octopii("wal", "dump", directory)).code).toBe(1);
@@ -199,7 +199,7 @@ describe("octopii wal dump", () => {
 describe("octopii wal tail", () => {
   /** Appends until the command ends. */
   async function tailTo(stdout: Writable): Promise<number> {
-    const log = await openWalrus({ directory, flush: "never" });
+    const log = await openWalrus({ directory, sync: "never" });
     const ended = run(["wal", "tail", directory], {
       stdout,
       stderr: new PassThrough(),

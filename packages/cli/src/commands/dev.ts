@@ -1,96 +1,73 @@
 import { createInterface } from "node:readline";
-import { type Command, type Io, parseCommandLine, usageError, wholeNumber } from "../command.js";
-import { type DevCluster, type DevClusterOptions, openDevCluster } from "../dev/cluster.js";
+import type { Command } from "commander";
+import { type CommandContext, type Io, usageError } from "../command.js";
+import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { Shell } from "../dev/shell.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
+import { integerParser, parsePath } from "../operator-arguments.js";
 import { sameWishMs } from "../same-wish.js";
 import { statusJson } from "../status-json.js";
 
-const help = `Runs a cluster on this machine, each node in a process of its own, with
-certificates, durable logs and QUIC between them. The first run makes the
-cluster; later runs bring the same one up again, with its data.
+const help = `
+Each node runs in its own process, with a certificate, a durable log and QUIC.
+The first run creates the cluster; later runs restart it with its data.
 
-usage: octopii dev [OPTIONS]
+In a terminal, the command shows a live table and a prompt that accepts put,
+get, del, kill, restart, status, help and quit. Otherwise it reads commands from
+stdin, prints one line per event, and runs until SIGINT or SIGTERM.
 
-  --directory DIR      where everything lies; default .octopii/dev
-  --nodes N            how many nodes, 1 to 9; default 3
-  --base-port PORT     the UDP port of node 1, the others follow; or auto, for
-                       free ones; default: the ports of the last run
-  --once               wait for a leader, print the status, stop the nodes, and
-                       exit
-  --json               with --once: print the status as JSON
-  --help               print this
+You can add node options such as "electionTicks" to DIR/node-N/config.json.
+Later runs keep them, and report any members or paths that they update.
 
-In a terminal it shows the nodes live and takes commands: put, get, del, kill,
-restart, status, help, quit. Without one it reads commands from its input,
-prints a line for each thing that happens, and runs until SIGINT or SIGTERM.
-
-DIR/node-N/config.json may hold more options of a node, such as "electionTicks":
-later runs keep them, and say so when they update members or paths in there.
-
-examples:
+Examples:
   octopii dev
   octopii dev --nodes 5 --directory /tmp/five
   printf 'put colour green\\nget colour\\nquit\\n' | octopii dev
   octopii kv get colour --config .octopii/dev/client.json
 
-Exit code: 0 stopped on request; 1 a node failed at the start, or no leader was
-elected; 2 refused; stderr says why.
-`;
+Exit codes: 0 stopped on request; 1 a node failed during startup, or no leader
+was elected; 2 invalid input.`;
 
 interface DevOptions {
-  readonly cluster: DevClusterOptions;
-  readonly once: boolean;
-  readonly json: boolean;
+  readonly directory: string;
+  readonly nodes?: number;
+  readonly basePort?: number | "auto";
+  readonly once?: boolean;
+  readonly json?: boolean;
 }
 
-/** An election takes a second or two; this leaves room for a machine under load. */
+const maxNodes = 9;
+/** An election takes a second or two. The rest is a margin for a loaded machine. */
 const leaderTimeoutMs = 30_000;
 
-export const devCommand: Command = {
-  name: "dev",
-  summary: "run a cluster on this machine",
-  async run(args, io) {
-    const options = parseDevOptions(args);
-    if (options !== null) return runDev(options, io);
-    io.stdout.write(help);
-    return 0;
-  },
-};
-
-function parseDevOptions(args: readonly string[]): DevOptions | null {
-  const { help: wantsHelp, values } = parseCommandLine("dev", args, {
-    directory: { type: "string" },
-    nodes: { type: "string" },
-    "base-port": { type: "string" },
-    once: { type: "boolean" },
-    json: { type: "boolean" },
-  });
-  if (wantsHelp) return null;
-  const { directory = ".octopii/dev", nodes, "base-port": basePort, once, json } = values;
-  if (directory === "") throw usageError("--directory must be a path", "dev");
-  if (json === true && once !== true) throw usageError("--json goes with --once", "dev");
-  const count = typeof nodes === "string" ? wholeNumber("dev", "nodes", nodes, 1, 9) : undefined;
-  return {
-    cluster: {
-      directory: String(directory),
-      ...(count !== undefined && { nodes: count }),
-      ...(typeof basePort === "string" && { basePort: parsePort(basePort, count ?? 9) }),
-    },
-    once: once === true,
-    json: json === true,
-  };
-}
-
-function parsePort(text: string, nodes: number): number | "auto" {
-  return text === "auto" ? text : wholeNumber("dev", "base-port", text, 1, 65_536 - nodes);
+export function addDevCommand(program: Command, { io }: CommandContext): void {
+  program
+    .command("dev")
+    .description("Run a development cluster on this machine")
+    .option("--directory <dir>", "where to keep all files", parsePath, ".octopii/dev")
+    .option("--nodes <n>", "number of nodes, 1 to 9 (default: 3)", integerParser(1, maxNodes))
+    .option(
+      "--base-port <port>",
+      'first of consecutive UDP ports, or "auto" for free ones (default: the ports of the last run)',
+      (text) => (text === "auto" ? text : integerParser(1, 65_535)(text)),
+    )
+    .option("--once", "wait for a leader, print the status, stop the nodes and exit")
+    .option("--json", "with --once, print the status as JSON")
+    .addHelpText("after", help)
+    .action((options: DevOptions) => {
+      const { json, once, basePort, nodes = maxNodes } = options;
+      if (json && !once) throw usageError("--json requires --once");
+      if (typeof basePort === "number" && basePort + nodes > 65_536)
+        throw usageError(`--base-port must be at most ${65_536 - nodes}, not ${basePort}`);
+      return runDev(options, io);
+    });
 }
 
 async function runDev(
-  { cluster: clusterOptions, once, json }: DevOptions,
+  { once = false, json = false, ...clusterOptions }: DevOptions,
   io: Io,
-): Promise<number> {
+): Promise<void> {
   let cluster: DevCluster | null = null;
   const stopper = new Stopper(() => cluster?.abandon());
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
@@ -123,10 +100,8 @@ async function runDev(
     });
     if (view === null) await showOnce(cluster, json, stopper.signal, io);
     else await serve(cluster, view, commands, stopper, interactive ? null : io.stdin);
-    return 0;
   } catch (error) {
     if (!stopper.signal.aborted) throw error;
-    return 0;
   } finally {
     await cluster?.close();
     view?.update();
@@ -177,7 +152,10 @@ async function showOnce(
   else createPlainView(() => cluster, io.stdout, paint).status();
 }
 
-/** Waits a little for the followers to know their leader and to catch up with it, so that the status shows the cluster at rest. */
+/**
+ * Waits a little for the followers to know their leader and to catch up with it, so that the status
+ * shows the cluster at rest.
+ */
 async function settle(cluster: DevCluster, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + 2_000;
   const isAtRest = (): boolean => {
@@ -195,8 +173,9 @@ async function settle(cluster: DevCluster, signal: AbortSignal): Promise<void> {
 const waitsAfterMs = 300;
 
 /**
- * Lines that were typed, executed one after the other; what comes before there is a cluster waits for it. Only where one waits for the cluster's
- * answer, what tends to the nodes goes first: it may be what brings the answer.
+ * Lines that were typed, executed one after the other; what comes before there is a cluster waits
+ * for it. Only where one waits for the cluster's answer, what tends to the nodes goes first: it may
+ * be what brings the answer.
  */
 class CommandQueue {
   readonly #lines: string[] = [];

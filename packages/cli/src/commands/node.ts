@@ -1,97 +1,66 @@
 import { createNode, keyValueStore, type Node } from "@octopii/core";
 import type { OfferHandler } from "@octopii/shipping-lane";
-import { type Command, type Io, parseCommandLine, usageError } from "../command.js";
+import { type Command, Option } from "commander";
+import type { CommandContext, Io } from "../command.js";
 import { CredentialsWatch } from "../config/credentials-watch.js";
 import { readNodeConfig } from "../config/node-config.js";
-import { supervisedVariable } from "../dev/node-process.js";
+import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
 import { logInbox, openInbox } from "../lane/inbox.js";
 import { jsonLine, type LogLevel, lineLogger, logLevels, textLine } from "../log.js";
 import { sameWishMs } from "../same-wish.js";
 
-const help = `Runs one node of a replicated key-value store in this process, until SIGTERM or
-Ctrl-C.
+const help = `
+The node runs until SIGTERM or Ctrl-C.
 
-usage: octopii node --config FILE [OPTIONS]
+The configuration requires "cluster", "id", "directory", "members" (a list of
+{ "id", "address" }), and the paths "certificate", "privateKey" and
+"authorities", relative to the file. It may also set "listenAddress",
+"transport" ("quic" or "tcp") and any other node option. When the certificate
+files change, the node loads them without a restart.
 
-  --config FILE        the node's configuration, a JSON object
-  --inbox DIR          where files go that others send to this node; without it,
-                       they are refused
-  --log-level LEVEL    ${logLevels.join(", ")}; default info
-  --json               log one JSON object per line, for programs
-  --help               print this
+To join a running cluster, list only the new node in "members" and set "join" to
+the HOST:PORT of any member.
 
-The configuration holds "cluster", "id", "directory", "members", a list of
-{ "id", "address" }, and the paths "certificate", "privateKey" and
-"authorities", relative to the file. It may hold "listenAddress", "transport",
-which is "quic" or "tcp", and every other option of a node. When the files of
-its certificate change, the node shows the new one without a restart.
-
-A node that joins a running cluster lists itself alone in "members", and has
-"join": "HOST:PORT", the address of any member.
-
-examples:
+Examples:
   octopii node --config /etc/octopii/node-1.json
   octopii node --config node-1.json --inbox /var/lib/octopii/inbox
 
-Exit code: 0 closed on request; 1 stopped by itself; 2 refused to start: then
-stderr says why, and nothing on disk has changed.
-`;
+Exit codes: 0 stopped on request; 1 stopped after a fatal error; 2 did not start
+because of invalid input, and changed nothing on disk.`;
 
-/** What a node tells the process that started it, if that gave it a channel. */
-export interface NodeMessage {
-  readonly type: "started";
+/** Why the node stopped. */
+type Ending = { readonly by: "request" } | { readonly by: "failure"; readonly error: unknown };
+
+interface NodeCommandOptions {
+  readonly config: string;
+  readonly inbox?: string;
+  readonly logLevel: LogLevel;
+  readonly json?: true;
 }
 
-/** Why the node's life ended. */
-type Ending = { readonly by: "request" } | { readonly by: "itself"; readonly error: unknown };
-
-export const nodeCommand: Command = {
-  name: "node",
-  summary: "run one node in this process",
-  async run(args, io) {
-    const text = { type: "string" } as const;
-    const { help: wantsHelp, values } = parseCommandLine("node", args, {
-      config: text,
-      inbox: text,
-      "log-level": text,
-      json: { type: "boolean" },
+export function addNodeCommand(program: Command, context: CommandContext): void {
+  program
+    .command("node")
+    .description("Run one node of a replicated key-value store")
+    .requiredOption("--config <file>", "node configuration, a JSON object")
+    .option("--inbox <dir>", "where to store files sent to this node (default: reject them)")
+    .addOption(new Option("--log-level <level>", "log level").choices(logLevels).default("info"))
+    .option("--json", "log one JSON object per line")
+    .addHelpText("after", help)
+    .action(async (options: NodeCommandOptions) => {
+      context.exitCode = await runNode(options, context.io);
     });
-    if (wantsHelp) {
-      io.stdout.write(help);
-      return 0;
-    }
-    const { config, "log-level": level = "info" } = values;
-    if (typeof config !== "string") throw usageError("--config FILE is missing", "node");
-    if (!logLevels.includes(level as LogLevel))
-      throw usageError(`--log-level must be one of ${logLevels.join(", ")}`, "node");
-    return runNode(
-      {
-        config,
-        inbox: typeof values.inbox === "string" ? values.inbox : null,
-        level: level as LogLevel,
-        json: values.json === true,
-      },
-      io,
-    );
-  },
-};
-
-interface NodeRun {
-  readonly config: string;
-  readonly inbox: string | null;
-  readonly level: LogLevel;
-  readonly json: boolean;
 }
 
 async function runNode(
-  { config: configPath, inbox, level, json }: NodeRun,
+  { config: configPath, inbox, logLevel: level, json }: NodeCommandOptions,
   io: Io,
 ): Promise<number> {
   const options = readNodeConfig(configPath);
   const logger = lineLogger((line) => io.stderr.write(line), level, json ? jsonLine : textLine);
   const onOffer: OfferHandler =
-    inbox === null
+    inbox === undefined
       ? (offer) => offer.refuse("this node has no inbox; start it with --inbox DIR.")
       : await openInbox(inbox, { replace: false, maxBytes: null }, (news) =>
           logInbox(logger, news),
@@ -102,7 +71,7 @@ async function runNode(
     logger,
     onOffer,
     onEvent: (event) => {
-      if (event.type === "stopped") life.end({ by: "itself", error: event.error });
+      if (event.type === "stopped") life.end({ by: "failure", error: event.error });
     },
   });
   let watch: CredentialsWatch | null = null;
@@ -119,7 +88,7 @@ async function runNode(
       process.send?.({ type: "started" } satisfies NodeMessage);
     }
     const ending = await life.over;
-    if (ending.by === "itself")
+    if (ending.by === "failure")
       io.stderr.write(`octopii: Node ${options.id} has stopped: ${describeError(ending.error)}\n`);
     await node.close();
     if (ending.by === "request") logger.info({ node: options.id }, "The node closed.");
@@ -139,13 +108,19 @@ async function startUnlessEnded(node: Node, life: Life): Promise<void> {
   }
 }
 
-/** Listens for what ends a node: a signal, the loss of the process that supervises it, or the node's own stop. */
+/**
+ * Listens for what ends a node: a signal, the loss of the process that supervises it, or the node's
+ * own stop.
+ */
 class Life {
   readonly over: Promise<Ending>;
   #resolve: (ending: Ending) => void = () => undefined;
   #isOver = false;
   #askedAt: number | null = null;
-  /** `octopii dev` sends SIGTERM when it wants us to end; what a terminal sends goes to us both, and is its business. */
+  /**
+   * `octopii dev` sends SIGTERM when it wants us to end; what a terminal sends goes to us both, and
+   * is its business.
+   */
   readonly #supervised: boolean = process.env[supervisedVariable] === "1";
 
   constructor() {

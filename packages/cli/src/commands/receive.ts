@@ -1,107 +1,64 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { createShippingLane } from "@octopii/shipping-lane";
-import { type Command, type Io, parseCommandLine, usageError, wholeNumber } from "../command.js";
+import type { Command } from "commander";
+import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
-import { type InboxNews, type InboxOptions, openInbox } from "../lane/inbox.js";
+import { type InboxNews, openInbox } from "../lane/inbox.js";
 import { Interruption } from "../lane/interruption.js";
 import { ProgressLine, summary } from "../lane/progress.js";
+import { integerParser } from "../operator-arguments.js";
 import { toJson } from "./send.js";
 
-const help = `Receives files into a directory, from whoever has a certificate of the same
-cluster, until Ctrl-C. A file appears when it is complete, checked and flushed.
-What has come of an interrupted one is kept as .octopii-lane-*, and is not sent
-again if its sender comes back within three days.
+const help = `
+Accepts files from any holder of a certificate of the same cluster, until
+Ctrl-C. A file appears only once it is complete, verified and synced to disk.
+An interrupted transfer is kept as .octopii-lane-* and can be resumed within
+three days.
 
-usage: octopii receive --config FILE --listen ADDRESS [OPTIONS]
+The configuration needs "cluster", "certificate", "privateKey", "authorities"
+and optionally "transport". The certificate must be a node certificate: see
+"octopii certs issue --node". A running node can receive files too: see
+"octopii node --inbox".
 
-  --config FILE      who we are: a JSON file with "cluster", "certificate",
-                     "privateKey", "authorities" and perhaps "transport". The
-                     certificate must be a node's: octopii certs issue --node ID
-  --listen ADDRESS   host:port; port 0 picks a free one
-  --directory DIR    where files go; made if missing; default the working
-                     directory
-  --replace          let a file take the place of one of the same name; without
-                     this it is refused
-  --max-bytes N      refuse larger files; default 68719476736 (64 GiB)
-  --count N          end after so many files
-  --json             print a JSON object for each thing that happens, not the
-                     SHA-256 and the path of each file
-  --help             print this
-
-examples:
+Examples:
   octopii receive --config node-9.json --listen 0.0.0.0:7700 --directory inbox
   octopii receive --config node-9.json --listen 127.0.0.1:0 --count 1 --json
 
-A running node receives by itself: octopii node --inbox DIR.
+Exit codes: 0 stopped on request or after --count files; 1 failure; 2 invalid
+input.`;
 
-Exit code: 0 ended by request, or after --count files; 1 it failed; 2 bad input.
-`;
+/** How long to wait for senders to disconnect after the last file has arrived. */
+const disconnectTimeoutMs = 2_000;
 
-/** How long a sender that has what it wants may keep its connection. */
-const partingMs = 2_000;
-
-interface Receiving {
+interface ReceiveOptions {
   readonly config: string;
   readonly listen: string;
   readonly directory: string;
-  readonly inbox: InboxOptions;
-  readonly count: number;
-  readonly json: boolean;
+  readonly replace?: boolean;
+  readonly maxBytes?: number;
+  readonly count?: number;
+  readonly json?: boolean;
 }
 
-export const receiveCommand: Command = {
-  name: "receive",
-  summary: "receive files into a directory",
-  async run(args, io) {
-    const text = { type: "string" } as const;
-    const flag = { type: "boolean" } as const;
-    const options = {
-      config: text,
-      listen: text,
-      directory: text,
-      replace: flag,
-      "max-bytes": text,
-      count: text,
-      json: flag,
-    };
-    const { help: wantsHelp, values } = parseCommandLine("receive", args, options);
-    if (wantsHelp) {
-      io.stdout.write(help);
-      return 0;
-    }
-    const { config, listen, directory = ".", count, "max-bytes": maxBytes } = values;
-    if (typeof config !== "string") throw usageError("--config FILE is missing", "receive");
-    if (typeof listen !== "string") throw usageError("--listen ADDRESS is missing", "receive");
-    const most = Number.MAX_SAFE_INTEGER;
-    await receive(
-      {
-        config,
-        listen,
-        directory: String(directory),
-        inbox: {
-          replace: values.replace === true,
-          maxBytes:
-            typeof maxBytes === "string"
-              ? wholeNumber("receive", "max-bytes", maxBytes, 0, most)
-              : null,
-        },
-        count:
-          typeof count === "string"
-            ? wholeNumber("receive", "count", count, 1, most)
-            : Number.POSITIVE_INFINITY,
-        json: values.json === true,
-      },
-      io,
-    );
-    return 0;
-  },
-};
+export function addReceiveCommand(program: Command, { io }: CommandContext): void {
+  program
+    .command("receive")
+    .description("Receive files into a directory")
+    .requiredOption("--config <file>", "configuration with the receiver's credentials")
+    .requiredOption("--listen <address>", "host:port to listen on; port 0 picks a free port")
+    .option("--directory <dir>", "where to store files; created if missing", ".")
+    .option("--replace", "overwrite existing files instead of rejecting the transfer")
+    .option("--max-bytes <n>", "reject larger files (default: 64 GiB)", integerParser(0))
+    .option("--count <n>", "exit after receiving this many files", integerParser(1))
+    .option("--json", "print a JSON object per event instead of each file's SHA-256 and path")
+    .addHelpText("after", help)
+    .action((options: ReceiveOptions) => receive(options, io));
+}
 
-async function receive(
-  { config, listen, directory, inbox, count, json }: Receiving,
-  io: Io,
-): Promise<void> {
+async function receive(options: ReceiveOptions, io: Io): Promise<void> {
+  const { config, listen, directory, count = Number.POSITIVE_INFINITY, json = false } = options;
+  const inbox = { replace: options.replace ?? false, maxBytes: options.maxBytes ?? null };
   const transport = openTransport(config, { mustListen: true });
   const lane = createShippingLane();
   const interruption = new Interruption();
@@ -131,7 +88,10 @@ async function receive(
     await over;
     // The last sender is still to hear that its file is safe, and hangs up then.
     if (received >= count)
-      await Promise.race([Promise.all(connections), pause(partingMs, null, { ref: false })]);
+      await Promise.race([
+        Promise.all(connections),
+        pause(disconnectTimeoutMs, null, { ref: false }),
+      ]);
   } finally {
     interruption.release();
     await lane.close();

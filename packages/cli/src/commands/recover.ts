@@ -1,76 +1,56 @@
-import { recoverCluster, type SurvivingLog, surveyNode } from "@octopii/core";
-import { type Command, parseCommandLine, usageError } from "../command.js";
+import { inspectNode, type RecoveryInfo, recoverCluster } from "@octopii/core";
+import type { Command } from "commander";
+import type { CommandContext } from "../command.js";
 import { readNodeConfig } from "../config/node-config.js";
 
-const help = `Has a cluster go on after most of its voters have lost their disks for ever.
+const help = `
+Use this command only when a majority of the voters have permanently lost their
+data. Run it without --yes on every surviving node, and choose the node with the
+highest last term. Among equals, choose the one with the highest last index.
+After recovery, start that node and have others join it, with empty directories
+and new IDs. Restart all clients that had open sessions, because the cluster may
+confuse their sessions with new ones.
 
-usage: octopii recover --config FILE [OPTIONS]
+Entries stored only on the lost disks are gone. Never start another member of
+the old cluster with its old directory: a majority of them would form a second
+cluster.
 
-  --config FILE    the configuration of a node that survived, as octopii node
-                   takes it; that node must not be running
-  --yes            do it; without it, the node's disk is only looked at
-  --json           print the answer as JSON
-  --help           print this
+Examples:
+  octopii recover --config node-2.json          show how much the node has
+  octopii recover --config node-2.json --yes    make it the only member
 
-examples:
-  octopii recover --config node-2.json          how much this node holds
-  octopii recover --config node-2.json --yes    it goes on, alone
+Exit codes: 0 success; 1 failure; 2 invalid input.`;
 
-Look at every node that survived, and take the one that ends in the highest
-term; if there are several, the one of them that ends at the highest entry.
-Afterwards start it, and have others join it, with empty directories and new
-ids. Start all programs again that had sessions open: the cluster may take them
-for others.
-
-What only the lost disks held is gone. See to it that no other member of the old
-cluster ever runs again with its old directory: most of them together would be a
-second cluster.
-
-Exit code: 0 done, or looked at; 1 it failed; 2 bad input.
-`;
-
-export const recoverCommand: Command = {
-  name: "recover",
-  summary: "go on with one node after most have lost their disks",
-  async run(args, io) {
-    const options = {
-      config: { type: "string" },
-      yes: { type: "boolean" },
-      json: { type: "boolean" },
-    } as const;
-    const { help: wantsHelp, values } = parseCommandLine("recover", args, options);
-    if (wantsHelp) {
-      io.stdout.write(help);
-      return 0;
-    }
-    if (typeof values.config !== "string") throw usageError("--config FILE is missing", "recover");
-    const node = readNodeConfig(values.config);
-    const isRecovered = values.yes === true;
-    const log = await (isRecovered ? recoverCluster(node) : surveyNode(node));
-    if (values.json === true)
+export function addRecoverCommand(program: Command, { io }: CommandContext): void {
+  program
+    .command("recover")
+    .description("Rebuild a cluster from one node after losing the quorum")
+    .requiredOption("--config <file>", "configuration of a surviving node, which must be stopped")
+    .option("--yes", "perform the recovery (default: only inspect the node's data)")
+    .option("--json", "print the result as JSON")
+    .addHelpText("after", help)
+    .action(async (options: { config: string; yes?: true; json?: true }) => {
+      const node = readNodeConfig(options.config);
+      const { cluster, id } = node;
+      const recovered = options.yes === true;
+      const log = await (recovered ? recoverCluster(node) : inspectNode(node));
+      const nextSteps = recovered
+        ? `It is now the only member of cluster ${cluster}. Start it, have others join with empty directories and new IDs, and restart clients that had open sessions.`
+        : `Nothing was changed. With --yes, node ${id} becomes the only member of cluster ${cluster} and all these entries count as committed.`;
       io.stdout.write(
-        `${JSON.stringify({ cluster: node.cluster, node: node.id, ...log, recovered: isRecovered })}\n`,
+        options.json
+          ? `${JSON.stringify({ cluster, node: id, ...log, recovered })}\n`
+          : `${describeLog(id, log)}\n${nextSteps}\n`,
       );
-    else
-      io.stdout.write(
-        `${describeLog(node.id, log)}\n${isRecovered ? recovered(node.cluster) : remedy(node.id, node.cluster)}\n`,
-      );
-    return 0;
-  },
-};
-
-function describeLog(id: number, { lastIndex, lastTerm, commitIndex }: SurvivingLog): string {
-  const known =
-    commitIndex < lastIndex
-      ? `, and knows of those up to ${commitIndex} that they were committed`
-      : "";
-  const lost =
-    commitIndex > lastIndex ? `; those up to ${commitIndex} were committed, and are lost` : "";
-  return `Node ${id} has the state of all entries up to ${lastIndex}, which is of term ${lastTerm}${known}${lost}.`;
+    });
 }
 
-const remedy = (id: number, cluster: string): string =>
-  `Nothing was changed. With --yes node ${id} becomes the only member of cluster ${cluster}, and all of that counts.`;
-
-const recovered = (cluster: string): string =>
-  `It is the only member of cluster ${cluster} now. Start it, have others join it with empty directories and new ids, and start programs again that had sessions open.`;
+function describeLog(id: number, { lastIndex, lastTerm, commitIndex }: RecoveryInfo): string {
+  const known =
+    commitIndex < lastIndex ? `; entries up to ${commitIndex} are known to be committed` : "";
+  const lost =
+    commitIndex > lastIndex
+      ? `; later entries up to ${commitIndex} were committed but are lost`
+      : "";
+  return `Node ${id} has all entries up to index ${lastIndex} (term ${lastTerm})${known}${lost}.`;
+}

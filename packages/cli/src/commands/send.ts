@@ -1,7 +1,8 @@
 import { accessSync, constants, type Stats, statSync } from "node:fs";
 import { basename } from "node:path";
 import { createShippingLane, isLaneError, type TransferResult } from "@octopii/shipping-lane";
-import { type Command, type Io, parseCommandLine, usageError } from "../command.js";
+import type { Command } from "commander";
+import { type CommandContext, type Io, usageError } from "../command.js";
 import { clientConfigDefault } from "../config/client-config.js";
 import { reasonOf } from "../config/config-file.js";
 import { CliError, describeError } from "../errors.js";
@@ -9,70 +10,51 @@ import { openTransport, reach } from "../lane/endpoint.js";
 import { Interruption } from "../lane/interruption.js";
 import { ProgressLine, summary } from "../lane/progress.js";
 
-const help = `Sends files to a node, or to octopii receive: checked, and safe on the other
-side's disk when this ends.
+const help = `
+When the command succeeds, every file is verified and synced to the receiver's
+disk. A file appears under its name only once it is complete. If a transfer is
+interrupted, run the command again to send only the missing part. A file that is
+too large, or whose name is taken or invalid, is skipped. Progress goes to
+stderr.
 
-usage: octopii send FILE... --to ADDRESS [OPTIONS]
+The configuration needs "cluster", "certificate", "privateKey", "authorities"
+and optionally "transport". Any node or client configuration works.
 
-  --to ADDRESS     host:port of a node that has an inbox, or of octopii receive
-  --name NAME      what the file is called there; default its own name. For one
-                   file only
-  --config FILE    who we are: a JSON file with "cluster", "certificate",
-                   "privateKey", "authorities" and perhaps "transport", such as
-                   a node's or a client's; default ${clientConfigDefault},
-                   which octopii dev writes
-  --json           print a JSON object per file, not its SHA-256 and its name
-  --help           print this
-
-examples:
+Examples:
   octopii send report.pdf --to 10.0.0.2:7001
   octopii send *.png --to 127.0.0.1:7700 --config node-2.json --json
 
-Progress goes to stderr. If a transfer is interrupted, send the file again: only
-what is missing travels. Until it is whole, nothing has its name over there.
-A file that is too large, or whose name is taken or not allowed, is not sent;
-the files after it are.
+Exit codes: 0 all files were sent; 1 a file was not sent; 2 invalid input.`;
 
-Exit code: 0 all were sent; 1 one was not, and stderr says why; 2 bad input.
-`;
-
-interface Sending {
-  readonly files: readonly string[];
+interface SendOptions {
   readonly to: string;
-  readonly name: string | null;
+  readonly name?: string;
   readonly config: string;
-  readonly json: boolean;
+  readonly json?: true;
 }
 
-export const sendCommand: Command = {
-  name: "send",
-  summary: "send files to a node, or to octopii receive",
-  async run(args, io) {
-    const text = { type: "string" } as const;
-    const options = { to: text, name: text, config: text, json: { type: "boolean" } } as const;
-    const { help: wantsHelp, values, positionals } = parseCommandLine("send", args, options, true);
-    if (wantsHelp) {
-      io.stdout.write(help);
-      return 0;
-    }
-    const { to, name, config } = values;
-    if (positionals.length === 0) throw usageError("Name the files to send", "send");
-    if (typeof to !== "string") throw usageError("--to ADDRESS is missing", "send");
-    if (typeof name === "string" && positionals.length > 1)
-      throw usageError("--name goes with one file", "send");
-    const sending: Sending = {
-      files: positionals,
-      to,
-      name: typeof name === "string" ? name : null,
-      config: typeof config === "string" ? config : clientConfigDefault,
-      json: values.json === true,
-    };
-    return send(sending, io);
-  },
-};
+export function addSendCommand(program: Command, context: CommandContext): void {
+  program
+    .command("send <files...>")
+    .description('Send files to a node or to "octopii receive"')
+    .requiredOption("--to <address>", 'host:port of a node with an inbox, or of "octopii receive"')
+    .option("--name <name>", "file name at the receiver; for a single file only")
+    .option("--config <file>", "configuration with the sender's credentials", clientConfigDefault)
+    .option("--json", "print a JSON object per file instead of its SHA-256 and name")
+    .addHelpText("after", help)
+    .action(async (files: string[], options: SendOptions) => {
+      if (options.name !== undefined && files.length > 1)
+        throw usageError("--name requires a single file");
+      context.exitCode = await send(files, options, context.io);
+    });
+}
 
-/** @returns the exit code. */
-async function send({ files, to, name, config, json }: Sending, io: Io): Promise<0 | 1> {
+/** @returns The exit code. */
+async function send(
+  files: readonly string[],
+  { to, name, config, json }: SendOptions,
+  io: Io,
+): Promise<0 | 1> {
   const remedies =
     config === clientConfigDefault
       ? { unreadable: "run octopii dev in this directory, or give --config FILE" }
@@ -91,7 +73,7 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
     for (const file of files) {
       try {
         const result = await lane.sendFile(connection, file, {
-          ...(name !== null && { name }),
+          ...(name !== undefined && { name }),
           onProgress: (progress) => line.tell(file, progress),
         });
         line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
@@ -99,7 +81,8 @@ async function send({ files, to, name, config, json }: Sending, io: Io): Promise
           `${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`,
         );
       } catch (error) {
-        // The same command, run again, has to get past what it delivered the first time, and past what will never be taken.
+        // The same command, run again, has to get past what it delivered the first time, and past
+        // what will never be taken.
         if (!isLaneError(error) || !isOfOneFile(error.code, files.length)) throw error;
         line.say(`octopii: ${file}: ${describeError(error)}`);
         if (json)
@@ -129,7 +112,10 @@ function isOfOneFile(code: string, fileCount: number): boolean {
   );
 }
 
-/** @throws {CliError} `USAGE` for what cannot be sent: better before the first of several has gone than after it. */
+/**
+ * @throws {CliError} `USAGE` for what cannot be sent: better before the first of several has gone
+ *   than after it.
+ */
 function expectFile(path: string): void {
   let stats: Stats;
   try {

@@ -2,22 +2,32 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import type { Command, Io } from "../command.js";
+import type { Command } from "commander";
+import type { CommandContext, Io } from "../command.js";
 
 const require = createRequire(import.meta.url);
 
-/** What a terminal, or a supervisor, may send to this process alone. */
-const passedOn = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+/**
+ * A terminal or supervisor may send these to this process only, so the child needs them forwarded.
+ */
+const forwardedSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
-/** The simulator's own program, with its own options: it runs seeds on threads, and repeats some in processes with other flags. */
-export const simCommand: Command = {
-  name: "sim",
-  summary: "run simulated clusters under faults, and check every promise",
-  run: (args, io) => runProgram(simulator(), args, io),
-};
+/**
+ * Delegates to the simulator's executable, which parses its own options, runs seeds on worker
+ * threads and repeats some in child processes with other flags.
+ */
+export function addSimCommand(program: Command, context: CommandContext): void {
+  program
+    .command("sim [args...]")
+    .description("Run simulated clusters under faults and check invariants")
+    .helpOption(false)
+    .allowUnknownOption()
+    .action(async (args: string[]) => {
+      context.exitCode = await runProgram(resolveSimulator(), args, context.io);
+    });
+}
 
-/** The simulator's program, as its package names it. */
-function simulator(): string {
+function resolveSimulator(): string {
   const manifestPath = require.resolve("@octopii/simulator/package.json");
   const { bin } = JSON.parse(readFileSync(manifestPath, "utf8")) as {
     readonly bin: { readonly "octopii-sim": string };
@@ -25,7 +35,7 @@ function simulator(): string {
   return join(dirname(manifestPath), bin["octopii-sim"]);
 }
 
-/** Runs a program to its end, in our place. @returns its exit code; 1 if a signal ended it. */
+/** Runs a script in a child process. @returns Its exit code, or 1 if a signal terminated it. */
 async function runProgram(
   file: string,
   args: readonly string[],
@@ -37,14 +47,14 @@ async function runProgram(
   });
   child.stdout.pipe(stdout, { end: false });
   child.stderr.pipe(stderr, { end: false });
-  const passOn = (signal: NodeJS.Signals): boolean => child.kill(signal);
-  for (const signal of passedOn) process.on(signal, passOn);
+  const forward = (signal: NodeJS.Signals): boolean => child.kill(signal);
+  for (const signal of forwardedSignals) process.on(signal, forward);
   try {
     return await new Promise((resolve, reject) => {
       child.once("error", reject);
       child.once("close", (code) => resolve(code ?? 1));
     });
   } finally {
-    for (const signal of passedOn) process.off(signal, passOn);
+    for (const signal of forwardedSignals) process.off(signal, forward);
   }
 }

@@ -1,82 +1,75 @@
 import type { Client, NodeStatus } from "@octopii/core";
-import { clusterCommand } from "../cluster-command.js";
-import { type Command, usageError } from "../command.js";
+import type { Command } from "commander";
+import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
+import { type CommandContext, usageError } from "../command.js";
 import { askLeader } from "../config/ask-leader.js";
-import { clientConfigDefault } from "../config/client-config.js";
 import { describeError } from "../errors.js";
-import { nodeId } from "../operator-arguments.js";
+import { parseNodeId } from "../operator-arguments.js";
 
-const command = "snapshot";
+const help = `
+Nodes take snapshots automatically as their logs grow. Use this command before a
+backup or an upgrade. Reads and writes continue while it runs.
 
-const help = `Has nodes of a running cluster take a snapshot now, and compact their logs.
-
-usage: octopii snapshot [ID...] [OPTIONS]
-
-  ID               which nodes; default all
-  --config FILE    how to reach the cluster;
-                   default ${clientConfigDefault}, which octopii dev writes
-  --timeout S      how many seconds to wait for it; default 60
-  --json           print the answers as JSON
-  --help           print this
-
-examples:
+Examples:
   octopii snapshot
   octopii snapshot 2 --json
 
-Nodes take snapshots by themselves as their logs grow; this is for before a
-backup, or an upgrade. Reads and writes go on meanwhile.
+Exit codes: 0 success; 1 at least one node failed; 2 invalid input.`;
 
-Exit code: 0 all took one; 1 some did not; 2 bad input.
-`;
+/** The state may be large, and the node writes it while serving requests. */
+const snapshotTimeoutMs = 60_000;
 
-/** The state may be large, and is written while the node goes on with its work. */
-const patienceMs = 60_000;
-
-/** What became of one node's snapshot. */
-interface Taken {
+interface SnapshotResult {
   readonly id: number;
   readonly address: string;
-  /** What the snapshot holds; null if none was taken. */
+  /** The last index included in the snapshot, or null if the snapshot failed. */
   readonly index: number | null;
   readonly error: string | null;
 }
 
-export const snapshotCommand: Command = clusterCommand({
-  name: command,
-  summary: "have nodes take a snapshot now",
-  help,
-  parse: ({ positionals }) => positionals.map((text) => nodeId(command, text)),
-  async run(ids, { client, config, timeoutMs, json, io }) {
-    const chosen = choose(await askLeader(client, config, timeoutMs), ids);
-    const taken = await Promise.all(
-      chosen.map(({ id, address }) => take(client, id, address, timeoutMs ?? patienceMs)),
-    );
-    if (json) io.stdout.write(`${JSON.stringify({ snapshots: taken })}\n`);
-    else
-      for (const one of taken)
-        (one.error === null ? io.stdout : io.stderr).write(`${sentence(one)}\n`);
-    return taken.every(({ error }) => error === null) ? 0 : 1;
-  },
-});
+export function addSnapshotCommand(program: Command, context: CommandContext): void {
+  const collectIds = (text: string, ids: number[] = []): number[] => [...ids, parseNodeId(text)];
+  const command = addClusterOptions(program.command("snapshot"), snapshotTimeoutMs)
+    .description("Take snapshots now and compact the logs")
+    .argument("[ids...]", "nodes that take a snapshot (default: all)", collectIds)
+    .addHelpText("after", help);
+  command.action(async (ids: number[]) => {
+    context.exitCode = await withCluster(command, context.io, (call) => takeSnapshots(ids, call));
+  });
+}
 
-function choose(
+/** @returns The exit code. */
+async function takeSnapshots(ids: readonly number[], call: ClusterCall): Promise<number> {
+  const { client, config, timeoutMs, json, io } = call;
+  const nodes = selectNodes(await askLeader(client, config, timeoutMs), ids);
+  const results = await Promise.all(
+    nodes.map(({ id, address }) =>
+      takeSnapshot(client, id, address, timeoutMs ?? snapshotTimeoutMs),
+    ),
+  );
+  if (json) io.stdout.write(`${JSON.stringify({ snapshots: results })}\n`);
+  else for (const result of results) printResult(result, call);
+  return results.every(({ error }) => error === null) ? 0 : 1;
+}
+
+function selectNodes(
   { members }: NodeStatus,
   ids: readonly number[],
 ): readonly { readonly id: number; readonly address: string }[] {
   for (const id of ids) {
     if (!members.some((member) => member.id === id))
-      throw usageError(`Node ${id} is no member of this cluster`, command);
+      throw usageError(`Node ${id} is not a member of this cluster`);
   }
-  const chosen = ids.length === 0 ? members : members.filter(({ id }) => ids.includes(id));
-  return chosen.flatMap(({ id, address }) => (address === null ? [] : [{ id, address }]));
+  const selected = ids.length === 0 ? members : members.filter(({ id }) => ids.includes(id));
+  return selected.flatMap(({ id, address }) => (address === null ? [] : [{ id, address }]));
 }
 
-async function take(
+async function takeSnapshot(
   client: Client,
   id: number,
   address: string,
   timeoutMs: number,
-): Promise<Taken> {
+): Promise<SnapshotResult> {
   try {
     return { id, address, index: await client.snapshotAt(address, { timeoutMs }), error: null };
   } catch (error) {
@@ -84,7 +77,8 @@ async function take(
   }
 }
 
-function sentence({ id, address, index, error }: Taken): string {
-  if (error === null) return `Node ${id} at ${address} has a snapshot up to entry ${index}.`;
-  return `octopii: Node ${id} at ${address} took no snapshot: ${error}`;
+function printResult({ id, address, index, error }: SnapshotResult, { io }: ClusterCall): void {
+  if (error === null)
+    io.stdout.write(`Node ${id} at ${address} has a snapshot up to entry ${index}.\n`);
+  else io.stderr.write(`octopii: Node ${id} at ${address} failed to take a snapshot: ${error}\n`);
 }

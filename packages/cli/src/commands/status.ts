@@ -1,5 +1,6 @@
 import { type Client, type CoreError, isCoreError, type NodeStatus } from "@octopii/core";
-import { type Command, type Io, parseCommandLine } from "../command.js";
+import type { Command } from "commander";
+import type { CommandContext, Io } from "../command.js";
 import {
   type ClientConfig,
   clientConfigDefault,
@@ -10,52 +11,41 @@ import { type NodeRow, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { statusJson } from "../status-json.js";
 
-const help = `Asks each node of a running cluster how it is.
+const help = `
+"lag" is the number of entries that the leader has committed and the node has
+not applied. A "rejected" node is running, but it rejects this client's
+certificate or this client rejects its certificate. A "non-member" node is
+running, but was removed or has not been added yet.
 
-usage: octopii status [OPTIONS]
-
-  --config FILE    how to reach the cluster;
-                   default ${clientConfigDefault}, which octopii dev writes
-  --json           print it as JSON
-  --help           print this
-
-example:
+Example:
   octopii status --json --config client.json
 
-The lag of a node is what its leader has committed and it has not applied. A
-node whose state is "refused" runs, but does not accept the certificate of this
-command, or has one that this command does not accept. One that is "no member"
-runs, but was removed, or not added yet.
-
-Exit code: 0 if a leader was found, 1 if not, 2 if every node that could be
-reached refused; then stderr says why.
-`;
+Exit codes: 0 a leader was found; 1 no leader was found; 2 authentication failed
+with every reachable node, or invalid input.`;
 
 const answerTimeoutMs = 2_000;
 
-export const statusCommand: Command = {
-  name: "status",
-  summary: "ask the nodes of a cluster how they are",
-  async run(args, io) {
-    const { help: wantsHelp, values } = parseCommandLine("status", args, {
-      config: { type: "string" },
-      json: { type: "boolean" },
+export function addStatusCommand(program: Command, context: CommandContext): void {
+  program
+    .command("status")
+    .description("Show the status of each node in a cluster")
+    .option("--config <file>", "client configuration", clientConfigDefault)
+    .option("--json", "print the status as JSON")
+    .addHelpText("after", help)
+    .action(async ({ config, json }: { config: string; json?: true }) => {
+      context.exitCode = await showStatus(readClientConfig(config), json === true, context.io);
     });
-    if (wantsHelp) {
-      io.stdout.write(help);
-      return 0;
-    }
-    const config = readClientConfig(
-      typeof values.config === "string" ? values.config : clientConfigDefault,
-    );
-    const answers = await askAll(config);
-    const rows = toRows(answers);
-    print(config.cluster, rows, values.json === true, io);
-    const refusal = answers.find((answer) => answer.refusal !== null)?.refusal ?? null;
-    if (refusal !== null && answers.every(({ status }) => status === null)) throw refusal;
-    return rows.some(({ status }) => status?.role === "leader") ? 0 : 1;
-  },
-};
+}
+
+/** @returns The exit code. */
+async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<number> {
+  const answers = await askAll(config);
+  const rows = toRows(answers);
+  print(config.cluster, rows, json, io);
+  const refusal = answers.find((answer) => answer.refusal !== null)?.refusal ?? null;
+  if (refusal !== null && answers.every(({ status }) => status === null)) throw refusal;
+  return rows.some(({ status }) => status?.role === "leader") ? 0 : 1;
+}
 
 /** What a member says of itself. One that does not answer has no status. */
 interface Answer {
@@ -105,7 +95,7 @@ async function ask(client: Client, address: string): Promise<Answer> {
     return {
       address,
       status: null,
-      refusal: isCoreError(error, "OCTOPII_CORE_IDENTITY_REFUSED") ? error : null,
+      refusal: isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ? error : null,
     };
   }
 }

@@ -1,58 +1,50 @@
 import { CoreError, type NodeStatus } from "@octopii/core";
-import { change } from "../ask.js";
-import { clusterCommand } from "../cluster-command.js";
-import { type Command, usageError } from "../command.js";
+import type { Command } from "commander";
+import { change, defaultTimeoutMs } from "../ask.js";
+import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
+import type { CommandContext } from "../command.js";
 import { askLeader } from "../config/ask-leader.js";
-import { clientConfigDefault } from "../config/client-config.js";
-import { nodeId } from "../operator-arguments.js";
+import { parseNodeId } from "../operator-arguments.js";
 
-const command = "transfer";
+const help = `
+The leader first brings the target up to date, so no data is lost and the
+cluster is only briefly without a leader.
 
-const help = `Hands the leadership of a running cluster to another node.
+Example:
+  octopii transfer 2    before shutting down the current leader's machine
 
-usage: octopii transfer ID [OPTIONS]
+Exit codes: 0 the target is the leader; 1 leadership did not move, moved to
+another node, or the outcome is unknown; 2 invalid input.`;
 
-  --config FILE    how to reach the cluster;
-                   default ${clientConfigDefault}, which octopii dev writes
-  --timeout S      how many seconds to wait for it; default 10
-  --json           print the answer as JSON
-  --help           print this
+export function addTransferCommand(program: Command, { io }: CommandContext): void {
+  const command = addClusterOptions(program.command("transfer"), defaultTimeoutMs)
+    .description("Transfer leadership to another node")
+    .argument("<id>", "the new leader, which must be a voter", parseNodeId)
+    .addHelpText("after", help);
+  command.action((id: number) => withCluster(command, io, (call) => transfer(id, call)));
+}
 
-example:
-  octopii transfer 2      before the machine of the leader is shut down
+async function transfer(id: number, call: ClusterCall): Promise<void> {
+  const { client, config, timeoutMs, json, io } = call;
+  const status = await askLeader(client, config, timeoutMs);
+  const problem = validateTarget(status, id);
+  if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
+  const what = `node ${id} is the leader`;
+  if (status.leaderId !== id)
+    await change((limit) => client.transferLeadership(id, { timeoutMs: limit }), {
+      what,
+      check: "octopii status",
+      timeoutMs,
+    });
+  io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} is the leader.\n`);
+}
 
-The node must have a vote. It is brought up to date first, so the cluster is
-without a leader for a moment only, and nothing is lost.
-
-Exit code: 0 it leads; 1 leadership stayed, or went to another, or nobody
-knows; 2 bad input.
-`;
-
-export const transferCommand: Command = clusterCommand({
-  name: command,
-  summary: "hand leadership to another node",
-  help,
-  parse: ({ positionals }) => {
-    if (positionals.length !== 1) throw usageError("transfer takes the ID of a node", command);
-    return nodeId(command, positionals[0]);
-  },
-  async run(id, { client, config, timeoutMs, json, io }) {
-    const status = await askLeader(client, config, timeoutMs);
-    const problem = obstacle(status, id);
-    if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
-    const terms = { what: `node ${id} leads`, check: "octopii status", timeoutMs };
-    if (status.leaderId !== id)
-      await change((limit) => client.transferLeadership(id, { timeoutMs: limit }), terms);
-    io.stdout.write(json ? `${JSON.stringify({ leader: id })}\n` : `Node ${id} leads.\n`);
-    return 0;
-  },
-});
-
-/** Why the cluster as it is cannot be led by this node from now on; null where nothing speaks against it. */
-function obstacle({ members }: NodeStatus, id: number): string | null {
-  const member = members.find((one) => one.id === id);
-  if (member === undefined) return `Node ${id} is no member; "octopii members" lists them.`;
+/** Returns why the node cannot become leader, or null if it can. */
+function validateTarget({ members }: NodeStatus, id: number): string | null {
+  const member = members.find((candidate) => candidate.id === id);
+  if (member === undefined)
+    return `Node ${id} is not a member. Run "octopii members" to list the members.`;
   return member.membership === "learner"
-    ? `Node ${id} has no vote, so it cannot lead; see "octopii members promote".`
+    ? `Node ${id} is a learner and cannot become leader. Run "octopii members promote ${id}" first.`
     : null;
 }

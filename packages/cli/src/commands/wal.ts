@@ -12,46 +12,29 @@ import {
   tailWalrus,
   verifyWalrus,
 } from "@octopii/walrus";
-import {
-  type Command,
-  type CommandLine,
-  type Io,
-  parseCommandLine,
-  usageError,
-} from "../command.js";
+import type { Command } from "commander";
+import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
+import { parsePath } from "../operator-arguments.js";
 import { isReaderGone } from "../output.js";
-import { suggestion } from "../suggest.js";
 
-const help = `Looks into the write-ahead log in a directory.
-
-usage: octopii wal info DIR     what is in it, as opening it would find it
-       octopii wal dump DIR     every record, one per line
-       octopii wal verify DIR   read every byte and check it
-       octopii wal repair DIR   make a damaged log open again; what is changed
-                                is copied aside, and what is lost is said
-       octopii wal tail DIR     records as they are written, until Ctrl+C
-
-  --json           print JSON; for dump and tail, one object per line
-  --help           print this
-
-examples:
+const help = `
+Examples:
   octopii wal verify data/node-1/log
   octopii wal dump data/node-1/log --json | grep truncate
 
-A cluster's member whose log has lost something in a repair does not start any
-more: replace it (octopii members replace), for it may have forgotten votes.
+Only repair modifies the log. It requires that no process has the log open, and
+must run as the user who owns the log. dump, verify and repair print progress to
+stderr. info reads only as much as opening the log does.
 
-Only repair changes anything, and only a log that nobody has open; run it as
-the user who owns the log. Progress of dump, verify and repair goes to stderr;
-info reads no more than opening does.
+If a repair loses data, the cluster member that owns the log no longer starts,
+because it may have lost votes. Replace it with "octopii members replace".
 
-Exit code: 0 the log is sound, or was made so; 1 it is damaged, there is no
-log, or a writer took away what dump had yet to print; 2 bad input, which
-includes a log that is in use.
-`;
+Exit codes: 0 the log is intact or was repaired; 1 the log is corrupt or
+missing, or a writer removed segments during a dump; 2 invalid input, including
+a log that is in use.`;
 
-/** How often progress is told, in bytes. */
+/** Progress is printed each time this many more bytes have been read. */
 const progressBytes = 256 * 1024 * 1024;
 
 interface Call {
@@ -60,48 +43,38 @@ interface Call {
   readonly io: Io;
 }
 
-const actions: Readonly<Record<string, (call: Call) => Promise<number>>> = {
-  info,
-  dump,
-  verify,
-  repair,
-  tail,
-};
+const subcommands = [
+  ["info", "Summarise the segments, topics and cursors", info],
+  ["dump", "Print every record, one per line", dump],
+  ["verify", "Read and check every byte", verify],
+  ["repair", "Repair a corrupt log, back up changed files and report losses", repair],
+  ["tail", "Print records as they are written, until Ctrl-C", tail],
+] as const;
 
-export const walCommand: Command = {
-  name: "wal",
-  summary: "look into a write-ahead log, and repair it",
-  async run(args, io) {
-    const line = parseCommandLine("wal", args, { json: { type: "boolean" } }, true);
-    if (line.help) {
-      io.stdout.write(help);
-      return 0;
-    }
-    const { action, directory } = wordsOf(line);
-    try {
-      return await action({ directory, json: line.values.json === true, io });
-    } catch (error) {
-      if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
-      io.stderr.write(`octopii: ${describeError(error)}\n`);
-      return 1;
-    }
-  },
-};
-
-function wordsOf({ positionals }: CommandLine): {
-  action: (call: Call) => Promise<number>;
-  directory: string;
-} {
-  const [name, directory, ...rest] = positionals;
-  const names = Object.keys(actions);
-  if (name === undefined)
-    throw usageError("What to do is missing: info, dump, verify, repair or tail", "wal");
-  const action = Object.hasOwn(actions, name) ? actions[name] : undefined;
-  if (action === undefined)
-    throw usageError(`wal cannot "${name}"${suggestion(name, names)}`, "wal");
-  if (directory === undefined || directory === "" || rest.length > 0)
-    throw usageError(`wal ${name} takes DIR`, "wal");
-  return { action, directory };
+export function addWalCommand(program: Command, context: CommandContext): void {
+  const { io } = context;
+  const wal = program
+    .command("wal")
+    .description("Inspect and repair a write-ahead log")
+    .enablePositionalOptions(false)
+    .option("--json", "print JSON; for dump and tail, one object per line")
+    .addHelpText("after", help);
+  for (const [name, description, action] of subcommands) {
+    wal
+      .command(name)
+      .description(description)
+      .argument("<dir>", "directory of the log", parsePath)
+      .action(async (directory: string) => {
+        try {
+          context.exitCode = await action({ directory, json: wal.opts().json === true, io });
+        } catch (error) {
+          // Corruption is a finding here, so the exit code is 1 rather than 2 (invalid input).
+          if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
+          io.stderr.write(`octopii: ${describeError(error)}\n`);
+          context.exitCode = 1;
+        }
+      });
+  }
 }
 
 async function info({ directory, json, io }: Call): Promise<number> {
@@ -195,12 +168,12 @@ async function verify({ directory, json, io }: Call): Promise<number> {
     io.stdout.write(
       `sound: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
     );
-    for (const { file, offset, problem: what } of report.deadDamage)
+    for (const { file, offset, problem: what } of report.deadCorruption)
       io.stdout.write(
         `${file} is damaged at offset ${offset}, where nothing counts any more: ${what}\n`,
       );
   } else io.stdout.write(`damaged: ${problem.message}\n`);
-  return report.sound ? 0 : 1;
+  return report.valid ? 0 : 1;
 }
 
 async function repair({ directory, json, io }: Call): Promise<number> {

@@ -5,7 +5,7 @@ import {
   type Member,
   type NodeOptions,
 } from "@octopii/core";
-import type { TlsCredentials } from "@octopii/interfaces";
+import type { InvalidOption, TlsCredentials } from "@octopii/interfaces";
 import { ConfigFile, invalid, show } from "./config-file.js";
 
 /** The options of a node that a configuration file gives as they are. A new option of the core that is missing here fails to compile. */
@@ -27,12 +27,12 @@ const plainOptions: Record<
   maxQueuedProposals: true,
   maxInboxMessages: true,
   forwardProposals: true,
-  snapshotEntries: true,
+  snapshotThreshold: true,
   snapshotBytes: true,
-  tailEntries: true,
+  trailingEntries: true,
   snapshotBytesPerSecond: true,
   snapshotStallMs: true,
-  snapshotFlushMs: true,
+  snapshotSyncMs: true,
   snapshotResumeMs: true,
   maxCatchUpBytes: true,
   catchUpRounds: true,
@@ -78,10 +78,7 @@ export function readNodeConfig(path: string): NodeOptions {
     members: readMembers(file),
     credentials: credentialsIn(file),
   } as unknown as NodeOptions;
-  const problems = [
-    ...file.problems,
-    ...coreProblems(options).filter((problem) => !isReported(problem, file.problems)),
-  ];
+  const problems = [...file.problems, ...validateInCore(options, file.problems)];
   if (problems.length > 0) throw invalid(path, problems);
   return options;
 }
@@ -124,19 +121,18 @@ function readMembers(file: ConfigFile): readonly Member[] {
   return [];
 }
 
-/** What the core has to say of the options. It makes a node of them, which does nothing until it is started. */
-function coreProblems(options: NodeOptions): readonly string[] {
+/**
+ * Returns the problems that `createNode` finds in options that have no `reported` problem yet. The
+ * node is never started, so this has no side effects.
+ */
+function validateInCore(options: NodeOptions, reported: readonly string[]): string[] {
   try {
     createNode(options, { stateMachine: keyValueStore() });
     return [];
   } catch (error) {
     if (!isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID")) throw error;
-    return error.details.problems as readonly string[];
+    return (error.details.invalidOptions as readonly InvalidOption[])
+      .filter(({ option }) => !reported.some((problem) => problem.startsWith(`${option} must `)))
+      .map(({ option, reason }) => `${option} ${reason}`);
   }
-}
-
-/** Whether a complaint of the core is about a field that we have complained of ourselves. */
-function isReported(problem: string, ours: readonly string[]): boolean {
-  const [field] = /^\w+/.exec(problem) ?? [];
-  return ours.some((own) => own.startsWith(`${field} must `));
 }

@@ -1,18 +1,23 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, fstatSync, openSync, readSync, renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { NodeMessage } from "../commands/node.js";
 import { CliError } from "../errors.js";
 import { makePrivateDirectory } from "./files.js";
 import type { NodePaths } from "./layout.js";
 
-/** Tells a node by its environment that it shares a terminal with `octopii dev`. */
+/** The IPC message that a node sends to its parent process, if it has an IPC channel. */
+export interface NodeMessage {
+  readonly type: "started";
+}
+
+/** The environment variable that marks a node as a child of `octopii dev`, sharing its terminal. */
 export const supervisedVariable = "OCTOPII_SUPERVISED";
 
 /**
- * What a node's process does. `starting`: it runs and reads its log back. `up`: it takes part. `stopping`: it was asked to close.
- * The others have no process: `down` was not started yet, `stopped` closed on request, `killed` was killed by us, `crashed` ended by
- * itself, `refused` did not start.
+ * What a node's process does. `starting`: it runs and reads its log back. `up`: it takes part.
+ * `stopping`: it was asked to close. The others have no process: `down` was not started yet,
+ * `stopped` closed on request, `killed` was killed by us, `crashed` ended by itself, `refused` did
+ * not start.
  */
 export type ProcessState =
   | "down"
@@ -24,13 +29,18 @@ export type ProcessState =
   | "crashed"
   | "refused";
 
-/** A log file that has grown beyond this begins anew at the next start; the old one is kept beside it. */
+/**
+ * A log file that has grown beyond this begins anew at the next start; the old one is kept beside
+ * it.
+ */
 const maxLogBytes = 1024 * 1024;
 /** A node closes within a moment; one that does not is stuck. */
 const closeTimeoutMs = 10_000;
 const maxLastLineBytes = 4 * 1024;
 
-/** One node of a development cluster in a process of its own, which can be killed and started again. */
+/**
+ * One node of a development cluster in a process of its own, which can be killed and started again.
+ */
 export class NodeProcess {
   readonly id: number;
   readonly address: string;
@@ -71,7 +81,8 @@ export class NodeProcess {
 
   /**
    * Starts the process; resolves when the node takes part.
-   * @throws {CliError} `NODE_REFUSED` or `NODE_FAILED`, with the node's own words, if it ends before that.
+   * @throws {CliError} `NODE_REFUSED` or `NODE_FAILED`, with the node's own words, if it ends
+   *   before that.
    */
   async start(): Promise<void> {
     if (this.#child !== null) return;
@@ -116,7 +127,10 @@ export class NodeProcess {
     await this.#ended;
   }
 
-  /** Has the node close cleanly; one that does not in time is killed. Resolves when the process is gone. */
+  /**
+   * Has the node close cleanly; one that does not in time is killed. Resolves when the process is
+   * gone.
+   */
   async stop(): Promise<void> {
     const child = this.#child;
     if (child === null) return;

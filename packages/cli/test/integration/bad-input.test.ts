@@ -150,9 +150,9 @@ describe("octopii node refuses", () => {
       'there is no option "electionTick" \\(did you mean electionTicks\\?\\)',
       "members must be a list such as .*, not 3",
       "privateKey: \\S*missing\\.key does not exist",
-      'id must be a whole number above 0, not "one"',
+      'id must be a positive integer, not "one"',
       'listenAddress must be host:port, not "nowhere"',
-      "tickMs must be above 0, not -1",
+      "tickMs must be a number above 0 and at most 2147483647, not -1",
     ];
     await expectRefusal(
       node.configure("malformed", changes),

@@ -53,7 +53,11 @@ describe("octopii dev", () => {
       stdout: "",
     });
     const gone = await octopii("kv", "get", "colour", "--config", config);
-    expect(gone).toMatchObject({ code: 1, stdout: "", stderr: 'octopii: There is no "colour".\n' });
+    expect(gone).toMatchObject({
+      code: 1,
+      stdout: "",
+      stderr: 'octopii: Key "colour" not found.\n',
+    });
     const status = await octopii("status", "--json", "--config", config);
     const { leader, nodes } = JSON.parse(status.stdout) as ClusterJson;
     expect(status.code).toBe(0);

@@ -147,20 +147,20 @@ describe("an operator", () => {
   it("hears in a sentence why something cannot be", async () => {
     const { leader, members: listed } = await members();
     const cases: [args: string[], code: number, message: RegExp][] = [
-      [["transfer", "9"], 1, /Node 9 is no member/],
-      [["members", "promote", "9"], 1, /Node 9 is no member/],
-      [["members", "remove", "9"], 1, /Node 9 is no member/],
-      [["members", "add", String(leader), "127.0.0.1:1"], 1, /is a member already, with a vote/],
+      [["transfer", "9"], 1, /Node 9 is not a member/],
+      [["members", "promote", "9"], 1, /Node 9 is not a member/],
+      [["members", "remove", "9"], 1, /Node 9 is not a member/],
+      [["members", "add", String(leader), "127.0.0.1:1"], 1, /is already a voter/],
       [
         ["members", "add", "5", listed[0]?.address ?? ""],
         1,
         /Node 1 is the member at .*; give another address/,
       ],
-      [["members", "add", "four", "127.0.0.1:1"], 2, /id is a whole number above 0, not "four"/],
-      [["members", "add", "4", "nowhere"], 2, /address is host:port, not "nowhere"/],
+      [["members", "add", "four", "127.0.0.1:1"], 2, /'four' is invalid .* Expected an integer/],
+      [["members", "add", "4", "nowhere"], 2, /'nowhere' is invalid .* Expected host:port/],
       [["members", "remvoe", "1"], 2, /did you mean remove\?/],
-      [["members", "--timeout", "soon"], 2, /--timeout must be a whole number/],
-      [["snapshot", "9"], 2, /Node 9 is no member/],
+      [["members", "--timeout", "soon"], 2, /--timeout .* 'soon' is invalid\. Expected an integer/],
+      [["snapshot", "9"], 2, /Node 9 is not a member/],
     ];
     for (const [args, code, message] of cases) {
       const ended = await ask(...args);

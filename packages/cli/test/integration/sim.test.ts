@@ -29,7 +29,7 @@ describe("octopii sim", () => {
       "--repeat",
       "0",
       "--profile",
-      "calm",
+      "no-faults",
     );
     expect(code).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ passed: 1, failed: 0 });
@@ -54,7 +54,7 @@ describe("octopii sim", () => {
       code: 2,
       stdout: "",
       stderr:
-        'octopii sim: --seeds takes a whole number from 1, not none; see "octopii sim --help".\n',
+        'octopii sim: --seeds must be an integer of at least 1, got none; see "octopii sim --help".\n',
     });
   });
 });
