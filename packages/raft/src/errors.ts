@@ -1,4 +1,11 @@
-import type { CodedError, Outcome } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 
 /**
  * - `NOT_LEADER`: this node does not lead; `details.leaderId` names who does, 0 if unknown. Failed.
@@ -6,7 +13,7 @@ import type { CodedError, Outcome } from "@octopii/interfaces";
  * - `BUSY`: a queue is full or too much waits for its commit; try again later. Failed.
  * - `TRANSFERRING`: leadership is being handed over; try again. Failed.
  * - `ENTRY_TOO_LARGE`: the command exceeds `maxEntryBytes`. Failed.
- * - `CHANGE_REFUSED`: the membership cannot change like that, or not now; `details.refusal` says which. Failed.
+ * - `CHANGE_REJECTED`: the membership cannot change like that, or not now; `details.rejection` says which. Failed.
  * - `CATCH_UP_FAILED`: a learner did not come close enough to the leader to be given a vote; it stays a learner. Failed.
  * - `TRANSFER_FAILED`: the target did not become leader in time, or cannot. Unknown if it was told to campaign, and may win yet.
  * - `SNAPSHOT_FAILED`: no snapshot could be taken, in `cause`; the log is as it was. Failed.
@@ -23,7 +30,7 @@ export type RaftErrorCode =
   | "OCTOPII_RAFT_BUSY"
   | "OCTOPII_RAFT_TRANSFERRING"
   | "OCTOPII_RAFT_ENTRY_TOO_LARGE"
-  | "OCTOPII_RAFT_CHANGE_REFUSED"
+  | "OCTOPII_RAFT_CHANGE_REJECTED"
   | "OCTOPII_RAFT_CATCH_UP_FAILED"
   | "OCTOPII_RAFT_TRANSFER_FAILED"
   | "OCTOPII_RAFT_SNAPSHOT_FAILED"
@@ -32,29 +39,23 @@ export type RaftErrorCode =
   | "OCTOPII_RAFT_STORAGE_INCONSISTENT"
   | "OCTOPII_RAFT_STOPPED";
 
-export interface RaftErrorOptions {
+/** Constructor options of {@link RaftError}. */
+export interface RaftErrorOptions extends CodedErrorOptions {
   readonly outcome: Outcome;
-  readonly cause?: unknown;
-  readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** An expected refusal. Test the `code`, best by {@link isRaftError}. */
-export class RaftError extends Error implements CodedError {
+/** An expected rejection. Test the `code`, best by {@link isRaftError}. */
+export interface RaftError extends CodedError {
   readonly code: RaftErrorCode;
   readonly outcome: Outcome;
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(code: RaftErrorCode, message: string, options: RaftErrorOptions) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "RaftError";
-    this.code = code;
-    this.outcome = options.outcome;
-    this.details = options.details ?? {};
-  }
 }
 
-/** Whether `error` is a {@link RaftError}, by shape, so that it works across copies of this package. */
-export function isRaftError(error: unknown, code?: RaftErrorCode): error is RaftError {
-  if (!(error instanceof Error) || error.name !== "RaftError") return false;
-  return code === undefined || (error as RaftError).code === code;
-}
+/** The class of {@link RaftError}. */
+export const RaftError: CodedErrorClass<RaftError, [options: RaftErrorOptions]> = defineError(
+  "RaftError",
+  { details: {} },
+);
+
+/** Tests for a {@link RaftError}, optionally with a given code. Works across package copies. */
+export const isRaftError: CodedErrorGuard<RaftError> = defineErrorGuard({ name: "RaftError" });

@@ -11,14 +11,13 @@ export * from "./configuration/index.js";
 export type {
   Applied,
   ApplyRange,
-  ChangeRefusal,
+  ChangeRejection,
   ChangeRequest,
   ChangeResult,
   FetchedEntries,
   FetchRequest,
   LogWrite,
   PeerProgress,
-  ProposalRefusal,
   ProposalResult,
   RaftInput,
   RaftOutput,
@@ -44,14 +43,14 @@ export {
   raftNodeDefaults,
   resolveRaftNodeOptions,
 } from "./node/node-options.js";
-export type { RaftNodeEvent, RaftNodeIdentity, RaftNodePorts } from "./node/node-ports.js";
+export type { RaftNodeDependencies, RaftNodeEvent, RaftNodeIdentity } from "./node/node-ports.js";
 export { openRaftNode } from "./node/open-raft-node.js";
 export type { RaftNode } from "./node/raft-node.js";
 export {
+  type GroupRecoveryInfo,
   type GroupStorage,
+  inspectGroup,
   recoverGroup,
-  type SurvivingGroup,
-  surveyGroup,
 } from "./node/recover-group.js";
 export { createRaftMetrics, type RaftMetrics } from "./observability/metrics.js";
 export { createStateTrace } from "./observability/state-trace.js";

@@ -1,9 +1,23 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { ProposalRefusal, ReadRefusal } from "./core/input-output.js";
 import type { Entry, GroupId, Index, SnapshotMetadata, Term } from "./types.js";
 
+/** Why a proposal was rejected. `removed`: the leader is no longer a member. */
+export type ProposalRejection =
+  | "notLeader"
+  | "removed"
+  | "transferring"
+  | "tooManyUncommittedBytes"
+  | "entryTooLarge";
+
 /**
- * What every message carries. `term` is the sender's; for `PreVote` the one it would campaign in.
+ * Why a read was rejected. `noLeader`: no leader is known. `tooManyReads`: `maxPendingReads` is
+ * reached.
+ */
+export type ReadRejection = "noLeader" | "tooManyReads";
+
+/**
+ * Fields of every message. `term` is the sender's term; in `PreVote` it is the term of the planned
+ * election.
  */
 interface Envelope {
   readonly group: GroupId;
@@ -100,8 +114,8 @@ export interface SnapshotPrefix {
  * A follower has kept so much of the snapshot of `index`, which broke off. Drivers exchange it; the
  * core knows nothing of it.
  */
-export interface SnapshotKept extends Envelope {
-  readonly type: "SnapshotKept";
+export interface SnapshotResumeOffset extends Envelope {
+  readonly type: "SnapshotResumeOffset";
   readonly index: Index;
   readonly prefix: SnapshotPrefix;
 }
@@ -121,7 +135,7 @@ export interface Heartbeat extends Envelope {
 }
 
 /** How far a state machine is. */
-export interface StateMachineWork {
+export interface ApplyProgress {
   readonly appliedIndex: Index;
   /** Changes while it works at a long range or a snapshot, where `appliedIndex` stands still. */
   readonly steps: number;
@@ -130,7 +144,7 @@ export interface StateMachineWork {
 export interface HeartbeatResponse extends Envelope {
   readonly type: "HeartbeatResponse";
   /** From one that has no vote, and may be waiting for it. */
-  readonly work?: StateMachineWork;
+  readonly applyProgress?: ApplyProgress;
   readonly readRound: number;
 }
 
@@ -150,7 +164,7 @@ export interface ReadIndexResponse extends Envelope {
   readonly requestId: number;
   /** Reads at or after this applied index are linearizable; 0 if refused. */
   readonly index: Index;
-  readonly refusal: ReadRefusal | null;
+  readonly rejection: ReadRejection | null;
 }
 
 /** Makes the receiver campaign at once. Source: thesis §3.10. */
@@ -192,10 +206,10 @@ export const maxForwardedCommands = 65_536;
  * Why a leader did not take all commands that were forwarded to it: the core's reasons, a full
  * queue, and a sender that it has removed.
  */
-export type ForwardRefusal = ProposalRefusal | "busy" | "notMember";
+export type ForwardRejection = ProposalRejection | "busy" | "notMember";
 
 /** All reasons there are. Position in the list plus one is the number on the wire: append only. */
-export const forwardRefusals: readonly ForwardRefusal[] = [
+export const forwardRejections: readonly ForwardRejection[] = [
   "notLeader",
   "removed",
   "transferring",
@@ -205,7 +219,7 @@ export const forwardRefusals: readonly ForwardRefusal[] = [
   "notMember",
 ];
 /** Likewise. */
-export const readRefusals: readonly ReadRefusal[] = ["noLeader", "tooManyReads"];
+export const readRejections: readonly ReadRejection[] = ["noLeader", "tooManyReads"];
 
 /**
  * Where the forwarded commands stand in the log: the first `count` at
@@ -217,7 +231,7 @@ export interface ForwardProposalsResponse extends Envelope {
   readonly count: number;
   readonly firstIndex: Index;
   readonly entryTerm: Term;
-  readonly refusal: ForwardRefusal | null;
+  readonly rejection: ForwardRejection | null;
 }
 
 /** Everything that replicas of a group say to each other. */
@@ -225,7 +239,7 @@ export type Message =
   | AppendEntries
   | AppendEntriesResponse
   | InstallSnapshot
-  | SnapshotKept
+  | SnapshotResumeOffset
   | RequestVote
   | RequestVoteResponse
   | PreVote

@@ -1,3 +1,12 @@
+import {
+  between,
+  boolean,
+  integer,
+  OptionValidator,
+  type Rules,
+  withDefaults,
+} from "@octopii/common";
+
 /** Settings of the core. Every time is counted in ticks, whose length the driver chooses. */
 export interface RaftCoreOptions {
   /**
@@ -48,9 +57,9 @@ export interface RaftCoreOptions {
    * taken out. A leader that votes no more leads until then, and hands over. Only the conformance
    * tests turn it off.
    */
-  readonly settleChanges?: boolean;
+  readonly confirmChanges?: boolean;
   /**
-   * Without `settleChanges`: a leader that a change has removed, or made a learner, steps down at
+   * Without `confirmChanges`: a leader that a change has removed, or made a learner, steps down at
    * once. For the conformance tests.
    */
   readonly stepDownOnRemoval?: boolean;
@@ -133,7 +142,7 @@ export const raftCoreDefaults: RaftCoreConfig = {
   // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a
   // time server.
   maxClockDrift: 0.1,
-  settleChanges: true,
+  confirmChanges: true,
   stepDownOnRemoval: true,
   validateChanges: true,
   // Large enough to fill a fast link per message, small enough that a heartbeat never waits long
@@ -158,74 +167,61 @@ export const raftCoreDefaults: RaftCoreConfig = {
   maxPendingReads: 65_536,
 };
 
-const booleans: readonly string[] = [
-  ...["preVote", "checkQuorum", "leaseReads", "traceSteps"],
-  ...["settleChanges", "stepDownOnRemoval", "validateChanges", "eagerCommits"],
-];
-const mayBeZero: readonly string[] = ["quiesceTicks"];
-const maxElectionDelayTicks = 1_000;
-const clockDriftLimit = 0.5;
+const rules: Rules<RaftCoreConfig> = {
+  electionTicks: integer(1),
+  heartbeatTicks: integer(1),
+  preVote: boolean,
+  checkQuorum: boolean,
+  electionDelayTicks: integer(0, 1_000),
+  quiesceTicks: integer(0),
+  leaseReads: boolean,
+  maxClockDrift: between(0, 0.5),
+  confirmChanges: boolean,
+  stepDownOnRemoval: boolean,
+  validateChanges: boolean,
+  maxAppendBytes: integer(1),
+  maxInflightMessages: integer(1),
+  maxEagerAppends: integer(1),
+  eagerCommits: boolean,
+  traceSteps: boolean,
+  maxInflightBytes: integer(1),
+  maxUncommittedBytes: integer(1),
+  maxEntryBytes: integer(1),
+  maxCacheBytes: integer(1),
+  maxApplyBytes: integer(1),
+  stallTimeouts: integer(1),
+  maxPendingReads: integer(1),
+};
 
-/** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
+/**
+ * Applies the defaults and validates the options.
+ * @throws {RangeError} listing every invalid option.
+ */
 export function resolveRaftCoreOptions(options: RaftCoreOptions): RaftCoreConfig {
-  const isOurs = ([name, value]: [string, unknown]): boolean =>
-    name in raftCoreDefaults && value !== undefined;
-  const given = Object.fromEntries(Object.entries(options).filter(isOurs));
-  const config: RaftCoreConfig = { ...raftCoreDefaults, ...given };
-  const problems = [...valueProblems(config), ...relationProblems(config)];
-  if (problems.length > 0) throw new RangeError(`Raft options: ${problems.join("; ")}.`);
-  return config;
-}
-
-function valueProblems(config: RaftCoreConfig): string[] {
-  return Object.entries(config).flatMap(([name, value]) => {
-    const problem = problemOf(name, value);
-    return problem === null ? [] : [`${name} must be ${problem}`];
-  });
-}
-
-/** What `value` should be; null if it is that. */
-function problemOf(name: string, value: unknown): string | null {
-  if (booleans.includes(name)) return typeof value === "boolean" ? null : "true or false";
-  const isWhole = Number.isSafeInteger(value);
-  const number = value as number;
-  if (name === "maxClockDrift")
-    return number >= 0 && number <= clockDriftLimit
-      ? null
-      : `from 0 to ${clockDriftLimit}, not ${String(value)}`;
-  if (name === "electionDelayTicks") {
-    const isFine = isWhole && number >= 0 && number <= maxElectionDelayTicks;
-    return isFine
-      ? null
-      : `a whole number from 0 to ${maxElectionDelayTicks}, not ${String(value)}`;
-  }
-  if (mayBeZero.includes(name))
-    return isWhole && number >= 0 ? null : `a whole number, 0 or more, not ${String(value)}`;
-  return isWhole && number >= 1 ? null : `a whole number above 0, not ${String(value)}`;
-}
-
-function relationProblems(config: RaftCoreConfig): string[] {
-  const problems: string[] = [];
-  if (config.electionTicks <= config.heartbeatTicks) {
-    problems.push(
-      `electionTicks (${config.electionTicks}) must exceed heartbeatTicks (${config.heartbeatTicks})`,
+  const config = withDefaults(raftCoreDefaults, options);
+  const { electionTicks, heartbeatTicks, quiesceTicks, maxEntryBytes, maxUncommittedBytes } =
+    config;
+  const validator = new OptionValidator().check(config, rules);
+  if (electionTicks <= heartbeatTicks)
+    validator.add(
+      "electionTicks",
+      `(${electionTicks}) must exceed heartbeatTicks (${heartbeatTicks})`,
     );
-  }
-  if (config.maxEntryBytes > config.maxUncommittedBytes) {
-    problems.push(
-      `maxUncommittedBytes (${config.maxUncommittedBytes}) must be at least maxEntryBytes (${config.maxEntryBytes})`,
+  if (maxEntryBytes > maxUncommittedBytes)
+    validator.add(
+      "maxUncommittedBytes",
+      `(${maxUncommittedBytes}) must be at least maxEntryBytes (${maxEntryBytes})`,
     );
-  }
   if (config.leaseReads && !config.checkQuorum)
-    problems.push("leaseReads needs checkQuorum: without it nobody shields the leader");
-  if (config.quiesceTicks > 0 && config.quiesceTicks < 2 * config.electionTicks) {
-    problems.push(
-      `quiesceTicks (${config.quiesceTicks}) must be at least twice electionTicks (${config.electionTicks}): so long it takes to miss a member`,
+    validator.add("leaseReads", "needs checkQuorum, which makes voters honor the leader's lease");
+  // Detecting an unreachable member takes two election timeouts.
+  if (quiesceTicks > 0 && quiesceTicks < 2 * electionTicks)
+    validator.add(
+      "quiesceTicks",
+      `(${quiesceTicks}) must be at least twice electionTicks (${electionTicks})`,
     );
-  }
-  if (config.quiesceTicks > 0 && !config.preVote)
-    problems.push(
-      "quiesceTicks needs preVote: without it a member that restarts deposes the leader",
-    );
-  return problems;
+  if (quiesceTicks > 0 && !config.preVote)
+    validator.add("quiesceTicks", "needs preVote, or a restarted member would depose the leader");
+  validator.throwIfInvalid("Raft");
+  return config;
 }

@@ -126,7 +126,7 @@ export interface PeerNetwork {
 export interface StateMachine<Result> {
   /**
    * Applies committed commands, one result each, in order. A throw or rejection is taken for a bug: the node stops before it counts any of them
-   * as applied, so that nothing is lost. A refusal of a command is a result like any other.
+   * as applied, so that nothing is lost. A rejection of a command is a result like any other.
    * @param commands - not to be changed. `data` may be a view of the whole message that brought it: copy what you keep of a few bytes.
    */
   apply(commands: readonly Entry[]): readonly Result[] | Promise<readonly Result[]>;

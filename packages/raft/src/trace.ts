@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, ConfigurationChange } from "./configuration/index.js";
-import type { ChangeRefusal, PeerProgress } from "./core/input-output.js";
-import type { ForwardRefusal, Message, PreVote, RequestVote } from "./messages.js";
+import type { ChangeRejection, PeerProgress } from "./core/input-output.js";
+import type { ForwardRejection, Message, PreVote, RequestVote } from "./messages.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } from "./types.js";
 
 /** Why a message from a peer had no effect. */
@@ -9,7 +9,7 @@ export type DropReason =
   /** More messages wait than `maxInboxMessages` allows. */
   | "inboxFull"
   /** Another group, or another node, is meant. */
-  | "notForUs"
+  | "wrongRecipient"
   /** It claims another sender than the network names, or comes from no member. */
   | "unknownSender"
   /** It is none that a sound node sends. */
@@ -49,7 +49,7 @@ export type CampaignObstacle =
   | "leader"
   | "notVoter"
   | "restoring"
-  | "shielding"
+  | "inLease"
   | "stalled"
   | "unappliedChange";
 
@@ -73,7 +73,7 @@ export type ElectionEvent =
       readonly term: Term;
     }
   /** It was time to campaign, or somebody asked for it, and this node did not. */
-  | { readonly type: "campaignRefused"; readonly obstacle: CampaignObstacle; readonly term: Term }
+  | { readonly type: "campaignSkipped"; readonly obstacle: CampaignObstacle; readonly term: Term }
   /** The question goes out to one voter. */
   | {
       readonly type: "voteRequested";
@@ -98,7 +98,7 @@ export type ElectionEvent =
    * heard from.
    */
   | {
-      readonly type: "shielded";
+      readonly type: "inLease";
       readonly message: RequestVote | PreVote;
       readonly remainingTicks: number;
     }
@@ -129,7 +129,7 @@ export type ElectionEvent =
    */
   | {
       readonly type: "transfer";
-      readonly phase: "started" | "repeated" | "replaced" | "timeoutNow" | "aborted" | "refused";
+      readonly phase: "started" | "repeated" | "replaced" | "timeoutNow" | "aborted" | "rejected";
       readonly term: Term;
       readonly target: NodeId;
     };
@@ -151,7 +151,7 @@ export type ReplicationEvent =
   | { readonly type: "commit"; readonly index: Index; readonly term: Term }
   /** A follower refused an append: its own term at `prevLogIndex` is `ownTerm`, -1 for none. */
   | {
-      readonly type: "appendRefused";
+      readonly type: "appendMismatch";
       readonly leader: NodeId;
       readonly prevLogIndex: Index;
       readonly prevLogTerm: Term;
@@ -181,7 +181,7 @@ export type ReplicationEvent =
   /** So many commands, or a change, were not taken: by the core, or before that by its driver. */
   | {
       readonly type: "proposalsDropped";
-      readonly refusal: ForwardRefusal;
+      readonly rejection: ForwardRejection;
       readonly count: number;
       readonly term: Term;
     };
@@ -194,16 +194,16 @@ export type MembershipEvent =
    * On a leader: the voters can go on without whoever the configuration from `index` has left out,
    * and without any minority.
    */
-  | { readonly type: "changeSettled"; readonly index: Index }
+  | { readonly type: "changeConfirmed"; readonly index: Index }
   /** A committed change that cannot be carried out; it has no effect on any replica. */
-  | { readonly type: "changeVoid"; readonly index: Index; readonly reason: string }
+  | { readonly type: "changeIgnored"; readonly index: Index; readonly reason: string }
   /** A leader has appended a change of the membership; it is not in effect yet. */
   | { readonly type: "changeProposed"; readonly index: Index; readonly change: ConfigurationChange }
   /** A leader has not appended it. */
   | {
-      readonly type: "changeRefused";
+      readonly type: "changeRejected";
       readonly change: ConfigurationChange;
-      readonly refusal: ChangeRefusal;
+      readonly rejection: ChangeRejection;
       readonly reason: string;
     }
   /** The leader leaves a joint configuration by itself. */
@@ -255,7 +255,7 @@ export type TraceEvent =
   | MembershipEvent
   | StepEvent
   /** A message told of a later term, which the replica enters. */
-  | { readonly type: "laterTerm"; readonly message: Message; readonly ownTerm: Term }
+  | { readonly type: "higherTerm"; readonly message: Message; readonly ownTerm: Term }
   /** A message had no effect. */
   | { readonly type: "drop"; readonly message: Message; readonly reason: DropReason };
 

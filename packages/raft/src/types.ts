@@ -16,11 +16,11 @@ export type GroupId = number;
 /**
  * What an entry is for. `command`: an application's. `noop`: the entry by which a new leader
  * commits its predecessors' (Raft §8). `configuration`: a membership change, encoded by
- * `encodeConfigurationChange`. `founding`: the first entry of a group, in the place of a noop; it
+ * `encodeConfigurationChange`. `bootstrap`: the first entry of a group, in the place of a noop; it
  * holds the founders' configuration by `encodeConfiguration`, so that whoever joins later learns it
  * from the log. A later one is `recoverGroup`'s.
  */
-export type EntryKind = "command" | "noop" | "configuration" | "founding";
+export type EntryKind = "command" | "noop" | "configuration" | "bootstrap";
 
 /** One entry of the replicated log. Nobody changes an entry, or its bytes, after it was made. */
 export interface Entry {
@@ -58,7 +58,7 @@ export interface HardState {
    * committed up to here, whatever older configurations say. Default 0: nothing keeps it from
    * voting.
    */
-  readonly votelessUntil?: Index;
+  readonly nonVotingUntilIndex?: Index;
 }
 
 /** A replica's part at present. Source: Raft §5.1; preCandidate: thesis §9.6. */

@@ -1,10 +1,11 @@
+import { toDataView } from "@octopii/common";
 import { broken } from "../assert.js";
-import { type MembershipRefusal, refuse } from "./refusal.js";
+import { type ConfigChangeError, refuse } from "./refusal.js";
 
 /** What became of bytes that were read back: a value, or why there is none. Nothing is thrown, whatever the bytes are. */
 export type DecodeOutcome<Value> =
   | { readonly accepted: true; readonly value: Value }
-  | { readonly accepted: false; readonly refusal: MembershipRefusal };
+  | { readonly accepted: false; readonly rejection: ConfigChangeError };
 
 const two32 = 2 ** 32;
 
@@ -50,7 +51,7 @@ export class ByteReader {
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#view = toDataView(bytes);
   }
 
   get remaining(): number {
@@ -89,16 +90,16 @@ export class ByteReader {
 export function malformed(
   what: string,
   complaint: string,
-): { readonly accepted: false; readonly refusal: MembershipRefusal } {
+): { readonly accepted: false; readonly rejection: ConfigChangeError } {
   const message = `these bytes are no ${what}: ${complaint}; restore them from a healthy member`;
-  return { accepted: false, refusal: refuse("malformed", message) };
+  return { accepted: false, rejection: refuse("malformed", message) };
 }
 
 /** Refuses a record of another format version. */
 export function unknownVersion(
   what: string,
   version: number,
-): { readonly accepted: false; readonly refusal: MembershipRefusal } {
+): { readonly accepted: false; readonly rejection: ConfigChangeError } {
   const message = `the ${what} has format version ${version}, which this release does not know: upgrade @octopii/raft on this node`;
-  return { accepted: false, refusal: refuse("unknownVersion", message) };
+  return { accepted: false, rejection: refuse("unknownVersion", message) };
 }

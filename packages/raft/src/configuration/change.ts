@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type MembershipRefusal, refuse } from "./refusal.js";
+import { type ConfigChangeError, refuse } from "./refusal.js";
 import { isNodeId } from "./validate.js";
 
 /**
@@ -78,7 +78,7 @@ const changeTypes: readonly string[] = [
  * admits it, the changer says.
  * @returns null if it can be encoded, otherwise the first thing wrong.
  */
-export function validateConfigurationChange(change: ConfigurationChange): MembershipRefusal | null {
+export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
   if (!transitions.includes(change.transition))
     return refuse(
       "unknownChange",
@@ -97,7 +97,7 @@ export function validateConfigurationChange(change: ConfigurationChange): Member
   return null;
 }
 
-function validateStep({ type, nodeId, context }: MemberChange): MembershipRefusal | null {
+function validateStep({ type, nodeId, context }: MemberChange): ConfigChangeError | null {
   if (!changeTypes.includes(type))
     return refuse(
       "unknownChange",

@@ -9,7 +9,7 @@ import {
 } from "./change.js";
 import { type Configuration, emptyConfiguration, isJoint, membersOf } from "./configuration.js";
 import type { Membership, MembershipOutcome } from "./membership.js";
-import { type MembershipRefusal, type MembershipRefusalCode, refuse } from "./refusal.js";
+import { type ConfigChangeError, type ConfigChangeErrorCode, refuse } from "./refusal.js";
 import { Roster } from "./roster.js";
 import { checkSize, validateConfiguration } from "./validate.js";
 
@@ -25,7 +25,7 @@ export function restoreMembership(
   lastIndex: Index,
 ): MembershipOutcome {
   const problem = validateConfiguration(configuration);
-  if (problem !== null) return { accepted: false, refusal: problem };
+  if (problem !== null) return { accepted: false, rejection: problem };
   return finish(emptyMembership, new Roster({ configuration, progress: [] }), lastIndex);
 }
 
@@ -39,7 +39,7 @@ export function applyConfigurationChange(
   change: ConfigurationChange,
 ): MembershipOutcome {
   const problem = validateConfigurationChange(change);
-  if (problem !== null) return { accepted: false, refusal: problem };
+  if (problem !== null) return { accepted: false, rejection: problem };
   const route = routeOf(change);
   if (route.kind === "leaveJoint") return leaveJoint(membership, lastIndex);
   if (route.kind === "enterJoint")
@@ -58,7 +58,7 @@ export function simpleChange(
 ): MembershipOutcome {
   const { configuration } = membership;
   const roster = takeApart(membership, changes);
-  if (!(roster instanceof Roster)) return { accepted: false, refusal: roster };
+  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (isJoint(configuration))
     return refused("alreadyJoint", "a joint configuration admits no simple change: leave it first");
   roster.perform(changes);
@@ -86,7 +86,7 @@ export function enterJoint(
   autoLeave: boolean,
 ): MembershipOutcome {
   const roster = takeApart(membership, changes);
-  if (!(roster instanceof Roster)) return { accepted: false, refusal: roster };
+  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (isJoint(membership.configuration))
     return refused("alreadyJoint", "the configuration is joint already: leave it first");
   if (!roster.hasVoters)
@@ -105,7 +105,7 @@ export function enterJoint(
  */
 export function leaveJoint(membership: Membership, lastIndex: Index): MembershipOutcome {
   const roster = takeApart(membership, []);
-  if (!(roster instanceof Roster)) return { accepted: false, refusal: roster };
+  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (!isJoint(membership.configuration))
     return refused("notJoint", "the configuration is not joint: there is nothing to leave");
   roster.dropOutgoing();
@@ -116,7 +116,7 @@ export function leaveJoint(membership: Membership, lastIndex: Index): Membership
 function takeApart(
   membership: Membership,
   changes: readonly MemberChange[],
-): Roster | MembershipRefusal {
+): Roster | ConfigChangeError {
   const problem =
     validateConfiguration(membership.configuration) ??
     validateConfigurationChange({ transition: "auto", changes });
@@ -136,7 +136,7 @@ function finish(before: Membership, roster: Roster, lastIndex: Index): Membershi
   if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0)) broken(`last index ${lastIndex}`);
   const membership = roster.toMembership(lastIndex);
   const excess = checkSize(membership.configuration);
-  if (excess !== null) return { accepted: false, refusal: excess };
+  if (excess !== null) return { accepted: false, rejection: excess };
   const problem = validateConfiguration(membership.configuration);
   if (problem !== null) broken(`a change made the configuration unsound: ${problem?.message}`);
   const kept = roster.keptMembers();
@@ -166,9 +166,9 @@ function refusedNoVotersLeft(): MembershipOutcome {
 }
 
 function refused(
-  code: MembershipRefusalCode,
+  code: ConfigChangeErrorCode,
   message: string,
   nodes?: readonly NodeId[],
 ): MembershipOutcome {
-  return { accepted: false, refusal: refuse(code, message, nodes) };
+  return { accepted: false, rejection: refuse(code, message, nodes) };
 }

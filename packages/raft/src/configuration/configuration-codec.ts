@@ -69,7 +69,7 @@ export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configurat
   const problem = validateConfiguration(configuration);
   return problem === null
     ? { accepted: true, value: configuration }
-    : { accepted: false, refusal: problem };
+    : { accepted: false, rejection: problem };
 }
 
 function readIds(reader: ByteReader, count: number): NodeId[] {

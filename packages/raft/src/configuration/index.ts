@@ -30,5 +30,5 @@ export {
 } from "./configuration.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
 export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";
-export type { MembershipRefusal, MembershipRefusalCode } from "./refusal.js";
+export type { ConfigChangeError, ConfigChangeErrorCode } from "./refusal.js";
 export { validateConfiguration } from "./validate.js";

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "../types.js";
 import type { Configuration } from "./configuration.js";
-import type { MembershipRefusal } from "./refusal.js";
+import type { ConfigChangeError } from "./refusal.js";
 
 /** What a leader starts from when it begins to replicate to a member. */
 export interface MemberProgress {
@@ -21,7 +21,7 @@ export interface Membership {
   readonly progress: readonly MemberProgress[];
 }
 
-/** What became of a change. A refusal leaves everything as it was. */
+/** What became of a change. A rejection leaves everything as it was. */
 export type MembershipOutcome =
   | {
       readonly accepted: true;
@@ -31,4 +31,4 @@ export type MembershipOutcome =
       /** Members whose progress is to be dropped, ascending. Who is in `added` as well was removed and came back. */
       readonly removed: readonly NodeId[];
     }
-  | { readonly accepted: false; readonly refusal: MembershipRefusal };
+  | { readonly accepted: false; readonly rejection: ConfigChangeError };

@@ -15,7 +15,7 @@ import type { NodeId } from "@octopii/interfaces";
  * - `inconsistent`: the parts of a configuration contradict each other.
  * - `unknownVersion`, `malformed`: bytes that are of another format version, or no such record.
  */
-export type MembershipRefusalCode =
+export type ConfigChangeErrorCode =
   | "alreadyJoint"
   | "notJoint"
   | "noVotersYet"
@@ -30,20 +30,20 @@ export type MembershipRefusalCode =
   | "unknownVersion"
   | "malformed";
 
-/** A refusal as data: nothing was changed. */
-export interface MembershipRefusal {
-  readonly code: MembershipRefusalCode;
+/** A rejection as data: nothing was changed. */
+export interface ConfigChangeError {
+  readonly code: ConfigChangeErrorCode;
   /** One sentence that names what is wrong and the remedy; for people only. */
   readonly message: string;
   /** The nodes that it is about; empty if it is about none in particular. */
   readonly nodes: readonly NodeId[];
 }
 
-/** Makes a refusal. */
+/** Makes a rejection. */
 export function refuse(
-  code: MembershipRefusalCode,
+  code: ConfigChangeErrorCode,
   message: string,
   nodes: readonly NodeId[] = [],
-): MembershipRefusal {
+): ConfigChangeError {
   return { code, message, nodes };
 }

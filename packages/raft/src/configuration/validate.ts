@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, isJoint, maxConfigurationMembers } from "./configuration.js";
-import { type MembershipRefusal, refuse } from "./refusal.js";
+import { type ConfigChangeError, refuse } from "./refusal.js";
 
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 type List = (typeof lists)[number];
@@ -15,7 +15,7 @@ export function isNodeId(id: number): boolean {
  * @returns null if it is sound, otherwise the first thing wrong. {@link emptyConfiguration} is
  *   sound.
  */
-export function validateConfiguration(configuration: Configuration): MembershipRefusal | null {
+export function validateConfiguration(configuration: Configuration): ConfigChangeError | null {
   for (const name of lists) {
     const problem = checkList(configuration, name);
     if (problem !== null) return problem;
@@ -24,20 +24,20 @@ export function validateConfiguration(configuration: Configuration): MembershipR
 }
 
 /** Refuses a configuration with more than {@link maxConfigurationMembers} members. */
-export function checkSize(configuration: Configuration): MembershipRefusal | null {
+export function checkSize(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners } = configuration;
   const members = new Set([...voters, ...votersOutgoing, ...learners]).size;
   return members > maxConfigurationMembers ? tooManyMembers(members) : null;
 }
 
-function tooManyMembers(members: number): MembershipRefusal {
+function tooManyMembers(members: number): ConfigChangeError {
   return refuse(
     "tooManyMembers",
     `${members} members are too many: remove some, at most ${maxConfigurationMembers} are allowed`,
   );
 }
 
-function checkList(configuration: Configuration, name: List): MembershipRefusal | null {
+function checkList(configuration: Configuration, name: List): ConfigChangeError | null {
   const ids = configuration[name];
   if (ids.length > maxConfigurationMembers) return tooManyMembers(ids.length);
   let previous = 0;
@@ -59,7 +59,7 @@ function checkList(configuration: Configuration, name: List): MembershipRefusal 
   return null;
 }
 
-function checkDisjoint(configuration: Configuration): MembershipRefusal | null {
+function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return (
     refuseAny(common(learners, voters), "are both voters and learners") ??
@@ -78,7 +78,7 @@ function checkDisjoint(configuration: Configuration): MembershipRefusal | null {
   );
 }
 
-function checkPhase(configuration: Configuration): MembershipRefusal | null {
+function checkPhase(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, autoLeave } = configuration;
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
     return refuse("inconsistent", "a configuration with members must have a voter among them");
@@ -92,7 +92,7 @@ function common(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
   return some.filter((id) => others.includes(id));
 }
 
-function refuseAny(nodes: readonly NodeId[], complaint: string): MembershipRefusal | null {
+function refuseAny(nodes: readonly NodeId[], complaint: string): ConfigChangeError | null {
   return nodes.length === 0
     ? null
     : refuse(

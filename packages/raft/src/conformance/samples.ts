@@ -1,7 +1,7 @@
 import type { Configuration } from "../configuration/index.js";
 import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.js";
 
-const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
+const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
 /** Bytes that differ from place to place, and from those of another seed. */
 export function sampleBytes(length: number, seed: number): Uint8Array {

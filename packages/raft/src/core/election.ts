@@ -33,7 +33,7 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
   // ends that.
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null)
-    return raft.trace({ type: "campaignRefused", obstacle, term: raft.currentTerm });
+    return raft.trace({ type: "campaignSkipped", obstacle, term: raft.currentTerm });
   raft.isCampaignOrdered = isOrdered;
   const asksFirst = raft.config.preVote || (raft.vainCampaigns >= maxFailedElections && !isOrdered);
   const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
@@ -50,7 +50,7 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
  * Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each
  * time, it would never come to its end.
  */
-export function orderCampaign(raft: Replica): void {
+export function requestCampaign(raft: Replica): void {
   if (isCampaigning(raft)) raft.isCampaignOrdered = true;
   else campaign(raft, "timeout", true);
 }
@@ -72,7 +72,7 @@ function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null 
   if (stalledPart(raft) !== null) return "stalled";
   // Our own vote must not depose a leader whose lease rests on our shield, whoever told us to
   // campaign; only that leader itself may.
-  if (kind !== "transfer" && raft.config.leaseReads && isShielding(raft)) return "shielding";
+  if (kind !== "transfer" && raft.config.leaseReads && isShielding(raft)) return "inLease";
   // Its leader's word may overtake the news of what is committed. Learned later, from the voters,
   // that would end the campaign in its middle; so the word stands until it is applied.
   const { committedIndex, lastIndex } = raft.log;
@@ -283,7 +283,7 @@ export function handlePreVote(raft: Replica, message: PreVote): void {
 }
 
 /**
- * A refusal carries our own term, so that a candidate from the past catches up; a grant echoes the
+ * A rejection carries our own term, so that a candidate from the past catches up; a grant echoes the
  * asked-for one.
  */
 export function answerPreVote(raft: Replica, message: PreVote, granted: boolean): void {

@@ -34,9 +34,10 @@ export function handleAppendEntries(raft: Replica, message: AppendEntries): void
 }
 
 function isOfLaterVersion({ kind, data }: Entry): boolean {
-  if (kind !== "configuration" && kind !== "founding") return false;
-  const decoded = kind === "founding" ? decodeConfiguration(data) : decodeConfigurationChange(data);
-  return !decoded.accepted && decoded.refusal.code === "unknownVersion";
+  if (kind !== "configuration" && kind !== "bootstrap") return false;
+  const decoded =
+    kind === "bootstrap" ? decodeConfiguration(data) : decodeConfigurationChange(data);
+  return !decoded.accepted && decoded.rejection.code === "unknownVersion";
 }
 
 /** Position in `entries` of the first one that our log lacks or contradicts. */
@@ -88,7 +89,7 @@ function reject(raft: Replica, message: AppendEntries): void {
   const { group, id: from, currentTerm: term, log } = raft;
   const { from: leader, prevLogIndex, prevLogTerm } = message;
   raft.trace({
-    type: "appendRefused",
+    type: "appendMismatch",
     leader,
     prevLogIndex,
     prevLogTerm,
@@ -132,7 +133,7 @@ export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
   raft.send(
     mayBeLearner
       ? Object.assign(answer, {
-          work: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports },
+          applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports },
         })
       : answer,
   );
@@ -162,7 +163,7 @@ export function handleInstallSnapshot(raft: Replica, message: InstallSnapshot): 
   const accepted = restoreSnapshot(raft, snapshot);
   // What a newcomer acknowledges may earn it a vote, so it has to know from when on it may use
   // that: the next append tells.
-  if (raft.votelessUntil === untold) return;
+  if (raft.nonVotingUntilIndex === untold) return;
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
 

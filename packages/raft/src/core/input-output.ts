@@ -1,12 +1,11 @@
 import type { NodeId } from "@octopii/interfaces";
 import type {
+  ConfigChangeErrorCode,
   Configuration,
   ConfigurationChange,
-  MembershipRefusalCode,
 } from "../configuration/index.js";
-import type { Message, StateMachineWork } from "../messages.js";
+import type { ApplyProgress, Message, ProposalRejection, ReadRejection } from "../messages.js";
 import type { Entry, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
-import type { ReplicationState } from "./progress.js";
 
 /** Entries that the driver fetched from storage because the core's cache no longer held them. */
 export interface FetchedEntries {
@@ -26,7 +25,7 @@ export interface Applied {
   /** Everything up to here was applied. */
   readonly index: Index;
   /**
-   * The entries of kind `configuration` and `founding` among what was applied, in order; they take
+   * The entries of kind `configuration` and `bootstrap` among what was applied, in order; they take
    * effect now (RULE 6 of the design).
    */
   readonly configurations: readonly Entry[];
@@ -120,7 +119,7 @@ export interface RaftInput {
   /** Campaign now, whatever the timers say; anew, if a campaign is under way. */
   readonly campaign?: boolean | undefined;
   /** The same, except that a campaign which is under way goes on. */
-  readonly orderCampaign?: boolean | undefined;
+  readonly requestCampaign?: boolean | undefined;
   /** Whether silence makes this node campaign, from now on. A new core does. */
   readonly enableElection?: boolean | undefined;
   /**
@@ -167,14 +166,6 @@ export interface LogWrite {
   readonly releases: readonly Message[];
 }
 
-/** Why a proposal was not taken. `removed`: this leader is no member any more. */
-export type ProposalRefusal =
-  | "notLeader"
-  | "removed"
-  | "transferring"
-  | "tooManyUncommittedBytes"
-  | "entryTooLarge";
-
 /**
  * What became of the input's proposals: the first `count` are at
  * `[firstIndex, firstIndex + count)`, the rest were refused.
@@ -183,7 +174,7 @@ export interface ProposalResult {
   readonly count: number;
   readonly firstIndex: Index;
   readonly term: Term;
-  readonly refusal: ProposalRefusal | null;
+  readonly rejection: ProposalRejection | null;
 }
 
 /**
@@ -191,14 +182,14 @@ export interface ProposalResult {
  * works is not known yet, right after an election or a quiescence; ask again after a tick. The last
  * three: see {@link ChangeRequest}.
  */
-export type ChangeRefusal =
-  | ProposalRefusal
-  | MembershipRefusalCode
+export type ChangeRejection =
+  | ProposalRejection
+  | ConfigChangeErrorCode
   | "changePending"
   | "waking"
   | "wouldLoseQuorum"
   | "notMember"
-  | "votesAlready";
+  | "alreadyVoter";
 
 /**
  * What became of the input's change. Accepted means appended; it takes effect when it is applied,
@@ -207,7 +198,7 @@ export type ChangeRefusal =
 export type ChangeResult =
   | { readonly accepted: true; readonly index: Index; readonly term: Term }
   /** `reason` is a sentence without a full stop. */
-  | { readonly accepted: false; readonly refusal: ChangeRefusal; readonly reason: string };
+  | { readonly accepted: false; readonly rejection: ChangeRejection; readonly reason: string };
 
 /** Committed entries for the state machine, in `[from, to]`. */
 export interface ApplyRange {
@@ -227,16 +218,10 @@ export interface FetchRequest {
   readonly maxBytes: number;
 }
 
-/**
- * Why a read was not taken. `noLeader`: nobody who could confirm it is known. `tooManyReads`:
- * `maxPendingReads` of them wait already.
- */
-export type ReadRefusal = "noLeader" | "tooManyReads";
-
 /** A read may be served once `index` is applied, unless it was refused. */
 export type ReadReady =
-  | { readonly id: number; readonly index: Index; readonly refusal: null }
-  | { readonly id: number; readonly index: null; readonly refusal: ReadRefusal };
+  | { readonly id: number; readonly index: Index; readonly rejection: null }
+  | { readonly id: number; readonly index: null; readonly rejection: ReadRejection };
 
 /**
  * All that a step wants done. Messages that depend on a write are not in here: they appear in a
@@ -259,7 +244,7 @@ export interface RaftOutput {
    * A new commit index waits for the next step, to go with its entries: let there be one soon, in
    * the next turn of the event loop.
    */
-  readonly commitLingers: boolean;
+  readonly commitBroadcastPending: boolean;
 }
 
 /** A replica's own view of its group. Cheap to make; nothing in it changes later. */
@@ -293,6 +278,13 @@ export interface RaftStatus {
   readonly progress: readonly PeerProgress[];
 }
 
+/**
+ * How the leader replicates to a follower. `probe`: the match index is unknown, so it sends one
+ * message at a time. `replicate`: entries are pipelined. `snapshot`: the follower needs compacted
+ * entries, so replication pauses until the snapshot arrives or fails.
+ */
+export type ReplicationState = "probe" | "replicate" | "snapshot";
+
 /** What a leader knows of one member. */
 export interface PeerProgress {
   readonly id: NodeId;
@@ -310,7 +302,7 @@ export interface PeerProgress {
   readonly inflight: number;
   readonly isInflightFull: boolean;
   /** Of a learner: how far its state machine is, by its last answer to a heartbeat. */
-  readonly work?: StateMachineWork;
+  readonly applyProgress?: ApplyProgress;
   /** With `work`: how many heartbeats of this leader it has answered. */
   readonly heartbeats?: number;
 }

@@ -13,7 +13,7 @@ import {
 } from "../configuration/index.js";
 import { majorityVoteResult } from "../quorum/index.js";
 import type { Entry, Index } from "../types.js";
-import type { ChangeRefusal, ChangeRequest } from "./input-output.js";
+import type { ChangeRejection, ChangeRequest } from "./input-output.js";
 import { confirmReads } from "./read-index.js";
 import type { Replica } from "./replica.js";
 import { advanceCommit, appendOwn } from "./replication.js";
@@ -55,22 +55,23 @@ export function changeFor(
 export function judgeChange(
   raft: Replica,
   request: ChangeRequest,
-): { refusal: ChangeRefusal; reason: string } | null {
+): { rejection: ChangeRejection; reason: string } | null {
   const stranger =
     request.mustBeMembers === true
       ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId))
       : undefined;
   if (stranger !== undefined)
-    return { refusal: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
+    return { rejection: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
   const voter = request.change.changes.find(
     ({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId),
   );
   if (request.mustGainVotes === true && voter !== undefined)
-    return { refusal: "votesAlready", reason: `node ${voter.nodeId} has got a vote meanwhile` };
+    return { rejection: "alreadyVoter", reason: `node ${voter.nodeId} has got a vote meanwhile` };
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, request.change),
   );
-  if (!outcome.accepted) return { refusal: outcome.refusal.code, reason: outcome.refusal.message };
+  if (!outcome.accepted)
+    return { rejection: outcome.rejection.code, reason: outcome.rejection.message };
   const { voters } = outcome.membership.configuration;
   const isEnough = (works: (id: NodeId) => boolean): boolean =>
     majorityVoteResult(voters, works) === "won";
@@ -81,13 +82,13 @@ export function judgeChange(
     return null;
   if (isEnough((id) => isWorking(raft, id) || raft.progressOf(id)?.isUntried === true))
     return {
-      refusal: "waking",
+      rejection: "waking",
       reason:
         "not enough voters have answered since the election, or since the group was quiescent",
     };
   const silent = voters.filter((id) => !isWorking(raft, id));
   const reason = `it would leave voters ${voters.join(", ")}, of whom ${silent.join(", ")} have not been heard of lately, or store nothing, and so no quorum`;
-  return { refusal: "wouldLoseQuorum", reason };
+  return { rejection: "wouldLoseQuorum", reason };
 }
 
 function isWorking(raft: Replica, id: NodeId): boolean {
@@ -112,7 +113,7 @@ function outcomeOf(
 /** Takes the configurations of applied entries into effect, in order. */
 export function applyConfigurations(raft: Replica, entries: readonly Entry[]): void {
   for (const entry of entries) {
-    if (entry.kind === "founding") found(raft, entry);
+    if (entry.kind === "bootstrap") found(raft, entry);
     else change(raft, entry);
   }
 }
@@ -127,7 +128,7 @@ export function forgetAppliedChanges(raft: Replica): void {
 function found(raft: Replica, { index, data }: Entry): void {
   const decoded = decodeConfiguration(data);
   if (!decoded.accepted)
-    return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
+    return raft.trace({ type: "changeIgnored", index, reason: decoded.rejection.message });
   const outcome = restoreMembership(decoded.value, raft.log.lastIndex);
   // The founders know of each other already: what the leader has learned of them stands.
   const added = outcome.accepted ? outcome.added.filter((id) => !raft.isMember(id)) : [];
@@ -137,7 +138,7 @@ function found(raft: Replica, { index, data }: Entry): void {
 function change(raft: Replica, { index, data }: Entry): void {
   const decoded = decodeConfigurationChange(data);
   if (!decoded.accepted)
-    return raft.trace({ type: "changeVoid", index, reason: decoded.refusal.message });
+    return raft.trace({ type: "changeIgnored", index, reason: decoded.rejection.message });
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, decoded.value),
   );
@@ -150,7 +151,7 @@ function change(raft: Replica, { index, data }: Entry): void {
  */
 function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): void {
   if (!outcome.accepted)
-    return raft.trace({ type: "changeVoid", index, reason: outcome.refusal.message });
+    return raft.trace({ type: "changeIgnored", index, reason: outcome.rejection.message });
   switchTo(raft, outcome.membership.configuration, index, outcome.added);
 }
 
@@ -167,7 +168,7 @@ export function switchTo(
   raft.configure(configuration, index, added);
   if (raft.role !== "leader") return;
   const own = raft.progressOf(raft.id);
-  if ((own === undefined || own.isLearner) && !raft.config.settleChanges) {
+  if ((own === undefined || own.isLearner) && !raft.config.confirmChanges) {
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.currentTerm, 0);
     return;
   }

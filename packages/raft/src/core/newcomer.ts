@@ -12,7 +12,7 @@ export const untold: Index = Number.MAX_SAFE_INTEGER;
 
 /** A leader has told how far the log is committed. It is on disk before anything is acknowledged, and so before anybody gives this node a vote. */
 export function heedCommit(raft: Replica, leaderCommit: Index): void {
-  if (raft.votelessUntil === untold) raft.votelessUntil = leaderCommit;
+  if (raft.nonVotingUntilIndex === untold) raft.nonVotingUntilIndex = leaderCommit;
 }
 
 /**
@@ -20,6 +20,6 @@ export function heedCommit(raft: Replica, leaderCommit: Index): void {
  * @param toldCommit - how far the candidate knows the log to be committed. Where that is far enough, it asks by a configuration in which this node was
  * added again, be it that this one has yet to learn of that: without its vote there might be no leader any more who could tell.
  */
-export function mustAbstain({ votelessUntil, log }: Replica, toldCommit: Index = 0): boolean {
-  return Math.max(log.committedIndex, toldCommit) < votelessUntil;
+export function mustAbstain({ nonVotingUntilIndex, log }: Replica, toldCommit: Index = 0): boolean {
+  return Math.max(log.committedIndex, toldCommit) < nonVotingUntilIndex;
 }

@@ -38,16 +38,22 @@ export function takeOutput(
     proposed,
     changed,
     reads: readyReads.length > 0 ? readyReads : nothing,
-    commitLingers: raft.commitLingers,
+    commitBroadcastPending: raft.commitBroadcastPending,
   };
 }
 
 function takeWrite(raft: Replica, last: HardState): LogWrite | null {
-  const { currentTerm, votedFor, votelessUntil, promises, unwrittenSnapshot: snapshot } = raft;
+  const {
+    currentTerm,
+    votedFor,
+    nonVotingUntilIndex,
+    promises,
+    unwrittenSnapshot: snapshot,
+  } = raft;
   const promised =
     currentTerm !== last.currentTerm ||
     votedFor !== last.votedFor ||
-    votelessUntil !== (last.votelessUntil ?? 0);
+    nonVotingUntilIndex !== (last.nonVotingUntilIndex ?? 0);
   const hardState =
     promised || raft.log.committedIndex !== last.commitIndex ? hardStateOf(raft) : null;
   const entries = raft.log.takeUnwritten();
@@ -67,12 +73,12 @@ function takeWrite(raft: Replica, last: HardState): LogWrite | null {
 function hardStateOf({
   currentTerm,
   votedFor,
-  votelessUntil,
+  nonVotingUntilIndex,
   log: { committedIndex: commitIndex },
 }: Replica): HardState {
-  return votelessUntil === 0
+  return nonVotingUntilIndex === 0
     ? { currentTerm, votedFor, commitIndex }
-    : { currentTerm, votedFor, commitIndex, votelessUntil };
+    : { currentTerm, votedFor, commitIndex, nonVotingUntilIndex };
 }
 
 function takeApplicable(raft: Replica): ApplyRange | null {

@@ -1,15 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { StateMachineWork } from "../messages.js";
+import type { ApplyProgress } from "../messages.js";
 import type { Index } from "../types.js";
 import { Inflights } from "./inflights.js";
-import type { PeerProgress } from "./input-output.js";
-
-/**
- * How the leader feeds a follower. `probe`: the match is unknown, so one message at a time.
- * `replicate`: entries stream ahead of acknowledgements. `snapshot`: it needs what the log no
- * longer has, and nothing is sent until the snapshot has arrived or failed.
- */
-export type ReplicationState = "probe" | "replicate" | "snapshot";
+import type { PeerProgress, ReplicationState } from "./input-output.js";
 
 /**
  * What is due to a follower at the end of the step: nothing, whatever entries it lacks, these or a
@@ -58,7 +51,7 @@ export class Progress {
   /** In `snapshot`: what it was sent; otherwise 0. */
   pendingSnapshot: Index = 0;
   /** See {@link PeerProgress}. */
-  work: StateMachineWork | undefined;
+  applyProgress: ApplyProgress | undefined;
   heartbeats = 0;
   /** The highest commit index that a message in this state has told it. */
   sentCommit: Index = 0;
@@ -256,7 +249,10 @@ export class Progress {
       pendingSnapshot,
       inflight: inflights.count,
       isInflightFull: inflights.isFull,
-      ...(this.work !== undefined && { work: this.work, heartbeats: this.heartbeats }),
+      ...(this.applyProgress !== undefined && {
+        applyProgress: this.applyProgress,
+        heartbeats: this.heartbeats,
+      }),
     };
   }
 }

@@ -1,10 +1,10 @@
 import { describeConfiguration, encodeConfigurationChange } from "../configuration/index.js";
+import type { ProposalRejection } from "../messages.js";
 import { entryMemoryBytes } from "../types.js";
 import type {
-  ChangeRefusal,
+  ChangeRejection,
   ChangeRequest,
   ChangeResult,
-  ProposalRefusal,
   ProposalResult,
 } from "./input-output.js";
 import { changeFor, judgeChange } from "./membership.js";
@@ -15,13 +15,13 @@ import { broadcastEntries } from "./sending.js";
 /** Takes as many of the commands as limits allow, in order. */
 export function propose(raft: Replica, commands: readonly Uint8Array[]): ProposalResult {
   const firstIndex = raft.log.lastIndex + 1;
-  let refusal = refusalOfAny(raft);
+  let rejection = refusalOfAny(raft);
   let count = 0;
   let bytes = 0;
-  if (refusal === null) {
+  if (rejection === null) {
     for (const command of commands) {
-      refusal = refusalOfSize(raft, command.length, bytes);
-      if (refusal !== null) break;
+      rejection = refusalOfSize(raft, command.length, bytes);
+      if (rejection !== null) break;
       bytes += command.length + entryMemoryBytes;
       count++;
     }
@@ -30,18 +30,18 @@ export function propose(raft: Replica, commands: readonly Uint8Array[]): Proposa
     appendOwn(raft, "command", count === commands.length ? commands : commands.slice(0, count));
     broadcastEntries(raft);
   }
-  if (refusal !== null)
+  if (rejection !== null)
     raft.trace({
       type: "proposalsDropped",
-      refusal,
+      rejection,
       count: commands.length - count,
       term: raft.currentTerm,
     });
-  return { count, firstIndex, term: raft.currentTerm, refusal };
+  return { count, firstIndex, term: raft.currentTerm, rejection };
 }
 
 /** Why nothing at all may be proposed here now. */
-function refusalOfAny(raft: Replica): ProposalRefusal | null {
+function refusalOfAny(raft: Replica): ProposalRejection | null {
   if (raft.role !== "leader") return "notLeader";
   if (raft.isLeaving) return "transferring";
   if (raft.progressOf(raft.id) === undefined) return "removed";
@@ -49,7 +49,11 @@ function refusalOfAny(raft: Replica): ProposalRefusal | null {
 }
 
 /** @param bytesBefore - what the commands cost that are taken in the same step. */
-function refusalOfSize(raft: Replica, bytes: number, bytesBefore: number): ProposalRefusal | null {
+function refusalOfSize(
+  raft: Replica,
+  bytes: number,
+  bytesBefore: number,
+): ProposalRejection | null {
   if (bytes > raft.config.maxEntryBytes) return "entryTooLarge";
   const unapplied = raft.unappliedBytes + bytesBefore;
   // One entry is always taken, or a limit below its size would block for ever.
@@ -58,12 +62,15 @@ function refusalOfSize(raft: Replica, bytes: number, bytesBefore: number): Propo
     : null;
 }
 
-/** Appends a change of the membership, if there is none under way and this one can be carried out. Source: Raft §6, thesis §4. */
+/**
+ * Appends a change of the membership, if there is none under way and this one can be carried out.
+ * Source: Raft §6, thesis §4.
+ */
 export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResult {
   const dropped = refusalOfAny(raft);
   if (dropped !== null) {
-    raft.trace({ type: "proposalsDropped", refusal: dropped, count: 1, term: raft.currentTerm });
-    return { accepted: false, refusal: dropped, reason: refusalReasons[dropped] };
+    raft.trace({ type: "proposalsDropped", rejection: dropped, count: 1, term: raft.currentTerm });
+    return { accepted: false, rejection: dropped, reason: refusalReasons[dropped] };
   }
   const change = changeFor(raft, wanted);
   const request = { ...wanted, change };
@@ -71,7 +78,7 @@ export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResul
     ? (pendingChange(raft) ?? judgeChange(raft, request))
     : null;
   if (refused !== null) {
-    raft.trace({ type: "changeRefused", change, ...refused });
+    raft.trace({ type: "changeRejected", change, ...refused });
     return { accepted: false, ...refused };
   }
   appendOwn(raft, "configuration", [encodeConfigurationChange(change)]);
@@ -82,7 +89,7 @@ export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResul
   return { accepted: true, index, term: raft.currentTerm };
 }
 
-const refusalReasons: Readonly<Record<ProposalRefusal, string>> = {
+const refusalReasons: Readonly<Record<ProposalRejection, string>> = {
   notLeader: "this node is not the leader",
   removed: "this node was removed from the group",
   transferring: "leadership is being handed over",
@@ -90,13 +97,16 @@ const refusalReasons: Readonly<Record<ProposalRefusal, string>> = {
   entryTooLarge: "the change is larger than maxEntryBytes",
 };
 
-/** One change at a time: the next one must build on what this one leaves, when a joint configuration has been left. */
-function pendingChange(raft: Replica): { refusal: ChangeRefusal; reason: string } | null {
+/**
+ * One change at a time: the next one must build on what this one leaves, when a joint configuration
+ * has been left.
+ */
+function pendingChange(raft: Replica): { rejection: ChangeRejection; reason: string } | null {
   const { pendingChangeIndex, log, configuration } = raft;
   if (pendingChangeIndex <= log.appliedIndex && !configuration.autoLeave) return null;
   const where = `possible unapplied change at index ${pendingChangeIndex}, applied to ${log.appliedIndex}`;
   return {
-    refusal: "changePending",
+    rejection: "changePending",
     reason: `${where}, in ${describeConfiguration(configuration)}`,
   };
 }

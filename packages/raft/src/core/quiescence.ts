@@ -49,7 +49,7 @@ function isDemanding(raft: Replica, input: RaftInput): boolean {
   if (
     input.wake === true ||
     input.campaign === true ||
-    input.orderCampaign === true ||
+    input.requestCampaign === true ||
     input.forgetLeader === true
   )
     return true;

@@ -20,7 +20,7 @@ import {
   keepShield,
   learnCommit,
   mayCampaign,
-  orderCampaign,
+  requestCampaign,
   shieldTicks,
 } from "./election.js";
 import {
@@ -188,7 +188,7 @@ export class RaftCore {
    * @returns those messages; null, with nothing changed, if more follows: then the next step has to
    *   be told.
    */
-  stored(sequence: number): readonly Message[] | null {
+  completeWrite(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
     const { committedIndex, durableIndex, restoringIndex } = raft.log;
     if (raft.role !== "follower" || committedIndex > durableIndex || restoringIndex !== 0)
@@ -298,7 +298,7 @@ export class RaftCore {
   /** What whoever runs this node has told it to do. */
   #takeOrders(input: RaftInput): void {
     const raft = this.#raft;
-    if (input.orderCampaign === true) orderCampaign(raft);
+    if (input.requestCampaign === true) requestCampaign(raft);
     if (input.campaign === true) campaign(raft, "timeout", true);
     if (input.enableElection !== undefined) enableElection(raft, input.enableElection);
     if (input.forgetLeader === true) forgetLeader(raft);
@@ -359,7 +359,7 @@ export class RaftCore {
   #receive(message: Message): void {
     const raft = this.#raft;
     if (message.group !== raft.group || message.to !== raft.id)
-      return raft.drop(message, "notForUs");
+      return raft.drop(message, "wrongRecipient");
     if (!isWellFormed(message) || !this.#isPlausible(message))
       return raft.drop(message, "malformed");
     // Whoever is no member may ask, for we may not know of it yet; but we asked nothing of it.
@@ -407,14 +407,14 @@ export class RaftCore {
       (message.type === "RequestVote" || message.type === "PreVote") &&
       isShieldingLeader(raft, message)
     ) {
-      raft.trace({ type: "shielded", message, remainingTicks: shieldTicks(raft) });
+      raft.trace({ type: "inLease", message, remainingTicks: shieldTicks(raft) });
       raft.drop(message, "leaderIsAlive");
       return false;
     }
     // A pre-vote asks about a term that nobody is in yet, and its grant echoes it.
     if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted))
       return true;
-    raft.trace({ type: "laterTerm", message, ownTerm: raft.currentTerm });
+    raft.trace({ type: "higherTerm", message, ownTerm: raft.currentTerm });
     // By a RequestVote that comes through, the leader itself gave it up.
     if (message.type !== "RequestVote") keepShield(raft);
     const { role, electionElapsedTicks } = raft;
@@ -477,7 +477,7 @@ export class RaftCore {
         return raft.role === "follower" && message.from === raft.leaderId
           ? campaign(raft, "transfer", true)
           : raft.drop(message, "unexpected");
-      case "SnapshotKept":
+      case "SnapshotResumeOffset":
       case "ForwardProposals":
       case "ForwardProposalsResponse":
         // They are the driver's.

@@ -1,14 +1,17 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { ReadIndexRequest, ReadIndexResponse } from "../messages.js";
+import type { ReadIndexRequest, ReadIndexResponse, ReadRejection } from "../messages.js";
 import type { Index } from "../types.js";
-import type { ReadRefusal, ReadRequest } from "./input-output.js";
+import type { ReadRequest } from "./input-output.js";
 import type { Replica } from "./replica.js";
 import { broadcastHeartbeat } from "./sending.js";
 
 /** The `from` of reads that this very node asked for. */
 const ourselves: NodeId = 0;
 
-/** Wants a read index for one of our own reads: as leader by lease or by confirming a round, as follower by asking the leader. */
+/**
+ * Wants a read index for one of our own reads: as leader by lease or by confirming a round, as
+ * follower by asking the leader.
+ */
 export function requestRead(raft: Replica, { id, lease }: ReadRequest): void {
   if (raft.reads.isFull) return refuse(raft, ourselves, id, "tooManyReads");
   if (raft.role === "leader") return readOnLeader(raft, ourselves, id, lease);
@@ -26,14 +29,18 @@ export function handleReadIndex(raft: Replica, { from, requestId, lease }: ReadI
 
 function readOnLeader(raft: Replica, from: NodeId, id: number, lease: boolean): void {
   const { log } = raft;
-  // Until an entry of our own term is committed we may not know all that earlier leaders have committed. Source: thesis §6.4.
+  // Until an entry of our own term is committed we may not know all that earlier leaders have
+  // committed. Source: thesis §6.4.
   if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);
   else if (raft.isOnlyVoter || (lease && holdsLease(raft)))
     answer(raft, from, id, log.committedIndex);
   else raft.reads.addConfirming(from, id, log.committedIndex);
 }
 
-/** Once somebody was told to campaign at once, voters may elect them in spite of us, now or later in this term. */
+/**
+ * Once somebody was told to campaign at once, voters may elect them in spite of us, now or later in
+ * this term.
+ */
 function holdsLease(raft: Replica): boolean {
   return (
     raft.config.leaseReads &&
@@ -55,7 +62,10 @@ export function confirmReadsOfStep(raft: Replica): void {
   broadcastHeartbeat(raft);
 }
 
-/** A leader's heartbeat is due. Where leases are in use it is a round as well, and extends the lease. */
+/**
+ * A leader's heartbeat is due. Where leases are in use it is a round as well, and extends the
+ * lease.
+ */
 export function beat(raft: Replica): void {
   if (raft.config.leaseReads || raft.reads.needsRound) beginRound(raft);
   broadcastHeartbeat(raft);
@@ -77,17 +87,19 @@ export function confirmReads(raft: Replica): void {
 
 export function handleReadIndexResponse(raft: Replica, message: ReadIndexResponse): void {
   if (!raft.reads.takeForwarded(message.requestId)) return raft.drop(message, "unexpected");
-  const { requestId: id, index, refusal } = message;
-  raft.readyReads.push(refusal === null ? { id, index, refusal } : { id, index: null, refusal });
+  const { requestId: id, index, rejection } = message;
+  raft.readyReads.push(
+    rejection === null ? { id, index, rejection } : { id, index: null, rejection },
+  );
 }
 
-function refuse(raft: Replica, from: NodeId, id: number, refusal: ReadRefusal): void {
-  if (from === ourselves) raft.readyReads.push({ id, index: null, refusal });
-  else respond(raft, from, id, 0, refusal);
+function refuse(raft: Replica, from: NodeId, id: number, rejection: ReadRejection): void {
+  if (from === ourselves) raft.readyReads.push({ id, index: null, rejection });
+  else respond(raft, from, id, 0, rejection);
 }
 
 function answer(raft: Replica, from: NodeId, id: number, index: Index): void {
-  if (from === ourselves) raft.readyReads.push({ id, index, refusal: null });
+  if (from === ourselves) raft.readyReads.push({ id, index, rejection: null });
   else respond(raft, from, id, index, null);
 }
 
@@ -96,8 +108,8 @@ function respond(
   to: NodeId,
   requestId: number,
   index: Index,
-  refusal: ReadRefusal | null,
+  rejection: ReadRejection | null,
 ): void {
   const { group, id: from, currentTerm: term } = raft;
-  raft.send({ type: "ReadIndexResponse", group, from, to, term, requestId, index, refusal });
+  raft.send({ type: "ReadIndexResponse", group, from, to, term, requestId, index, rejection });
 }

@@ -45,7 +45,7 @@ export class Replica {
   currentTerm: Term;
   votedFor: NodeId;
   /** See {@link HardState}. */
-  votelessUntil: Index;
+  nonVotingUntilIndex: Index;
   leaderId: NodeId = 0;
   /** The newest snapshot that followers can be sent. */
   snapshot: SnapshotMetadata | null;
@@ -149,7 +149,7 @@ export class Replica {
   /**
    * A commit index is due to somebody that goes with the entries of the next step, or then alone.
    */
-  commitLingers = false;
+  commitBroadcastPending = false;
   fetches: FetchRequest[] = [];
   readyReads: ReadReady[] = [];
   /** A snapshot that this step's write carries. */
@@ -174,7 +174,7 @@ export class Replica {
     this.snapshot = start.snapshot;
     this.currentTerm = start.hardState.currentTerm;
     this.votedFor = start.hardState.votedFor;
-    this.votelessUntil = start.hardState.votelessUntil ?? 0;
+    this.nonVotingUntilIndex = start.hardState.nonVotingUntilIndex ?? 0;
     this.reads = new PendingReads(
       config.maxPendingReads,
       new Lease(config.electionTicks, config.maxClockDrift),
@@ -189,7 +189,7 @@ export class Replica {
 
   /** Whether it has a vote, and may stand for election. */
   get isVoter(): boolean {
-    if (this.log.committedIndex < this.votelessUntil) return false;
+    if (this.log.committedIndex < this.nonVotingUntilIndex) return false;
     return this.isConfiguredVoter(this.id);
   }
 
@@ -359,7 +359,7 @@ export class Replica {
     if (entries.length === 0) return;
     this.log.append(entries);
     for (const { kind, index } of entries)
-      if (kind === "configuration" || kind === "founding") this.changesAhead.push(index);
+      if (kind === "configuration" || kind === "bootstrap") this.changesAhead.push(index);
     if (this.#trace !== null) this.#trace({ type: "append", entries });
   }
 

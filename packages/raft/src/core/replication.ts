@@ -23,7 +23,7 @@ const nothing = new Uint8Array(0);
  */
 export function announceLeadership(raft: Replica): void {
   if (raft.log.lastIndex === 0)
-    appendOwn(raft, "founding", [encodeConfiguration(raft.configuration)]);
+    appendOwn(raft, "bootstrap", [encodeConfiguration(raft.configuration)]);
   else appendOwn(raft, "noop", [nothing]);
   broadcastAppend(raft);
 }
@@ -99,7 +99,7 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   const progress = raft.progressOf(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
   progress.answered();
-  progress.work = message.work;
+  progress.applyProgress = message.applyProgress;
   progress.heartbeats++;
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
   // Read rounds bring such answers by the thousand, and each would have us repeat what is still on

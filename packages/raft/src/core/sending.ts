@@ -45,15 +45,15 @@ export function sendDue(raft: Replica): void {
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
       // Under load the next step has entries for it, and one message does for two.
       progress.due = "commit";
-      raft.commitLingers = true;
+      raft.commitBroadcastPending = true;
     }
   }
 }
 
 /** A commit index that has lingered goes with this step, or with what is sent now. */
 export function endLingering(raft: Replica): void {
-  if (!raft.commitLingers) return;
-  raft.commitLingers = false;
+  if (!raft.commitBroadcastPending) return;
+  raft.commitBroadcastPending = false;
   for (const progress of raft.progress) if (progress.due === "commit") progress.due = "always";
 }
 

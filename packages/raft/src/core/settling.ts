@@ -20,9 +20,9 @@ export function beginSettling(raft: Replica, former: Configuration): void {
   if (role !== "leader" || configuration === former) return;
   // To leave a joint configuration takes an entry in any case.
   if (configuration.autoLeave) return;
-  if (!config.settleChanges || haveSameVoters(former, configuration)) {
+  if (!config.confirmChanges || haveSameVoters(former, configuration)) {
     // What an earlier change still waits for settles this one too.
-    if (raft.settlingIndex === 0) raft.trace({ type: "changeSettled", index });
+    if (raft.settlingIndex === 0) raft.trace({ type: "changeConfirmed", index });
     return;
   }
   appendOwn(raft, "noop", [nothing]);
@@ -33,7 +33,7 @@ export function beginSettling(raft: Replica, former: Configuration): void {
 /** At the end of a step: more may be committed. */
 export function endSettling(raft: Replica): void {
   if (raft.settlingIndex === 0 || raft.log.committedIndex < raft.settlingIndex) return;
-  raft.trace({ type: "changeSettled", index: raft.configurationIndex });
+  raft.trace({ type: "changeConfirmed", index: raft.configurationIndex });
   if (raft.isLeaving) handOver(raft);
   raft.settlingIndex = 0;
 }

@@ -11,7 +11,7 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   const { currentTerm: term } = raft;
   const progress = raft.progressOf(target);
   if (target === raft.id || progress === undefined || !raft.isConfiguredVoter(target)) {
-    return raft.trace({ type: "transfer", phase: "refused", term, target });
+    return raft.trace({ type: "transfer", phase: "rejected", term, target });
   }
   if (raft.transferTarget === target)
     return raft.trace({ type: "transfer", phase: "repeated", term, target });

@@ -1,12 +1,12 @@
 import { validateConfiguration } from "../configuration/index.js";
 import {
-  forwardRefusals,
+  type ApplyProgress,
+  forwardRejections,
   type Message,
   type PreVote,
   type RequestVote,
-  readRefusals,
+  readRejections,
   type SnapshotPrefix,
-  type StateMachineWork,
 } from "../messages.js";
 import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.js";
 
@@ -55,14 +55,14 @@ export function isWellFormed(message: Message): boolean {
     case "Heartbeat":
       return message.term > 0 && isPosition(message.commitIndex) && isCount(message.readRound);
     case "HeartbeatResponse":
-      return isCount(message.readRound) && isWork(message.work);
+      return isCount(message.readRound) && isWork(message.applyProgress);
     case "InstallSnapshot":
       return (
         isSnapshot(message.snapshot) &&
         message.snapshot.term <= message.term &&
         (message.omitted === undefined || isPrefix(message.omitted))
       );
-    case "SnapshotKept":
+    case "SnapshotResumeOffset":
       return isPosition(message.index) && isPrefix(message.prefix);
     case "ReadIndex":
       return isCount(message.requestId) && typeof message.lease === "boolean";
@@ -70,7 +70,9 @@ export function isWellFormed(message: Message): boolean {
       return (
         isCount(message.requestId) &&
         isPosition(message.index) &&
-        (message.index === 0 ? isOneOf(readRefusals, message.refusal) : message.refusal === null)
+        (message.index === 0
+          ? isOneOf(readRejections, message.rejection)
+          : message.rejection === null)
       );
     case "RequestVoteResponse":
     case "PreVoteResponse":
@@ -88,7 +90,7 @@ export function isWellFormed(message: Message): boolean {
         isCount(message.count) &&
         isPosition(message.firstIndex) &&
         isPosition(message.entryTerm) &&
-        (message.refusal === null || isOneOf(forwardRefusals, message.refusal))
+        (message.rejection === null || isOneOf(forwardRejections, message.rejection))
       );
     default:
       return unknown(message);
@@ -156,9 +158,12 @@ function isPrefix(prefix: SnapshotPrefix): boolean {
   );
 }
 
-function isWork(work: StateMachineWork | undefined): boolean {
+function isWork(applyProgress: ApplyProgress | undefined): boolean {
   return (
-    work === undefined || (isObject(work) && isPosition(work.appliedIndex) && isCount(work.steps))
+    applyProgress === undefined ||
+    (isObject(applyProgress) &&
+      isPosition(applyProgress.appliedIndex) &&
+      isCount(applyProgress.steps))
   );
 }
 
@@ -192,7 +197,7 @@ function isEntryKind(kind: EntryKind): boolean {
     case "command":
     case "noop":
     case "configuration":
-    case "founding":
+    case "bootstrap":
       return true;
     default:
       return unknown(kind);

@@ -190,7 +190,7 @@ export class Applier<Result> {
 }
 
 const changesMembership = ({ kind }: Entry): boolean =>
-  kind === "configuration" || kind === "founding";
+  kind === "configuration" || kind === "bootstrap";
 const isCommand = (entry: Entry): boolean => entry.kind === "command";
 
 function isPromise<T>(value: T | Promise<T>): value is Promise<T> {

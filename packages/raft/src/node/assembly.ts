@@ -265,7 +265,7 @@ export class Assembly<Result> {
     return this.ports.network.attach(group, {
       receive: (from, messages) => {
         this.driver.receive(from, messages, (message, reason) => {
-          if (message === null) this.#tell({ type: "noMessage", from });
+          if (message === null) this.#tell({ type: "invalidMessage", from });
           else this.#traced({ type: "drop", message, reason });
         });
       },

@@ -159,7 +159,7 @@ export class Driver<Result> {
         if (misfit === null) this.#host.forwardAnswered(message);
         return misfit;
       }
-      case "SnapshotKept": {
+      case "SnapshotResumeOffset": {
         const misfit =
           this.#misfitOf(message) ?? (this.#core.knows(message.from) ? null : "unknownSender");
         if (misfit === null) this.#snapshots?.kept(message);
@@ -180,7 +180,7 @@ export class Driver<Result> {
   }
 
   #misfitOf(message: Message): DropReason | null {
-    if (message.group !== this.#group || message.to !== this.#id) return "notForUs";
+    if (message.group !== this.#group || message.to !== this.#id) return "wrongRecipient";
     return isWellFormed(message) ? null : "malformed";
   }
 
@@ -277,14 +277,14 @@ export class Driver<Result> {
       if (output.apply.to - output.apply.from >= longApply) this.#outbox.sendAll(this.#sendBatch);
       this.#applier.start(output.apply);
     }
-    if (output.commitLingers) this.wake();
+    if (output.commitBroadcastPending) this.wake();
     if (output.write !== null) this.#stored(output.write);
   }
 
   /** A write that was done at once: most often it needs no step of its own. */
   #stored({ awaited, sequence }: LogWrite): void {
     if (!awaited || this.#goesOn || this.#inbox.durableSequence !== sequence) return;
-    const released = this.#core.stored(sequence);
+    const released = this.#core.completeWrite(sequence);
     if (released === null) this.#goesOn = true;
     else {
       this.#inbox.durableSequence = undefined;

@@ -75,7 +75,7 @@ export class Inbox {
       wake: this.wake,
       unreachable: orNone(this.unreachable),
       snapshotReports: orNone(this.snapshotReports),
-      orderCampaign: this.campaign,
+      requestCampaign: this.campaign,
       enableElection: this.enableElection,
       forgetLeader: this.forgetLeader,
       transferTo: this.transferTo,

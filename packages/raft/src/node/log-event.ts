@@ -49,7 +49,7 @@ function logEvent(logger: Logger, event: TraceEvent): void {
         { index: event.index },
         `The membership is now: ${describeConfiguration(event.configuration)}.`,
       );
-    case "changeVoid":
+    case "changeIgnored":
       return logger.warn(
         { index: event.index, reason: event.reason },
         "A committed change of the membership has no effect.",

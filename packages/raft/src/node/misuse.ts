@@ -1,5 +1,5 @@
 import { isNodeId } from "../configuration/validate.js";
-import type { RaftNodeIdentity, RaftNodePorts } from "./node-ports.js";
+import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
 import { notANodeId } from "./refusals.js";
 
 /**
@@ -20,7 +20,7 @@ const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
  */
 export function refuseMisuse<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodePorts<Result>,
+  ports: RaftNodeDependencies<Result>,
 ): void {
   const { id, group = 0, configuration } = identity;
   if (!isNodeId(id)) throw notANodeId(id);

@@ -1,3 +1,13 @@
+import {
+  boolean,
+  integer,
+  maxTimerMs,
+  OptionValidator,
+  positive,
+  type Rules,
+  rule,
+  withDefaults,
+} from "@octopii/common";
 import type { RaftCoreOptions } from "../options.js";
 
 /** Settings of a {@link RaftNode}: those of the core, and the driver's own. */
@@ -16,14 +26,14 @@ export interface RaftNodeOptions extends RaftCoreOptions {
   /** A follower passes proposals on to the leader. Default true; otherwise it refuses them with `NOT_LEADER`. */
   readonly forwardProposals?: boolean;
   /** Entries applied since the last snapshot after which the next is taken. Default 100,000; 0 for never. */
-  readonly snapshotEntries?: number;
+  readonly snapshotThreshold?: number;
   /** Bytes of entries applied since the last snapshot after which the next is taken. Default 256 MiB; 0 for never. */
   readonly snapshotBytes?: number;
   /**
    * Entries before a snapshot that the log keeps for followers which are not far behind. Default 10,000. Of large ones it keeps fewer: none before
    * an earlier snapshot since which `snapshotBytes` were applied.
    */
-  readonly tailEntries?: number;
+  readonly trailingEntries?: number;
   /** Bytes per second at which a snapshot is written, and sent to each follower. Default 64 MiB: it must not starve the log; 0 for no limit. */
   readonly snapshotBytesPerSecond?: number;
   /** A snapshot that is taken, sent or received, and makes no progress for so long, is given up. Default 10,000. */
@@ -32,14 +42,14 @@ export interface RaftNodeOptions extends RaftCoreOptions {
    * How long storage may take, here or on the follower that it is sent to, to bring a snapshot to stable storage when it has all of it. Default
    * 600,000: many gigabytes on a slow disk. While it waits for this, a node takes no other snapshot.
    */
-  readonly snapshotFlushMs?: number;
+  readonly snapshotSyncMs?: number;
   /**
    * For how long leader and follower may lose each other, and still go on with a snapshot where it broke off. Both keep their part meanwhile, the
    * leader the log behind it too, within `maxCatchUpBytes`. An election or a restart has it begin anew. Default 120,000: most outages are shorter; 0 for never.
    */
   readonly snapshotResumeMs?: number;
   /**
-   * Bytes of entries that the log keeps, beyond `tailEntries`, for followers that are being sent a snapshot or catch up from one. Default 1 GiB.
+   * Bytes of entries that the log keeps, beyond `trailingEntries`, for followers that are being sent a snapshot or catch up from one. Default 1 GiB.
    * A follower for which that is not enough needs another snapshot: raise it where a snapshot takes long to deliver and much is written.
    */
   readonly maxCatchUpBytes?: number;
@@ -48,22 +58,7 @@ export interface RaftNodeOptions extends RaftCoreOptions {
 }
 
 /** {@link RaftNodeOptions} of the driver alone, with everything decided. */
-export interface RaftNodeConfig {
-  readonly tickMs: number;
-  readonly requestTimeoutMs: number;
-  readonly maxQueuedProposals: number;
-  readonly maxInboxMessages: number;
-  readonly forwardProposals: boolean;
-  readonly snapshotEntries: number;
-  readonly snapshotBytes: number;
-  readonly tailEntries: number;
-  readonly snapshotBytesPerSecond: number;
-  readonly snapshotStallMs: number;
-  readonly snapshotFlushMs: number;
-  readonly snapshotResumeMs: number;
-  readonly maxCatchUpBytes: number;
-  readonly catchUpRounds: number;
-}
+export type RaftNodeConfig = Required<Omit<RaftNodeOptions, keyof RaftCoreOptions>>;
 
 const mebibyte = 1024 * 1024;
 
@@ -74,63 +69,42 @@ export const raftNodeDefaults: RaftNodeConfig = {
   maxQueuedProposals: 16_384,
   maxInboxMessages: 16_384,
   forwardProposals: true,
-  snapshotEntries: 100_000,
+  snapshotThreshold: 100_000,
   snapshotBytes: 256 * mebibyte,
-  tailEntries: 10_000,
+  trailingEntries: 10_000,
   snapshotBytesPerSecond: 64 * mebibyte,
   snapshotStallMs: 10_000,
-  snapshotFlushMs: 600_000,
+  snapshotSyncMs: 600_000,
   snapshotResumeMs: 120_000,
   maxCatchUpBytes: 1024 * mebibyte,
   catchUpRounds: 10,
 };
 
-/** Durations may be fractions; what is counted may not. */
-const durations: readonly string[] = [
-  "tickMs",
-  "requestTimeoutMs",
-  "snapshotStallMs",
-  "snapshotFlushMs",
-  "snapshotResumeMs",
-];
-/** Beyond it a timer fires at once: Node.js counts milliseconds in 32 bits. */
-export const maxDuration: number = 2 ** 31 - 1;
-const mayBeZero: readonly string[] = [
-  "snapshotEntries",
-  "snapshotBytes",
-  "tailEntries",
-  "snapshotBytesPerSecond",
-  "snapshotResumeMs",
-  "maxCatchUpBytes",
-];
+const duration = positive(maxTimerMs);
 
-/** Fills in defaults and checks. @throws RangeError that lists every problem at once. */
+const rules: Rules<RaftNodeConfig> = {
+  tickMs: duration,
+  requestTimeoutMs: duration,
+  maxQueuedProposals: integer(1),
+  maxInboxMessages: integer(1),
+  forwardProposals: boolean,
+  snapshotThreshold: integer(0),
+  snapshotBytes: integer(0),
+  trailingEntries: integer(0),
+  snapshotBytesPerSecond: integer(0),
+  snapshotStallMs: duration,
+  snapshotSyncMs: duration,
+  snapshotResumeMs: rule(`0 or ${duration.expected}`, (ms) => ms === 0 || duration.accepts(ms)),
+  maxCatchUpBytes: integer(0),
+  catchUpRounds: integer(1),
+};
+
+/**
+ * Applies the defaults and validates the options.
+ * @throws {RangeError} listing every invalid option.
+ */
 export function resolveRaftNodeOptions(options: RaftNodeOptions): RaftNodeConfig {
-  const isOurs = ([name, value]: [string, unknown]): boolean =>
-    name in raftNodeDefaults && value !== undefined;
-  const config: RaftNodeConfig = {
-    ...raftNodeDefaults,
-    ...Object.fromEntries(Object.entries(options).filter(isOurs)),
-  };
-  const problems = Object.entries(config).flatMap(([name, value]) => problemOf(name, value));
-  if (problems.length > 0) throw new RangeError(`Raft node options: ${problems.join("; ")}.`);
+  const config = withDefaults(raftNodeDefaults, options);
+  new OptionValidator().check(config, rules).throwIfInvalid("Raft node");
   return config;
-}
-
-function problemOf(name: string, value: unknown): string[] {
-  if (name === "forwardProposals")
-    return typeof value === "boolean" ? [] : [`${name} must be true or false`];
-  const zero = mayBeZero.includes(name);
-  if (durations.includes(name) && (value as number) > maxDuration)
-    return [`${name} must be at most ${maxDuration}, not ${String(value)}`];
-  const isWhole = durations.includes(name) || Number.isSafeInteger(value);
-  if (
-    typeof value === "number" &&
-    Number.isFinite(value) &&
-    isWhole &&
-    (value > 0 || (zero && value === 0))
-  )
-    return [];
-  const kind = durations.includes(name) ? "" : "a whole number, ";
-  return [`${name} must be ${kind}${zero ? "0 or more" : "above 0"}, not ${String(value)}`];
 }

@@ -6,7 +6,7 @@ import type { TraceEvent } from "../trace.js";
 import type { Entry, GroupId, SnapshotMetadata } from "../types.js";
 
 /** The world around a {@link RaftNode}. */
-export interface RaftNodePorts<Result> {
+export interface RaftNodeDependencies<Result> {
   readonly storage: LogStorage;
   /** Where snapshots are kept. Without it the log is never compacted, and no follower can be sent a snapshot. */
   readonly snapshots?: SnapshotStorage;
@@ -23,11 +23,11 @@ export interface RaftNodePorts<Result> {
   readonly metrics?: Metrics;
 }
 
-/** {@link RaftNodePorts} with the system's in place of what was left out. */
-export type CompletePorts<Result> = RaftNodePorts<Result> &
-  Required<Pick<RaftNodePorts<Result>, "clock" | "scheduler" | "random">>;
+/** {@link RaftNodeDependencies} with the system's in place of what was left out. */
+export type CompletePorts<Result> = RaftNodeDependencies<Result> &
+  Required<Pick<RaftNodeDependencies<Result>, "clock" | "scheduler" | "random">>;
 
-export function completePorts<Result>(ports: RaftNodePorts<Result>): CompletePorts<Result> {
+export function completePorts<Result>(ports: RaftNodeDependencies<Result>): CompletePorts<Result> {
   const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = ports;
   return { ...ports, clock, scheduler, random };
 }
@@ -50,7 +50,7 @@ export interface RaftNodeIdentity {
 export type RaftNodeEvent =
   | TraceEvent
   /** A peer's network handed over what is no message at all. */
-  | { readonly type: "noMessage"; readonly from: NodeId }
+  | { readonly type: "invalidMessage"; readonly from: NodeId }
   /** The state machine has applied these, in order. */
   | { readonly type: "applied"; readonly entries: readonly Entry[] }
   /** The state machine holds this snapshot in the place of what it held. */

@@ -2,9 +2,9 @@ import { Assembly } from "./assembly.js";
 import type { RaftNodeOptions } from "./node-options.js";
 import {
   completePorts,
+  type RaftNodeDependencies,
   type RaftNodeEvent,
   type RaftNodeIdentity,
-  type RaftNodePorts,
 } from "./node-ports.js";
 import { readStart } from "./open.js";
 import { RaftNode } from "./raft-node.js";
@@ -18,7 +18,7 @@ import { RaftNode } from "./raft-node.js";
  */
 export async function openRaftNode<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodePorts<Result>,
+  ports: RaftNodeDependencies<Result>,
   options: RaftNodeOptions & { readonly signal?: AbortSignal } = {},
   onEvent: ((event: RaftNodeEvent) => void) | null = null,
 ): Promise<RaftNode<Result>> {

@@ -4,7 +4,7 @@ import type { LogStart } from "../log/raft-log.js";
 import type { StoredLog } from "../ports.js";
 import type { GroupId, HardState, SnapshotMetadata, TermRun } from "../types.js";
 import { refuseMisuse } from "./misuse.js";
-import type { RaftNodeIdentity, RaftNodePorts } from "./node-ports.js";
+import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
 import { orAborted, untilAborted } from "./or-aborted.js";
 
 /** What a node begins with, read back from storage. */
@@ -26,7 +26,7 @@ const nothingYet: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
  */
 export async function readStart<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodePorts<Result>,
+  ports: RaftNodeDependencies<Result>,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<NodeStart> {
   refuseMisuse(identity, ports);
@@ -38,7 +38,7 @@ export async function readStart<Result>(
   const isNewcomer = identity.configuration.voters.length === 0;
   const hardState = stored.hardState ?? {
     ...nothingYet,
-    ...(isNewcomer && { votelessUntil: untold }),
+    ...(isNewcomer && { nonVotingUntilIndex: untold }),
   };
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
@@ -100,7 +100,7 @@ function termAt(terms: readonly TermRun[], index: number): number {
   return term;
 }
 
-/** The refusal of a disk. */
+/** The rejection of a disk. */
 export function inconsistent(
   message: string,
   details: Readonly<Record<string, unknown>>,

@@ -1,3 +1,4 @@
+import { maxTimerMs } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, type ConfigurationChange, membersOf } from "../configuration/index.js";
 import { isNodeId } from "../configuration/validate.js";
@@ -14,7 +15,6 @@ import {
   type Waiter,
   type WaitOptions,
 } from "./calls/waiter.js";
-import { maxDuration } from "./node-options.js";
 import {
   busy,
   entryTooLarge,
@@ -94,7 +94,7 @@ export class RaftNode<Result> {
    * its voters holds that on disk, so that whoever was taken out may be switched off. A joint
    * configuration that is left by itself has been left then; one of an `explicit` transition stays.
    * Only the leader takes changes, one after the other. Source: RULE 6 of the design.
-   * @throws {RaftError} `CHANGE_REFUSED`, and as {@link propose}.
+   * @throws {RaftError} `CHANGE_REJECTED`, and as {@link propose}.
    */
   changeMembership(
     change: ConfigurationChange,
@@ -187,9 +187,9 @@ export class RaftNode<Result> {
         ? `If that was interrupted, removeMember(${oldId}) completes it.`
         : "Add or remove members one by one instead.";
       const message = `Node ${newId} cannot take the place of node ${oldId}: ${fact}. ${remedy}`;
-      throw new RaftError("OCTOPII_RAFT_CHANGE_REFUSED", message, {
+      throw new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
         outcome: "failed",
-        details: { refusal: voters.includes(newId) ? "votesAlready" : "notVoter" },
+        details: { rejection: voters.includes(newId) ? "alreadyVoter" : "notVoter" },
       });
     }
     const context = (await this.#addCaughtUp(newId, left)) ? undefined : options.context;
@@ -240,7 +240,7 @@ export class RaftNode<Result> {
    * campaign that is under way goes on, for one that is begun anew each time never comes to its
    * end. It also does nothing while this node has a change of the membership, or after a start its
    * log, yet to apply, or while it restores, hangs, or shields a lease, as it does for an election
-   * timeout after each start with `leaseReads`: the event `campaignRefused` says which. Call again
+   * timeout after each start with `leaseReads`: the event `campaignSkipped` says which. Call again
    * then.
    */
   campaign(): void {
@@ -321,7 +321,7 @@ export class RaftNode<Result> {
       );
     await within(
       this.#closing,
-      { timeoutMs: Math.min(timeoutMs, maxDuration), signal },
+      { timeoutMs: Math.min(timeoutMs, maxTimerMs), signal },
       scheduler,
       late,
     );

@@ -1,18 +1,19 @@
+import { getErrorMessage } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
 import type { SnapshotStorage } from "../ports.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
-import type { RaftNodePorts } from "./node-ports.js";
+import type { RaftNodeDependencies } from "./node-ports.js";
 import { inconsistent, newestOf } from "./open.js";
 
 /** What a replica that is not running has on its disk: the ports that its node had. */
-export type GroupStorage = Pick<RaftNodePorts<unknown>, "storage" | "snapshots">;
+export type GroupStorage = Pick<RaftNodeDependencies<unknown>, "storage" | "snapshots">;
 
 /**
  * Where a group would go on from with one replica's disk. The survivor to choose has the highest
  * `lastTerm`, and among equals the highest `lastIndex`.
  */
-export interface SurvivingGroup {
+export interface GroupRecoveryInfo {
   readonly group: GroupId;
   /** The last entry that would count; nothing before it is missing. */
   readonly lastIndex: Index;
@@ -42,10 +43,10 @@ export interface SurvivingGroup {
  * @throws {RaftError} `STORAGE_INCONSISTENT` if that is nothing, or a snapshot cannot be read. Or
  *   what storage throws.
  */
-export async function surveyGroup(
+export async function inspectGroup(
   { storage, snapshots }: GroupStorage,
   group: GroupId = 0,
-): Promise<SurvivingGroup> {
+): Promise<GroupRecoveryInfo> {
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
@@ -92,7 +93,7 @@ export async function surveyGroup(
 /**
  * Has a group go on that has lost the disks of most of its voters for ever: makes `survivor` the
  * only voter, by an entry at the end of its log, while it is not running. All that
- * {@link surveyGroup} found counts as committed from then on. Start it, and add others under new
+ * {@link inspectGroup} found counts as committed from then on. Start it, and add others under new
  * ids, with empty storage.
  *
  * This gives up what Raft promises. What only the lost disks held is gone, acknowledged or not;
@@ -108,12 +109,12 @@ export async function surveyGroup(
 export async function recoverGroup(
   { storage, snapshots }: GroupStorage,
   survivor: NodeId,
-  found: SurvivingGroup,
+  found: GroupRecoveryInfo,
 ): Promise<Index> {
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
   // This may be the last copy, and by another's survey it would be cut short.
-  const now = await surveyGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
+  const now = await inspectGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
   const places = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
   if (
     places.some((place) => now[place] !== found[place]) ||
@@ -134,7 +135,7 @@ export async function recoverGroup(
   }
   const index = resumesAfter + 1;
   await storage.append(group, { currentTerm: term, votedFor: 0, commitIndex: index }, [
-    { index, term, kind: "founding", data },
+    { index, term, kind: "bootstrap", data },
   ]);
   return index;
 }
@@ -165,7 +166,7 @@ async function readable<Value>(reading: Promise<Value>): Promise<Value> {
   try {
     return await reading;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
+    const why = getErrorMessage(error);
     const remedy =
       "Where no other survivor is left, take that snapshot away, and look at what there is without it.";
     throw inconsistent(`${why} ${remedy}`, {}, error);

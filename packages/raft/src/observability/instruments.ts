@@ -1,7 +1,6 @@
 import type { Counter, Gauge, Histogram, MetricLabels, Metrics } from "@octopii/interfaces";
-import type { ChangeRefusal } from "../core/input-output.js";
-import type { ReplicationState } from "../core/progress.js";
-import type { ForwardRefusal, MessageType } from "../messages.js";
+import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
+import type { ForwardRejection, MessageType } from "../messages.js";
 import type {
   Ballot,
   CampaignObstacle,
@@ -42,8 +41,8 @@ export class Instruments {
   readonly electionsWon: Counter;
   readonly leaderChanges: Counter;
   readonly laterTerms: Counter;
-  readonly votes: ByBallot<"granted" | "refused">;
-  readonly votesCounted: ByBallot<"granted" | "refused">;
+  readonly votes: ByBallot<"granted" | "rejected">;
+  readonly votesCounted: ByBallot<"granted" | "rejected">;
   readonly candidatesShielded: Counters<Ballot>;
   readonly quorumsLost: Counter;
   readonly stalls: Counters<StallingPart>;
@@ -58,12 +57,12 @@ export class Instruments {
   readonly appendsRefused: Counter;
   readonly appendsRejected: Counter;
   readonly progress: Counters<ProgressCause>;
-  readonly proposalsDropped: Counters<ForwardRefusal>;
+  readonly proposalsDropped: Counters<ForwardRejection>;
   readonly appendBatch: Histogram;
   readonly commitBatch: Histogram;
 
   readonly changes: Counters<values.ChangeStep>;
-  readonly changesRefused: Counters<ChangeRefusal>;
+  readonly changesRefused: Counters<ChangeRejection>;
   readonly snapshots: Counters<values.SnapshotPhase>;
   readonly compactions: Counter;
   readonly drops: Counters<DropReason>;
@@ -112,13 +111,13 @@ export class Instruments {
     this.quiescent = gauge("quiescent");
 
     this.campaigns = byBallot("campaigns_total", "kind", values.campaignKinds);
-    this.campaignsRefused = counters("campaigns_refused_total", "obstacle", values.obstacles);
+    this.campaignsRefused = counters("campaigns_skipped_total", "obstacle", values.obstacles);
     this.electionsWon = counter("elections_won_total");
     this.leaderChanges = counter("leader_changes_total");
-    this.laterTerms = counter("later_terms_total");
+    this.laterTerms = counter("higher_terms_total");
     this.votes = byBallot("votes_total", "verdict", values.verdicts);
     this.votesCounted = byBallot("votes_counted_total", "verdict", values.verdicts);
-    this.candidatesShielded = counters("candidates_shielded_total", "ballot", values.ballots);
+    this.candidatesShielded = counters("votes_ignored_in_lease_total", "ballot", values.ballots);
     this.quorumsLost = counter("quorums_lost_total");
     this.entriesLost = counter("entries_lost_total");
     this.stalls = counters("stalls_total", "part", values.stallingParts);
@@ -129,7 +128,7 @@ export class Instruments {
     this.entriesTruncated = counter("entries_truncated_total");
     this.entriesCommitted = counter("entries_committed_total");
     this.entriesApplied = counter("entries_applied_total");
-    this.appendsRefused = counter("appends_refused_total");
+    this.appendsRefused = counter("append_mismatches_total");
     this.appendsRejected = counter("appends_rejected_total");
     this.progress = counters("progress_total", "cause", values.progressCauses);
     this.proposalsDropped = counters("proposals_dropped_total", "reason", values.proposalRefusals);
@@ -137,7 +136,7 @@ export class Instruments {
     this.commitBatch = metrics.histogram(full("commit_batch_entries"), labels);
 
     this.changes = counters("changes_total", "step", values.changeSteps);
-    this.changesRefused = counters("changes_refused_total", "reason", values.changeRefusals);
+    this.changesRefused = counters("changes_rejected_total", "reason", values.changeRefusals);
     this.snapshots = counters("snapshots_total", "phase", values.snapshotPhases);
     this.compactions = counter("compactions_total");
     this.drops = counters("drops_total", "reason", values.dropReasons);

@@ -1,6 +1,5 @@
-import type { ChangeRefusal, ProposalRefusal } from "../core/input-output.js";
-import type { ReplicationState } from "../core/progress.js";
-import type { ForwardRefusal, MessageType } from "../messages.js";
+import type { ChangeRejection, ReplicationState } from "../core/input-output.js";
+import type { ForwardRejection, MessageType, ProposalRejection } from "../messages.js";
 import type {
   Ballot,
   CampaignObstacle,
@@ -21,7 +20,13 @@ export type TransferPhase = (TraceEvent & { type: "transfer" })["phase"];
 /** `failed`: one of its own could not be taken. */
 export type SnapshotPhase = (TraceEvent & { type: "snapshot" })["phase"] | "failed";
 /** How far a change of the membership came. */
-export type ChangeStep = "proposed" | "refused" | "void" | "applied" | "leftJoint" | "settled";
+export type ChangeStep =
+  | "proposed"
+  | "rejected"
+  | "ignored"
+  | "applied"
+  | "leftJoint"
+  | "confirmed";
 /** The parts of a configuration. */
 export type MemberPart = "voter" | "outgoingVoter" | "learner" | "nextLearner";
 
@@ -33,12 +38,12 @@ export const roles: Values<Role> = {
 };
 export const ballots: Values<Ballot> = { preVote: true, vote: true };
 export const campaignKinds: Values<"timeout" | "transfer"> = { timeout: true, transfer: true };
-export const verdicts: Values<"granted" | "refused"> = { granted: true, refused: true };
+export const verdicts: Values<"granted" | "rejected"> = { granted: true, rejected: true };
 export const entryKinds: Values<EntryKind> = {
   command: true,
   noop: true,
   configuration: true,
-  founding: true,
+  bootstrap: true,
 };
 export const memberParts: Values<MemberPart> = {
   voter: true,
@@ -53,18 +58,18 @@ export const replicationStates: Values<ReplicationState> = {
 };
 export const changeSteps: Values<ChangeStep> = {
   proposed: true,
-  refused: true,
-  void: true,
+  rejected: true,
+  ignored: true,
   applied: true,
   leftJoint: true,
-  settled: true,
+  confirmed: true,
 };
 
 export const obstacles: Values<CampaignObstacle> = {
   leader: true,
   notVoter: true,
   restoring: true,
-  shielding: true,
+  inLease: true,
   stalled: true,
   unappliedChange: true,
 };
@@ -77,7 +82,7 @@ export const transferPhases: Values<TransferPhase> = {
   replaced: true,
   timeoutNow: true,
   aborted: true,
-  refused: true,
+  rejected: true,
 };
 
 export const snapshotPhases: Values<SnapshotPhase> = {
@@ -99,7 +104,7 @@ export const progressCauses: Values<ProgressCause> = {
   unreachable: true,
 };
 
-const coreRefusals: Values<ProposalRefusal> = {
+const coreRefusals: Values<ProposalRejection> = {
   notLeader: true,
   removed: true,
   transferring: true,
@@ -107,18 +112,18 @@ const coreRefusals: Values<ProposalRefusal> = {
   entryTooLarge: true,
 };
 
-export const proposalRefusals: Values<ForwardRefusal> = {
+export const proposalRefusals: Values<ForwardRejection> = {
   ...coreRefusals,
   busy: true,
   notMember: true,
 };
 
-export const changeRefusals: Values<ChangeRefusal> = {
+export const changeRefusals: Values<ChangeRejection> = {
   ...coreRefusals,
   changePending: true,
   waking: true,
   wouldLoseQuorum: true,
-  votesAlready: true,
+  alreadyVoter: true,
   notMember: true,
   alreadyJoint: true,
   notJoint: true,
@@ -137,7 +142,7 @@ export const changeRefusals: Values<ChangeRefusal> = {
 
 export const dropReasons: Values<DropReason> = {
   inboxFull: true,
-  notForUs: true,
+  wrongRecipient: true,
   unknownSender: true,
   malformed: true,
   staleTerm: true,
@@ -153,7 +158,7 @@ export const messageTypes: Values<MessageType | "unknown"> = {
   AppendEntries: true,
   AppendEntriesResponse: true,
   InstallSnapshot: true,
-  SnapshotKept: true,
+  SnapshotResumeOffset: true,
   RequestVote: true,
   RequestVoteResponse: true,
   PreVote: true,

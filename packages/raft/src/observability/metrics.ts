@@ -85,7 +85,7 @@ class Recorder {
       case "stepped":
         // What comes of them is counted.
         return;
-      case "noMessage":
+      case "invalidMessage":
         this.#to.drops.malformed.add(1);
         return this.#to.droppedMessages.unknown.add(1);
       default:
@@ -106,13 +106,13 @@ class Recorder {
         return this.#setLeader(event.leaderId);
       case "campaign":
         return to.campaigns[event.ballot][event.kind].add(1);
-      case "campaignRefused":
+      case "campaignSkipped":
         return to.campaignsRefused[event.obstacle].add(1);
       case "vote":
-        return to.votes[event.ballot][event.granted ? "granted" : "refused"].add(1);
+        return to.votes[event.ballot][event.granted ? "granted" : "rejected"].add(1);
       case "voteCounted":
-        return to.votesCounted[event.ballot][event.granted ? "granted" : "refused"].add(1);
-      case "shielded":
+        return to.votesCounted[event.ballot][event.granted ? "granted" : "rejected"].add(1);
+      case "inLease":
         return to.candidatesShielded[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
       case "quorumLost":
         return to.quorumsLost.add(1);
@@ -120,7 +120,7 @@ class Recorder {
         return to.quiescent.set(Number(event.isQuiescent));
       case "stalled":
         return to.stalls[event.part].add(1);
-      case "laterTerm":
+      case "higherTerm":
         return to.laterTerms.add(1);
       case "transfer":
         return to.transfers[event.phase].add(1);
@@ -142,7 +142,7 @@ class Recorder {
         return to.lastIndex.set(event.index - 1);
       case "commit":
         return this.#committed(event.index);
-      case "appendRefused":
+      case "appendMismatch":
         return to.appendsRefused.add(1);
       case "appendRejected":
         return to.appendsRejected.add(1);
@@ -151,21 +151,21 @@ class Recorder {
       case "progress":
         return to.progress[event.cause].add(1);
       case "proposalsDropped":
-        return to.proposalsDropped[event.refusal].add(event.count);
+        return to.proposalsDropped[event.rejection].add(event.count);
       case "configuration":
         to.changes.applied.add(1);
         return this.#setConfiguration(event.configuration, event.index);
       case "changeProposed":
         return to.changes.proposed.add(1);
-      case "changeRefused":
-        to.changesRefused[event.refusal].add(1);
-        return to.changes.refused.add(1);
-      case "changeVoid":
-        return to.changes.void.add(1);
+      case "changeRejected":
+        to.changesRefused[event.rejection].add(1);
+        return to.changes.rejected.add(1);
+      case "changeIgnored":
+        return to.changes.ignored.add(1);
       case "autoLeave":
         return to.changes.leftJoint.add(1);
-      case "changeSettled":
-        return to.changes.settled.add(1);
+      case "changeConfirmed":
+        return to.changes.confirmed.add(1);
       case "snapshot":
         return this.#snapshot(event.phase, event.snapshot);
       case "compact":
@@ -268,14 +268,14 @@ type ElectionLike = Extract<
       | "quiescence"
       | "leader"
       | "campaign"
-      | "campaignRefused"
+      | "campaignSkipped"
       | "vote"
       | "voteCounted"
       | "voteRequested"
-      | "shielded"
+      | "inLease"
       | "quorumLost"
       | "stalled"
-      | "laterTerm"
+      | "higherTerm"
       | "transfer";
   }
 >;

@@ -10,7 +10,7 @@ export type VoteResult = "won" | "lost" | "pending";
  */
 export type MatchIndexOf = (voter: NodeId) => Index;
 
-/** A voter's answer: true for a granted vote, false for a refusal, undefined while there is none. */
+/** A voter's answer: true for a granted vote, false for a rejection, undefined while there is none. */
 export type VoteOf = (voter: NodeId) => boolean | undefined;
 
 /** What no voters at all have committed: everything. It stands aside when the lower of two halves is taken. */

@@ -1,11 +1,11 @@
 import { decodeConfiguration, encodeConfiguration } from "../configuration/index.js";
 import { isWellFormed } from "../core/well-formed.js";
 import {
-  forwardRefusals,
+  forwardRejections,
   type Message,
   type MessageType,
   maxForwardedCommands,
-  readRefusals,
+  readRejections,
   type SnapshotPrefix,
 } from "../messages.js";
 import type { Entry, EntryKind, SnapshotMetadata } from "../types.js";
@@ -33,14 +33,14 @@ const messageTypes: readonly MessageType[] = [
   "ForwardProposalsResponse",
   "Quiesce",
   "Wake",
-  "SnapshotKept",
+  "SnapshotResumeOffset",
 ];
 /**
  * Added to that of an `InstallSnapshot` which is followed by `omitted`, and of a
  * `HeartbeatResponse` which is followed by `work`.
  */
 const sequelFlag = 0x40;
-const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "founding"];
+const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
 /**
  * The least bytes that a message, and an entry, take: a count of them can be checked against what
@@ -133,13 +133,13 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       return writer.u64(message.readRound);
     case "HeartbeatResponse":
       writer.u64(message.readRound);
-      if (message.work === undefined) return;
-      writer.u64(message.work.appliedIndex);
-      return writer.u64(message.work.steps);
+      if (message.applyProgress === undefined) return;
+      writer.u64(message.applyProgress.appliedIndex);
+      return writer.u64(message.applyProgress.steps);
     case "InstallSnapshot":
       writeSnapshot(writer, message.snapshot);
       return message.omitted === undefined ? undefined : writePrefix(writer, message.omitted);
-    case "SnapshotKept":
+    case "SnapshotResumeOffset":
       writer.u64(message.index);
       return writePrefix(writer, message.prefix);
     case "ReadIndex":
@@ -148,7 +148,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "ReadIndexResponse":
       writer.u64(message.requestId);
       writer.u64(message.index);
-      return writeRefusal(writer, message.refusal, readRefusals);
+      return writeRefusal(writer, message.rejection, readRejections);
     case "Quiesce":
       return writer.u64(message.commitIndex);
     case "Wake":
@@ -162,12 +162,13 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u32(message.count);
       writer.u64(message.firstIndex);
       writer.u64(message.entryTerm);
-      return writeRefusal(writer, message.refusal, forwardRefusals);
+      return writeRefusal(writer, message.rejection, forwardRejections);
   }
 }
 
 function flagsOf(message: Message): number {
-  if (message.type === "HeartbeatResponse" && message.work !== undefined) return sequelFlag;
+  if (message.type === "HeartbeatResponse" && message.applyProgress !== undefined)
+    return sequelFlag;
   return message.type === "InstallSnapshot" && message.omitted !== undefined ? sequelFlag : 0;
 }
 
@@ -277,7 +278,7 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
       return { type, group, from, to, term, readRound: reader.u64() };
     case "InstallSnapshot":
       return { type, ...envelope, snapshot: readSnapshot(reader) };
-    case "SnapshotKept":
+    case "SnapshotResumeOffset":
       return { type, ...envelope, index: reader.u64(), prefix: readPrefix(reader) };
     case "ReadIndex":
       return { type, group, from, to, term, requestId: reader.u64(), lease: flag(reader) };
@@ -290,7 +291,7 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
         term,
         requestId: reader.u64(),
         index: reader.u64(),
-        refusal: readRefusal(reader, readRefusals),
+        rejection: readRefusal(reader, readRejections),
       };
     case "Quiesce":
       return { type, ...envelope, commitIndex: reader.u64() };
@@ -322,7 +323,7 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
         count,
         firstIndex,
         entryTerm,
-        refusal: readRefusal(reader, forwardRefusals),
+        rejection: readRefusal(reader, forwardRejections),
       };
     }
   }
@@ -364,18 +365,18 @@ function readCommands(reader: ByteReader): Uint8Array[] {
 /** None is 0. */
 function writeRefusal<Refusal>(
   writer: ByteWriter,
-  refusal: Refusal | null,
+  rejection: Refusal | null,
   known: readonly Refusal[],
 ): void {
-  writer.u8(refusal === null ? 0 : known.indexOf(refusal) + 1);
+  writer.u8(rejection === null ? 0 : known.indexOf(rejection) + 1);
 }
 
 function readRefusal<Refusal>(reader: ByteReader, known: readonly Refusal[]): Refusal | null {
   const number = reader.u8();
   if (number === 0) return null;
-  const refusal = known[number - 1];
-  if (refusal === undefined) throw new MalformedBytes("a refusal is of an unknown kind");
-  return refusal;
+  const rejection = known[number - 1];
+  if (rejection === undefined) throw new MalformedBytes("a rejection is of an unknown kind");
+  return rejection;
 }
 
 function writeSnapshot(writer: ByteWriter, { index, term, configuration }: SnapshotMetadata): void {
@@ -392,7 +393,7 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
   const decoded = decodeConfiguration(reader.bytes(reader.u32()));
   if (!decoded.accepted)
     throw new MalformedBytes(
-      `a snapshot's configuration cannot be read: ${decoded.refusal.message}`,
+      `a snapshot's configuration cannot be read: ${decoded.rejection.message}`,
     );
   return { index, term, configuration: decoded.value };
 }

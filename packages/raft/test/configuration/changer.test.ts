@@ -58,7 +58,7 @@ describe("simple changes", () => {
     for (const change of ["v3 v4", "r1 v3", "l1 v3", "r1 r2 v3"])
       expectRefusal(simpleChange(grow("v1 v2"), 1, steps(change)), "jointRequired");
     const outcome = simpleChange(grow("v1 v2"), 1, steps("r1 v3"));
-    expect(outcome).toMatchObject({ refusal: { nodes: [1, 3] } });
+    expect(outcome).toMatchObject({ rejection: { nodes: [1, 3] } });
   });
 
   it("refuse to remove all voters", () => {

@@ -158,12 +158,12 @@ describe("bytes that are no such record", () => {
       for (let length = 0; length < bytes.length; length++) {
         expect(decode(bytes.subarray(0, length))).toMatchObject({
           accepted: false,
-          refusal: { code: "malformed" },
+          rejection: { code: "malformed" },
         });
       }
       expect(decode(Uint8Array.of(...bytes, 0))).toMatchObject({
         accepted: false,
-        refusal: { code: "malformed" },
+        rejection: { code: "malformed" },
       });
     }
   });
@@ -174,7 +174,7 @@ describe("bytes that are no such record", () => {
       [change, decodeConfigurationChange] as const,
     ]) {
       expect(decode(bytes.with(0, 3))).toMatchObject({
-        refusal: { code: "unknownVersion", message: expect.stringMatching(/version 3.*upgrade/) },
+        rejection: { code: "unknownVersion", message: expect.stringMatching(/version 3.*upgrade/) },
       });
     }
   });
@@ -191,17 +191,17 @@ describe("bytes that are no such record", () => {
     ] as const) {
       expect(decodeConfigurationChange(change.with(at, value))).toMatchObject({
         accepted: false,
-        refusal: { code: "malformed" },
+        rejection: { code: "malformed" },
       });
     }
     expect(decodeConfiguration(configuration.with(1, 2))).toMatchObject({
-      refusal: { code: "malformed" },
+      rejection: { code: "malformed" },
     });
     expect(decodeConfiguration(configuration.with(10 + 7, 0x20))).toMatchObject({
-      refusal: { code: "invalidNodeId" },
+      rejection: { code: "invalidNodeId" },
     });
     expect(decodeConfiguration(configuration.with(10, 2))).toMatchObject({
-      refusal: { code: "inconsistent" },
+      rejection: { code: "inconsistent" },
     });
     expect(decodeConfiguration(configuration.with(1, 1))).toMatchObject({
       accepted: true,
@@ -211,10 +211,10 @@ describe("bytes that are no such record", () => {
 
   it("are refused by their declared lengths before anything is read", () => {
     expect(decodeConfiguration(configuration.with(3, 0xff))).toMatchObject({
-      refusal: { message: expect.stringMatching(/longer than 1024/) },
+      rejection: { message: expect.stringMatching(/longer than 1024/) },
     });
     expect(decodeConfigurationChange(change.with(3, 0xff))).toMatchObject({
-      refusal: { message: expect.stringMatching(/more than 2048/) },
+      rejection: { message: expect.stringMatching(/more than 2048/) },
     });
     const long = new Uint8Array(16 + maxChangeContextBytes + 1);
     long.set(
@@ -225,7 +225,7 @@ describe("bytes that are no such record", () => {
     );
     new DataView(long.buffer).setUint16(14, maxChangeContextBytes + 1, true);
     expect(decodeConfigurationChange(long)).toMatchObject({
-      refusal: { message: expect.stringMatching(/4097 bytes/) },
+      rejection: { message: expect.stringMatching(/4097 bytes/) },
     });
   });
 

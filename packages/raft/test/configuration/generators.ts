@@ -1,12 +1,12 @@
 import fc from "fast-check";
 import { expect } from "vitest";
 import {
+  type ConfigChangeErrorCode,
   type Configuration,
   emptyMembership,
   type MemberChange,
   type Membership,
   type MembershipOutcome,
-  type MembershipRefusalCode,
   simpleChange,
 } from "../../src/configuration/index.js";
 
@@ -36,14 +36,14 @@ export function configurationOf(parts: Partial<Configuration>): Configuration {
 }
 
 export function accepted(outcome: MembershipOutcome): Membership {
-  if (!outcome.accepted) throw new Error(`refused: ${outcome.refusal.message}`);
+  if (!outcome.accepted) throw new Error(`refused: ${outcome.rejection.message}`);
   return outcome.membership;
 }
 
-export function expectRefusal(outcome: MembershipOutcome, code: MembershipRefusalCode): void {
+export function expectRefusal(outcome: MembershipOutcome, code: ConfigChangeErrorCode): void {
   expect(outcome).toMatchObject({
     accepted: false,
-    refusal: { code, message: expect.stringMatching(/\w/) },
+    rejection: { code, message: expect.stringMatching(/\w/) },
   });
 }
 

@@ -47,7 +47,7 @@ export function logFixture(
       return spoil(storage);
     },
     failWrites: () => storage.fail(new Error("EIO")),
-    damage: async () => storage.damage(0),
+    corrupt: async () => storage.corrupt(0),
   };
 }
 
@@ -81,7 +81,7 @@ export function snapshotFixture(
       storage = storage.crash();
       return spoil(storage);
     },
-    damage: async (group, index) => storage.damage(group, index),
+    corrupt: async (group, index) => storage.corrupt(group, index),
   };
 }
 

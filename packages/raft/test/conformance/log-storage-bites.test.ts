@@ -17,7 +17,7 @@ function spoiled(storage: LogStorage, changed: Partial<LogStorage>): LogStorage 
 
 const casesOf = (spoil: Spoil<LogStorage>): readonly ConformanceCase[] =>
   testLogStorage("bug", () => logFixture(promiseScheduler, spoil), {
-    faults: ["failWrites", "damage"],
+    faults: ["failWrites", "corrupt"],
     crashPoints: 40,
   });
 
@@ -260,14 +260,12 @@ const bugs: Readonly<Record<string, { readonly changes: Changes; readonly seenBy
   "damage is taken for the end of the log": {
     changes: (storage) => ({
       load: (group) =>
-        storage
-          .load(group)
-          .catch(() => ({
-            hardState: null,
-            compactedIndex: 0,
-            lastIndex: 0,
-            terms: [{ firstIndex: 0, term: 0 }],
-          })),
+        storage.load(group).catch(() => ({
+          hardState: null,
+          compactedIndex: 0,
+          lastIndex: 0,
+          terms: [{ firstIndex: 0, term: 0 }],
+        })),
     }),
     seenBy: "load rejects rather than leave out what was acknowledged",
   },

@@ -14,7 +14,7 @@ import {
 } from "./fixtures.js";
 
 describe("the memory twins keep their contracts", () => {
-  const faults = ["failWrites", "damage"] as const;
+  const faults = ["failWrites", "corrupt"] as const;
   const suites = [
     testLogStorage("log, durable at once", () => logFixture(null), { faults }),
     testLogStorage("log, durable later", () => logFixture(promiseScheduler), {
@@ -24,7 +24,7 @@ describe("the memory twins keep their contracts", () => {
     testLogStorage("log, loaded first", () => logFixture(promiseScheduler, loadedFirst), {
       faults,
     }),
-    testSnapshotStorage("snapshots", () => snapshotFixture(), { faults: ["damage"] }),
+    testSnapshotStorage("snapshots", () => snapshotFixture(), { faults: ["corrupt"] }),
     testStateMachine("keys and values", {
       create: () => ({ stateMachine: createMemoryKeyValue() }),
       commands: historyOfKeys,

@@ -30,7 +30,7 @@ const writing =
 
 const casesOf = (spoil: Spoil<SnapshotStorage>): readonly ConformanceCase[] =>
   testSnapshotStorage("bug", () => snapshotFixture(spoil), {
-    faults: ["damage"],
+    faults: ["corrupt"],
     largeBytes: 100_000,
   });
 

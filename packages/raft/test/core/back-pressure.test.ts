@@ -15,7 +15,7 @@ function flood(replica: TestReplica, whenProposed: () => void): number {
   const at = { from: 2, to: 1, term: replica.status.currentTerm };
   for (let taken = 0; taken < 100; taken++) {
     replica.step({ proposals: [new Uint8Array(15 * kibibyte)] });
-    if (replica.proposed?.refusal === "tooManyUncommittedBytes") return taken * 15 * kibibyte;
+    if (replica.proposed?.rejection === "tooManyUncommittedBytes") return taken * 15 * kibibyte;
     whenProposed();
     for (const from of [2, 3]) replica.receive(accepted({ ...at, from }, replica.status.lastIndex));
   }
@@ -32,7 +32,7 @@ describe("a leader takes no more than its limit while", () => {
     replica.holdApply = false;
     replica.finishApply();
     replica.step({ proposals: [new Uint8Array(kibibyte)] });
-    expect(replica.proposed).toMatchObject({ count: 1, refusal: null });
+    expect(replica.proposed).toMatchObject({ count: 1, rejection: null });
   });
 
   it("its disk hangs, though the others commit", () => {
@@ -40,7 +40,7 @@ describe("a leader takes no more than its limit while", () => {
     expect(flood(replica, () => undefined)).toBeLessThanOrEqual(options.maxUncommittedBytes);
     replica.flush();
     replica.step({ proposals: [new Uint8Array(kibibyte)] });
-    expect(replica.proposed).toMatchObject({ count: 1, refusal: null });
+    expect(replica.proposed).toMatchObject({ count: 1, rejection: null });
   });
 });
 

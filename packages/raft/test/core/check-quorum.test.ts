@@ -84,7 +84,7 @@ describe("thesis §6.2, check-quorum", () => {
     const change = { index: 2, term: 1, kind: "configuration", data: new Uint8Array() } as const;
     replica.answer({ ...append(at, [1, 1], [1], 2), entries: [change] });
     replica.step({ ticks: 15 });
-    expect(replica.traced("campaignRefused").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
+    expect(replica.traced("campaignSkipped").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
     expect(replica.answer(requestVote({ from: 3, to: 1, term: 2 }, 2, 1))).toMatchObject([
       { granted: true },
     ]);
@@ -152,7 +152,7 @@ describe("forget-leader", () => {
     const replica = follower();
     replica.step({ reads: [{ id: 1, lease: false }] });
     replica.step({ forgetLeader: true });
-    expect(replica.reads).toEqual([{ id: 1, index: null, refusal: "noLeader" }]);
+    expect(replica.reads).toEqual([{ id: 1, index: null, rejection: "noLeader" }]);
   });
 
   it("has no effect on leaders, candidates, and whoever follows nobody", () => {

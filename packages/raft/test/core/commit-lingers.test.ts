@@ -45,14 +45,14 @@ describe("a new commit index", () => {
 
   it("has the driver see to it that there is a next step", () => {
     const { replica } = committing();
-    expect(replica.core.step({}).commitLingers).toBe(false);
+    expect(replica.core.step({}).commitBroadcastPending).toBe(false);
     const lone = leading({ configuration: group([1]) });
-    expect(lone.core.step({ proposals: [bytes("a")] }).commitLingers).toBe(false);
+    expect(lone.core.step({ proposals: [bytes("a")] }).commitBroadcastPending).toBe(false);
     const other = replicating();
     other.step({});
     propose(other, "a");
     other.flush();
-    expect(other.core.step({ messages: [accepted(at, 2)] }).commitLingers).toBe(true);
+    expect(other.core.step({ messages: [accepted(at, 2)] }).commitBroadcastPending).toBe(true);
   });
 
   it("goes at once where the options say so", () => {
@@ -97,6 +97,6 @@ describe("a new commit index", () => {
       readRound: 0,
     });
     expect(told(sent)).toEqual([]);
-    expect(replica.core.step({}).commitLingers).toBe(false);
+    expect(replica.core.step({}).commitBroadcastPending).toBe(false);
   });
 });

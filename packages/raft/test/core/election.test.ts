@@ -170,12 +170,12 @@ describe("election", () => {
     cluster.run(3, { proposals: [bytes("no")] });
     expect(cluster.at(3).core.step({ proposals: [bytes("no")] }).proposed).toMatchObject({
       count: 0,
-      refusal: "transferring",
+      rejection: "transferring",
     });
     cluster.tick(11);
     expect(cluster.at(3).core.step({ proposals: [bytes("yes")] }).proposed).toMatchObject({
       count: 1,
-      refusal: null,
+      rejection: null,
     });
   });
 });

@@ -78,7 +78,7 @@ describe("ballots tell what is committed (departure: the paper's do not)", () =>
     ]);
   });
 
-  it("so does a refusal from an earlier term, which pre-votes never raise (strangers, seed 232253)", () => {
+  it("so does a rejection from an earlier term, which pre-votes never raise (stale-membership, seed 232253)", () => {
     const replica = withChange();
     replica.answer(requestVote({ ...ask, term: 7 }, 0, 0));
     replica.step({ campaign: true });

@@ -59,7 +59,7 @@ describe("thesis §6.4.1, lease reads", () => {
     expect(replica.reads).toEqual([]);
     const [beat] = only("Heartbeat", said);
     replica.receive(heartbeatAnswer(at, beat?.readRound));
-    expect(replica.reads).toEqual([{ id: 1, index: 1, refusal: null }]);
+    expect(replica.reads).toEqual([{ id: 1, index: 1, rejection: null }]);
     expect(readsAt(replica, 155, 2)).toBe(1);
   });
 
@@ -198,7 +198,7 @@ describe("what a lease rests on: the voters' shield", () => {
     replica.step({ ticks: 10 });
     replica.answer(heartbeat(at));
     replica.step({ campaign: true });
-    expect(replica.traced("campaignRefused")).toMatchObject([{ obstacle: "shielding" }]);
+    expect(replica.traced("campaignSkipped")).toMatchObject([{ obstacle: "inLease" }]);
     replica.answer(timeoutNow(at));
     expect(replica.status.role).toBe("candidate");
   });

@@ -61,12 +61,12 @@ describe("the shield that a lease rests on", () => {
       for (const answer of b.answer(beat)) a.answer(answer);
     a.step({ reads: [{ id: 1, lease: true }] });
     expect(a.reads).toMatchObject([{ id: 1, index: expect.any(Number) }]);
-    // What was late arrives: B's question at C, C's refusal, which tells of term 2, at B, and C's request at B.
-    for (const refusal of bound(
+    // What was late arrives: B's question at C, C's rejection, which tells of term 2, at B, and C's request at B.
+    for (const rejection of bound(
       askedByB.flatMap((message) => c.answer(message)),
       2,
     ))
-      b.answer(refusal);
+      b.answer(rejection);
     for (const answer of bound(
       requests.flatMap((message) => b.answer(message)),
       3,

@@ -230,21 +230,21 @@ describe("quorums that change", () => {
     for (const id of [1, 2, 3]) {
       made.at(id).holdApply = false;
       while (made.at(id).applying !== null) made.settle(made.at(id).finishApply());
-      expect(made.at(id).traced("changeVoid")).toMatchObject([{ index: 3 }, { index: 4 }]);
+      expect(made.at(id).traced("changeIgnored")).toMatchObject([{ index: 3 }, { index: 4 }]);
       expect(made.at(id).status.configuration).toEqual(group([1, 3]));
     }
   });
 
   it("bytes that are no change, or no configuration, are void, and bring nobody down", () => {
     const follower = new TestCluster(3).at(2);
-    const entry = (index: number, kind: "founding" | "configuration", data: Uint8Array) => ({
+    const entry = (index: number, kind: "bootstrap" | "configuration", data: Uint8Array) => ({
       index,
       term: 1,
       kind,
       data,
     });
     const entries = [
-      entry(1, "founding", new Uint8Array([1, 9])),
+      entry(1, "bootstrap", new Uint8Array([1, 9])),
       entry(2, "configuration", new Uint8Array()),
       entry(3, "configuration", encodeConfigurationChange(change("l4"))),
     ];
@@ -259,13 +259,13 @@ describe("quorums that change", () => {
       entries,
       leaderCommit: 3,
     });
-    expect(follower.traced("changeVoid")).toMatchObject([{ index: 1 }, { index: 2 }]);
+    expect(follower.traced("changeIgnored")).toMatchObject([{ index: 1 }, { index: 2 }]);
     expect(follower.status.configuration).toEqual(group([1, 2, 3], { learners: [4] }));
   });
 });
 
 describe("a change in the format of a later version", () => {
-  it.each(["founding", "configuration"] as const)(
+  it.each(["bootstrap", "configuration"] as const)(
     "is not taken, or this node would judge quorums by another membership: %s",
     (kind) => {
       const follower = new TestCluster(3).at(2);
@@ -298,7 +298,7 @@ describe("a change that would leave no quorum that is heard of", () => {
     made.tick(500);
     expect(made.change(1, change("r2"), true)).toMatchObject({
       accepted: false,
-      refusal: "wouldLoseQuorum",
+      rejection: "wouldLoseQuorum",
     });
     expect(made.at(1).status.role).toBe("leader");
   });

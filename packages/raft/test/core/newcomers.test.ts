@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { bytes, change, group, TestCluster, TestReplica } from "./cluster.js";
 import { append, install, only, preVote, requestVote, snapshotOf, timeoutNow } from "./messages.js";
 
-const newcomer = { votelessUntil: Number.MAX_SAFE_INTEGER };
+const newcomer = { nonVotingUntilIndex: Number.MAX_SAFE_INTEGER };
 
 /** Node 1 has gone on alone. Nodes 2 and 3, voters once, join again with empty disks, and get the log up to where they still were. */
 function rejoined(): TestCluster {

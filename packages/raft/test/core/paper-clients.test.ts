@@ -15,11 +15,11 @@ describe("Raft §8, client interaction", () => {
         count: 0,
         firstIndex: 2,
         term: 1,
-        refusal: "notLeader",
+        rejection: "notLeader",
       });
       expect(cluster.at(id).core.leaderId).toBe(2);
       expect(cluster.at(id).traced("proposalsDropped")).toEqual([
-        { type: "proposalsDropped", refusal: "notLeader", count: 2, term: 1 },
+        { type: "proposalsDropped", rejection: "notLeader", count: 2, term: 1 },
       ]);
     }
   });
@@ -36,7 +36,7 @@ describe("Raft §8, client interaction", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.run(1, { proposals: [bytes("a"), bytes("b"), bytes("c")] });
-    expect(cluster.at(1).proposed).toEqual({ count: 3, firstIndex: 2, term: 1, refusal: null });
+    expect(cluster.at(1).proposed).toEqual({ count: 3, firstIndex: 2, term: 1, rejection: null });
     expect(cluster.at(1).disk.entries.map(({ index }) => index)).toEqual([1, 2, 3, 4]);
   });
 
@@ -58,7 +58,7 @@ describe("Raft §8, client interaction", () => {
   it("§8: the blank entry of a group's first leader holds the founders' configuration (departure)", () => {
     const cluster = new TestCluster(group([1, 2, 3], { learners: [7] }));
     cluster.elect(1);
-    expect(cluster.at(3).disk.entries).toMatchObject([{ kind: "founding" }]);
+    expect(cluster.at(3).disk.entries).toMatchObject([{ kind: "bootstrap" }]);
     expect(cluster.at(3).status.configuration).toEqual(group([1, 2, 3], { learners: [7] }));
   });
 
@@ -70,7 +70,7 @@ describe("Raft §8, client interaction", () => {
     leader.receive(heartbeatAnswer({ from: 2, to: 1, term: 1 }, beat?.readRound));
     expect(leader.reads).toEqual([]);
     leader.receive(heartbeatAnswer({ from: 5, to: 1, term: 1 }, beat?.readRound));
-    expect(leader.reads).toEqual([{ id: 1, index: 1, refusal: null }]);
+    expect(leader.reads).toEqual([{ id: 1, index: 1, rejection: null }]);
   });
 
   it("§8: a command that was proposed twice is in the log twice: telling them apart is the state machine's", () => {

@@ -100,7 +100,7 @@ describe("Raft §6, cluster membership changes", () => {
     replica.answer(heartbeat({ from: 1, to: 3, term: 1 }, 2));
     replica.step({ ticks: 30 });
     expect(replica.status.role).toBe("follower");
-    expect(replica.traced("campaignRefused").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
+    expect(replica.traced("campaignSkipped").at(-1)).toMatchObject({ obstacle: "unappliedChange" });
     replica.finishApply();
     // It asks the new quorum.
     expect(only("PreVote", replica.step({ ticks: 1 })).map(({ to }) => to)).toEqual([1, 2, 4]);
@@ -121,7 +121,7 @@ describe("Raft §6, cluster membership changes", () => {
     replica.holdApply = true;
     replica.restart();
     replica.step({ campaign: true });
-    expect(replica.traced("campaignRefused")).toMatchObject([{ obstacle: "unappliedChange" }]);
+    expect(replica.traced("campaignSkipped")).toMatchObject([{ obstacle: "unappliedChange" }]);
     replica.finishApply();
     replica.step({ campaign: true });
     expect(replica.status.role).toBe("preCandidate");
@@ -215,7 +215,7 @@ describe("Raft §6, cluster membership changes", () => {
     ]) {
       expect(replica.answer(ask)).toEqual([]);
       expect(replica.status.currentTerm).toBe(1);
-      expect(replica.traced("shielded").at(-1)).toMatchObject({ message: ask, remainingTicks: 1 });
+      expect(replica.traced("inLease").at(-1)).toMatchObject({ message: ask, remainingTicks: 1 });
     }
     replica.step({ ticks: 1 });
     expect(replica.answer(requestVote({ from: 3, to: 1, term: 5 }, 9, 1))).toMatchObject([

@@ -101,7 +101,7 @@ describe("Raft §5.3, log replication: the leader", () => {
     ]);
   });
 
-  it("§5.3: after a refusal it goes back and tries again, to the first entry if need be", () => {
+  it("§5.3: after a rejection it goes back and tries again, to the first entry if need be", () => {
     const leader = leading({ options, log: [1, 1, 1] });
     const first = leader.receive(rejected({ ...at, term: 2 }, 3, 0, 0));
     expect(only("AppendEntries", first)).toMatchObject([
@@ -115,7 +115,7 @@ describe("Raft §5.3, log replication: the leader", () => {
     expect(leader.progress(2)).toMatchObject({ state: "replicate", matchIndex: 4, nextIndex: 5 });
   });
 
-  it("§5.3: one refusal per conflicting term is enough to find where the logs match", () => {
+  it("§5.3: one rejection per conflicting term is enough to find where the logs match", () => {
     // The follower ends with 3 3 3 where the leader has 1 1 ... 1 5: its hint spares the leader four refusals.
     const leader = leading({ options, log: [1, 1, 1, 1, 1, 5] });
     const sent = only("AppendEntries", leader.receive(rejected({ ...at, term: 6 }, 6, 6, 3)));
@@ -258,7 +258,7 @@ describe("Raft §5.3, log replication: followers", () => {
     ["e", [1, 1, 1, 4, 4, 4, 4]],
     ["f", [1, 1, 1, 2, 2, 2, 3, 3, 3, 3, 3]],
   ])(
-    "§5.3, figure 7 (%s): the follower's log becomes the leader's, by at most one refusal per term",
+    "§5.3, figure 7 (%s): the follower's log becomes the leader's, by at most one rejection per term",
     (_, log) => {
       const leader = leading({
         options: { ...options },
@@ -272,7 +272,7 @@ describe("Raft §5.3, log replication: followers", () => {
       for (let round = 0; round < 10 && messages.length > 0; round++)
         messages = leader.receive(...replica.answer(...messages)).filter(({ to }) => to === 2);
       expect(replica.disk.entries).toEqual(leader.disk.entries);
-      expect(replica.traced("appendRefused").length).toBeLessThanOrEqual(2);
+      expect(replica.traced("appendMismatch").length).toBeLessThanOrEqual(2);
     },
   );
 });

@@ -99,7 +99,7 @@ describe("replicate", () => {
     }
   });
 
-  it("a refusal that is older than what was acknowledged since changes nothing", () => {
+  it("a rejection that is older than what was acknowledged since changes nothing", () => {
     const replica = replicating();
     propose(replica, "a");
     replica.receive(accepted(at, 2));
@@ -107,7 +107,7 @@ describe("replicate", () => {
     expect(replica.progress(2)).toMatchObject({ state: "replicate", matchIndex: 2 });
   });
 
-  it("an append that was lost shows by the next one's refusal, and is sent again", () => {
+  it("an append that was lost shows by the next one's rejection, and is sent again", () => {
     const cluster = new TestCluster(3);
     cluster.elect(1);
     cluster.cut(3);

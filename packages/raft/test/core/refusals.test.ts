@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import {
-  type ChangeRefusal,
+  type ChangeRejection,
   leaveJointChange,
   type MemberChange,
   maxConfigurationChanges,
@@ -24,23 +24,23 @@ describe("proposals", () => {
   it("notLeader: followers and candidates take nothing", () => {
     const replica = new TestReplica(1);
     replica.step({ proposals: [bytes("a")] });
-    expect(replica.proposed).toEqual({ count: 0, firstIndex: 1, term: 0, refusal: "notLeader" });
+    expect(replica.proposed).toEqual({ count: 0, firstIndex: 1, term: 0, rejection: "notLeader" });
     replica.step({ campaign: true, proposals: [bytes("a")] });
-    expect(replica.proposed).toMatchObject({ count: 0, refusal: "notLeader" });
+    expect(replica.proposed).toMatchObject({ count: 0, rejection: "notLeader" });
   });
 
   it("removed: a leader that is no member takes nothing", () => {
-    const cluster = new TestCluster(3, { settleChanges: false, stepDownOnRemoval: false });
+    const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
     cluster.run(1, { proposals: [bytes("a")] });
-    expect(cluster.at(1).proposed).toMatchObject({ count: 0, refusal: "removed" });
+    expect(cluster.at(1).proposed).toMatchObject({ count: 0, rejection: "removed" });
   });
 
   it("transferring: nor does one that hands over", () => {
     const replica = leader();
     replica.step({ transferTo: 2, proposals: [bytes("a")] });
-    expect(replica.proposed).toMatchObject({ count: 0, refusal: "transferring" });
+    expect(replica.proposed).toMatchObject({ count: 0, rejection: "transferring" });
   });
 
   it("entryTooLarge: what comes before it is taken, what comes after it is not", () => {
@@ -50,29 +50,29 @@ describe("proposals", () => {
       count: 1,
       firstIndex: 2,
       term: 1,
-      refusal: "entryTooLarge",
+      rejection: "entryTooLarge",
     });
     expect(replica.traced("proposalsDropped")).toMatchObject([
-      { refusal: "entryTooLarge", count: 2 },
+      { rejection: "entryTooLarge", count: 2 },
     ]);
   });
 
   it("tooManyUncommittedBytes: within one step and over several; commits make room again", () => {
     const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 3 * cost });
     replica.step({ proposals: [bytes(""), bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 2, refusal: null });
+    expect(replica.proposed).toMatchObject({ count: 2, rejection: null });
     replica.step({ proposals: [bytes(""), bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 1, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 1, rejection: "tooManyUncommittedBytes" });
     replica.flush();
     replica.receive(accepted(at, 3));
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 2, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 2, rejection: "tooManyUncommittedBytes" });
   });
 
   it("tooManyUncommittedBytes: an entry above the limit is taken when nothing else waits", () => {
     const replica = leader({ maxEntryBytes: 100, maxUncommittedBytes: 100 });
     replica.step({ proposals: [new Uint8Array(100), bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 1, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 1, rejection: "tooManyUncommittedBytes" });
   });
 
   it("tooManyUncommittedBytes: what earlier leaders left counts, and its commit makes no more room than it took", () => {
@@ -99,12 +99,12 @@ describe("proposals", () => {
     replica.answer({ type: "RequestVoteResponse", group: 0, ...at, term: 2, granted: true });
     // Three that were there, and the no-op.
     replica.step({ proposals: [bytes(""), bytes(""), bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 2, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 2, rejection: "tooManyUncommittedBytes" });
     replica.flush();
     replica.answer(accepted({ ...at, term: 2 }, 4));
     expect(replica.status).toMatchObject({ commitIndex: 4, lastIndex: 6 });
     replica.step({ proposals: Array.from({ length: 9 }, () => bytes("")) });
-    expect(replica.proposed).toMatchObject({ count: 4, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 4, rejection: "tooManyUncommittedBytes" });
   });
 
   it("tooManyUncommittedBytes: a leader that leads again begins with what is in its log", () => {
@@ -116,7 +116,7 @@ describe("proposals", () => {
     replica.answer({ type: "RequestVoteResponse", group: 0, ...at, term: 3, granted: true });
     expect(replica.status.role).toBe("leader");
     replica.step({ proposals: [bytes("")] });
-    expect(replica.proposed).toMatchObject({ count: 0, refusal: "tooManyUncommittedBytes" });
+    expect(replica.proposed).toMatchObject({ count: 0, rejection: "tooManyUncommittedBytes" });
   });
 });
 
@@ -129,7 +129,7 @@ describe("changes of the membership", () => {
   const full = group([1, 2, 3], {
     learners: Array.from({ length: maxConfigurationMembers - 3 }, (_, at) => at + 4),
   });
-  const cases: [ChangeRefusal, Parameters<typeof tryChange>[1], typeof joint?][] = [
+  const cases: [ChangeRejection, Parameters<typeof tryChange>[1], typeof joint?][] = [
     ["alreadyJoint", change("l9"), joint],
     ["alreadyJoint", change("l9", "explicit"), joint],
     ["notJoint", leaveJointChange],
@@ -167,13 +167,13 @@ describe("changes of the membership", () => {
 
   it.each(cases)(
     "%s: refused, with a reason, and nothing is appended",
-    (refusal, wanted, configuration) => {
+    (rejection, wanted, configuration) => {
       const replica = leader({}, configuration);
       const { lastIndex } = replica.status;
-      expect(tryChange(replica, wanted)).toMatchObject({ accepted: false, refusal });
+      expect(tryChange(replica, wanted)).toMatchObject({ accepted: false, rejection });
       expect(replica.status.lastIndex).toBe(lastIndex);
-      expect(replica.traced("changeRefused")).toMatchObject([
-        { refusal, reason: expect.stringMatching(/\w+ \w+/) },
+      expect(replica.traced("changeRejected")).toMatchObject([
+        { rejection, reason: expect.stringMatching(/\w+ \w+/) },
       ]);
       // Nothing is under way: a change that fits goes through.
       if (configuration === undefined)
@@ -186,7 +186,7 @@ describe("changes of the membership", () => {
     expect(tryChange(replica, change("l4"))).toMatchObject({ accepted: true, index: 2 });
     expect(tryChange(replica, change("l5"))).toMatchObject({
       accepted: false,
-      refusal: "changePending",
+      rejection: "changePending",
     });
     replica.flush();
     replica.answer(accepted(at, 2));
@@ -196,16 +196,16 @@ describe("changes of the membership", () => {
   it("notLeader, removed, transferring: as for proposals", () => {
     expect(tryChange(new TestReplica(1), change("l4"))).toEqual({
       accepted: false,
-      refusal: "notLeader",
+      rejection: "notLeader",
       reason: "this node is not the leader",
     });
     const handingOver = leader();
     handingOver.step({ transferTo: 2 });
-    expect(tryChange(handingOver, change("l4"))).toMatchObject({ refusal: "transferring" });
-    const cluster = new TestCluster(3, { settleChanges: false, stepDownOnRemoval: false });
+    expect(tryChange(handingOver, change("l4"))).toMatchObject({ rejection: "transferring" });
+    const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
-    expect(tryChange(cluster.at(1), change("l4"))).toMatchObject({ refusal: "removed" });
+    expect(tryChange(cluster.at(1), change("l4"))).toMatchObject({ rejection: "removed" });
   });
 
   describe("wouldLoseQuorum", () => {
@@ -224,13 +224,15 @@ describe("changes of the membership", () => {
       const replica = alone();
       expect(tryChange(replica, change("r2"), true)).toMatchObject({
         accepted: false,
-        refusal: "wouldLoseQuorum",
+        rejection: "wouldLoseQuorum",
         reason:
           "it would leave voters 1, 3, of whom 3 have not been heard of lately, or store nothing, and so no quorum",
       });
-      expect(tryChange(replica, change("v4"), true)).toMatchObject({ refusal: "wouldLoseQuorum" });
+      expect(tryChange(replica, change("v4"), true)).toMatchObject({
+        rejection: "wouldLoseQuorum",
+      });
       expect(tryChange(replica, change("v4 v5 r2"), true)).toMatchObject({
-        refusal: "wouldLoseQuorum",
+        rejection: "wouldLoseQuorum",
       });
     });
 
@@ -246,7 +248,9 @@ describe("changes of the membership", () => {
       replica.flush();
       replica.answer(accepted(at, 2));
       expect(replica.status.configuration.learners).toEqual([4]);
-      expect(tryChange(replica, change("v4"), true)).toMatchObject({ refusal: "wouldLoseQuorum" });
+      expect(tryChange(replica, change("v4"), true)).toMatchObject({
+        rejection: "wouldLoseQuorum",
+      });
       replica.receive(heartbeatAnswer({ ...at, from: 4 }));
       expect(tryChange(replica, change("v4"), true)).toMatchObject({ accepted: true });
     });

@@ -26,7 +26,7 @@ describe("bugs of others", () => {
     // There, heartbeats were handled on a thread of their own. Here there is one step at a time, and it takes messages before proposals.
     const replica = leading();
     replica.step({ messages: [heartbeat({ from: 2, to: 1, term: 7 })], proposals: [bytes("a")] });
-    expect(replica.proposed).toEqual({ count: 0, firstIndex: 2, term: 7, refusal: "notLeader" });
+    expect(replica.proposed).toEqual({ count: 0, firstIndex: 2, term: 7, rejection: "notLeader" });
     replica.flush();
     expect(replica.disk).toMatchObject({
       hardState: { currentTerm: 7 },
@@ -237,7 +237,7 @@ describe("bugs of others", () => {
     cluster.tick(25);
     expect(cluster.change(1, change("r2"), true)).toMatchObject({
       accepted: false,
-      refusal: "wouldLoseQuorum",
+      rejection: "wouldLoseQuorum",
     });
     expect(cluster.change(1, change("r3"), true)).toMatchObject({ accepted: true });
     expect(cluster.at(2).status.configuration).toEqual(group([1, 2]));

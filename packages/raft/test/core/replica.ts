@@ -189,7 +189,9 @@ export class TestReplica {
     this.state.push(...texts(applied));
     return {
       index: to,
-      configurations: applied.filter(({ kind }) => kind === "configuration" || kind === "founding"),
+      configurations: applied.filter(
+        ({ kind }) => kind === "configuration" || kind === "bootstrap",
+      ),
     };
   }
 

@@ -150,17 +150,17 @@ describe("replication", () => {
     const cluster = new TestCluster(3, { maxEntryBytes: 4, maxUncommittedBytes: 2 * 256 + 6 });
     expect(cluster.at(1).core.step({ proposals: [bytes("a")] }).proposed).toMatchObject({
       count: 0,
-      refusal: "notLeader",
+      rejection: "notLeader",
     });
     const leader = cluster.elect(1);
     expect(leader.core.step({ proposals: [bytes("abcde")] }).proposed).toMatchObject({
       count: 0,
-      refusal: "entryTooLarge",
+      rejection: "entryTooLarge",
     });
     const result = leader.core.step({
       proposals: [bytes("abcd"), bytes("ef"), bytes("g")],
     }).proposed;
-    expect(result).toMatchObject({ count: 2, firstIndex: 2, refusal: "tooManyUncommittedBytes" });
+    expect(result).toMatchObject({ count: 2, firstIndex: 2, rejection: "tooManyUncommittedBytes" });
   });
 
   it("drops what contradicts committed entries instead of breaking", () => {
@@ -178,15 +178,13 @@ describe("replication", () => {
       entries: [{ index: 3, term: 9, kind: "command", data: bytes("x") }],
       leaderCommit: 99,
     } as const;
-    cluster
-      .at(3)
-      .step({
-        messages: [
-          forged,
-          { ...forged, leaderCommit: -1 },
-          { ...forged, entries: [{ ...forged.entries[0], index: 7 }] },
-        ],
-      });
+    cluster.at(3).step({
+      messages: [
+        forged,
+        { ...forged, leaderCommit: -1 },
+        { ...forged, entries: [{ ...forged.entries[0], index: 7 }] },
+      ],
+    });
     cluster.at(3).flush();
     expect(cluster.at(3).core.status().commitIndex).toBe(3);
     expect(cluster.at(3).trace.filter(({ type }) => type === "drop")).toHaveLength(2);
@@ -201,10 +199,10 @@ describe("reads", () => {
     cluster.run(1, { reads: [read(7), read(8)] });
     cluster.run(2, { reads: [read(9)] });
     expect(cluster.at(1).reads).toEqual([
-      { id: 7, index: 2, refusal: null },
-      { id: 8, index: 2, refusal: null },
+      { id: 7, index: 2, rejection: null },
+      { id: 8, index: 2, rejection: null },
     ]);
-    expect(cluster.at(2).reads).toEqual([{ id: 9, index: 2, refusal: null }]);
+    expect(cluster.at(2).reads).toEqual([{ id: 9, index: 2, rejection: null }]);
   });
 
   it("does not answer from a leader that was deposed without knowing", () => {
@@ -224,7 +222,7 @@ describe("reads", () => {
   it("refuses at once where no leader is known", () => {
     const cluster = new TestCluster(3);
     cluster.run(2, { reads: [read(1)] });
-    expect(cluster.at(2).reads).toEqual([{ id: 1, index: null, refusal: "noLeader" }]);
+    expect(cluster.at(2).reads).toEqual([{ id: 1, index: null, rejection: "noLeader" }]);
   });
 
   it("waits for the leader's first own commit before it reads", () => {
@@ -235,6 +233,6 @@ describe("reads", () => {
     expect(cluster.at(1).reads).toEqual([]);
     cluster.heal();
     cluster.tick(2);
-    expect(cluster.at(1).reads).toEqual([{ id: 5, index: 1, refusal: null }]);
+    expect(cluster.at(1).reads).toEqual([{ id: 5, index: 1, rejection: null }]);
   });
 });

@@ -95,8 +95,8 @@ describe("a follower takes a snapshot", () => {
     expect(replica.status).toMatchObject({ lastIndex: 0, configuration: group([1, 2, 3]) });
     const reasons = replica.traced("drop").map(({ reason }) => reason);
     expect(reasons).toEqual([
-      "notForUs",
-      "notForUs",
+      "wrongRecipient",
+      "wrongRecipient",
       "malformed",
       "malformed",
       "malformed",
@@ -202,14 +202,14 @@ describe("while a snapshot is restored", () => {
       replica.answer(install(at, snapshotOf(5, 3)));
       const applied = {
         ...replica.applyNow(),
-        configurations: [{ index: 2, term: 1, kind: "founding" as const, data: new Uint8Array() }],
+        configurations: [{ index: 2, term: 1, kind: "bootstrap" as const, data: new Uint8Array() }],
       };
       const restoredIndex = replica.restoreNow();
       // Both may end within one turn.
       if (together) replica.step({ applied, restoredIndex });
       else for (const input of [{ applied }, { restoredIndex }]) replica.step(input);
       expect(replica.status.appliedIndex).toBe(5);
-      expect(replica.traced("changeVoid")).toEqual([]);
+      expect(replica.traced("changeIgnored")).toEqual([]);
     }
   });
 
@@ -223,7 +223,7 @@ describe("while a snapshot is restored", () => {
     replica.finishRestore();
     expect(replica.applying).toMatchObject({ from: 6 });
     replica.step({ ticks: 1 });
-    expect(replica.traced("campaignRefused")).toEqual([]);
+    expect(replica.traced("campaignSkipped")).toEqual([]);
     expect(replica.status.role).toBe("preCandidate");
   });
 

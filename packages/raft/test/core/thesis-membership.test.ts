@@ -17,7 +17,7 @@ describe("thesis §4.1, one server at a time", () => {
         .map(({ configuration }) => configuration),
     ).toEqual([group([1, 2, 3]), group([1, 2, 3, 4])]);
     expect(cluster.at(1).disk.entries.map(({ kind }) => kind)).toEqual([
-      "founding",
+      "bootstrap",
       "configuration",
       "noop",
     ]);
@@ -31,7 +31,7 @@ describe("thesis §4.1, one server at a time", () => {
     expect(cluster.at(1).status).toMatchObject({ commitIndex: 2, appliedIndex: 1 });
     expect(cluster.change(1, change("l5"))).toMatchObject({
       accepted: false,
-      refusal: "changePending",
+      rejection: "changePending",
     });
     cluster.settle(cluster.at(1).finishApply());
     expect(cluster.change(1, change("l5"))).toMatchObject({ accepted: true });
@@ -62,7 +62,7 @@ describe("thesis §4.1, one server at a time", () => {
       granted: true,
     });
     leader.step({ change: { change: change("l5"), mustKeepQuorum: false } });
-    expect(leader.changed).toMatchObject({ accepted: false, refusal: "changePending" });
+    expect(leader.changed).toMatchObject({ accepted: false, rejection: "changePending" });
     leader.answer(accepted({ from: 2, to: 1, term: 2 }, 3));
     expect(leader.status.configuration).toEqual(group([1, 2, 3, 4]));
     leader.step({ change: { change: change("l5"), mustKeepQuorum: false } });
@@ -149,13 +149,16 @@ describe("thesis §4.2, availability", () => {
   });
 
   it("§4.2.2: of a leader that is told to go on when removed (for etcd's scenarios only), nothing is taken any more", () => {
-    const cluster = new TestCluster(3, { settleChanges: false, stepDownOnRemoval: false });
+    const cluster = new TestCluster(3, { confirmChanges: false, stepDownOnRemoval: false });
     cluster.elect(1);
     cluster.change(1, change("r1"));
     expect(cluster.at(1).status.role).toBe("leader");
     cluster.run(1, { proposals: [bytes("a")] });
-    expect(cluster.at(1).proposed).toMatchObject({ count: 0, refusal: "removed" });
-    expect(cluster.change(1, change("v1"))).toMatchObject({ accepted: false, refusal: "removed" });
+    expect(cluster.at(1).proposed).toMatchObject({ count: 0, rejection: "removed" });
+    expect(cluster.change(1, change("v1"))).toMatchObject({
+      accepted: false,
+      rejection: "removed",
+    });
   });
 
   it("§4.2.2 (departure): a removed leader leads until the others know on disk that they can do without it, and hands over", () => {
@@ -167,12 +170,12 @@ describe("thesis §4.2, availability", () => {
     cluster.tick(5);
     expect(cluster.at(2).status.configuration).toEqual(group([1, 2]));
     expect(cluster.at(1).status).toMatchObject({ role: "leader", configuration: group([2]) });
-    expect(cluster.at(1).traced("changeSettled")).toHaveLength(1);
+    expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(1);
     cluster.run(1, { proposals: [bytes("a")] });
-    expect(cluster.at(1).proposed).toMatchObject({ refusal: "transferring" });
+    expect(cluster.at(1).proposed).toMatchObject({ rejection: "transferring" });
     cluster.heal();
     cluster.tick(1);
-    expect(cluster.at(1).traced("changeSettled")).toHaveLength(2);
+    expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(2);
     // At once, and although the removed one is gone for good.
     expect(cluster.leader.id).toBe(2);
     cluster.stop(1);
@@ -187,7 +190,7 @@ describe("thesis §4.2, availability", () => {
     cluster.at(2).holdApply = true;
     cluster.change(1, change("r1"));
     cluster.stop(1);
-    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([
+    expect(cluster.at(2).traced("campaignSkipped")).toMatchObject([
       { obstacle: "unappliedChange" },
     ]);
     cluster.at(2).holdApply = false;
@@ -203,7 +206,7 @@ describe("thesis §4.2, availability", () => {
     cluster.at(2).holdApply = true;
     cluster.change(1, change("v2 r1"));
     cluster.stop(1);
-    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([{ obstacle: "notVoter" }]);
+    expect(cluster.at(2).traced("campaignSkipped")).toMatchObject([{ obstacle: "notVoter" }]);
     cluster.at(2).holdApply = false;
     cluster.settle(cluster.at(2).finishApply());
     expect(cluster.leader.id).toBe(2);
@@ -227,10 +230,10 @@ describe("thesis §4.2, availability", () => {
     cluster.elect(1);
     cluster.filter = (message) => !tellsOfCommit(message, 2);
     cluster.change(1, change("r4"));
-    expect(cluster.at(1).traced("changeSettled")).toHaveLength(1);
+    expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(1);
     cluster.filter = ({ to }) => to !== 3;
     cluster.tick(1);
-    expect(cluster.at(1).traced("changeSettled")).toHaveLength(2);
+    expect(cluster.at(1).traced("changeConfirmed")).toHaveLength(2);
     cluster.stop(1);
     cluster.stop(4);
     cluster.restart(2);
@@ -305,7 +308,7 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     expect(cluster.at(4).state).toEqual(["a"]);
     expect(cluster.change(1, change("v5"))).toMatchObject({
       accepted: false,
-      refusal: "alreadyJoint",
+      rejection: "alreadyJoint",
     });
     expect(cluster.change(1, leaveJointChange)).toMatchObject({ accepted: true });
     expect(cluster.at(4).status.configuration).toEqual(group([1, 2, 3, 4]));
@@ -318,7 +321,7 @@ describe("thesis §4.3, arbitrary changes by joint consensus", () => {
     replica.holdApply = true;
     replica.answer(append({ from: 3, to: 1, term: 2 }, [1, 1], [2], 2));
     replica.step({ campaign: true });
-    expect(replica.traced("campaignRefused").map(({ obstacle }) => obstacle)).toEqual([]);
+    expect(replica.traced("campaignSkipped").map(({ obstacle }) => obstacle)).toEqual([]);
   });
 });
 

@@ -33,9 +33,9 @@ describe("thesis §3.10, leadership transfer", () => {
   it("§3.10: the leader takes no commands and no changes while it hands over", () => {
     const replica = leader();
     replica.step({ transferTo: 2, proposals: [bytes("a")] });
-    expect(replica.proposed).toMatchObject({ count: 0, refusal: "transferring" });
+    expect(replica.proposed).toMatchObject({ count: 0, rejection: "transferring" });
     replica.step({ change: { change: change("l4"), mustKeepQuorum: false } });
-    expect(replica.changed).toMatchObject({ accepted: false, refusal: "transferring" });
+    expect(replica.changed).toMatchObject({ accepted: false, rejection: "transferring" });
     expect(replica.status).toMatchObject({ transferTarget: 2, lastIndex: 1 });
   });
 
@@ -121,7 +121,7 @@ describe("thesis §3.10, leadership transfer", () => {
     }
     replica.step({ ticks: 1, proposals: [bytes("a")] });
     expect(replica.status).toMatchObject({ transferTarget: 0, role: "leader" });
-    expect(replica.proposed).toMatchObject({ count: 1, refusal: null });
+    expect(replica.proposed).toMatchObject({ count: 1, rejection: null });
     expect(phases(replica)).toEqual(["started 2", "timeoutNow 2", "aborted 2"]);
   });
 
@@ -197,12 +197,12 @@ describe("thesis §3.10, leadership transfer", () => {
   it("TimeoutNow is refused by who may not lead: a learner, whoever restores a snapshot, whoever has a change to apply", () => {
     const learner = new TestReplica(4, { configuration: group([1, 2, 3], { learners: [4] }) });
     learner.answer(heartbeat({ from: 1, to: 4, term: 1 }), timeoutNow({ from: 1, to: 4, term: 1 }));
-    expect(learner.traced("campaignRefused")).toMatchObject([{ obstacle: "notVoter" }]);
+    expect(learner.traced("campaignSkipped")).toMatchObject([{ obstacle: "notVoter" }]);
     const behind = new TestReplica(2, { log: [1], hardState: { commitIndex: 1 } });
     behind.holdApply = true;
     behind.restart();
     behind.answer(heartbeat({ from: 1, to: 2, term: 1 }), timeoutNow({ from: 1, to: 2, term: 1 }));
-    expect(behind.traced("campaignRefused")).toMatchObject([{ obstacle: "unappliedChange" }]);
+    expect(behind.traced("campaignSkipped")).toMatchObject([{ obstacle: "unappliedChange" }]);
     const restoring = new TestReplica(2);
     restoring.disk.snapshots.push({ metadata: snapshotOf(5, 1), state: [] });
     restoring.holdRestore = true;
@@ -210,7 +210,7 @@ describe("thesis §3.10, leadership transfer", () => {
       install({ from: 1, to: 2, term: 1 }, snapshotOf(5, 1)),
       timeoutNow({ from: 1, to: 2, term: 1 }),
     );
-    expect(restoring.traced("campaignRefused")).toMatchObject([{ obstacle: "restoring" }]);
+    expect(restoring.traced("campaignSkipped")).toMatchObject([{ obstacle: "restoring" }]);
     restoring.step({ ticks: 50 });
     expect(restoring.status.role).toBe("follower");
     restoring.finishRestore();
@@ -235,7 +235,7 @@ describe("thesis §3.10, leadership transfer", () => {
       messages: [{ ...append({ from: 1, to: 2, term: 1 }, [1, 1], []), entries: [entry] }],
     });
     cluster.run(1, { transferTo: 2 });
-    expect(cluster.at(2).traced("campaignRefused")).toMatchObject([
+    expect(cluster.at(2).traced("campaignSkipped")).toMatchObject([
       { obstacle: "unappliedChange" },
     ]);
     expect(cluster.at(1).status.role).toBe("leader");
@@ -256,7 +256,7 @@ describe("thesis §3.10, leadership transfer", () => {
     if (cluster.leader.id !== 1) cluster.run(cluster.leader.id, { transferTo: 1 });
     expect(cluster.leader.id).toBe(1);
     cluster.run(1, { proposals: [bytes("a")] });
-    expect(cluster.at(1).proposed).toMatchObject({ count: 1, refusal: null });
+    expect(cluster.at(1).proposed).toMatchObject({ count: 1, rejection: null });
   });
 
   it("a joint configuration that waited for the transfer is left when the transfer fails, though nobody proposes anything", () => {

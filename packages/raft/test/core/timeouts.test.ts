@@ -92,8 +92,8 @@ describe("election timeouts", () => {
 
   it("let a campaign that the timer began go on when it is ordered too, and then when they are switched off", () => {
     for (const inputs of [
-      [{ orderCampaign: true }, { enableElection: false }],
-      [{ enableElection: false, orderCampaign: true }],
+      [{ requestCampaign: true }, { enableElection: false }],
+      [{ enableElection: false, requestCampaign: true }],
     ]) {
       const replica = new TestReplica(1);
       replica.step({ ticks: 20 });
@@ -164,7 +164,7 @@ describe("election timeouts", () => {
       replica.step({ ticks: 100 });
       replica.step({ campaign: true });
       expect(replica.status.role).toBe("follower");
-      expect(replica.traced("campaignRefused")).toMatchObject([{ obstacle: "notVoter" }]);
+      expect(replica.traced("campaignSkipped")).toMatchObject([{ obstacle: "notVoter" }]);
     }
     const leaving = new TestReplica(1, {
       configuration: group([2, 3], { votersOutgoing: [1, 2, 3] }),

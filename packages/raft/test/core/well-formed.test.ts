@@ -33,7 +33,7 @@ const refusedRead = {
   ...at,
   requestId: 1,
   index: 0,
-  refusal: "noLeader",
+  rejection: "noLeader",
 } as const;
 const forwarded = {
   type: "ForwardProposalsResponse",
@@ -43,7 +43,7 @@ const forwarded = {
   count: 1,
   firstIndex: 1,
   entryTerm: 1,
-  refusal: null,
+  rejection: null,
 } as const;
 
 /** What JSON makes of `{"toString":1,"valueOf":1}`: it cannot be compared, nor be a key. */
@@ -110,23 +110,23 @@ const malformed: [string, Message][] = [
   ],
   [
     "a read index below 0",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: -1, refusal: null },
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: -1, rejection: null },
   ],
   [
     "a read that has an index and is refused",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 1, refusal: "noLeader" },
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 1, rejection: "noLeader" },
   ],
   [
     "a read that is refused for no reason",
-    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, refusal: null },
+    { type: "ReadIndexResponse", group: 0, ...at, requestId: 1, index: 0, rejection: null },
   ],
   [
     "a read that is refused for a reason that nobody knows",
-    { ...refusedRead, refusal: JSON.parse('"toString"') },
+    { ...refusedRead, rejection: JSON.parse('"toString"') },
   ],
   [
     "forwarded commands that are refused for a reason that nobody knows",
-    { ...forwarded, refusal: JSON.parse('"toString"') },
+    { ...forwarded, rejection: JSON.parse('"toString"') },
   ],
   ["a hole among forwarded commands", { ...forward, commands: new Array<Uint8Array>(1) }],
   ["nothing to forward", { ...forward, commands: [] }],
@@ -154,7 +154,10 @@ describe("messages that make no sense", () => {
       { ...heartbeat(at), group: 1 },
     ])
       replica.answer(message);
-    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual(["notForUs", "notForUs"]);
+    expect(replica.traced("drop").map(({ reason }) => reason)).toEqual([
+      "wrongRecipient",
+      "wrongRecipient",
+    ]);
     expect(replica.status.currentTerm).toBe(0);
   });
 

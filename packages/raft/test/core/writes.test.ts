@@ -38,7 +38,7 @@ describe("what a step has storage write", () => {
       { type: "RequestVoteResponse", granted: true },
     ]);
     replica.receive(requestVote({ ...at, from: 3 }));
-    // The refusal says nothing new: it only waits for the write before it.
+    // The rejection says nothing new: it only waits for the write before it.
     expect(replica.writes[1]).toMatchObject({ sequence: 2, hardState: null, lazy: true });
   });
 
@@ -170,7 +170,7 @@ describe("a write that was done at once", () => {
   it("sets free on a follower, without a step, what the step would have", () => {
     const [short, long] = [follower(), follower()];
     for (const replica of [short, long]) replica.receive(append(at, [0, 0], [1, 1]));
-    expect(short.core.stored(1)).toEqual(long.flush());
+    expect(short.core.completeWrite(1)).toEqual(long.flush());
     expect(short.status).toEqual(long.status);
     // The write is told once.
     expect(short.step({ durableSequence: 1 })).toEqual([]);
@@ -189,7 +189,7 @@ describe("a write that was done at once", () => {
   ])("takes a step if %s", (_, begin) => {
     const replica = follower();
     begin(replica);
-    expect(replica.core.stored(1)).toBeNull();
+    expect(replica.core.completeWrite(1)).toBeNull();
     const long = follower();
     begin(long);
     expect(replica.flush()).toEqual(long.flush());

@@ -93,7 +93,7 @@ export function harmless(victim: Victim): Message {
             term: currentTerm,
             requestId: 2 ** 45,
             index: commitIndex + 1000,
-            refusal: null,
+            rejection: null,
           }
         : {
             type: "HeartbeatResponse",

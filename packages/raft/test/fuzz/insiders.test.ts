@@ -74,7 +74,7 @@ describe("hostile input from members", () => {
       "truncate",
       "commit",
       "snapshot restored",
-      "appendRefused",
+      "appendMismatch",
       "drop secondLeader",
       "drop malformed",
     ]) {

@@ -77,7 +77,7 @@ describe("a node and its peers", () => {
 
   it("keeps its own snapshot until the leader's, which takes its place, is installed", async () => {
     const { log, snapshots, machine } = parts();
-    const lonely = await openLonely({ log, snapshots, machine }, { tailEntries: 2 });
+    const lonely = await openLonely({ log, snapshots, machine }, { trailingEntries: 2 });
     const { node, receiver, pass } = lonely;
     receiver.receive(2, [appended(1, 10, 10)]);
     await pass(10);
@@ -149,7 +149,7 @@ describe("a node and its peers", () => {
       { type: "ReadIndex" }
     >;
     receiver.receive(2, [
-      { type: "ReadIndexResponse", ...head, requestId, index: 5, refusal: null },
+      { type: "ReadIndexResponse", ...head, requestId, index: 5, rejection: null },
     ]);
     await pass(5);
     expect(served).toBeNull();
@@ -182,10 +182,10 @@ describe("a node and its peers", () => {
       firstIndex: 4,
       entryTerm: 1,
     } as const;
-    receiver.receive(3, [{ ...answer, from: 3, count: 0, refusal: "entryTooLarge" }]);
+    receiver.receive(3, [{ ...answer, from: 3, count: 0, rejection: "entryTooLarge" }]);
     await pass(5);
     expect(outcome).toBeNull();
-    receiver.receive(2, [{ ...answer, count: 1, refusal: null }, appended(4, 4, 4)]);
+    receiver.receive(2, [{ ...answer, count: 1, rejection: null }, appended(4, 4, 4)]);
     await pass(10);
     expect(outcome).toBe(4);
     await node.close();
@@ -210,7 +210,7 @@ describe("a node and its peers", () => {
         count: 2 ** 31,
         firstIndex: places[at] ?? 0,
         entryTerm: 1,
-        refusal: null,
+        rejection: null,
       };
       receiver.receive(2, [{ type: "ForwardProposalsResponse", ...head, ...place }]);
     }

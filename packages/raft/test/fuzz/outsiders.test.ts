@@ -73,7 +73,7 @@ describe("hostile input from outside the group", () => {
     expect(seen.get("injected")).toBeGreaterThanOrEqual(messages);
     for (const reason of [
       "malformed",
-      "notForUs",
+      "wrongRecipient",
       "unknownSender",
       "staleTerm",
       "secondLeader",

@@ -23,7 +23,7 @@ export const types: readonly MessageType[] = [
     "ReadIndexResponse",
     "TimeoutNow",
   ] as const),
-  ...(["Quiesce", "Wake", "SnapshotKept"] as const),
+  ...(["Quiesce", "Wake", "SnapshotResumeOffset"] as const),
 ];
 
 export const configurationOf = (parts: Partial<Configuration>): Configuration => ({
@@ -57,7 +57,7 @@ export const otherMember = ({ random, status, members }: Victim): number =>
 
 export function entriesAfter(victim: Victim, prevLogIndex: number, term: number): Entry[] {
   const { random } = victim;
-  const kind = random.pick(["command", "noop", "configuration", "founding"] as const);
+  const kind = random.pick(["command", "noop", "configuration", "bootstrap"] as const);
   return Array.from({ length: random.below(4) }, (_, at) => ({
     index: prevLogIndex + 1 + at,
     term,
@@ -118,12 +118,12 @@ export function plausible(victim: Victim, type: MessageType, from: number, term:
       return {
         ...{ type, ...head, requestId: somewhere(victim) },
         ...(random.chance(0.2)
-          ? { index: 0, refusal: random.pick(["noLeader", "tooManyReads"] as const) }
-          : { index: 1 + somewhere(victim), refusal: null }),
+          ? { index: 0, rejection: random.pick(["noLeader", "tooManyReads"] as const) }
+          : { index: 1 + somewhere(victim), rejection: null }),
       };
     case "Quiesce":
       return { type, ...head, commitIndex: somewhere(victim) };
-    case "SnapshotKept":
+    case "SnapshotResumeOffset":
       return {
         type,
         ...head,
@@ -143,7 +143,7 @@ export function plausible(victim: Victim, type: MessageType, from: number, term:
         count: 1,
         firstIndex: somewhere(victim),
         entryTerm: term,
-        refusal: null,
+        rejection: null,
       };
   }
 }

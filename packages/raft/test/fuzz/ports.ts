@@ -171,7 +171,7 @@ export async function openLonely(
   };
   const node = await openRaftNode({ id: 1, configuration }, ports, {
     tickMs: 10,
-    snapshotEntries: 0,
+    snapshotThreshold: 0,
     snapshotBytes: 0,
     ...options,
   });

@@ -63,11 +63,16 @@ const samples: readonly object[] = [
   { ...head, type: "Heartbeat", commitIndex: 1, readRound: 1 },
   { ...head, type: "HeartbeatResponse", readRound: 1 },
   { ...head, type: "ReadIndex", requestId: 1, lease: false },
-  { ...head, type: "ReadIndexResponse", requestId: 1, index: 1, refusal: null },
+  { ...head, type: "ReadIndexResponse", requestId: 1, index: 1, rejection: null },
   { ...head, type: "TimeoutNow" },
   { ...head, type: "Quiesce", commitIndex: 0 },
   { ...head, type: "Wake" },
-  { ...head, type: "SnapshotKept", index: 1, prefix: { bytes: 1, sha256: new Uint8Array(32) } },
+  {
+    ...head,
+    type: "SnapshotResumeOffset",
+    index: 1,
+    prefix: { bytes: 1, sha256: new Uint8Array(32) },
+  },
   { ...head, type: "ForwardProposals", requestId: 1, commands: [Uint8Array.of(1)] },
   {
     ...head,
@@ -76,7 +81,7 @@ const samples: readonly object[] = [
     count: 1,
     firstIndex: 1,
     entryTerm: 1,
-    refusal: null,
+    rejection: null,
   },
 ];
 
@@ -158,7 +163,7 @@ describe("a program without types", () => {
     for (const odd of spoilt(change)) {
       const outcome = await group.settled(outcomeOf(node.changeMembership(odd as never)));
       if (!(outcome instanceof Error)) continue;
-      expect(String(outcome)).toMatch(/TypeError|CHANGE_REFUSED|RaftError|BUSY/);
+      expect(String(outcome)).toMatch(/TypeError|CHANGE_REJECTED|RaftError|BUSY/);
     }
     for (const odd of oddities) {
       const calls: Promise<unknown>[] = [

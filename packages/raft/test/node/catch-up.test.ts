@@ -31,7 +31,7 @@ function statusOf(
             matchIndex,
             pendingSnapshot,
             heartbeats: matchIndex,
-            work: { appliedIndex: matchIndex, steps: 0 },
+            applyProgress: { appliedIndex: matchIndex, steps: 0 },
             inflight: 0,
             isInflightFull: false,
           },

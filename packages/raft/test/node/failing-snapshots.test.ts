@@ -6,7 +6,7 @@ import { drain, Group, type Member, outcomeOf, set } from "./group.js";
 async function loneVoter(options: RaftNodeOptions = {}): Promise<{ group: Group; member: Member }> {
   const group = await Group.open({
     voters: [1],
-    options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options },
+    options: { snapshotThreshold: 0, snapshotBytes: 0, trailingEntries: 5, ...options },
   });
   const member = await group.elect(1);
   for (let at = 0; at < 20; at++) await group.settled(member.node.propose(set(`key ${at}`)));
@@ -162,12 +162,12 @@ describe("a snapshot that fails", () => {
 
 describe("a leader's own snapshot that is damaged", () => {
   it("is replaced by a new one as soon as a follower needs it, though nothing is proposed any more", async () => {
-    const group = await Group.open({ options: { tailEntries: 1 } });
+    const group = await Group.open({ options: { trailingEntries: 1 } });
     const leader = await group.elect(1);
     group.hub.isolate(3);
     await group.write(leader, 20);
     const { index } = await group.settled(leader.node.snapshot());
-    leader.snapshots.damage(0, index);
+    leader.snapshots.corrupt(0, index);
     group.hub.heal();
     const before = leader.count("progress");
     await group.until(
@@ -179,12 +179,12 @@ describe("a leader's own snapshot that is damaged", () => {
   });
 
   it("is tried again after longer and longer pauses while no new one can be taken", async () => {
-    const group = await Group.open({ options: { tailEntries: 1 } });
+    const group = await Group.open({ options: { trailingEntries: 1 } });
     const leader = await group.elect(1);
     group.hub.isolate(3);
     await group.write(leader, 20);
     const { index } = await group.settled(leader.node.snapshot());
-    leader.snapshots.damage(0, index);
+    leader.snapshots.corrupt(0, index);
     leader.snapshots.create = () => Promise.reject(new Error("ENOSPC"));
     group.hub.heal();
     const failures = (): number =>
@@ -207,7 +207,7 @@ describe("a snapshot that is being read for a follower", () => {
       letRead = resolve;
     });
     const group = await Group.open({
-      options: { tailEntries: 1 },
+      options: { trailingEntries: 1 },
       ports: (id, { snapshots }) => {
         if (id !== 1 || snapshots === undefined) return {};
         const read: SnapshotStorage["read"] = async function* (of, index) {

@@ -15,7 +15,7 @@ const placed = (forward: ForwardProposals | undefined, from: number, term: numbe
   count: 1,
   firstIndex: 1,
   entryTerm: term,
-  refusal: null,
+  rejection: null,
 });
 
 /** Node 1, whose leader is played by the test. */
@@ -170,7 +170,7 @@ describe("what the leader refuses", () => {
       term: 5,
       requestId,
     } as const;
-    leader.say({ ...head, count: 0, firstIndex: 0, entryTerm: 0, refusal: "notLeader" });
+    leader.say({ ...head, count: 0, firstIndex: 0, entryTerm: 0, rejection: "notLeader" });
     await group.pass(2);
     expect(await refused).toMatchObject({
       code: "OCTOPII_RAFT_NOT_LEADER",
@@ -304,7 +304,7 @@ describe("a forwarded proposal in doubt", () => {
       count: 1,
       firstIndex: 1,
       entryTerm: 5,
-      refusal: null,
+      rejection: null,
     };
     leader.say({ type: "ForwardProposalsResponse", ...head, ...place });
     expect(await group.settled(late, 5)).toMatchObject({
@@ -324,7 +324,7 @@ describe("a forwarded proposal in doubt", () => {
       count: 1,
       firstIndex: 1,
       entryTerm: 5,
-      refusal: null,
+      rejection: null,
     };
     leader.say({ type: "ForwardProposalsResponse", ...head, ...place });
     await group.pass(2);

@@ -52,7 +52,7 @@ describe("where every port is done at once, timers and messages get their turns"
     const [taking, restoring] = [new Thread(), new Thread()];
     const group = new Group({
       voters: [1],
-      options: { tailEntries: 0, snapshotBytesPerSecond: 0 },
+      options: { trailingEntries: 0, snapshotBytesPerSecond: 0 },
     });
     await group.start(1, {}, taking.slowState);
     const leader = await group.elect(1);

@@ -18,7 +18,7 @@ it("names its group in every message and every call of a port, so that many grou
     });
   const group = await Group.open({
     group: 7,
-    options: { maxCacheBytes: 1, snapshotEntries: 0, tailEntries: 0 },
+    options: { maxCacheBytes: 1, snapshotThreshold: 0, trailingEntries: 0 },
     ports: (_id, { storage, snapshots }) => ({
       storage: noting("log", storage),
       ...(snapshots !== undefined && { snapshots: noting("snapshots", snapshots) }),

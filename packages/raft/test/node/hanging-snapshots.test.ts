@@ -35,7 +35,7 @@ describe.each(calls)("a snapshot storage whose %s hangs once", (what) => {
   it("is given up when nothing has moved for snapshotStallMs, and the next snapshot is taken", async () => {
     const group = await Group.open({
       voters: [1],
-      options: { snapshotStallMs: 100, snapshotFlushMs: 100 },
+      options: { snapshotStallMs: 100, snapshotSyncMs: 100 },
       ports: (_, { snapshots }) => ({ snapshots: hangingOnce(snapshots as SnapshotStorage, what) }),
     });
     const leader = await group.elect(1);
@@ -50,7 +50,7 @@ describe.each(calls)("a snapshot storage whose %s hangs once", (what) => {
 
   it("does not keep a follower from taking the leader's next one", async () => {
     const group = await Group.open({
-      options: { snapshotStallMs: 100, snapshotFlushMs: 100, tailEntries: 1 },
+      options: { snapshotStallMs: 100, snapshotSyncMs: 100, trailingEntries: 1 },
       ports: (id, { snapshots }) =>
         id === 3 ? { snapshots: hangingOnce(snapshots as SnapshotStorage, what) } : {},
     });
@@ -70,7 +70,7 @@ describe.each(calls)("a snapshot storage whose %s hangs once", (what) => {
   it("does not keep a node from closing", async () => {
     const group = await Group.open({
       voters: [1],
-      options: { snapshotStallMs: 100, snapshotFlushMs: 100 },
+      options: { snapshotStallMs: 100, snapshotSyncMs: 100 },
       ports: (_, { snapshots }) => ({ snapshots: hangingOnce(snapshots as SnapshotStorage, what) }),
     });
     const leader = await group.elect(1);

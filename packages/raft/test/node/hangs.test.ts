@@ -26,7 +26,7 @@ describe("A leader that can do no work", () => {
     leader.node.campaign();
     await group.pass(20);
     expect(leader.events).toContainEqual({
-      type: "campaignRefused",
+      type: "campaignSkipped",
       obstacle: "stalled",
       term: expect.any(Number),
     });

@@ -100,12 +100,12 @@ describe("a new member", () => {
       leader.node.addVoter(3, { membersOnly: true }),
     ].map(outcomeOf);
     expect((await group.settled(removed)).voters).toEqual([1, 2]);
-    const refusal = {
-      code: "OCTOPII_RAFT_CHANGE_REFUSED",
+    const rejection = {
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
       outcome: "failed",
-      details: { refusal: "notMember" },
+      details: { rejection: "notMember" },
     };
-    expect(await group.settled(Promise.all(late))).toMatchObject([refusal, refusal]);
+    expect(await group.settled(Promise.all(late))).toMatchObject([rejection, rejection]);
     expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2], learners: [] });
     await group.close();
   });
@@ -131,7 +131,7 @@ describe("a new member", () => {
     const removed = leader.node.removeMember(4);
     const added = outcomeOf(leader.node.addVoter(4));
     await group.settled(removed);
-    expect(await group.settled(added)).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED" });
+    expect(await group.settled(added)).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REJECTED" });
     expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [] });
     await group.close();
   });
@@ -215,9 +215,9 @@ describe("removeMember", () => {
     await group.pass(250);
     const refused = await group.settled(outcomeOf(leader.node.removeMember(2)));
     expect(refused).toMatchObject({
-      code: "OCTOPII_RAFT_CHANGE_REFUSED",
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
       outcome: "failed",
-      details: { refusal: "wouldLoseQuorum" },
+      details: { rejection: "wouldLoseQuorum" },
     });
     expect((await group.settled(leader.node.removeMember(2, { force: true }))).voters).toEqual([
       1, 3,
@@ -237,8 +237,8 @@ describe("removeMember", () => {
     await group.pass(250);
     const refused = await group.settled(outcomeOf(leader.node.removeMember(2)));
     expect(refused).toMatchObject({
-      code: "OCTOPII_RAFT_CHANGE_REFUSED",
-      details: { refusal: "wouldLoseQuorum" },
+      code: "OCTOPII_RAFT_CHANGE_REJECTED",
+      details: { rejection: "wouldLoseQuorum" },
     });
     log.append = append;
     for (const release of held) release();
@@ -339,7 +339,7 @@ describe("changeMembership", () => {
             }),
           ),
         ),
-      ).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED" });
+      ).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REJECTED" });
     }
     expect(leader.node.stoppedBy).toBeNull();
     await group.close();
@@ -392,7 +392,7 @@ describe("changeMembership", () => {
   });
 
   it("that a snapshot has skipped is in doubt", async () => {
-    const group = await Group.open({ options: { checkQuorum: false, tailEntries: 0 } });
+    const group = await Group.open({ options: { checkQuorum: false, trailingEntries: 0 } });
     const leader = await group.elect(1);
     group.hub.isolate(1);
     const lost = outcomeOf(leader.node.addLearner(4));
@@ -420,7 +420,7 @@ describe("replacing a member", () => {
       [33, 4, "node 33 does not vote"],
     ] as const) {
       const refused = await group.settled(outcomeOf(leader.node.replaceMember(oldId, newId)));
-      expect(refused).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REFUSED", outcome: "failed" });
+      expect(refused).toMatchObject({ code: "OCTOPII_RAFT_CHANGE_REJECTED", outcome: "failed" });
       expect((refused as Error).message).toContain(fact);
     }
     expect(leader.node.status().configuration).toMatchObject({ voters: [1, 2, 3], learners: [] });

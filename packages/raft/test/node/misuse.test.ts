@@ -6,8 +6,8 @@ import {
 } from "../../src/conformance/index.js";
 import {
   openRaftNode,
+  type RaftNodeDependencies,
   type RaftNodeIdentity,
-  type RaftNodePorts,
   resolveRaftNodeOptions,
 } from "../../src/index.js";
 import { Group, outcomeOf, set, votersOf } from "./group.js";
@@ -41,7 +41,7 @@ describe("what the types forbid", () => {
       stateMachine: createMemoryKeyValue(),
     };
     const open = (identity: object, ports: object): Promise<unknown> =>
-      outcomeOf(openRaftNode(identity as RaftNodeIdentity, ports as RaftNodePorts<unknown>));
+      outcomeOf(openRaftNode(identity as RaftNodeIdentity, ports as RaftNodeDependencies<unknown>));
     for (const given of [{}, { configuration: null }, { configuration: { voters: [1] } }]) {
       expect(String(await open({ id: 1, ...given }, whole))).toMatch(
         /^TypeError: The node's configuration .* emptyConfiguration/,
@@ -124,14 +124,14 @@ describe("what the types forbid", () => {
     const whole = [
       "maxQueuedProposals",
       "maxInboxMessages",
-      "snapshotEntries",
+      "snapshotThreshold",
       "snapshotBytes",
-      "tailEntries",
+      "trailingEntries",
       "catchUpRounds",
     ];
     for (const name of whole)
       expect(() => resolveRaftNodeOptions({ [name]: 10.5 })).toThrow(
-        `${name} must be a whole number`,
+        new RegExp(`${name} must be (a positive|an) integer`),
       );
     for (const name of ["tickMs", "requestTimeoutMs", "snapshotStallMs"])
       expect(resolveRaftNodeOptions({ [name]: 10.5 })).toMatchObject({ [name]: 10.5 });

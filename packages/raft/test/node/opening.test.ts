@@ -111,7 +111,7 @@ describe("a node that restarts", () => {
   });
 
   it("goes on as if nothing had been, with its whole group", async () => {
-    const group = await Group.open({ options: { snapshotEntries: 10, tailEntries: 2 } });
+    const group = await Group.open({ options: { snapshotThreshold: 10, trailingEntries: 2 } });
     const leader = await group.elect(1);
     for (let round = 0; round < 5; round++) await group.write(leader, 7, `round ${round}`);
     for (const id of [1, 2, 3]) await group.member(id).crash();
@@ -190,7 +190,7 @@ describe("a node that cannot read its disk", () => {
     const damaged = createMemorySnapshotStorage();
     const writer = await damaged.create(0, snapshotAt(2));
     await writer.commit();
-    damaged.damage(0, 2);
+    damaged.corrupt(0, 2);
     expect(await outcomeOf(open({ last: 3 }, () => ({ snapshots: damaged })))).toMatchObject({
       message: "The snapshot of index 2 of group 0 is damaged.",
     });
@@ -199,7 +199,7 @@ describe("a node that cannot read its disk", () => {
   it("does not start with options or members that make no sense, and names every problem", async () => {
     const group = new Group({});
     await expect(group.start(1, { tickMs: 0, snapshotStallMs: -1 })).rejects.toThrow(
-      /tickMs must be above 0.*snapshotStallMs/,
+      /tickMs must be a number above 0.*snapshotStallMs/,
     );
     await expect(group.start(1, { electionTicks: 1 })).rejects.toThrow(/electionTicks/);
     await expect(new Group({ voters: [1, 1] }).start(1)).rejects.toThrow(RangeError);

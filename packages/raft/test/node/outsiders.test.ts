@@ -71,7 +71,7 @@ describe("commands that are passed on", () => {
     peer.say(forward);
     await group.pass(5);
     expect(peer.heard("ForwardProposalsResponse")).toMatchObject([
-      { count: 0, refusal: "notMember" },
+      { count: 0, rejection: "notMember" },
     ]);
     await group.settled(node.addLearner(3));
     peer.say(forward);
@@ -131,7 +131,7 @@ describe("messages that have no effect", () => {
         count: -1,
         firstIndex: 0,
         entryTerm: 0,
-        refusal: null,
+        rejection: null,
       },
       { type: "InstallSnapshot", group: 0, from: 2, to: 1, term, snapshot: null },
     ] as unknown as Message[];

@@ -5,7 +5,7 @@ import { Group, type Member, outcomeOf, set } from "./group.js";
 const open = (): Promise<Group> =>
   Group.open({ writeMs: 5, options: { maxUncommittedBytes: 8_400, maxEntryBytes: 2_000 } });
 
-/** Has so many callers on each member propose one command after the other, or two milliseconds after a refusal. */
+/** Has so many callers on each member propose one command after the other, or two milliseconds after a rejection. */
 async function overload(
   group: Group,
   members: readonly Member[],
@@ -100,8 +100,8 @@ describe("a leader that is asked for more than it has room for", () => {
       ),
     );
     expect(events.filter(({ type }) => type === "proposalsDropped")).toMatchObject([
-      { refusal: "busy" },
-      { refusal: "entryTooLarge" },
+      { rejection: "busy" },
+      { rejection: "entryTooLarge" },
     ]);
     await group.close();
   });

@@ -84,7 +84,7 @@ describe("a group that has nothing to do", () => {
     await untilQuiet(group);
     await group.member(3).crash();
     expect(await group.settled(outcomeOf(node.removeMember(2)))).toMatchObject({
-      details: { refusal: "wouldLoseQuorum" },
+      details: { rejection: "wouldLoseQuorum" },
     });
     await group.close();
   });

@@ -85,7 +85,7 @@ describe("readIndex (thesis §6.4)", () => {
     );
     await group.until(() => !isWhole);
     const [{ requestId } = { requestId: 0 }] = leader.heard("ReadIndex");
-    leader.say({ ...head, type: "ReadIndexResponse", requestId, index: 1, refusal: null });
+    leader.say({ ...head, type: "ReadIndexResponse", requestId, index: 1, rejection: null });
     await group.pass(5);
     end();
     expect(await group.settled(read)).toBe(true);
@@ -233,7 +233,7 @@ describe("readIndex (thesis §6.4)", () => {
       await group.pass(1);
     }
     expect(asked().filter((id) => id === first)).toHaveLength(2);
-    leader.say({ ...head, type: "ReadIndexResponse", requestId: first, index: 1, refusal: null });
+    leader.say({ ...head, type: "ReadIndexResponse", requestId: first, index: 1, rejection: null });
     expect(await group.settled(early)).toEqual(Array.from({ length: 50 }, () => 1));
     await group.close();
     expect(await Promise.all(late)).toEqual(

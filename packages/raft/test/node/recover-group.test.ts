@@ -9,9 +9,9 @@ import {
   emptyConfiguration,
   encodeConfigurationChange,
   type HardState,
+  inspectGroup,
   recoverGroup,
   type SnapshotMetadata,
-  surveyGroup,
 } from "../../src/index.js";
 import { Group, set, votersOf } from "./group.js";
 
@@ -64,7 +64,7 @@ describe("recovering a group from one disk", () => {
       joint,
       command(5, 3),
     ]);
-    expect(await recoverGroup({ storage }, 1, await surveyGroup({ storage }))).toBe(6);
+    expect(await recoverGroup({ storage }, 1, await inspectGroup({ storage }))).toBe(6);
     const group = new Group({});
     const member = await group.start(1, {}, () => ({ storage }));
     await group.until(() => member.node.status().role === "leader");
@@ -139,7 +139,7 @@ describe("recovering a group from one disk", () => {
       await storage.append(0, hardState, commands(last, 3));
       await storage.compact(0, compacted);
       const disk = { storage, snapshots: await snapshotsOf(...all) };
-      const survey = await surveyGroup(disk);
+      const survey = await inspectGroup(disk);
       expect(survey).toMatchObject({ ...found, commitIndex: Math.max(last, Number(from)) });
       expect(await storage.load(0)).toMatchObject({
         hardState,
@@ -162,26 +162,26 @@ describe("recovering a group from one disk", () => {
 
   it("refuses what nobody can go on with, and a snapshot that cannot be read", async () => {
     const storage = createMemoryLogStorage();
-    const refusal = (message: RegExp) => ({
+    const rejection = (message: RegExp) => ({
       code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
       outcome: "failed",
       message: expect.stringMatching(message),
     });
-    await expect(surveyGroup({ storage })).rejects.toMatchObject(
-      refusal(/^There is nothing in this log .+ take another survivor/),
+    await expect(inspectGroup({ storage })).rejects.toMatchObject(
+      rejection(/^There is nothing in this log .+ take another survivor/),
     );
     const snapshots = await snapshotsOf(snapshotAt(2, 3), snapshotAt(4, 3));
     await storage.append(0, { currentTerm: 3, votedFor: 0, commitIndex: 8 }, commands(8, 3));
-    snapshots.damage(0, 4);
-    await expect(surveyGroup({ storage, snapshots })).rejects.toMatchObject(
-      refusal(/of index 4 .+ is damaged\. .+ take that snapshot away/),
+    snapshots.corrupt(0, 4);
+    await expect(inspectGroup({ storage, snapshots })).rejects.toMatchObject(
+      rejection(/of index 4 .+ is damaged\. .+ take that snapshot away/),
     );
     await storage.compact(0, 3);
-    await expect(surveyGroup({ storage })).rejects.toThrow("give the port snapshots");
+    await expect(inspectGroup({ storage })).rejects.toThrow("give the port snapshots");
     await expect(
-      surveyGroup({ storage, snapshots: createMemorySnapshotStorage() }),
+      inspectGroup({ storage, snapshots: createMemorySnapshotStorage() }),
     ).rejects.toMatchObject(
-      refusal(/begins after entry 3, and no snapshot .+ take another survivor/),
+      rejection(/begins after entry 3, and no snapshot .+ take another survivor/),
     );
   });
 });
@@ -194,7 +194,7 @@ it("recovers no storage by the survey of another, which would cut it short", asy
   await group.close();
   const before = await leader.log.load(0);
   await expect(
-    recoverGroup({ storage: leader.log }, 1, await surveyGroup({ storage: group.member(3).log })),
+    recoverGroup({ storage: leader.log }, 1, await inspectGroup({ storage: group.member(3).log })),
   ).rejects.toThrow(/survey it again/);
   expect(await leader.log.load(0)).toEqual(before);
 });

@@ -76,7 +76,7 @@ describe("proposals that were passed on, and that the network repeats", () => {
     expect(peer.heard("ForwardProposalsResponse")).toEqual([]);
     peer.say({ ...forward, term: currentTerm });
     await group.pass(20);
-    expect(peer.heard("ForwardProposalsResponse")).toMatchObject([{ count: 1, refusal: null }]);
+    expect(peer.heard("ForwardProposalsResponse")).toMatchObject([{ count: 1, rejection: null }]);
     await group.close();
   });
 

@@ -16,7 +16,10 @@ const slow =
 
 /** A lone founder adds a voter, whose state machine does `first` before it restores its snapshot. */
 async function grow(first: (group: Group) => Promise<void>) {
-  const group = await Group.open({ voters: [1], options: { tailEntries: 0, stallTimeouts: 5 } });
+  const group = await Group.open({
+    voters: [1],
+    options: { trailingEntries: 0, stallTimeouts: 5 },
+  });
   const { node } = await group.elect();
   await group.settled(node.propose(set("a")));
   await group.settled(node.snapshot());
@@ -138,7 +141,7 @@ describe("a newcomer that is sent the log", () => {
     );
     expect(outcomes).toMatchObject([
       { voters: [1, 2, 4] },
-      { details: { refusal: "votesAlready" } },
+      { details: { rejection: "alreadyVoter" } },
     ]);
   });
 

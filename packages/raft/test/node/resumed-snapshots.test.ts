@@ -26,7 +26,7 @@ async function catchUp(
     }
   }
   const group: Group = await Group.open({
-    options: { tailEntries: 0, ...options },
+    options: { trailingEntries: 0, ...options },
     ports: (_id, { network }) => ({
       network: {
         ...network,
@@ -119,7 +119,7 @@ describe("a snapshot that breaks off", () => {
 
   it("ends it as well if whole ones arrive, each too late", async () => {
     const group: Group = await Group.open({
-      options: { tailEntries: 0, snapshotEntries: 2, maxCatchUpBytes: 0, catchUpRounds: 3 },
+      options: { trailingEntries: 0, snapshotThreshold: 2, maxCatchUpBytes: 0, catchUpRounds: 3 },
       ports: (_id, { network, scheduler }) => ({
         network: {
           ...network,

@@ -13,7 +13,7 @@ async function leftBehind(
 ): Promise<{ group: Group; leader: Member; behind: Member }> {
   const group = await Group.open({
     ...how,
-    options: { tailEntries: 3, snapshotEntries: 0, snapshotBytes: 0, ...how.options },
+    options: { trailingEntries: 3, snapshotThreshold: 0, snapshotBytes: 0, ...how.options },
   });
   const leader = await group.elect(1);
   const behind = group.member(3);
@@ -134,7 +134,7 @@ describe("a follower that fell behind the compaction (Raft §7)", () => {
   });
 
   it("cannot tell what became of proposals that the snapshot skipped", async () => {
-    const group = await Group.open({ options: { checkQuorum: false, tailEntries: 0 } });
+    const group = await Group.open({ options: { checkQuorum: false, trailingEntries: 0 } });
     const leader = await group.elect(1);
     group.hub.isolate(1);
     const lost = outcomeOf(leader.node.propose(set("lost")));

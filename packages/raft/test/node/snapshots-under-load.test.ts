@@ -49,7 +49,7 @@ async function busyGroup(
 ): Promise<{ group: Group; leader: Member; newcomer: Member }> {
   const group = await Group.open({
     ...how,
-    options: { snapshotEntries: 50, tailEntries: 5, ...options },
+    options: { snapshotThreshold: 50, trailingEntries: 5, ...options },
   });
   const leader = await group.elect(1);
   await group.write(leader, 60);

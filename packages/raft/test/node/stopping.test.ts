@@ -131,7 +131,7 @@ describe("storage that fails (RULE 4)", () => {
 
   it("while the log is compacted, or old snapshots are removed, stops the node", async () => {
     for (const fault of ["compact", "removeBelow"] as const) {
-      const group = await Group.open({ voters: [1], options: { tailEntries: 1 } });
+      const group = await Group.open({ voters: [1], options: { trailingEntries: 1 } });
       const member = await group.elect(1);
       await group.write(member, 5);
       if (fault === "compact") member.log.compact = rejects;
@@ -143,7 +143,7 @@ describe("storage that fails (RULE 4)", () => {
   });
 
   it("while the leader's snapshot is installed stops the node, whose log is as it was", async () => {
-    const group = await Group.open({ options: { tailEntries: 1 } });
+    const group = await Group.open({ options: { trailingEntries: 1 } });
     const leader = await group.elect(1);
     await group.member(3).crash();
     await group.write(leader, 10);
@@ -241,7 +241,7 @@ describe("close", () => {
     });
 
     it("nor a compaction", async () => {
-      const group = await Group.open({ voters: [1], options: { tailEntries: 0 } });
+      const group = await Group.open({ voters: [1], options: { trailingEntries: 0 } });
       const member = await group.elect(1);
       let isCompacted = false;
       member.log.compact = async () => {

@@ -56,7 +56,12 @@ describe("MicroRaft#52, snapshots held in memory", () => {
     const sent = new Flow();
     const restored = new Flow();
     const group = await Group.open({
-      options: { tailEntries: 1, snapshotEntries: 0, snapshotBytes: 0, snapshotBytesPerSecond: 0 },
+      options: {
+        trailingEntries: 1,
+        snapshotThreshold: 0,
+        snapshotBytes: 0,
+        snapshotBytesPerSecond: 0,
+      },
       ports: (id, { stateMachine }) => ({
         snapshots: id === 3 ? nameOnlyStorage(sent, restored) : nameOnlyStorage(taken, sent),
         stateMachine: {

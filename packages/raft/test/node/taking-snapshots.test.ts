@@ -7,7 +7,7 @@ import { Group, keepingLogger, type Member, outcomeOf, set } from "./group.js";
 async function loneVoter(options: RaftNodeOptions = {}): Promise<{ group: Group; member: Member }> {
   const group = await Group.open({
     voters: [1],
-    options: { snapshotEntries: 0, snapshotBytes: 0, tailEntries: 5, ...options },
+    options: { snapshotThreshold: 0, snapshotBytes: 0, trailingEntries: 5, ...options },
   });
   const member = await group.elect(1);
   for (let at = 0; at < 20; at++) await group.settled(member.node.propose(set(`key ${at}`)));
@@ -93,7 +93,7 @@ describe("a snapshot on demand", () => {
   });
 
   it("leaves no older ones behind, also where the log keeps all of its entries", async () => {
-    const { group, member } = await loneVoter({ tailEntries: 1_000 });
+    const { group, member } = await loneVoter({ trailingEntries: 1_000 });
     for (let round = 0; round < 4; round++) {
       await group.settled(member.node.propose(set("again", `${round}`)));
       await group.settled(member.node.snapshot());
@@ -107,7 +107,7 @@ describe("a snapshot on demand", () => {
 
 describe("the policy", () => {
   it("takes one after so many entries", async () => {
-    const { group, member } = await loneVoter({ snapshotEntries: 8, tailEntries: 2 });
+    const { group, member } = await loneVoter({ snapshotThreshold: 8, trailingEntries: 2 });
     await group.pass(3);
     expect(await indexes(member)).toEqual([16]);
     expect(member.node.status().compactedIndex).toBe(14);
@@ -134,7 +134,7 @@ describe("the policy", () => {
 
   it("takes one at a time, and counts on meanwhile", async () => {
     const { group, member } = await loneVoter({
-      snapshotEntries: 10,
+      snapshotThreshold: 10,
       snapshotBytesPerSecond: 4_000,
     });
     let reading = 0;
@@ -190,7 +190,7 @@ describe("while a snapshot is taken", () => {
     const seen: boolean[] = [];
     const group = await Group.open({
       voters: [1],
-      options: { snapshotEntries: 3, tailEntries: 0 },
+      options: { snapshotThreshold: 3, trailingEntries: 0 },
       ports: (_id, { stateMachine, scheduler }) => ({
         stateMachine: {
           apply: async (commands) => {
@@ -224,7 +224,7 @@ describe("while a snapshot is taken", () => {
 });
 
 it("keeps no more of a tail than makes a snapshot due by its bytes", async () => {
-  const { group, member } = await loneVoter({ snapshotBytes: 100_000, tailEntries: 10_000 });
+  const { group, member } = await loneVoter({ snapshotBytes: 100_000, trailingEntries: 10_000 });
   for (let at = 0; at < 100; at++)
     await group.settled(member.node.propose(set("key", "x".repeat(10_000))));
   await group.pass(100);

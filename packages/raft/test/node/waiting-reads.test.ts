@@ -3,7 +3,7 @@ import { Group } from "./group.js";
 
 describe("a read that waits for a follower's state machine", () => {
   it("waits for the restore as well that is to follow its batch", async () => {
-    const group = await Group.open({ options: { tailEntries: 0 } });
+    const group = await Group.open({ options: { trailingEntries: 0 } });
     const leader = await group.elect();
     await group.member(3).crash();
     const pause = (milliseconds: number): Promise<void> =>

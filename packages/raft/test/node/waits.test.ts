@@ -204,7 +204,7 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
       throw failure;
     };
     group.hub.heal();
-    const laterTerm = {
+    const higherTerm = {
       type: "HeartbeatResponse",
       group: 0,
       from: 3,
@@ -213,7 +213,7 @@ describe.each(Object.entries(calls))("%s", (_name, { on, begin, begun, queued, m
       readRound: 0,
     } as const;
     // The leader is to write that there is a later term, the follower an entry.
-    if (on === "leader") group.hub.connect(3).send(1, [laterTerm]);
+    if (on === "leader") group.hub.connect(3).send(1, [higherTerm]);
     else void outcomeOf(group.member(1).node.propose(set("x")));
     expect(await group.settled(call)).toMatchObject({
       code: "OCTOPII_RAFT_STOPPED",

@@ -56,7 +56,7 @@ class Measured {
     if (event.type === "role" && event.role === "leader")
       count("octopii_raft_elections_won_total{}");
     if (event.type === "proposalsDropped")
-      count(`octopii_raft_proposals_dropped_total{reason="${event.refusal}"}`, event.count);
+      count(`octopii_raft_proposals_dropped_total{reason="${event.rejection}"}`, event.count);
     if (event.type === "append") count("octopii_raft_append_batch_entries{}");
     if (event.type === "append")
       for (const { kind } of event.entries)
@@ -65,8 +65,8 @@ class Measured {
       count("octopii_raft_entries_truncated_total{}", event.lastIndex - event.index + 1);
     if (event.type === "snapshot") count(`octopii_raft_snapshots_total{phase="${event.phase}"}`);
     if (event.type === "configuration") count('octopii_raft_changes_total{step="applied"}');
-    if (event.type === "changeRefused")
-      count(`octopii_raft_changes_refused_total{reason="${event.refusal}"}`);
+    if (event.type === "changeRejected")
+      count(`octopii_raft_changes_rejected_total{reason="${event.rejection}"}`);
   }
 }
 

@@ -80,7 +80,7 @@ export class TracedReplica {
       this.apply = null;
       const applied = entries ?? this.disk.view.slice(from, to);
       const configurations = applied.filter(
-        ({ kind }) => kind === "configuration" || kind === "founding",
+        ({ kind }) => kind === "configuration" || kind === "bootstrap",
       );
       messages.push(...this.step({ applied: { index: to, configurations } }));
     }

@@ -11,7 +11,7 @@ describe("random schedules of elections and appends (Raft figure 3)", () => {
       "truncate",
       "appendRejected",
       "quorumLost",
-      "shielded",
+      "inLease",
       "drop staleTerm",
       "proposalsDropped",
     ]) {

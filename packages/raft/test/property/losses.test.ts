@@ -58,7 +58,7 @@ function loseForGood(seed: number): number {
   const cluster = new SimulatedCluster(setup, {
     onEvent: (_, event) => {
       if (event.type === "configuration") known.set(event.index, event.configuration);
-      if (event.type !== "changeSettled" || event.index <= settled.index) return;
+      if (event.type !== "changeConfirmed" || event.index <= settled.index) return;
       settled = { index: event.index, configuration: known.get(event.index) as Configuration };
     },
   });

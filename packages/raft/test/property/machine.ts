@@ -77,7 +77,7 @@ export class SimulatedMachine {
     this.#oracle.applied(this.#id, to, this.#chained);
     inbox.applied(
       to,
-      entries.filter(({ kind }) => kind === "configuration" || kind === "founding"),
+      entries.filter(({ kind }) => kind === "configuration" || kind === "bootstrap"),
     );
   }
 

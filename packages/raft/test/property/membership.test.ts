@@ -10,7 +10,7 @@ describe("random schedules with changes of the membership (Raft §6, thesis chap
     for (const event of [
       "autoLeave",
       "changeProposed",
-      "changeRefused",
+      "changeRejected",
       "snapshot restored",
       "truncate",
     ]) {

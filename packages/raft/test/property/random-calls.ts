@@ -182,8 +182,8 @@ async function openGroup(random: Seeded): Promise<Group> {
   const group = await Group.open({
     writeMs: random.pick([0, 0, 1, 4]),
     options: {
-      snapshotEntries: random.pick([5, 20, 100_000]),
-      tailEntries: random.pick([0, 3, 50]),
+      snapshotThreshold: random.pick([5, 20, 100_000]),
+      trailingEntries: random.pick([0, 3, 50]),
       maxCatchUpBytes: random.pick([0, 2_000, 1e9]),
       maxCacheBytes: random.pick([1, 2_000, 1e8]),
       maxApplyBytes: random.pick([1, 4e6]),

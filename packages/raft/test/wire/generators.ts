@@ -1,5 +1,11 @@
 import fc from "fast-check";
-import type { Configuration, Entry, EntryKind, ForwardRefusal, Message } from "../../src/index.js";
+import type {
+  Configuration,
+  Entry,
+  EntryKind,
+  ForwardRejection,
+  Message,
+} from "../../src/index.js";
 
 /** Terms and indexes go no higher. */
 const count = fc.nat({ max: 2 ** 52 });
@@ -11,7 +17,7 @@ const kinds = [
   "command",
   "noop",
   "configuration",
-  "founding",
+  "bootstrap",
 ] as const satisfies readonly EntryKind[];
 const refusals = [
   null,
@@ -22,7 +28,7 @@ const refusals = [
   "entryTooLarge",
   "busy",
   "notMember",
-] as const satisfies readonly (ForwardRefusal | null)[];
+] as const satisfies readonly (ForwardRejection | null)[];
 
 const appendEntries = fc
   .record({
@@ -116,10 +122,10 @@ const readAnswers = fc
   .record({
     head: fc.record({ ...envelope, requestId: count }),
     outcome: fc.oneof(
-      fc.record({ index: positive, refusal: fc.constant(null) }),
+      fc.record({ index: positive, rejection: fc.constant(null) }),
       fc.record({
         index: fc.constant(0),
-        refusal: fc.constantFrom("noLeader" as const, "tooManyReads" as const),
+        rejection: fc.constantFrom("noLeader" as const, "tooManyReads" as const),
       }),
     ),
   })
@@ -140,8 +146,8 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     installSnapshot,
     fc.tuple(installSnapshot, prefix).map(([offer, omitted]) => ({ ...offer, omitted })),
   ),
-  SnapshotKept: fc.record({
-    type: fc.constant("SnapshotKept" as const),
+  SnapshotResumeOffset: fc.record({
+    type: fc.constant("SnapshotResumeOffset" as const),
     ...envelope,
     index: count,
     prefix,
@@ -172,7 +178,7 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
       type: fc.constant("HeartbeatResponse" as const),
       ...envelope,
       readRound: count,
-      work: fc.record({ appliedIndex: count, steps: count }),
+      applyProgress: fc.record({ appliedIndex: count, steps: count }),
     },
     { requiredKeys: ["type", "group", "from", "to", "term", "readRound"] },
   ),
@@ -204,7 +210,7 @@ const byType: { readonly [Type in Message["type"]]: fc.Arbitrary<Message> } = {
     count: fc.nat(0xffff_ffff),
     firstIndex: count,
     entryTerm: count,
-    refusal: fc.constantFrom(...refusals),
+    rejection: fc.constantFrom(...refusals),
   }),
 };
 

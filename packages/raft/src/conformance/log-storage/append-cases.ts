@@ -52,7 +52,7 @@ async function hardStateAlone(lab: LogLab): Promise<void> {
     append([], hardStateOf(4, 3, 2)),
     append([], hardStateOf(4, 3, 3)),
     append([], hardStateOf(2 ** 50, 2 ** 51, 3)),
-    append([], { ...hardStateOf(2 ** 50, 0, 3), votelessUntil: Number.MAX_SAFE_INTEGER }),
+    append([], { ...hardStateOf(2 ** 50, 0, 3), nonVotingUntilIndex: Number.MAX_SAFE_INTEGER }),
   ];
   for (const [at, operation] of operations.entries()) {
     await bench.perform([operation]);

@@ -5,12 +5,12 @@ import type { LogBench, LogLab } from "./lab.js";
 import { append } from "./model.js";
 
 /** The outcome of an append that may throw, reject, or give nothing. */
-async function outcomeOf(bench: LogBench, from: number): Promise<"acknowledged" | "refused"> {
+async function outcomeOf(bench: LogBench, from: number): Promise<"acknowledged" | "rejected"> {
   try {
     await bench.append(sampleEntries(from, from, 2));
     return "acknowledged";
   } catch {
-    return "refused";
+    return "rejected";
   }
 }
 
@@ -23,11 +23,11 @@ async function finalFailure(lab: LogLab): Promise<void> {
     "the suite was told that the fixture has failWrites",
   );
   bench.fixture.failWrites();
-  assert.equal(await outcomeOf(bench, 6), "refused", "a write that failed is not acknowledged");
+  assert.equal(await outcomeOf(bench, 6), "rejected", "a write that failed is not acknowledged");
   for (let again = 0; again < 3; again++) {
     assert.equal(
       await outcomeOf(bench, 7),
-      "refused",
+      "rejected",
       "nothing is acknowledged after a write that failed, until it is opened anew",
     );
   }
@@ -59,7 +59,7 @@ async function failureAmongWrites(lab: LogLab): Promise<void> {
   );
   bench.fixture.failWrites();
   await all.catch(() => undefined);
-  assert.equal(await outcomeOf(bench, 6), "refused");
+  assert.equal(await outcomeOf(bench, 6), "rejected");
   assert.deepEqual(
     [...acknowledged].sort(),
     [...Array(acknowledged.size).keys()],
@@ -75,8 +75,8 @@ async function damaged(lab: LogLab): Promise<void> {
     append(sampleEntries(1, 40, 1), hardStateOf(1, 1, 20)),
     append(sampleEntries(41, 80, 1)),
   ]);
-  assert.ok(bench.fixture.damage !== undefined, "the suite was told that the fixture has damage");
-  await bench.fixture.damage();
+  assert.ok(bench.fixture.corrupt !== undefined, "the suite was told that the fixture has damage");
+  await bench.fixture.corrupt();
   const opened = async (): Promise<unknown> => {
     await bench.crash();
     return bench.storage.load(0);

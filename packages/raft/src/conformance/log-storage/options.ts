@@ -15,7 +15,7 @@ export interface LogStorageFixture {
   /** The next write fails as if the disk did. See {@link LogStorageSuiteOptions.faults}. */
   failWrites?(): void;
   /** Spoils a record of group 0 that was acknowledged and that others follow. */
-  damage?(): Promise<void>;
+  corrupt?(): Promise<void>;
   /** Runs after the case, whatever came of it: removes what it left. */
   dispose?(): Promise<void>;
 }
@@ -28,5 +28,5 @@ export interface LogStorageSuiteOptions {
   /** At how many points each case that crashes does so. Default 12. */
   readonly crashPoints?: number;
   /** Which faults the fixture can bring about; the cases of the others are left out. Default: none. */
-  readonly faults?: readonly ("failWrites" | "damage")[];
+  readonly faults?: readonly ("failWrites" | "corrupt")[];
 }

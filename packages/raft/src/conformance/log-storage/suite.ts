@@ -20,6 +20,6 @@ export function testLogStorage(
   const { crashPoints = 12, faults = [] } = options;
   const tables = [appendCases, orderCases, installCases];
   if (faults.includes("failWrites")) tables.push(failWritesCases);
-  if (faults.includes("damage")) tables.push(damageCases);
+  if (faults.includes("corrupt")) tables.push(damageCases);
   return casesOf(name, tables, () => new LogLab(factory, crashPoints));
 }

@@ -21,7 +21,7 @@ export interface MemoryLogStorage extends LogStorage {
   /** Every write from now on rejects with `error`, what is under way included; nothing of it is stored. */
   fail(error: unknown): void;
   /** Spoils something that was acknowledged: {@link LogStorage.load} refuses the group from now on, also after a crash. */
-  damage(group: GroupId): void;
+  corrupt(group: GroupId): void;
 }
 
 /** What a crash leaves. */
@@ -95,7 +95,7 @@ class MemoryLog implements MemoryLogStorage {
     for (const { reject } of this.#pending.splice(0)) reject(error);
   }
 
-  damage(group: GroupId): void {
+  corrupt(group: GroupId): void {
     this.#disk.damaged.add(group);
   }
 

@@ -6,7 +6,7 @@ export interface MemorySnapshotStorage extends SnapshotStorage {
   /** The power fails: what was not committed is lost. @returns a storage over what a restart finds; this one commits nothing any more. */
   crash(): MemorySnapshotStorage;
   /** Spoils a complete snapshot: reading it fails from now on. */
-  damage(group: GroupId, index: Index): void;
+  corrupt(group: GroupId, index: Index): void;
 }
 
 interface StoredSnapshot {
@@ -74,7 +74,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
     return new MemorySnapshots(this.#disk);
   }
 
-  damage(group: GroupId, index: Index): void {
+  corrupt(group: GroupId, index: Index): void {
     const stored = this.#ofGroup(group).get(index);
     if (stored !== undefined) stored.isDamaged = true;
   }

@@ -158,8 +158,8 @@ async function writersSideBySide(lab: SnapshotLab): Promise<void> {
 async function damaged(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
   await bench.store(5);
-  assert.ok(bench.fixture.damage !== undefined, "the suite was told that the fixture has damage");
-  await bench.fixture.damage(0, 5);
+  assert.ok(bench.fixture.corrupt !== undefined, "the suite was told that the fixture has damage");
+  await bench.fixture.corrupt(0, 5);
   await assert.rejects(
     bench.read(5),
     notAssertion,

@@ -12,7 +12,7 @@ export interface SnapshotStorageFixture {
   /** Lets a little of what is under way happen; the cases crash after 0, 1, 2… of these. Default: a turn of the promise queue. */
   step?(): Promise<void>;
   /** Spoils the data of a complete snapshot. See {@link SnapshotStorageSuiteOptions.faults}. */
-  damage?(group: GroupId, index: Index): Promise<void>;
+  corrupt?(group: GroupId, index: Index): Promise<void>;
   /** Runs after the case, whatever came of it: removes what it left. */
   dispose?(): Promise<void>;
 }
@@ -27,5 +27,5 @@ export interface SnapshotStorageSuiteOptions {
   /** Size of the large snapshot. Default 1 MiB. */
   readonly largeBytes?: number;
   /** Which faults the fixture can bring about; the cases of the others are left out. Default: none. */
-  readonly faults?: readonly "damage"[];
+  readonly faults?: readonly "corrupt"[];
 }

@@ -16,6 +16,6 @@ export function testSnapshotStorage(
 ): readonly ConformanceCase[] {
   const { crashPoints = 12, largeBytes = 1024 * 1024, faults = [] } = options;
   const tables = [writingCases, keepingCases];
-  if (faults.includes("damage")) tables.push(damageCases);
+  if (faults.includes("corrupt")) tables.push(damageCases);
   return casesOf(name, tables, () => new SnapshotLab(factory, crashPoints, largeBytes));
 }

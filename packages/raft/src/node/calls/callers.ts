@@ -10,7 +10,7 @@ import type { RaftError } from "../../errors.js";
 import type {
   ForwardProposals,
   ForwardProposalsResponse,
-  ForwardRefusal,
+  ForwardRejection,
   Message,
 } from "../../messages.js";
 import { maxForwardedCommands } from "../../messages.js";
@@ -168,26 +168,26 @@ export class Callers<Result> {
   }
 
   proposed(result: ProposalResult): void {
-    this.#dropped(result.refusal ?? "tooManyUncommittedBytes", this.#forwarded.withheldCount);
+    this.#dropped(result.rejection ?? "tooManyUncommittedBytes", this.#forwarded.withheldCount);
     const own = this.#forwarded.judged(result, this.#answer);
-    const isRemoved = own.refusal === "notLeader" && this.#isRemoved;
+    const isRemoved = own.rejection === "notLeader" && this.#isRemoved;
     this.proposals.judged(
-      isRemoved ? { ...own, refusal: "notMember" } : own,
+      isRemoved ? { ...own, rejection: "notMember" } : own,
       this.#host.leaderId(),
     );
   }
 
   /** Refuses a proposal before it is queued. */
-  refuse(waiter: Waiter<Result>, refusal: ForwardRefusal, error: RaftError): void {
+  refuse(waiter: Waiter<Result>, rejection: ForwardRejection, error: RaftError): void {
     waiter.reject(error);
-    this.#dropped(refusal, 1);
+    this.#dropped(rejection, 1);
   }
 
-  #dropped(refusal: ForwardRefusal, count: number): void {
+  #dropped(rejection: ForwardRejection, count: number): void {
     if (count > 0)
       this.#host.trace({
         type: "proposalsDropped",
-        refusal,
+        rejection,
         count,
         term: this.#host.currentTerm(),
       });
@@ -232,12 +232,12 @@ export class Callers<Result> {
     // Whom a leader of old misses, a later one may have added again.
     const exclusion = this.#host.leaderId() === this.#host.id ? "notMember" : "notLeader";
     const before = this.#forwarded.count;
-    const refusal = dropped === null ? this.#forwarded.add(message) : exclusion;
+    const rejection = dropped === null ? this.#forwarded.add(message) : exclusion;
     this.#dropped(
-      refusal ?? "entryTooLarge",
+      rejection ?? "entryTooLarge",
       message.commands.length - (this.#forwarded.count - before),
     );
-    if (refusal !== null) this.#answer(from, requestId, refused(refusal));
+    if (rejection !== null) this.#answer(from, requestId, refused(rejection));
     return dropped;
   }
 
@@ -281,8 +281,8 @@ export class Callers<Result> {
       for (const id of membersOf(event.configuration)) this.#everMembers.add(id);
       if (this.#host.leaderId() !== this.#host.id) this.changes.deposed();
     } else if (event.type === "truncate") this.proposals.truncated(event.index);
-    else if (event.type === "changeSettled") this.changes.settled();
-    else if (event.type === "changeVoid") this.changes.voided(event.index, event.reason);
+    else if (event.type === "changeConfirmed") this.changes.settled();
+    else if (event.type === "changeIgnored") this.changes.voided(event.index, event.reason);
     this.transfers.observe(event);
     this.leaderWaits.observe(event);
   }
@@ -316,7 +316,7 @@ export class Callers<Result> {
   readonly #answer = (
     to: NodeId,
     requestId: number,
-    { count, firstIndex, term: entryTerm, refusal }: PartResult,
+    { count, firstIndex, term: entryTerm, rejection }: PartResult,
   ): void => {
     const { id: from, group } = this.#host;
     const term = this.#host.currentTerm();
@@ -330,7 +330,7 @@ export class Callers<Result> {
       count,
       firstIndex,
       entryTerm,
-      refusal,
+      rejection,
     });
   };
 }
@@ -347,4 +347,4 @@ function endOfBatch(commands: readonly Uint8Array[], from: number, maxBytes: num
 }
 
 const nothing: readonly Uint8Array[] = [];
-const noneAdmitted: ProposalResult = { count: 0, firstIndex: 0, term: 0, refusal: null };
+const noneAdmitted: ProposalResult = { count: 0, firstIndex: 0, term: 0, rejection: null };

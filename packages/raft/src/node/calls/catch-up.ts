@@ -141,7 +141,7 @@ export class CatchUp {
 
   #observe(
     learner: Learner,
-    { matchIndex, nextIndex, pendingSnapshot, work, heartbeats = 0 }: PeerProgress,
+    { matchIndex, nextIndex, pendingSnapshot, applyProgress: work, heartbeats = 0 }: PeerProgress,
     now: number,
   ): void {
     // It was to go on from behind the snapshot.

@@ -6,7 +6,7 @@ import {
   type MemberChangeType,
 } from "../../configuration/index.js";
 import { isNodeId } from "../../configuration/validate.js";
-import type { ChangeRefusal, ChangeRequest, ChangeResult } from "../../core/input-output.js";
+import type { ChangeRejection, ChangeRequest, ChangeResult } from "../../core/input-output.js";
 import { RaftError, type RaftErrorCode } from "../../errors.js";
 import type { Entry, Index, Term } from "../../types.js";
 import {
@@ -32,7 +32,7 @@ interface AppendedChange extends Change {
   configuration: Configuration | null;
 }
 
-const codes: Partial<Record<ChangeRefusal, RaftErrorCode>> = {
+const codes: Partial<Record<ChangeRejection, RaftErrorCode>> = {
   notLeader: "OCTOPII_RAFT_NOT_LEADER",
   removed: "OCTOPII_RAFT_NOT_LEADER",
   transferring: "OCTOPII_RAFT_TRANSFERRING",
@@ -103,18 +103,21 @@ export class Changes {
       });
       return;
     }
-    const { refusal, reason } = result;
-    if (refusal === "changePending" || refusal === "waking") {
+    const { rejection, reason } = result;
+    if (rejection === "changePending" || rejection === "waking") {
       // Its turn has not come yet.
       this.#isBlocked = true;
-      this.#isWaking = refusal === "waking";
+      this.#isWaking = rejection === "waking";
       this.#queued.unshift(change);
       return;
     }
-    const code = codes[refusal] ?? "OCTOPII_RAFT_CHANGE_REFUSED";
+    const code = codes[rejection] ?? "OCTOPII_RAFT_CHANGE_REJECTED";
     const message = `The membership was not changed: ${reason}.`;
     change.waiter.reject(
-      new RaftError(code, message, { outcome: "failed", details: { refusal, leaderId } }),
+      new RaftError(code, message, {
+        outcome: "failed",
+        details: { rejection, leaderId },
+      }),
     );
   }
 
@@ -166,9 +169,9 @@ export class Changes {
   voided(index: Index, reason: string): void {
     const message = `The membership was not changed: ${reason}.`;
     const refused = (): RaftError =>
-      new RaftError("OCTOPII_RAFT_CHANGE_REFUSED", message, {
+      new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
         outcome: "failed",
-        details: { refusal: "changeVoid" },
+        details: { rejection: "changeIgnored" },
       });
     this.#reject((change) => change.index === index, refused);
   }

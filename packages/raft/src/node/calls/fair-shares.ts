@@ -3,7 +3,7 @@ import { entryMemoryBytes, type Index } from "../../types.js";
 
 /** What of the room is divided. The rest stays free for whoever comes next. */
 const divided = 0.9;
-/** For so long after a refusal a member counts as one that wants more: one whole tick at least. */
+/** For so long after a rejection a member counts as one that wants more: one whole tick at least. */
 const wantingTicks = 2;
 
 /** What one member's commands take of the leader's room. */
@@ -30,7 +30,7 @@ export class FairShares {
   #scarceTicks = 0;
   #ticks = 0;
 
-  /** @param memoryTicks - for how long a refusal is remembered. */
+  /** @param memoryTicks - for how long a rejection is remembered. */
   constructor(maxBytes: number, memoryTicks: number) {
     this.#maxBytes = maxBytes;
     this.#memoryTicks = memoryTicks;

@@ -70,10 +70,10 @@ export class Forwarding<Result> {
     this.#remove(message.requestId, forwarded);
     this.#answeredId = Math.max(this.#answeredId, message.requestId);
     this.#answeredAt = null;
-    const { count, firstIndex, entryTerm: term, refusal } = message;
+    const { count, firstIndex, entryTerm: term, rejection } = message;
     // Whoever refuses because it does not lead is not whom to ask.
-    const leaderId = refusal === "notLeader" || refusal === "removed" ? 0 : message.from;
-    this.#proposals.place(forwarded.waiters, { count, firstIndex, term, refusal }, leaderId);
+    const leaderId = rejection === "notLeader" || rejection === "removed" ? 0 : message.from;
+    this.#proposals.place(forwarded.waiters, { count, firstIndex, term, rejection }, leaderId);
   }
 
   /**

@@ -1,13 +1,13 @@
 import type { NodeId } from "@octopii/interfaces";
 import { RaftError, type RaftErrorCode } from "../../errors.js";
-import type { ForwardRefusal } from "../../messages.js";
+import type { ForwardRejection } from "../../messages.js";
 import { withItem } from "../../short-list.js";
 import type { Entry, Index, Term } from "../../types.js";
 import { leadershipLost, removed, resultMissed, timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 import { WaitingEntries } from "./waiting-entries.js";
 
-const refusals: Record<ForwardRefusal, { code: RaftErrorCode; message: string }> = {
+const refusals: Record<ForwardRejection, { code: RaftErrorCode; message: string }> = {
   notLeader: {
     code: "OCTOPII_RAFT_NOT_LEADER",
     message: "This node is not the leader; send the proposal to the leader.",
@@ -46,7 +46,7 @@ interface Judgement {
   readonly count: number;
   readonly firstIndex: Index;
   readonly term: Term;
-  readonly refusal: ForwardRefusal | null;
+  readonly rejection: ForwardRejection | null;
 }
 
 /** Proposals on their way: queued for the next turn, then in somebody's log and waiting to be applied here. */
@@ -116,14 +116,14 @@ export class Proposals<Result> {
   /** Whoever's log it is, the first `count` of the waiters have entries in it. */
   place(
     waiters: readonly Waiter<Result>[],
-    { count, firstIndex, term, refusal }: Judgement,
+    { count, firstIndex, term, rejection }: Judgement,
     leaderId: NodeId,
   ): void {
     const placed = Math.min(count, waiters.length);
     for (let i = 0; i < placed; i++)
       this.#place(firstIndex + i, term, waiters[i] as Waiter<Result>);
     if (placed === waiters.length) return;
-    const { code, message } = refusals[refusal ?? "busy"];
+    const { code, message } = refusals[rejection ?? "busy"];
     for (let i = placed; i < waiters.length; i++) {
       waiters[i]?.reject(
         new RaftError(code, message, { outcome: "failed", details: { leaderId } }),

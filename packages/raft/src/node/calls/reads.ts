@@ -82,8 +82,8 @@ export class Reads {
     const question = this.#forget(read.id);
     if (question === undefined) return;
     for (const waiter of question.waiters) {
-      if (read.refusal !== null)
-        waiter.reject(read.refusal === "noLeader" ? noLeader() : busy("reads"));
+      if (read.rejection !== null)
+        waiter.reject(read.rejection === "noLeader" ? noLeader() : busy("reads"));
       else if (read.index <= readableIndex) waiter.resolve(read.index);
       else this.#awaitingApply.push({ waiter, index: read.index });
     }

@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { ProposalResult } from "../../core/input-output.js";
-import type { ForwardProposals, ForwardRefusal } from "../../messages.js";
+import type { ForwardProposals, ForwardRejection } from "../../messages.js";
 import type { Index, Term } from "../../types.js";
 import type { FairShares } from "./fair-shares.js";
 import { TakenRequests } from "./taken-requests.js";
@@ -14,7 +14,7 @@ export interface PartResult {
   readonly count: number;
   readonly firstIndex: Index;
   readonly term: Term;
-  readonly refusal: ForwardRefusal | null;
+  readonly rejection: ForwardRejection | null;
 }
 
 /** What of a member's batch the core is to judge. */
@@ -62,7 +62,7 @@ export class ForwardedBatches {
    * Takes the commands of a batch, up to the first that is too large: given to the core, that one would take all behind it down, other members'
    * too. @returns why nothing of it was taken; null if something was.
    */
-  add({ from, requestId, commands: all }: ForwardProposals): ForwardRefusal | null {
+  add({ from, requestId, commands: all }: ForwardProposals): ForwardRejection | null {
     const tooLarge = all.findIndex(({ length }) => length > this.#maxEntryBytes);
     if (tooLarge === 0) return "entryTooLarge";
     const commands = tooLarge < 0 ? all : all.slice(0, tooLarge);
@@ -116,7 +116,7 @@ export class ForwardedBatches {
       answer(
         batch.from,
         batch.requestId,
-        batch.isCut && part.refusal === null ? { ...part, refusal: "entryTooLarge" } : part,
+        batch.isCut && part.rejection === null ? { ...part, rejection: "entryTooLarge" } : part,
       );
       offset += admitted.length;
     }
@@ -137,14 +137,14 @@ export class ForwardedBatches {
   ): PartResult {
     const count = Math.max(0, Math.min(admitted.length, result.count - offset));
     const firstIndex = result.firstIndex + offset;
-    const refusal = count < wanted ? (result.refusal ?? "tooManyUncommittedBytes") : null;
+    const rejection = count < wanted ? (result.rejection ?? "tooManyUncommittedBytes") : null;
     this.#shares.judged(member, admitted, count, firstIndex);
-    if (refusal === "tooManyUncommittedBytes") this.#shares.ranShort(member);
-    return { count, firstIndex, term: result.term, refusal };
+    if (rejection === "tooManyUncommittedBytes") this.#shares.ranShort(member);
+    return { count, firstIndex, term: result.term, rejection };
   }
 }
 
 /** Nothing of it was taken. */
-export function refused(refusal: ForwardRefusal): PartResult {
-  return { count: 0, firstIndex: 0, term: 0, refusal };
+export function refused(rejection: ForwardRejection): PartResult {
+  return { count: 0, firstIndex: 0, term: 0, rejection };
 }

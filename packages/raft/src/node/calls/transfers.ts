@@ -71,7 +71,7 @@ export class Transfers {
     if (phase === "started" || phase === "repeated")
       for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
     const why =
-      phase === "refused"
+      phase === "rejected"
         ? "the target is not a voter or is already the leader"
         : phase === "aborted"
           ? "it was not elected within an election timeout, or is no voter any more"
@@ -79,7 +79,7 @@ export class Transfers {
             ? "another transfer was asked for"
             : null;
     if (why === null) return;
-    const outcome = phase !== "refused" && target === this.#toldTarget ? "unknown" : "failed";
+    const outcome = phase !== "rejected" && target === this.#toldTarget ? "unknown" : "failed";
     this.#settle(
       (pending) => pending.target === target && (pending.isBegun || phase !== "aborted"),
       ({ waiter }) => waiter.reject(failed(why, outcome)),

@@ -1,3 +1,4 @@
+import { addAbortListener, removeAbortListener } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Term } from "../../types.js";
 import { misuseOf } from "../refusals.js";
@@ -32,43 +33,12 @@ export interface LearnerOptions extends ChangeOptions {
   readonly keepVote?: boolean;
 }
 
-/** Who waits under one signal. Calls may share it by the thousand, and each listener would cost more than the one before. */
-class SharedSignal {
-  static readonly #known = new WeakMap<AbortSignal, SharedSignal>();
-  readonly #signal: AbortSignal;
-  readonly #waiters = new Set<Waiter<never>>();
-  readonly #onAbort = (): void => {
-    for (const waiter of this.#waiters) waiter.reject(this.#signal.reason);
-  };
-
-  constructor(signal: AbortSignal) {
-    this.#signal = signal;
-    SharedSignal.#known.set(signal, this);
-  }
-
-  static of(signal: AbortSignal): SharedSignal {
-    return SharedSignal.#known.get(signal) ?? new SharedSignal(signal);
-  }
-
-  add(waiter: Waiter<never>): void {
-    if (this.#waiters.size === 0)
-      this.#signal.addEventListener("abort", this.#onAbort, { once: true });
-    this.#waiters.add(waiter);
-  }
-
-  /** Leaves nothing on the signal when nobody waits any more. */
-  remove(waiter: Waiter<never>): void {
-    this.#waiters.delete(waiter);
-    if (this.#waiters.size === 0) this.#signal.removeEventListener("abort", this.#onAbort);
-  }
-}
-
 /** One caller's promise, settled once, by whichever comes first. */
 export class Waiter<Value> {
   readonly deadline: number;
   readonly #resolve: (value: Value) => void;
   readonly #reject: (error: unknown) => void;
-  readonly #signal: SharedSignal | undefined;
+  readonly #signal: AbortSignal | undefined;
   settled = false;
   /** The term of the entry that it waits for, once there is one. */
   term: Term = 0;
@@ -82,9 +52,8 @@ export class Waiter<Value> {
     this.deadline = deadline;
     this.#resolve = resolve;
     this.#reject = reject;
-    if (signal === undefined) return;
-    this.#signal = SharedSignal.of(signal);
-    this.#signal.add(this);
+    this.#signal = signal;
+    if (signal !== undefined) addAbortListener(signal, this);
   }
 
   resolve(value: Value): void {
@@ -93,6 +62,10 @@ export class Waiter<Value> {
 
   reject(error: unknown): void {
     if (this.#settle()) this.#reject(error);
+  }
+
+  onAbort(reason: unknown): void {
+    this.reject(reason);
   }
 
   /** Rejects it if its time is up. @returns whether it is settled. */
@@ -104,7 +77,7 @@ export class Waiter<Value> {
   #settle(): boolean {
     if (this.settled) return false;
     this.settled = true;
-    this.#signal?.remove(this);
+    if (this.#signal !== undefined) removeAbortListener(this.#signal, this);
     return true;
   }
 }

@@ -1,5 +1,5 @@
 import type { Timer } from "@octopii/interfaces";
-import type { Heartbeat, InstallSnapshot, SnapshotKept } from "../../messages.js";
+import type { Heartbeat, InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { SnapshotWriter } from "../../ports.js";
 import type { TraceEvent } from "../../trace.js";
 import type { Term } from "../../types.js";
@@ -25,7 +25,7 @@ export class SnapshotReceptions {
     readonly given: AbortController;
     readonly ended: Promise<unknown>;
   } | null = null;
-  #kept: (Unfinished & { readonly report: SnapshotKept; timer: Timer }) | null = null;
+  #kept: (Unfinished & { readonly report: SnapshotResumeOffset; timer: Timer }) | null = null;
 
   constructor(work: SnapshotWork) {
     this.#work = work;
@@ -51,7 +51,7 @@ export class SnapshotReceptions {
   }
 
   /** What goes ahead of the answer to a heartbeat, which has the leader send its snapshot again; null for nothing. */
-  reportFor({ from, term }: Heartbeat): SnapshotKept | null {
+  reportFor({ from, term }: Heartbeat): SnapshotResumeOffset | null {
     const kept = this.#kept;
     if (kept === null || kept.report.to !== from || kept.report.term !== term) return null;
     kept.timer.cancel();
@@ -170,7 +170,7 @@ export class SnapshotReceptions {
       ...unfinished,
       timer,
       report: {
-        type: "SnapshotKept",
+        type: "SnapshotResumeOffset",
         group,
         from: to,
         to: from,

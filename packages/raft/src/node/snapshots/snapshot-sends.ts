@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotReport } from "../../core/input-output.js";
-import type { InstallSnapshot, SnapshotKept } from "../../messages.js";
+import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { Index, SnapshotMetadata } from "../../types.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
 import { snapshotFailed } from "../refusals.js";
@@ -32,7 +32,7 @@ interface Tries {
   /** What could be left out of it last. */
   omittedBytes: number;
   /** What the follower has of it, by its own word. */
-  kept: SnapshotKept | null;
+  kept: SnapshotResumeOffset | null;
 }
 
 /**
@@ -74,7 +74,7 @@ export class SnapshotSends {
   }
 
   /** It counts for the next try. */
-  kept(message: SnapshotKept): void {
+  kept(message: SnapshotResumeOffset): void {
     const tries = this.#tries.get(message.from);
     if (tries !== undefined) tries.kept = message;
   }
@@ -172,7 +172,7 @@ export class SnapshotSends {
   async #resume(
     message: InstallSnapshot,
     tries: Tries,
-    { index, term, prefix }: SnapshotKept,
+    { index, term, prefix }: SnapshotResumeOffset,
     given: AbortSignal,
   ): Promise<boolean> {
     const { to, snapshot } = message;

@@ -50,10 +50,10 @@ export class SnapshotWork {
   }
 
   watchdog(): Watchdog {
-    const { snapshotStallMs, snapshotFlushMs } = this.config;
+    const { snapshotStallMs, snapshotSyncMs } = this.config;
     return new Watchdog(
       this.ports.scheduler,
-      { stallMs: snapshotStallMs, flushMs: snapshotFlushMs },
+      { stallMs: snapshotStallMs, flushMs: snapshotSyncMs },
       this.stopping,
     );
   }

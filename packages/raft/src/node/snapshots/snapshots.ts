@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { begun } from "../../begun.js";
 import { membersOf } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
-import type { InstallSnapshot, SnapshotKept } from "../../messages.js";
+import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { SnapshotWriter } from "../../ports.js";
 import type { TraceEvent } from "../../trace.js";
 import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
@@ -81,9 +81,9 @@ export class Snapshots {
     this.#bytesSince += bytes;
     this.#retained.applied(bytes);
     if (this.#taking !== null || this.#work.ports.stateMachine.snapshot === undefined) return false;
-    const { snapshotEntries, snapshotBytes } = this.#work.config;
+    const { snapshotThreshold, snapshotBytes } = this.#work.config;
     return (
-      (snapshotEntries > 0 && this.#entriesSince >= snapshotEntries) ||
+      (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold) ||
       (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes)
     );
   }
@@ -136,9 +136,9 @@ export class Snapshots {
     // One from the leader may have overtaken it.
     if (this.#work.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
-    const { tailEntries, snapshotBytes } = this.#work.config;
+    const { trailingEntries, snapshotBytes } = this.#work.config;
     const wanted = Math.max(
-      metadata.index - tailEntries,
+      metadata.index - trailingEntries,
       snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
     );
     const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) =>
@@ -161,7 +161,7 @@ export class Snapshots {
   }
 
   /** A follower has kept the beginning of one that broke off. */
-  kept(message: SnapshotKept): void {
+  kept(message: SnapshotResumeOffset): void {
     this.#sends.kept(message);
   }
 
