@@ -1,12 +1,13 @@
 /**
- * Which package may import which (docs/ARCHITECTURE.md draws it). `pnpm check` runs it by scripts/check/arrows.ts, and
- * scripts/test/arrows.test.ts proves that every rule bites.
+ * Which package may import which (docs/ARCHITECTURE.md draws it). `pnpm check` runs it by tools/lint/dependency-rules.ts, and
+ * tools/lint/test/dependency-rules.test.ts proves that every rule bites.
  *
  * packages: workspace packages; lazy: those only by `import()` or as types; npm: packages from the registry.
  * Every package may import the types of `interfaces`, and all but two may import `system`, whose code their builds carry inside.
  */
 const arrows = {
   interfaces: { system: false },
+  common: { system: false },
   system: { system: false },
   testing: { system: false },
   raft: {},
@@ -37,7 +38,7 @@ const sources = (names) => `^packages/${either(names)}/(src|dist)/`;
 
 function rulesOf(name) {
   const { packages = [], lazy = [], npm = [], system = true } = arrows[name];
-  const allowed = [name, "interfaces", ...packages, ...lazy, ...(system ? ["system"] : [])];
+  const allowed = [name, "interfaces", "common", ...packages, ...lazy, ...(system ? ["system"] : [])];
   const from = { path: `^packages/${name}/src/` };
   const rules = [
     {
@@ -117,7 +118,7 @@ module.exports = {
       comment: "an example imports published packages by name, as a user would",
       severity: "error",
       from: { path: "^examples/([^/]+)/" },
-      to: { path: "^(packages/system|scripts|bench|examples)/", pathNot: "^examples/$1/" },
+      to: { path: "^(packages/common|packages/system|scripts|bench|examples)/", pathNot: "^examples/$1/" },
     },
     {
       name: "no-deep-import-outside",

@@ -11,6 +11,6 @@ export const base: Options = {
   splitting: true,
   silent: true,
   removeNodeProtocol: false,
-  // @octopii/system is private to the workspace: each package carries the few lines of it that it uses.
-  noExternal: ["@octopii/system"],
+  // These packages are private, so each published package bundles the parts that it uses.
+  noExternal: ["@octopii/common", "@octopii/system"],
 };

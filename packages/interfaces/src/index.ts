@@ -1,9 +1,16 @@
 /**
- * The ports that two or more Octopii packages share. Types only: importing this package loads no code.
+ * The interfaces that several Octopii packages share. Types only: this package has no runtime code.
  *
  * @packageDocumentation
  */
-export type { CodedError, Outcome } from "./errors.js";
+export type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  InvalidOption,
+  Outcome,
+} from "./errors.js";
 export type { File, FileLock, FileSystem, OpenOptions } from "./file-system.js";
 export type { NodeId } from "./node-id.js";
 export type { Counter, Gauge, Histogram, Logger, MetricLabels, Metrics } from "./observability.js";
@@ -16,7 +23,7 @@ export type {
   ConnectOptions,
   Identification,
   Identify,
-  IdentityRefusal,
+  IdentityRejection,
   Listener,
   ListenOptions,
   OpenStreamOptions,
@@ -27,3 +34,4 @@ export type {
   TlsCredentials,
   Transport,
 } from "./transport.js";
+export type { TlsTransportOptions, TransportDependencies } from "./transport-options.js";

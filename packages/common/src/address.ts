@@ -1,0 +1,33 @@
+/** A parsed `host:port` address. */
+export interface HostPort {
+  /** A host name or IP address. An IPv6 address has no brackets. */
+  readonly host: string;
+  readonly port: number;
+}
+
+/** Restrictions on the addresses that {@link parseAddress} accepts. */
+export interface AddressRules {
+  /** The lowest valid port: 0 for a listen address (any free port), otherwise 1. */
+  readonly minPort: 0 | 1;
+  /** A pattern that the host must match as written, brackets included. Default: any host. */
+  readonly hostPattern?: RegExp;
+}
+
+const addressPattern = /^(\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/;
+
+/**
+ * Parses `host:port`. A host that contains a colon (IPv6) must be in brackets.
+ * @returns null if the address is invalid.
+ */
+export function parseAddress(address: string, rules: AddressRules): HostPort | null {
+  const [, host, digits] = addressPattern.exec(address) ?? [];
+  const port = Number(digits);
+  if (host === undefined || port < rules.minPort || port > 65_535) return null;
+  if (rules.hostPattern?.test(host) === false) return null;
+  return { host: host.startsWith("[") ? host.slice(1, -1) : host, port };
+}
+
+/** The inverse of {@link parseAddress}. */
+export function formatAddress(host: string, port: number): string {
+  return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
+}

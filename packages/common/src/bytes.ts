@@ -1,0 +1,50 @@
+const twoTo32 = 2 ** 32;
+
+/** Reads a little-endian u32. Unlike a `DataView`, this allocates nothing and checks no bounds. */
+export function readU32(bytes: Uint8Array, offset: number): number {
+  const low = (bytes[offset] as number) | ((bytes[offset + 1] as number) << 8);
+  const high = (bytes[offset + 2] as number) | ((bytes[offset + 3] as number) << 8);
+  return (low | (high << 16)) >>> 0;
+}
+
+/** Writes a little-endian u32. */
+export function writeU32(bytes: Uint8Array, offset: number, value: number): void {
+  bytes[offset] = value;
+  bytes[offset + 1] = value >>> 8;
+  bytes[offset + 2] = value >>> 16;
+  bytes[offset + 3] = value >>> 24;
+}
+
+/** Reads a little-endian u64. The result is exact up to `Number.MAX_SAFE_INTEGER`. */
+export function readU64(bytes: Uint8Array, offset: number): number {
+  const high = readU32(bytes, offset + 4);
+  // V8 would represent the product, and every index and term derived from it, as a float.
+  return high === 0 ? readU32(bytes, offset) : high * twoTo32 + readU32(bytes, offset);
+}
+
+/** Writes a non-negative safe integer as a little-endian u64. */
+export function writeU64(bytes: Uint8Array, offset: number, value: number): void {
+  writeU32(bytes, offset, value);
+  writeU32(bytes, offset + 4, value / twoTo32);
+}
+
+/** Returns a `DataView` of the same memory. */
+export function toDataView(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+}
+
+/** Encodes bytes as lowercase hexadecimal digits. */
+export function toHex(bytes: Uint8Array): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Copies chunks into one new array. Unlike `Buffer.concat`, it never uses pooled memory. */
+export function concatBytes(chunks: readonly Uint8Array[]): Uint8Array {
+  const bytes = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+  let offset = 0;
+  for (const chunk of chunks) {
+    bytes.set(chunk, offset);
+    offset += chunk.length;
+  }
+  return bytes;
+}

@@ -1,0 +1,53 @@
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+} from "@octopii/interfaces";
+
+/**
+ * Creates the error class of a package.
+ * @param defaults - Used when the constructor gets no `outcome` or `details`. Without a default,
+ * the property is absent.
+ */
+export function defineError<Instance extends CodedError>(
+  name: string,
+  defaults: Pick<CodedErrorOptions, "outcome" | "details"> = {},
+): CodedErrorClass<Instance> {
+  class DefinedError extends Error {
+    constructor(code: string, message: string, options: CodedErrorOptions = {}) {
+      super(message, options.cause === undefined ? undefined : { cause: options.cause });
+      const outcome = options.outcome ?? defaults.outcome;
+      const details = options.details ?? (defaults.details && { ...defaults.details });
+      Object.assign(this, { name, code }, outcome && { outcome }, details && { details });
+    }
+  }
+  Object.defineProperty(DefinedError, "name", { value: name });
+  return DefinedError as unknown as CodedErrorClass<Instance>;
+}
+
+/**
+ * Creates a type guard that matches errors by name or by code prefix. Unlike `instanceof`, it also
+ * matches errors from another copy of the package.
+ */
+export function defineErrorGuard<Instance extends CodedError>(
+  match: { readonly name: string } | { readonly codePrefix: string },
+): CodedErrorGuard<Instance> {
+  return (error, code): error is Instance => {
+    if (!(error instanceof Error)) return false;
+    const actual = getErrorCode(error);
+    if (code !== undefined && actual !== code) return false;
+    if ("name" in match) return error.name === match.name;
+    return typeof actual === "string" && actual.startsWith(match.codePrefix);
+  };
+}
+
+/** Returns the `code` property of a thrown value, such as `ENOENT`, or `undefined`. */
+export function getErrorCode(error: unknown): unknown {
+  return (error as { readonly code?: unknown } | null | undefined)?.code;
+}
+
+/** Returns the message of an `Error`, or any other thrown value as a string. */
+export function getErrorMessage(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,23 @@
+export { addAbortListener, onAbort, removeAbortListener } from "./abort.js";
+export { concatBytes, readU32, readU64, toDataView, toHex, writeU32, writeU64 } from "./bytes.js";
+export { defineError, defineErrorGuard, getErrorCode, getErrorMessage } from "./errors.js";
+export { addLengthPrefix, FrameReader } from "./frame-reader.js";
+export { noopLogger } from "./logger.js";
+export {
+  between,
+  boolean,
+  integer,
+  maxTimerMs,
+  nullable,
+  OptionValidator,
+  oneOf,
+  optional,
+  positive,
+  type Rule,
+  type Rules,
+  rule,
+  text,
+  withDefaults,
+} from "./options.js";
+export { Semaphore } from "./semaphore.js";
+export { getParentDirectory, sanitizeText } from "./text.js";

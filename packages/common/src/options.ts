@@ -1,0 +1,173 @@
+import type { InvalidOption } from "@octopii/interfaces";
+
+/** The values that an option accepts. */
+export interface Rule {
+  /** Completes the sentence "NAME must be ...". */
+  readonly expected: string;
+  readonly accepts: (value: unknown) => boolean;
+}
+
+/** A rule for every option in `Config`. */
+export type Rules<Config> = { readonly [Name in keyof Config]-?: Rule };
+
+/** The longest delay of a Node.js timer. A longer one fires immediately. */
+export const maxTimerMs: number = 2 ** 31 - 1;
+
+/** Creates a custom rule. */
+export function rule(expected: string, accepts: (value: unknown) => boolean): Rule {
+  return { expected, accepts };
+}
+
+/** Accepts a safe integer from `min` to `max`, inclusive. */
+export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
+  const unbounded = min === 1 ? "a positive integer" : `an integer of at least ${min}`;
+  return rule(
+    max === Number.MAX_SAFE_INTEGER ? unbounded : `an integer from ${min} to ${max}`,
+    (value) => Number.isSafeInteger(value) && isInRange(value, min, max),
+  );
+}
+
+/** Accepts a value that compares as a number from `min` to `max`, inclusive. */
+export function between(min: number, max: number): Rule {
+  return rule(`a number from ${min} to ${max}`, (value) => isInRange(value, min, max));
+}
+
+/** Accepts a number above 0 and at most `max`. */
+export function positive(max: number): Rule {
+  return rule(
+    `a number above 0 and at most ${max}`,
+    (value) => typeof value === "number" && value > 0 && value <= max,
+  );
+}
+
+/** Accepts one of the given strings. */
+export function oneOf(...choices: readonly string[]): Rule {
+  return rule(`one of ${choices.join(", ")}`, (value) => choices.includes(value as string));
+}
+
+/** Accepts a non-empty string that matches `pattern`, if there is one. */
+export function text(expected: string, pattern?: RegExp): Rule {
+  return rule(
+    expected,
+    (value) => typeof value === "string" && value !== "" && (pattern?.test(value) ?? true),
+  );
+}
+
+/** Accepts `true` and `false`. */
+export const boolean: Rule = {
+  expected: "true or false",
+  accepts: (value) => typeof value === "boolean",
+};
+
+/** Accepts `null` in addition to the values of another rule. */
+export function nullable({ expected, accepts }: Rule): Rule {
+  return rule(expected, (value) => value === null || accepts(value));
+}
+
+/** Accepts `undefined` in addition to the values of another rule. */
+export function optional({ expected, accepts }: Rule): Rule {
+  return rule(expected, (value) => value === undefined || accepts(value));
+}
+
+/**
+ * Returns a copy of `defaults` with the values that `options` sets. Other keys are dropped.
+ * `undefined` selects the default, and so does `null` if `nullIsDefault` is set.
+ */
+export function withDefaults<Config extends object>(
+  defaults: Config,
+  options: { readonly [Name in keyof Config]?: unknown },
+  { nullIsDefault = false }: { readonly nullIsDefault?: boolean } = {},
+): Config {
+  const config = { ...defaults };
+  for (const name of Object.keys(defaults) as (keyof Config)[]) {
+    const value = options[name];
+    if (value === undefined || (value === null && nullIsDefault)) continue;
+    config[name] = value as Config[keyof Config];
+  }
+  return config;
+}
+
+/** The `details` of an error thrown by {@link OptionValidator.throwIfInvalid}. */
+type InvalidOptionsDetails = {
+  /** One phrase for each problem, as in the error message. */
+  readonly problems: readonly string[];
+  readonly invalidOptions: readonly InvalidOption[];
+};
+
+/** Collects invalid options so that one error can report all of them. */
+export class OptionValidator {
+  readonly #invalid: InvalidOption[] = [];
+
+  /** Whether no problem has been found so far. */
+  get isValid(): boolean {
+    return this.#invalid.length === 0;
+  }
+
+  /** Records a problem. `reason` continues a sentence that starts with the option's name. */
+  add(option: string, reason: string): this {
+    this.#invalid.push({ option, reason });
+    return this;
+  }
+
+  /** Checks the value of each option that has a rule. `prefix` is prepended to the names. */
+  check<Values extends object>(values: Values, rules: Partial<Rules<Values>>, prefix = ""): this {
+    for (const [name, { expected, accepts }] of Object.entries(rules as Record<string, Rule>)) {
+      const value = values[name as keyof Values];
+      if (!accepts(value)) this.add(prefix + name, `must be ${expected}, not ${format(value)}`);
+    }
+    return this;
+  }
+
+  /** Records a problem for each key of `options` that is not a key of `known`. */
+  rejectUnknown(options: object, known: object, prefix = ""): this {
+    for (const name of Object.keys(options))
+      if (!Object.hasOwn(known, name)) this.add(prefix + name, "is not an option");
+    return this;
+  }
+
+  /**
+   * Runs another validation, possibly of another package, and records the problems that it throws.
+   * Any other error is rethrown.
+   * @param rename - Maps the option names of that validation to the names that the caller uses.
+   */
+  include(validate: () => unknown, rename: (option: string) => string = (name) => name): this {
+    try {
+      validate();
+    } catch (error) {
+      const details = (error as { details?: Partial<InvalidOptionsDetails> } | null)?.details;
+      if (details?.invalidOptions === undefined) throw error;
+      for (const { option, reason } of details.invalidOptions) this.add(rename(option), reason);
+    }
+    return this;
+  }
+
+  /**
+   * Throws "Invalid SUBJECT options: ..." if any problem was recorded.
+   * @param createError - Creates the error. Default: a `RangeError` with a `details` property.
+   */
+  throwIfInvalid(
+    subject: string,
+    createError: (message: string, details: InvalidOptionsDetails) => Error = createRangeError,
+  ): void {
+    if (this.isValid) return;
+    const problems = this.#invalid.map(({ option, reason }) => `${option} ${reason}`);
+    const message = `Invalid ${subject} options: ${problems.join("; ")}.`;
+    throw createError(message, { problems, invalidOptions: this.#invalid });
+  }
+}
+
+function createRangeError(message: string, details: InvalidOptionsDetails): RangeError {
+  return Object.assign(new RangeError(message), { details });
+}
+
+function isInRange(value: unknown, min: number, max: number): boolean {
+  return (value as number) >= min && (value as number) <= max;
+}
+
+/** Omits the contents of objects, because they may hold a private key. */
+function format(value: unknown): string {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "function") return "a function";
+  if (typeof value !== "object" || value === null) return String(value);
+  return Array.isArray(value) ? "an array" : "an object";
+}
