@@ -4,10 +4,10 @@ import { join } from "node:path";
 import ts from "typescript";
 import { listFiles } from "../../scripts/lib/files.js";
 import {
+  listPackages,
   type Manifest,
   readJson,
   type WorkspacePackage,
-  workspacePackages,
 } from "../../scripts/lib/workspace.js";
 import type { Finding } from "./finding.js";
 import { parse, walk } from "./syntax.js";
@@ -16,12 +16,12 @@ const nodeRange = ">=20.19";
 
 /** Manifests, files and references of all packages, the group in which they are released, and that `interfaces` is types. */
 export function inspectPackages(root: string): Finding[] {
-  const packages = workspacePackages(root);
+  const packages = listPackages(root);
   return [
-    ...packages.flatMap((one) => [
-      ...inspectManifest(one),
-      ...inspectFiles(root, one),
-      ...inspectReferences(root, one),
+    ...packages.flatMap((pkg) => [
+      ...inspectManifest(pkg),
+      ...inspectFiles(root, pkg),
+      ...inspectReferences(root, pkg),
     ]),
     ...inspectSolution(root, packages),
     ...inspectRelease(root, packages),
@@ -29,7 +29,7 @@ export function inspectPackages(root: string): Finding[] {
   ];
 }
 
-function refusals(
+function toFindings(
   where: string,
   rule: string,
   checks: readonly (readonly [boolean, string])[],
@@ -67,14 +67,14 @@ function inspectManifest({ folder, manifest }: WorkspacePackage): Finding[] {
       `"exports" of "${subpath}" must be { "types", "default" }, in this order`,
     ]),
   ];
-  return refusals(
+  return toFindings(
     `packages/${folder}/package.json`,
     "manifest",
-    manifest.private === true ? shared : [...shared, ...publicFields(manifest)],
+    manifest.private === true ? shared : [...shared, ...checkPublicFields(manifest)],
   );
 }
 
-function publicFields(manifest: Manifest): [boolean, string][] {
+function checkPublicFields(manifest: Manifest): [boolean, string][] {
   const files = manifest.files;
   const shipped = ["dist", "!dist/.tsbuildinfo", "src", "README.md", "LICENSE"];
   const publishing = manifest.publishConfig as { access?: string } | undefined;
@@ -84,17 +84,17 @@ function publicFields(manifest: Manifest): [boolean, string][] {
       `"files" must be ${JSON.stringify(shipped)}`,
     ],
     [publishing?.access === "public", `"publishConfig.access" must be "public"`],
-    [
-      manifest.dependencies?.["@octopii/system"] === undefined,
-      `@octopii/system is built in, not depended upon: make it a devDependency`,
-    ],
+    ...["@octopii/common", "@octopii/system"].map((name): [boolean, string] => [
+      manifest.dependencies?.[name] === undefined,
+      `${name} is built in, not depended upon: make it a devDependency`,
+    ]),
   ];
 }
 
 function inspectFiles(root: string, { folder, directory, manifest }: WorkspacePackage): Finding[] {
   const text = (path: string) => (existsSync(path) ? readFileSync(path, "utf8") : null);
   const readme = text(join(directory, "README.md"));
-  return refusals(`packages/${folder}`, "package-files", [
+  return toFindings(`packages/${folder}`, "package-files", [
     [
       manifest.private === true || text(join(directory, "LICENSE")) === text(join(root, "LICENSE")),
       "LICENSE must be a copy of the one at the root",
@@ -153,7 +153,7 @@ function inspectSolution(root: string, packages: readonly WorkspacePackage[]): F
       named.has(`packages/${folder}`),
       `add { "path": "packages/${folder}" } to "references"`,
     ]);
-    return refusals(file, "reference", checks);
+    return toFindings(file, "reference", checks);
   });
 }
 
@@ -165,7 +165,7 @@ function inspectRelease(root: string, packages: readonly WorkspacePackage[]): Fi
   const covers = (pattern: string, name: string) =>
     pattern.endsWith("*") ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
   const published = packages.filter(({ manifest }) => manifest.private !== true);
-  return refusals(".changeset/config.json", "release", [
+  return toFindings(".changeset/config.json", "release", [
     [fixed.length === 1, `"fixed" must hold one group`],
     ...published.map(({ manifest }): [boolean, string] => [
       fixed[0]?.some((pattern) => covers(pattern, manifest.name)) ?? false,

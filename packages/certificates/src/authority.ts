@@ -52,7 +52,7 @@ export async function createAuthority(
   ports: CertificatePorts = {},
 ): Promise<IssuedCertificate> {
   const { cluster, validityDays = certificateDefaults.authorityValidityDays } = options;
-  checkOptions("Authority", { cluster, validityDays });
+  checkOptions("authority", { cluster, validityDays });
   return issueSelfSigned({
     commonName: `${cluster} authority`.slice(0, 64),
     uri: formatSubject({ kind: "authority", cluster }),
@@ -75,7 +75,7 @@ export async function issueNodeCertificate(
   ports: CertificatePorts = {},
 ): Promise<IssuedCertificate> {
   const { cluster, nodeId, name, validityDays = certificateDefaults.nodeValidityDays } = options;
-  checkOptions("Node certificate", { cluster, nodeId, name, validityDays });
+  checkOptions("node certificate", { cluster, nodeId, name, validityDays });
   const within = checkAuthority(authority, cluster, validity(validityDays, ports), ports);
   return issueSigned(
     {
@@ -102,7 +102,7 @@ export async function issueClientCertificate(
   ports: CertificatePorts = {},
 ): Promise<IssuedCertificate> {
   const { cluster, name, validityDays = certificateDefaults.clientValidityDays } = options;
-  checkOptions("Client certificate", { cluster, name, validityDays });
+  checkOptions("client certificate", { cluster, name, validityDays });
   const within = checkAuthority(authority, cluster, validity(validityDays, ports), ports);
   return issueSigned(
     {

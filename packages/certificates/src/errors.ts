@@ -1,4 +1,5 @@
-import type { CodedError } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
 /**
  * What went wrong:
@@ -16,32 +17,18 @@ export type CertificatesErrorCode =
   | "OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED";
 
 /** Why a certificate could not be read or issued. Test it with {@link isCertificatesError}. */
-export class CertificatesError extends Error implements CodedError {
+export interface CertificatesError extends CodedError {
   readonly code: CertificatesErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(
-    code: CertificatesErrorCode,
-    message: string,
-    options: { cause?: unknown; details?: Record<string, unknown> } = {},
-  ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "CertificatesError";
-    this.code = code;
-    this.details = options.details ?? {};
-  }
 }
 
-/**
- * Whether `error` is a {@link CertificatesError}, by its shape, so that it holds across copies of this package.
- * @param code - also asks for this code.
- */
-export function isCertificatesError(
-  error: unknown,
-  code?: CertificatesErrorCode,
-): error is CertificatesError {
-  if (!(error instanceof Error)) return false;
-  const actual = (error as Partial<CertificatesError>).code;
-  if (typeof actual !== "string" || !actual.startsWith("OCTOPII_CERTIFICATES_")) return false;
-  return code === undefined || actual === code;
-}
+/** The class of {@link CertificatesError}. */
+export const CertificatesError: CodedErrorClass<CertificatesError> = defineError(
+  "CertificatesError",
+  { details: {} },
+);
+
+/** Tests for a {@link CertificatesError}, optionally with a given code. Works across package copies. */
+export const isCertificatesError: CodedErrorGuard<CertificatesError> = defineErrorGuard({
+  codePrefix: "OCTOPII_CERTIFICATES_",
+});

@@ -1,4 +1,5 @@
-import { isClusterName, isName, isNodeId } from "./names.js";
+import { integer, OptionValidator, positive, rule } from "@octopii/common";
+import { isClusterName, isName } from "./names.js";
 
 /** What {@link createAuthority} makes. */
 export interface AuthorityOptions {
@@ -55,21 +56,17 @@ interface Checked {
   readonly validityDays: number;
 }
 
-/** @throws RangeError that lists every problem at once. */
-export function checkOptions(what: string, options: Checked): void {
-  const problems: string[] = [];
-  const nameRule =
-    "must be 1 to 63 letters, digits, '.', '_' or '-', with a letter or digit at both ends";
-  if (!isClusterName(options.cluster))
-    problems.push(
-      "cluster must be 1 to 63 of a-z, 0-9 and '-', with a letter or digit at both ends",
-    );
-  if ("name" in options && !isName(options.name)) problems.push(`name ${nameRule}`);
-  if ("nodeId" in options && !isNodeId(options.nodeId))
-    problems.push(`nodeId must be a whole number above 0, not ${options.nodeId}`);
-  const days = options.validityDays;
-  if (!(Number.isFinite(days) && days > 0 && days <= longestValidityDays)) {
-    problems.push(`validityDays must be above 0 and at most ${longestValidityDays}, not ${days}`);
-  }
-  if (problems.length > 0) throw new RangeError(`${what}: ${problems.join("; ")}.`);
+/** @throws {RangeError} listing every invalid option. */
+export function checkOptions(subject: string, options: Checked): void {
+  const ends = "with a letter or digit at both ends";
+  new OptionValidator()
+    .check(options, {
+      cluster: rule(`1 to 63 of a-z, 0-9 and '-', ${ends}`, isClusterName),
+      ...("name" in options && {
+        name: rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName),
+      }),
+      ...("nodeId" in options && { nodeId: integer(1) }),
+      validityDays: positive(longestValidityDays),
+    })
+    .throwIfInvalid(subject);
 }

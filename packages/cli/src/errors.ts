@@ -2,24 +2,28 @@ import { defineError, defineErrorGuard } from "@octopii/common";
 import type { CodedError, CodedErrorClass, CodedErrorGuard } from "@octopii/interfaces";
 
 /**
- * - `USAGE`: the command line makes no sense.
- * - `CONFIGURATION_INVALID`: a configuration file cannot be used; `details.problems` lists every problem.
- * - `DIRECTORY_UNUSABLE`: a development cluster's directory is damaged, in use, or holds another cluster than was asked for.
- * - `ADDRESS_IN_USE`: another program has a port that a node needs.
- * - `NODE_REFUSED`: a node's process did not start because of something that an operator has to mend.
- * - `NODE_FAILED`: a node's process ended by itself.
- * - `NO_LEADER`: the cluster elected no leader in time.
- * - `NO_QUORUM`: the cluster did not answer in time.
- * - `NO_SUCH_KEY`: the store has no value under a key.
- * - `UNREACHABLE`: nobody answered where something was to be sent.
- * - `INTERRUPTED`: a signal ended what was under way.
+ * The codes of {@link CliError}, each prefixed with `OCTOPII_CLI_`:
+ *
+ * - `USAGE`: the command line is invalid.
+ * - `CONFIGURATION_INVALID`: a configuration file is invalid. `details.problems` lists all
+ *   problems.
+ * - `DIRECTORY_UNUSABLE`: a directory is corrupt, in use or unwritable, or contains a different
+ *   cluster.
+ * - `ADDRESS_IN_USE`: another program is using a required port.
+ * - `NODE_REJECTED`: a node did not start because it rejected its configuration or data directory.
+ * - `NODE_FAILED`: a node's process exited unexpectedly.
+ * - `NO_LEADER`: the cluster did not elect a leader in time.
+ * - `NO_QUORUM`: the cluster did not respond in time.
+ * - `NO_SUCH_KEY`: the key does not exist.
+ * - `UNREACHABLE`: the receiver of a file could not be reached.
+ * - `INTERRUPTED`: a signal interrupted the command.
  */
 export type CliErrorCode =
   | "OCTOPII_CLI_USAGE"
   | "OCTOPII_CLI_CONFIGURATION_INVALID"
   | "OCTOPII_CLI_DIRECTORY_UNUSABLE"
   | "OCTOPII_CLI_ADDRESS_IN_USE"
-  | "OCTOPII_CLI_NODE_REFUSED"
+  | "OCTOPII_CLI_NODE_REJECTED"
   | "OCTOPII_CLI_NODE_FAILED"
   | "OCTOPII_CLI_NO_LEADER"
   | "OCTOPII_CLI_NO_QUORUM"
@@ -27,7 +31,7 @@ export type CliErrorCode =
   | "OCTOPII_CLI_UNREACHABLE"
   | "OCTOPII_CLI_INTERRUPTED";
 
-/** A refusal by this program. Test it with {@link isCliError}. */
+/** An error thrown by this package. Test for it with {@link isCliError}. */
 export interface CliError extends CodedError {
   readonly code: CliErrorCode;
   readonly details: Readonly<Record<string, unknown>>;
@@ -41,14 +45,17 @@ export const isCliError: CodedErrorGuard<CliError> = defineErrorGuard({
   codePrefix: "OCTOPII_CLI_",
 });
 
-/** The stable code of an error of any Octopii package; null for all others. */
-function codeOf(error: unknown): string | null {
+/** Returns the code of an error from any Octopii package, or null for other errors. */
+function getErrorCode(error: unknown): string | null {
   if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
     return null;
   return error.code.startsWith("OCTOPII_") ? error.code : null;
 }
 
-/** Expected failures of a run that was well asked for: what to do is to look at the cluster or the machine, then try again. */
+/**
+ * Runtime failures, as opposed to invalid input. The same command may succeed once the cluster or
+ * machine is fixed.
+ */
 const runtimeCodes: ReadonlySet<string> = new Set([
   "OCTOPII_CLI_NODE_FAILED",
   "OCTOPII_CLI_NO_LEADER",
@@ -88,27 +95,29 @@ const runtimeCodes: ReadonlySet<string> = new Set([
 ]);
 
 /**
- * 2 for bad input, which includes files and directories that a node refuses and certificates that a cluster refuses; 1 for everything
- * else.
+ * Returns 2 for invalid input, including files, directories and certificates that a node rejects,
+ * and 1 for all other errors.
  */
-export function exitCodeOf(error: unknown): 1 | 2 {
-  const code = codeOf(error);
+export function getExitCode(error: unknown): 1 | 2 {
+  const code = getErrorCode(error);
   return code !== null && !runtimeCodes.has(code) ? 2 : 1;
 }
 
-/** What stderr says of an error: its sentence if it is an expected one, and all there is to know if it is a bug. */
+/** Formats an error for stderr: one line for an expected error, and the stack trace for a bug. */
 export function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  if (codeOf(error) !== null || isSystemError(error)) return oneLine(error.message);
+  if (getErrorCode(error) !== null || isSystemError(error)) return oneLine(error.message);
   return error.stack ?? error.message;
 }
 
-/** An error of the operating system, such as a file that may not be read. Its message names the path. */
+/**
+ * Whether this is an operating system error, such as EACCES. Its message already names the path.
+ */
 function isSystemError(error: Error): boolean {
   return "syscall" in error && "errno" in error;
 }
 
-/** `text` without line breaks, for where one line is promised. */
+/** Replaces line breaks with spaces. */
 export function oneLine(text: string): string {
   return text.replace(/\s*[\r\n]+\s*/g, " ").trim();
 }

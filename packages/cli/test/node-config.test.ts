@@ -28,7 +28,7 @@ function write(content: unknown): string {
   return path;
 }
 
-function problemsOf(read: () => unknown): readonly string[] {
+function collectProblems(read: () => unknown): readonly string[] {
   try {
     read();
   } catch (error) {
@@ -39,8 +39,8 @@ function problemsOf(read: () => unknown): readonly string[] {
   return [];
 }
 
-describe("the configuration of a node", () => {
-  it("takes paths relative to the file, and reads the credentials", () => {
+describe("readNodeConfig", () => {
+  it("resolves paths relative to the file and reads the credentials", () => {
     const options = readNodeConfig(write({ ...good, tickMs: 50, preVote: false }));
     const { cluster, id, members } = good;
     expect(options).toMatchObject({
@@ -58,7 +58,7 @@ describe("the configuration of a node", () => {
     });
   });
 
-  it("names every problem at once, each of them once", () => {
+  it("reports every problem exactly once", () => {
     const { directory: _, cluster: __, ...rest } = good;
     const path = write({
       ...rest,
@@ -70,12 +70,12 @@ describe("the configuration of a node", () => {
       electionTicks: "many",
       listenAddress: null,
     });
-    expect(problemsOf(() => readNodeConfig(path))).toEqual([
-      'there is no option "color"',
-      'there is no option "tickms" (did you mean tickMs?)',
-      "listenAddress must have a value; leave it out for the default",
-      "directory must be a path, not missing",
-      "certificate must be a path, not 7",
+    expect(collectProblems(() => readNodeConfig(path))).toEqual([
+      'unknown option "color"',
+      'unknown option "tickms" (did you mean tickMs?)',
+      "listenAddress must not be null (omit it to use the default)",
+      "directory must be a path, but it is missing",
+      "certificate must be a path, but it is 7",
       `authorities: ${join(directory, "gone.crt")} does not exist`,
       "id must be a positive integer, not 0",
       "cluster must be 1 to 63 of a-z, 0-9 and -, not undefined",
@@ -84,21 +84,21 @@ describe("the configuration of a node", () => {
   });
 
   it.each([[3], [null], ["x"], [[1]], [[null]], [{ id: 1 }]])(
-    "refuses %j as members",
+    "rejects %j as members",
     (members) => {
-      const problems = problemsOf(() => readNodeConfig(write({ ...good, members })));
+      const problems = collectProblems(() => readNodeConfig(write({ ...good, members })));
       expect(problems).toHaveLength(1);
       expect(problems[0]).toMatch(/^members must be a list such as /);
     },
   );
 
-  it("refuses members that contradict each other", () => {
+  it("rejects duplicate and invalid members", () => {
     const members = [
       good.members[0],
       { id: 2, address: "10.0.0.1:7001" },
       { id: 2, address: "nowhere" },
     ];
-    expect(problemsOf(() => readNodeConfig(write({ ...good, members })))).toEqual([
+    expect(collectProblems(() => readNodeConfig(write({ ...good, members })))).toEqual([
       'members[1].address "10.0.0.1:7001" is listed twice',
       'members[2].address must be host:port, not "nowhere"',
       "members[2].id 2 is listed twice",
@@ -106,28 +106,32 @@ describe("the configuration of a node", () => {
   });
 
   it.each([
-    ["", "it is not JSON, it is empty"],
-    ['{\n  "id" 1\n}', "it is not JSON, see line 2, column 8"],
-    ["[]", "it must hold one JSON object"],
-    ["null", "it must hold one JSON object"],
-  ])("refuses %j", (text, problem) => {
-    expect(problemsOf(() => readNodeConfig(write(text)))).toEqual([problem]);
+    ["", "invalid JSON (the file is empty)"],
+    ['{\n  "id" 1\n}', "invalid JSON at line 2, column 8"],
+    ["[]", "the file must contain a JSON object"],
+    ["null", "the file must contain a JSON object"],
+  ])("rejects %j", (text, problem) => {
+    expect(collectProblems(() => readNodeConfig(write(text)))).toEqual([problem]);
   });
 
-  it("refuses what cannot be read, or is far too large", () => {
-    expect(() => readNodeConfig(directory)).toThrow(/is a directory; give the path of a JSON file/);
+  it("rejects unreadable and oversized files", () => {
+    expect(() => readNodeConfig(directory)).toThrow(
+      /is a directory\. Pass the path of a JSON file/,
+    );
     writeFileSync(join(directory, "large.crt"), "x".repeat(2 * 1024 * 1024));
-    expect(problemsOf(() => readNodeConfig(write({ ...good, certificate: "large.crt" })))).toEqual([
-      `certificate: ${join(directory, "large.crt")} has 2097152 bytes, more than any such file needs`,
+    expect(
+      collectProblems(() => readNodeConfig(write({ ...good, certificate: "large.crt" }))),
+    ).toEqual([
+      `certificate: ${join(directory, "large.crt")} is too large (2097152 bytes; the limit is 1048576)`,
     ]);
     mkdirSync(join(directory, "folder"));
-    expect(problemsOf(() => readNodeConfig(write({ ...good, privateKey: "folder" })))).toEqual([
-      `privateKey: ${join(directory, "folder")} is a directory`,
-    ]);
+    expect(collectProblems(() => readNodeConfig(write({ ...good, privateKey: "folder" })))).toEqual(
+      [`privateKey: ${join(directory, "folder")} is a directory`],
+    );
   });
 });
 
-describe("the configuration of a client", () => {
+describe("readClientConfig", () => {
   const client = {
     cluster: "shop",
     addresses: ["10.0.0.1:7001"],
@@ -136,16 +140,16 @@ describe("the configuration of a client", () => {
     authorities: "authority.crt",
   };
 
-  it("is read", () => {
+  it("reads a valid configuration", () => {
     expect(readClientConfig(write(client))).toMatchObject({
       cluster: "shop",
       addresses: ["10.0.0.1:7001"],
     });
   });
 
-  it("names every problem at once", () => {
+  it("reports all problems together", () => {
     expect(
-      problemsOf(() =>
+      collectProblems(() =>
         readClientConfig(
           write({
             ...client,
@@ -158,11 +162,11 @@ describe("the configuration of a client", () => {
         ),
       ),
     ).toEqual([
-      'there is no option "id"',
-      "cluster must be a name, not 1",
-      "addresses must be a list of host:port, not []",
-      "connectTimeoutMs must be a whole number above 0, not 0",
-      "privateKey must be a path, not missing",
+      'unknown option "id"',
+      "cluster must be a non-empty string, but it is 1",
+      "addresses must be a list of host:port, but it is []",
+      "connectTimeoutMs must be a positive integer, but it is 0",
+      "privateKey must be a path, but it is missing",
     ]);
   });
 });

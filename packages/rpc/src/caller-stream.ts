@@ -1,3 +1,4 @@
+import { addAbortListener, removeAbortListener } from "@octopii/common";
 import type { Outcome, Stream } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
 import { decodeErrorBody } from "./error-body.js";
@@ -64,7 +65,7 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     this.#pending.set(call.callId, call);
     this.#endpoint.counters.pendingCalls += 1;
     this.#endpoint.deadlines.add(call);
-    if (call.signal !== undefined) this.#endpoint.aborts.add(call.signal, call);
+    if (call.signal !== undefined) addAbortListener(call.signal, call);
     this.#link.send(call);
   }
 
@@ -195,7 +196,7 @@ export class CallerStream implements FrameStreamOwner, OutboundCallOwner {
     this.#pending.delete(call.callId);
     this.#endpoint.counters.pendingCalls -= 1;
     this.#endpoint.deadlines.remove(call);
-    if (call.signal !== undefined) this.#endpoint.aborts.remove(call.signal, call);
+    if (call.signal !== undefined) removeAbortListener(call.signal, call);
   }
 
   #unavailable(call: OutboundCall, reason: string, outcome: Outcome): RpcError {

@@ -1,5 +1,4 @@
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import type { AbortWatch } from "./abort-watch.js";
 import type { DeadlineQueue } from "./deadline-queue.js";
 import type { RpcConfig } from "./options.js";
 import type { RpcCounters } from "./stats.js";
@@ -12,5 +11,4 @@ export interface Endpoint {
   readonly logger: Logger | null;
   readonly counters: RpcCounters;
   readonly deadlines: DeadlineQueue;
-  readonly aborts: AbortWatch;
 }

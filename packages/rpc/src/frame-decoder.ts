@@ -1,11 +1,5 @@
-import {
-  formatVersion,
-  headerBytes,
-  lengthBytes,
-  readUint16,
-  readUint32,
-  rpcStreamCodes,
-} from "./frame-format.js";
+import { FrameReader, readU32 } from "@octopii/common";
+import { formatVersion, headerBytes, readUint16, rpcStreamCodes } from "./frame-format.js";
 
 /** Takes the frames that a {@link FrameDecoder} finds. */
 export interface FrameSink {
@@ -33,110 +27,46 @@ export interface FrameProblem {
   readonly reason: string;
 }
 
-/** Below this a frame's buffer is allocated at once; above it grows with what has really arrived. */
-const trustedBytes = 65_536;
-
-/**
- * Cuts a byte stream into frames. Frames that lie within one chunk are handed on in place; one that spans chunks is gathered in a
- * buffer of its own, which never grows beyond twice what has arrived, whatever length the frame claims.
- */
+/** Splits a byte stream into RPC frames, decodes their headers and passes them to a sink. */
 export class FrameDecoder {
-  readonly #maxFrameBytes: number;
+  readonly #reader: FrameReader;
   readonly #sink: FrameSink;
   #problem: FrameProblem | null = null;
-  /** The first `#carried` bytes are those of a frame that is not complete; `#needed` of them are known to be wanted. */
-  #carry: Uint8Array | null = null;
-  #carried = 0;
-  #needed = lengthBytes;
 
   constructor(maxFrameBytes: number, sink: FrameSink) {
-    this.#maxFrameBytes = maxFrameBytes;
+    // A peer must not be able to reserve much memory just by announcing a large frame.
+    this.#reader = new FrameReader(maxFrameBytes, {
+      minFrameBytes: headerBytes,
+      maxPreallocateBytes: 65_536,
+    });
     this.#sink = sink;
   }
 
-  /** Bytes held back because their frame is not complete. */
+  /** The bytes received of an incomplete frame. */
   get carriedBytes(): number {
-    return this.#carried;
+    return this.#reader.bufferedBytes;
   }
 
   /**
-   * Takes the next bytes, which belong to the decoder and to those who keep frames from now on.
-   * @returns null, or why the stream cannot go on; every later call says the same.
+   * Decodes the next chunk. The decoder and the sink own the chunk from now on.
+   * @returns null, or the reason why the stream is invalid. Later calls return the same reason.
    */
   push(chunk: Uint8Array): FrameProblem | null {
-    let offset = 0;
-    while (this.#problem === null && this.#carried > 0 && offset < chunk.length)
-      offset = this.#continue(chunk, offset);
-    while (this.#problem === null && chunk.length - offset >= lengthBytes) {
-      const length = readUint32(chunk, offset);
-      this.#problem = this.#checkLength(length);
-      if (this.#problem !== null) break;
-      const end = offset + lengthBytes + length;
-      if (end > chunk.length) break;
-      this.#emit(chunk, offset + lengthBytes, end);
-      offset = end;
-    }
-    if (this.#problem !== null) {
-      this.#carry = null;
-      this.#carried = 0;
-    } else if (offset < chunk.length) this.#keep(chunk, offset);
+    const reader = this.#reader;
+    reader.push(chunk);
+    while (this.#problem === null && reader.next())
+      this.#emit(reader.bytes, reader.start, reader.end);
+    if (reader.invalidLength !== null) this.#problem ??= this.#describeLength(reader.invalidLength);
     return this.#problem;
   }
 
-  /** Adds to the frame that is being gathered, up to its end or to the end of its length field. */
-  #continue(chunk: Uint8Array, offset: number): number {
-    const count = Math.min(this.#needed - this.#carried, chunk.length - offset);
-    const carry = this.#reserve(this.#carried + count);
-    carry.set(chunk.subarray(offset, offset + count), this.#carried);
-    this.#carried += count;
-    if (this.#carried < this.#needed) return offset + count;
-    if (this.#needed === lengthBytes) {
-      const length = readUint32(carry, 0);
-      this.#problem = this.#checkLength(length);
-      this.#needed += length;
-      return offset + count;
-    }
-    const end = this.#needed;
-    this.#carry = null;
-    this.#carried = 0;
-    this.#needed = lengthBytes;
-    this.#emit(carry, lengthBytes, end);
-    return offset + count;
-  }
-
-  /** Starts to gather a frame from the rest of a chunk, whose length field, if it is whole, has been checked. */
-  #keep(chunk: Uint8Array, offset: number): void {
-    const count = chunk.length - offset;
-    this.#needed = lengthBytes + (count >= lengthBytes ? readUint32(chunk, offset) : 0);
-    this.#reserve(count).set(chunk.subarray(offset), 0);
-    this.#carried = count;
-  }
-
-  #reserve(size: number): Uint8Array {
-    const old = this.#carry;
-    if (old !== null && old.length >= size) return old;
-    const capacity =
-      this.#needed <= trustedBytes
-        ? this.#needed
-        : Math.min(this.#needed, Math.max(trustedBytes, 2 * size));
-    const grown = new Uint8Array(capacity);
-    if (old !== null) grown.set(old.subarray(0, this.#carried), 0);
-    this.#carry = grown;
-    return grown;
-  }
-
-  #checkLength(length: number): FrameProblem | null {
+  #describeLength(length: number): FrameProblem {
     if (length < headerBytes) {
-      return {
-        code: rpcStreamCodes.malformedFrame,
-        reason: `A frame of ${length} bytes is shorter than its header of ${headerBytes}.`,
-      };
+      const reason = `A frame of ${length} bytes is shorter than its header of ${headerBytes}.`;
+      return { code: rpcStreamCodes.malformedFrame, reason };
     }
-    if (length > this.#maxFrameBytes) {
-      const reason = `A frame of ${length} bytes is over the limit of ${this.#maxFrameBytes}; give both ends the same maxFrameBytes.`;
-      return { code: rpcStreamCodes.frameTooLarge, reason };
-    }
-    return null;
+    const reason = `A frame of ${length} bytes is over the limit of ${this.#reader.maxFrameBytes}. Set the same maxFrameBytes on both ends.`;
+    return { code: rpcStreamCodes.frameTooLarge, reason };
   }
 
   #emit(bytes: Uint8Array, start: number, end: number): void {
@@ -149,7 +79,7 @@ export class FrameDecoder {
     }
     const flags = bytes[start + 1] ?? 0;
     const extra = readUint16(bytes, start + 2);
-    const callId = readUint32(bytes, start + 4);
+    const callId = readU32(bytes, start + 4);
     this.#problem = this.#sink.onFrame(
       kind & 0x0f,
       flags,

@@ -79,7 +79,3 @@ export const noBytes: Uint8Array = new Uint8Array(0);
 export function readUint16(bytes: Uint8Array, offset: number): number {
   return (bytes[offset] ?? 0) | ((bytes[offset + 1] ?? 0) << 8);
 }
-
-export function readUint32(bytes: Uint8Array, offset: number): number {
-  return (readUint16(bytes, offset) | (readUint16(bytes, offset + 2) << 16)) >>> 0;
-}

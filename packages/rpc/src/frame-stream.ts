@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import type { Endpoint } from "./endpoint.js";
 import { FrameDecoder, type FrameProblem, type FrameSink } from "./frame-decoder.js";
@@ -133,7 +134,7 @@ export class FrameStream implements FrameWriterOwner {
   }
 
   onWriteFailed(error: unknown): void {
-    const reason = error instanceof Error ? error.message : String(error);
+    const reason = getErrorMessage(error);
     this.abort(rpcStreamCodes.closed, `The stream did not take bytes: ${reason}`);
   }
 

@@ -1,3 +1,5 @@
+import { integer, maxTimerMs, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+
 /** Options of `createRpc`. Every limit is finite; `undefined` means the default. */
 export interface RpcOptions {
   /** How long a call may take when it does not say, and how long a one-way handler gets. */
@@ -56,52 +58,36 @@ export const rpcDefaults: RpcConfig = Object.freeze({
   maxMetadataBytes: 8_192,
 });
 
-const limits: Readonly<Record<keyof RpcConfig, readonly [least: number, most: number]>> = {
-  defaultTimeoutMs: [1, 2_147_483_647],
-  maxTimeoutMs: [1, 2_147_483_647],
-  closeTimeoutMs: [0, 2_147_483_647],
-  maxFrameBytes: [32_768, 1_073_741_824],
-  maxQueuedBytes: [32_768, 4_294_967_296],
-  maxOutboundCalls: [1, 16_777_216],
-  maxInboundCalls: [1, 16_777_216],
-  maxInboundBytes: [32_768, 1_099_511_627_776],
-  maxInboundStreams: [1, 65_536],
-  maxHandlers: [1, 16_777_216],
-  maxMetadataBytes: [2, 65_537],
+const rules: Rules<RpcConfig> = {
+  defaultTimeoutMs: integer(1, maxTimerMs),
+  maxTimeoutMs: integer(1, maxTimerMs),
+  closeTimeoutMs: integer(0, maxTimerMs),
+  maxFrameBytes: integer(32_768, 1_073_741_824),
+  maxQueuedBytes: integer(32_768, 4_294_967_296),
+  maxOutboundCalls: integer(1, 16_777_216),
+  maxInboundCalls: integer(1, 16_777_216),
+  maxInboundBytes: integer(32_768, 1_099_511_627_776),
+  maxInboundStreams: integer(1, 65_536),
+  maxHandlers: integer(1, 16_777_216),
+  maxMetadataBytes: integer(2, 65_537),
 };
 
 /**
- * Fills in the defaults and checks everything.
- * @throws {RangeError} once, naming all that is wrong.
+ * Applies the defaults and validates the options.
+ * @throws {RangeError} listing every invalid option.
  */
 export function resolveRpcOptions(options: RpcOptions = {}): RpcConfig {
-  const config: { -readonly [name in keyof RpcConfig]: number } = { ...rpcDefaults };
-  const problems: string[] = [];
-  for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(limits, name)) problems.push(`${name} is not an option`);
-    else if (value !== undefined) config[name as keyof RpcConfig] = value;
-  }
-  for (const [name, [least, most]] of Object.entries(limits)) {
-    const value = config[name as keyof RpcConfig];
-    if (!Number.isSafeInteger(value) || value < least || value > most) {
-      problems.push(`${name} must be an integer from ${least} to ${most}, not ${String(value)}`);
-    }
-  }
-  if (problems.length === 0) problems.push(...findConflicts(config));
-  if (problems.length > 0)
-    throw new RangeError(`The options of createRpc are wrong: ${problems.join("; ")}.`);
-  return Object.freeze(config);
-}
-
-function findConflicts(config: RpcConfig): string[] {
-  const problems: string[] = [];
+  const config = withDefaults(rpcDefaults, options);
+  const validator = new OptionValidator().rejectUnknown(options, config).check(config, rules);
+  // Comparing options makes sense only if each one is valid.
+  validator.throwIfInvalid("RPC");
   if (config.defaultTimeoutMs > config.maxTimeoutMs)
-    problems.push("defaultTimeoutMs must not exceed maxTimeoutMs");
-  if (config.maxQueuedBytes < config.maxFrameBytes)
-    problems.push("maxQueuedBytes must hold a frame of maxFrameBytes");
-  if (config.maxInboundBytes < config.maxFrameBytes)
-    problems.push("maxInboundBytes must hold a frame of maxFrameBytes");
+    validator.add("defaultTimeoutMs", "must not exceed maxTimeoutMs");
+  for (const name of ["maxQueuedBytes", "maxInboundBytes"] as const)
+    if (config[name] < config.maxFrameBytes)
+      validator.add(name, "must hold a frame of maxFrameBytes");
   if (config.maxMetadataBytes > config.maxFrameBytes / 2)
-    problems.push("maxMetadataBytes must not exceed half of maxFrameBytes");
-  return problems;
+    validator.add("maxMetadataBytes", "must not exceed half of maxFrameBytes");
+  validator.throwIfInvalid("RPC");
+  return Object.freeze(config);
 }

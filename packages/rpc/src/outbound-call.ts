@@ -1,4 +1,3 @@
-import type { Abortable } from "./abort-watch.js";
 import type { DeadlineEntry } from "./deadline-queue.js";
 import type { FrameState, OutgoingFrame } from "./frame-encoder.js";
 import { frameTypes, noBytes } from "./frame-format.js";
@@ -21,7 +20,7 @@ export interface OutboundCallFields {
 }
 
 /** A call that waits for its answer. It is also the frame of its request and its own entry in the deadline queue. */
-export class OutboundCall implements OutgoingFrame, DeadlineEntry, Abortable {
+export class OutboundCall implements OutgoingFrame, DeadlineEntry {
   readonly frameType: number = frameTypes.request;
   readonly flags = 0;
   readonly extra = 0;

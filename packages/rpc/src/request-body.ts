@@ -1,4 +1,5 @@
-import { budgetBytes, frameFlags, frameTypes, readUint32 } from "./frame-format.js";
+import { readU32 } from "@octopii/common";
+import { budgetBytes, frameFlags, frameTypes } from "./frame-format.js";
 import { decodeMetadata, noMetadata, type RpcMetadata } from "./metadata.js";
 import { readMethodName } from "./method.js";
 
@@ -27,7 +28,7 @@ export function decodeRequestBody(
   const methodEnd = methodStart + methodLength;
   if (methodLength === 0) return "A frame names no method.";
   if (methodEnd > end) return "A frame ends within its method name.";
-  const budgetMs = frameType === frameTypes.request ? readUint32(bytes, start) : 0;
+  const budgetMs = frameType === frameTypes.request ? readU32(bytes, start) : 0;
   const method = readMethodName(bytes, methodStart, methodEnd);
   let payloadStart = methodEnd;
   let metadata = noMetadata;

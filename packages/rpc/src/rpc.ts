@@ -1,6 +1,5 @@
 import type { Clock, Connection, Logger, Scheduler, Stream } from "@octopii/interfaces";
 import { systemClock, systemScheduler } from "@octopii/system";
-import { AbortWatch } from "./abort-watch.js";
 import { type CloseOptions, ConnectionClient, closeDeadline, type RpcClient } from "./client.js";
 import { DeadlineQueue } from "./deadline-queue.js";
 import type { Endpoint } from "./endpoint.js";
@@ -65,7 +64,6 @@ export function createRpc(ports: RpcPorts = {}, options: RpcOptions = {}): Rpc {
       logger,
       counters: createCounters(),
       deadlines,
-      aborts: new AbortWatch(),
     },
     router,
   );

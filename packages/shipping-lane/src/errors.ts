@@ -1,4 +1,11 @@
-import type { CodedError, Outcome } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 
 /**
  * - `SOURCE_MISSING`: there is no file at the path that was to be sent.
@@ -36,33 +43,23 @@ export type LaneErrorCode =
   | "OCTOPII_LANE_UNSUPPORTED"
   | "OCTOPII_LANE_CLOSED";
 
-/** Options of {@link LaneError}. */
-export interface LaneErrorOptions {
-  /** Default `failed`. */
-  readonly outcome?: Outcome;
-  readonly cause?: unknown;
-  readonly details?: Readonly<Record<string, unknown>>;
-}
+/** Constructor options of {@link LaneError}. `outcome` defaults to `failed`. */
+export type LaneErrorOptions = CodedErrorOptions;
 
 /** Why a transfer failed. Test the `code`, best by {@link isLaneError}. */
-export class LaneError extends Error implements CodedError {
+export interface LaneError extends CodedError {
   readonly code: LaneErrorCode;
   /** `failed`: nothing was published at the receiver. `unknown`: it may have been, whole and checked; never a part of it. */
   readonly outcome: Outcome;
   /** `peer`, `name`, `bytes` that had been transferred, and `durationMs`, as far as they are known. */
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(code: LaneErrorCode, message: string, options: LaneErrorOptions = {}) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "LaneError";
-    this.code = code;
-    this.outcome = options.outcome ?? "failed";
-    this.details = options.details ?? {};
-  }
 }
 
-/** Whether `error` is a {@link LaneError}, by its shape, so that it holds across copies of this package. */
-export function isLaneError(error: unknown, code?: LaneErrorCode): error is LaneError {
-  if (!(error instanceof Error) || error.name !== "LaneError") return false;
-  return code === undefined || (error as LaneError).code === code;
-}
+/** The class of {@link LaneError}. */
+export const LaneError: CodedErrorClass<LaneError> = defineError("LaneError", {
+  outcome: "failed",
+  details: {},
+});
+
+/** Tests for a {@link LaneError}, optionally with a given code. Works across package copies. */
+export const isLaneError: CodedErrorGuard<LaneError> = defineErrorGuard({ name: "LaneError" });

@@ -22,10 +22,3 @@ export function systemCode(error: unknown): string {
   const { code } = error as { code?: unknown };
   return typeof code === "string" ? code : "no code";
 }
-
-/** Bytes as hexadecimal digits. */
-export function hex(bytes: Uint8Array): string {
-  let text = "";
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0");
-  return text;
-}

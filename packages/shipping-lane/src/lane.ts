@@ -1,5 +1,5 @@
+import { onAbort, Semaphore } from "@octopii/common";
 import type { Connection, PeerIdentity, Stream } from "@octopii/interfaces";
-import { AbortWatch } from "./abort-watch.js";
 import { LaneError } from "./errors.js";
 import { localError, withFacts } from "./facts.js";
 import { baseName, checkName, encodeMetadata } from "./name.js";
@@ -23,7 +23,6 @@ import { Partials } from "./receiving/partials.js";
 import { Reception } from "./receiving/reception.js";
 import { MemoryBudget } from "./receiving/target.js";
 import { Sender } from "./sending/sender.js";
-import { Slots } from "./sending/slots.js";
 import { memorySource, openFileSource, type Source } from "./sending/source.js";
 import type { OfferHandler, OnProgress, SendOptions, TransferResult } from "./transfer.js";
 
@@ -108,9 +107,8 @@ class Lane implements ShippingLane {
   readonly #partials: Partials;
   readonly #inbox: Inbox;
   readonly #budget: MemoryBudget;
-  readonly #slots = new Map<LaneConnection, Slots>();
+  readonly #slots = new Map<LaneConnection, Semaphore>();
   readonly #closing = new AbortController();
-  readonly #aborts = new AbortWatch();
   readonly #running = new Set<Promise<unknown>>();
   readonly #receivingFrom = new Map<string, number>();
   #closed: Promise<void> | null = null;
@@ -239,19 +237,21 @@ class Lane implements ShippingLane {
   ): Promise<TransferResult> {
     const controller = new AbortController();
     const ends = [options.signal, this.#closing.signal].map((signal) =>
-      this.#aborts.watch(signal, () => controller.abort(signal?.reason)),
+      onAbort(signal, () => controller.abort(signal?.reason)),
     );
     const slots = this.#slotsOf(connection);
     try {
-      await slots.enter(controller.signal);
+      this.#checkSendQueue(slots);
+      await slots.acquire(controller.signal);
       try {
         return await this.#sendNow(connection, cargo, options, controller.signal);
       } finally {
-        slots.leave();
+        slots.release();
       }
     } finally {
       for (const end of ends) end();
-      if (slots.isIdle && this.#slots.get(connection) === slots) this.#slots.delete(connection);
+      if (slots.active === 0 && this.#slots.get(connection) === slots)
+        this.#slots.delete(connection);
     }
   }
 
@@ -291,13 +291,18 @@ class Lane implements ShippingLane {
     }
   }
 
-  #slotsOf(connection: LaneConnection): Slots {
+  /** @throws {LaneError} `BUSY` if a new transfer could neither start nor wait. */
+  #checkSendQueue({ active, waiting }: Semaphore): void {
+    const { maxSendingPerConnection, maxWaitingPerConnection } = this.#config;
+    if (active < maxSendingPerConnection || waiting < maxWaitingPerConnection) return;
+    const message = `This connection has ${active} active and ${waiting} waiting transfers (maxWaitingPerConnection). Retry later.`;
+    throw new LaneError("OCTOPII_LANE_BUSY", message);
+  }
+
+  #slotsOf(connection: LaneConnection): Semaphore {
     const known = this.#slots.get(connection);
     if (known !== undefined) return known;
-    const slots = new Slots(
-      this.#config.maxSendingPerConnection,
-      this.#config.maxWaitingPerConnection,
-    );
+    const slots = new Semaphore(this.#config.maxSendingPerConnection);
     this.#slots.set(connection, slots);
     return slots;
   }
@@ -346,7 +351,6 @@ class Lane implements ShippingLane {
       budget: this.#budget,
       isWindows: process.platform === "win32",
       guarded: (onProgress) => this.#guarded(onProgress),
-      aborts: this.#aborts,
       closing: this.#closing.signal,
     });
     this.#receiving += 1;

@@ -1,3 +1,4 @@
+import { integer, maxTimerMs, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 import { chunkBytesLimit } from "./protocol/frame-format.js";
 
 /** Options of `createShippingLane`. Every limit is finite; `undefined` means the default. */
@@ -59,42 +60,31 @@ export const shippingLaneDefaults: ShippingLaneConfig = Object.freeze({
   maxPartialAgeMs: 259_200_000,
 });
 
-const limits: Readonly<Record<keyof ShippingLaneConfig, readonly [least: number, most: number]>> = {
-  chunkBytes: [1_024, chunkBytesLimit],
-  noProgressTimeoutMs: [1, 2_147_483_647],
-  maxFileBytes: [0, Number.MAX_SAFE_INTEGER],
-  maxMemoryBytes: [0, 4_294_967_296],
-  maxMemoryTotalBytes: [0, 1_099_511_627_776],
-  maxSendingPerConnection: [1, 65_536],
-  maxWaitingPerConnection: [0, 1_048_576],
-  maxReceivingPerPeer: [1, 65_536],
-  maxReceiving: [1, 1_048_576],
-  maxPartialFiles: [0, 4_096],
-  maxPartialBytes: [0, Number.MAX_SAFE_INTEGER],
-  maxPartialAgeMs: [1, Number.MAX_SAFE_INTEGER],
+const rules: Rules<ShippingLaneConfig> = {
+  chunkBytes: integer(1_024, chunkBytesLimit),
+  noProgressTimeoutMs: integer(1, maxTimerMs),
+  maxFileBytes: integer(0),
+  maxMemoryBytes: integer(0, 4_294_967_296),
+  maxMemoryTotalBytes: integer(0, 1_099_511_627_776),
+  maxSendingPerConnection: integer(1, 65_536),
+  maxWaitingPerConnection: integer(0, 1_048_576),
+  maxReceivingPerPeer: integer(1, 65_536),
+  maxReceiving: integer(1, 1_048_576),
+  maxPartialFiles: integer(0, 4_096),
+  maxPartialBytes: integer(0),
+  maxPartialAgeMs: integer(1),
 };
 
 /**
- * Fills in the defaults and checks everything.
- * @throws {RangeError} once, naming all that is wrong.
+ * Applies the defaults and validates the options.
+ * @throws {RangeError} listing every invalid option.
  */
 export function resolveShippingLaneOptions(options: ShippingLaneOptions = {}): ShippingLaneConfig {
-  const config: { -readonly [name in keyof ShippingLaneConfig]: number } = {
-    ...shippingLaneDefaults,
-  };
-  const problems: string[] = [];
-  for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(limits, name)) problems.push(`${name} is not an option`);
-    else if (value !== undefined) config[name as keyof ShippingLaneConfig] = value;
-  }
-  for (const [name, [least, most]] of Object.entries(limits)) {
-    const value = config[name as keyof ShippingLaneConfig];
-    if (!Number.isSafeInteger(value) || value < least || value > most) {
-      problems.push(`${name} must be an integer from ${least} to ${most}, not ${String(value)}`);
-    }
-  }
-  if (problems.length > 0)
-    throw new RangeError(`The options of createShippingLane are wrong: ${problems.join("; ")}.`);
+  const config = withDefaults(shippingLaneDefaults, options);
+  new OptionValidator()
+    .rejectUnknown(options, config)
+    .check(config, rules)
+    .throwIfInvalid("shipping lane");
   return Object.freeze(config);
 }
 

@@ -1,3 +1,4 @@
+import { noopLogger } from "@octopii/common";
 import type { Clock, Connection, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 import { nodeFileSystem, systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Hasher } from "./hasher.js";
@@ -28,15 +29,6 @@ export type LanePorts = Readonly<Required<ShippingLanePorts>>;
  */
 export type LaneConnection = Pick<Connection, "peer" | "openStream" | "closed">;
 
-const nothing = (): void => undefined;
-const silence: Logger = {
-  trace: nothing,
-  debug: nothing,
-  info: nothing,
-  warn: nothing,
-  error: nothing,
-};
-
 /** Fills in the system's ports. */
 export function completePorts(ports: ShippingLanePorts): LanePorts {
   return {
@@ -44,7 +36,7 @@ export function completePorts(ports: ShippingLanePorts): LanePorts {
     clock: ports.clock ?? systemClock,
     scheduler: ports.scheduler ?? systemScheduler,
     random: ports.random ?? systemRandom,
-    logger: ports.logger ?? silence,
+    logger: ports.logger ?? noopLogger,
     hasher: ports.hasher ?? sha256Hasher,
   };
 }

@@ -13,7 +13,6 @@ import {
   encodeTotal,
   totalFits,
 } from "../src/protocol/frames.js";
-import { FrameReader } from "../src/stream/frame-reader.js";
 
 const utf8 = new TextEncoder();
 // A byte order mark is text like any other.
@@ -111,45 +110,6 @@ describe("frames", () => {
     });
     expect(frame.length).toBeLessThan(600);
     expect(decodeAbort(body(frame))?.sentence).toMatch(/^ \[2Jx+$/);
-  });
-});
-
-describe("a byte stream", () => {
-  it("is cut into its frames, however it comes in pieces", () => {
-    const frames = fc.array(fc.uint8Array({ minLength: 1, maxLength: 50 }), { maxLength: 20 });
-    fc.assert(
-      fc.property(
-        frames,
-        fc.array(fc.integer({ min: 1, max: 40 }), { minLength: 1 }),
-        (bodies, pieces) => {
-          const stream = Buffer.concat(
-            bodies.flatMap((one) => [new Uint8Array(Uint32Array.of(one.length).buffer), one]),
-          );
-          const reader = new FrameReader(50);
-          const found: Uint8Array[] = [];
-          for (let at = 0, next = 0; at < stream.length; next++) {
-            let piece: Uint8Array = stream.subarray(at, at + (pieces[next % pieces.length] ?? 1));
-            at += piece.length;
-            while (piece.length > 0) {
-              const step = reader.take(piece);
-              if (step === null) throw new Error("A frame was refused.");
-              if (step.frame !== null) found.push(step.frame.slice());
-              piece = piece.subarray(step.taken);
-            }
-          }
-          expect(found.map((one) => [...one])).toEqual(bodies.map((one) => [...one]));
-        },
-      ),
-    );
-  });
-
-  it("with an empty frame, or one that is too long, is refused before anything is kept", () => {
-    expect(new FrameReader(50).take(new Uint8Array(4))).toBeNull();
-    expect(new FrameReader(50).take(new Uint8Array([51, 0, 0, 0]))).toBeNull();
-    expect(new FrameReader(50).take(new Uint8Array([50, 0, 0, 0]))).toEqual({
-      taken: 4,
-      frame: null,
-    });
   });
 });
 

@@ -1,3 +1,4 @@
+import { integer, OptionValidator } from "@octopii/common";
 import type { Connection } from "@octopii/interfaces";
 import { type AsyncStream, asyncStream } from "./async-stream.js";
 import { StreamError } from "./errors.js";
@@ -19,13 +20,12 @@ export function acceptStreams(
   options: AcceptStreamsOptions = {},
 ): AsyncIterable<AsyncStream> {
   const { maxWaiting = 64, refusalCode = 0 } = options;
-  const problems: string[] = [];
-  if (!(Number.isSafeInteger(maxWaiting) && maxWaiting > 0))
-    problems.push(`maxWaiting must be an integer above 0, not ${maxWaiting}`);
-  if (!(Number.isInteger(refusalCode) && refusalCode >= 0 && refusalCode < 2 ** 32)) {
-    problems.push(`refusalCode must be an integer from 0 to 2^32-1, not ${refusalCode}`);
-  }
-  if (problems.length > 0) throw new RangeError(`acceptStreams: ${problems.join("; ")}.`);
+  new OptionValidator()
+    .check(
+      { maxWaiting, refusalCode },
+      { maxWaiting: integer(1), refusalCode: integer(0, 2 ** 32 - 1) },
+    )
+    .throwIfInvalid("acceptStreams");
   return { [Symbol.asyncIterator]: () => new StreamAcceptor(connection, maxWaiting, refusalCode) };
 }
 
@@ -40,7 +40,7 @@ class StreamAcceptor implements AsyncIterator<AsyncStream, void, void> {
   constructor(connection: Connection, maxWaiting: number, refusalCode: number) {
     if (connection.onStream !== null) {
       const message = "Somebody takes the streams of this connection already; one owner can.";
-      throw new StreamError("OCTOPII_STREAM_BUSY", message, { protocol: "" });
+      throw new StreamError("OCTOPII_STREAM_BUSY", message, { details: { protocol: "" } });
     }
     this.#connection = connection;
     this.#maxWaiting = maxWaiting;

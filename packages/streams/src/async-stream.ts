@@ -84,7 +84,9 @@ class StreamView implements AsyncStream {
         "OCTOPII_STREAM_BUSY",
         `The stream '${this.protocol}' is being read already; await that read first.`,
         {
-          protocol: this.protocol,
+          details: {
+            protocol: this.protocol,
+          },
         },
       );
     }
@@ -240,15 +242,16 @@ class StreamView implements AsyncStream {
     const error = details?.error ?? this.#closedBy?.error ?? null;
     if (error !== null && error.by !== "reset") return errorOfClose(this.protocol, error, cause);
     const message = `The stream '${this.protocol}' takes no bytes from this side: it was ended, or can only be read.`;
-    return new StreamError("OCTOPII_STREAM_GIVEN_UP", message, { protocol: this.protocol }, cause);
+    return new StreamError("OCTOPII_STREAM_GIVEN_UP", message, {
+      details: { protocol: this.protocol },
+      cause,
+    });
   }
 
   #givenUp(what: string, streamCode?: number): StreamError {
     const details = { protocol: this.protocol, ...(streamCode !== undefined && { streamCode }) };
-    return new StreamError(
-      "OCTOPII_STREAM_GIVEN_UP",
-      `The stream '${this.protocol}' ${what}.`,
+    return new StreamError("OCTOPII_STREAM_GIVEN_UP", `The stream '${this.protocol}' ${what}.`, {
       details,
-    );
+    });
   }
 }

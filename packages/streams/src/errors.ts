@@ -1,4 +1,10 @@
-import type { CodedError, StreamClose } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  StreamClose,
+} from "@octopii/interfaces";
 
 /**
  * - `RESET`: the peer gave its direction up. What it had sent and was not read yet is gone.
@@ -15,34 +21,22 @@ export type StreamErrorCode =
   | "OCTOPII_STREAM_BUSY";
 
 /** Why reading or writing a stream ended before its ordinary end. Test it with {@link isStreamError}. */
-export class StreamError extends Error implements CodedError {
+export interface StreamError extends CodedError {
   readonly code: StreamErrorCode;
   /** `streamCode`: the code that came with a reset, stop or close, where one did. */
   readonly details: { readonly protocol: string; readonly streamCode?: number };
-
-  constructor(
-    code: StreamErrorCode,
-    message: string,
-    details: StreamError["details"],
-    cause?: unknown,
-  ) {
-    super(message, cause === undefined ? undefined : { cause });
-    this.name = "StreamError";
-    this.code = code;
-    this.details = details;
-  }
 }
 
-/**
- * Whether `error` is a {@link StreamError}, by its shape, so that it holds across copies of this package.
- * @param code - also asks for this code.
- */
-export function isStreamError(error: unknown, code?: StreamErrorCode): error is StreamError {
-  if (!(error instanceof Error)) return false;
-  const { code: actual } = error as Partial<StreamError>;
-  if (typeof actual !== "string" || !actual.startsWith("OCTOPII_STREAM_")) return false;
-  return code === undefined || actual === code;
-}
+/** The class of {@link StreamError}. */
+export const StreamError: CodedErrorClass<
+  StreamError,
+  [options: { readonly details: StreamError["details"]; readonly cause?: unknown }]
+> = defineError("StreamError");
+
+/** Tests for a {@link StreamError}, optionally with a given code. Works across package copies. */
+export const isStreamError: CodedErrorGuard<StreamError> = defineErrorGuard({
+  codePrefix: "OCTOPII_STREAM_",
+});
 
 /** The error for what a stream said of its end. */
 export function errorOfClose(
@@ -57,29 +51,25 @@ export function errorOfClose(
       return new StreamError(
         "OCTOPII_STREAM_RESET",
         `${name} was given up by its sender, with code ${error.code}.`,
-        details,
-        cause,
+        { details, cause },
       );
     case "stopped":
       return new StreamError(
         "OCTOPII_STREAM_STOPPED",
         `${name} is not read by the peer any more, which said code ${error.code}.`,
-        details,
-        cause,
+        { details, cause },
       );
     case "connection":
       return new StreamError(
         "OCTOPII_STREAM_CONNECTION_CLOSED",
         `${name} went with its connection; connect again.`,
-        details,
-        cause,
+        { details, cause },
       );
     case "local":
       return new StreamError(
         "OCTOPII_STREAM_GIVEN_UP",
         `${name} was given up on this side, with code ${error.code}.`,
-        details,
-        cause,
+        { details, cause },
       );
   }
 }

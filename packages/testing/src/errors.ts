@@ -1,4 +1,11 @@
-import type { CodedError, Outcome } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 
 /** What can go wrong in a simulated world or on the in-memory transport. */
 export type TestingErrorCode =
@@ -31,31 +38,20 @@ export type TestingErrorCode =
   /** Too many streams wait for the peer's credit. */
   | "OCTOPII_TESTING_TOO_MANY_STREAMS";
 
-/** More about a {@link TestingError}. */
-export interface TestingErrorOptions {
-  readonly cause?: unknown;
+/** Constructor options of {@link TestingError}. */
+export type TestingErrorOptions = CodedErrorOptions;
+
+/** The error of this package. Recognise it with {@link isTestingError}. */
+export interface TestingError extends CodedError {
+  readonly code: TestingErrorCode;
   readonly outcome?: Outcome;
   readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** The error of this package. Recognise it with {@link isTestingError}. */
-export class TestingError extends Error implements CodedError {
-  readonly code: TestingErrorCode;
-  declare readonly outcome?: Outcome;
-  declare readonly details?: Readonly<Record<string, unknown>>;
+/** The class of {@link TestingError}. */
+export const TestingError: CodedErrorClass<TestingError> = defineError("TestingError");
 
-  constructor(code: TestingErrorCode, message: string, options: TestingErrorOptions = {}) {
-    super(message, "cause" in options ? { cause: options.cause } : undefined);
-    this.name = "TestingError";
-    this.code = code;
-    if (options.outcome !== undefined) this.outcome = options.outcome;
-    if (options.details !== undefined) this.details = options.details;
-  }
-}
-
-/** Whether `error` is a {@link TestingError}, with the given code if there is one. Works across copies of this package. */
-export function isTestingError(error: unknown, code?: TestingErrorCode): error is TestingError {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
-    return false;
-  return code === undefined ? error.code.startsWith("OCTOPII_TESTING_") : error.code === code;
-}
+/** Tests for a {@link TestingError}, optionally with a given code. Works across package copies. */
+export const isTestingError: CodedErrorGuard<TestingError> = defineErrorGuard({
+  codePrefix: "OCTOPII_TESTING_",
+});

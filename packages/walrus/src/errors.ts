@@ -1,76 +1,84 @@
-import type { CodedError, Outcome } from "@octopii/interfaces";
+import { defineError, defineErrorGuard, getErrorMessage } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+  Outcome,
+} from "@octopii/interfaces";
 
-/** Every condition that this package reports by a code. */
+/** The error codes of this package. */
 export type WalrusErrorCode =
-  /** Bytes that were once durable are corrupt or missing. Nothing was changed. `details`: `file`, `offset`, `problem`. */
+  /**
+   * Data that was once durable is corrupt or missing. Nothing was changed. `details`: `file`,
+   * `offset`, `problem`.
+   */
   | "OCTOPII_WALRUS_CORRUPT"
-  /** The files were written by a release that this one does not know. Nothing was changed. */
+  /** The files use a format that this release cannot read. Nothing was changed. */
   | "OCTOPII_WALRUS_UNSUPPORTED_VERSION"
-  /** `expectedLogId` was given, and the directory holds no log or another one. Nothing was changed. `details`: `directory`, `expected`, `found`, `lostData`. */
+  /**
+   * The directory does not hold the log named by `expectedLogId`. Nothing was changed. `details`:
+   * `directory`, `expected`, `found`, `lostData`.
+   */
   | "OCTOPII_WALRUS_WRONG_LOG"
-  /** Another process, or another log in this one, has the directory. */
+  /** The directory is locked by another process, or by another open log in this one. */
   | "OCTOPII_WALRUS_LOCKED"
-  /** A file operation failed; `cause` is the system's error. `outcome` says whether the records may be on disk all the same. */
+  /**
+   * A file operation failed. `cause` is the system error, and `outcome` says whether the records
+   * may still be on disk.
+   */
   | "OCTOPII_WALRUS_IO_FAILED"
-  /** An earlier write or sync failed, so the log takes nothing until it is opened anew. */
+  /** An earlier write or fsync failed. The log rejects all calls until it is reopened. */
   | "OCTOPII_WALRUS_POISONED"
   /** The log is closed or closing. */
   | "OCTOPII_WALRUS_CLOSED"
-  /** More bytes wait for the disk than `maxQueuedBytes` allows. Try again when some appends have resolved. */
+  /** The call would exceed `maxQueuedBytes`. Retry after some appends have resolved. */
   | "OCTOPII_WALRUS_BUSY"
   /**
-   * The log is at `maxDiskBytes`, and no room is being given back. Truncate topics at their front. `details.usedBytes`. If there was something to
-   * give back and that failed, `cause` says why; the next append tries again.
+   * The log is at `maxDiskBytes` and no space is being reclaimed. Call `truncateFront()`.
+   * `details`: `usedBytes`. If reclaiming failed, `cause` is the error, and the next append retries
+   * it.
    */
   | "OCTOPII_WALRUS_FULL"
-  /** A record, a batch or a topic's name is over its limit. */
+  /** A payload, batch, topic name or cursor name exceeds its limit. */
   | "OCTOPII_WALRUS_TOO_LARGE"
   /** The log already has `maxTopics` topics. */
   | "OCTOPII_WALRUS_TOO_MANY_TOPICS"
   /** The log already has `maxCursors` cursors. */
   | "OCTOPII_WALRUS_TOO_MANY_CURSORS"
-  /** The cursor was dropped. Its place is not stored any more; a new one of its name begins anew. */
+  /** The cursor was dropped. A new cursor of the same name starts at the topic's first entry. */
   | "OCTOPII_WALRUS_CURSOR_DROPPED"
-  /** An index that the topic can never have: below what front truncation removed, or beyond the safe integers. */
+  /**
+   * A back truncation is below the topic's first index, or the topic has run out of safe integers.
+   */
   | "OCTOPII_WALRUS_OUT_OF_RANGE"
-  /** The entry was removed by front truncation. `details.first` is the lowest index that is left. */
+  /** The entry was removed by front truncation. `details.first` is the lowest remaining index. */
   | "OCTOPII_WALRUS_TRUNCATED"
-  /** Options that cannot work; the message lists all problems. */
+  /** The options are invalid. The message lists all problems. */
   | "OCTOPII_WALRUS_INVALID_OPTIONS";
 
-/** What an error carries besides its code and sentence. */
-export interface WalrusErrorExtras {
-  readonly outcome?: Outcome;
-  readonly details?: Readonly<Record<string, unknown>>;
-  readonly cause?: unknown;
-}
+/** Constructor options of {@link WalrusError}. */
+export type WalrusErrorExtras = CodedErrorOptions;
 
 /** The error of this package. Test it with {@link isWalrusError}, not with `instanceof`. */
-export class WalrusError extends Error implements CodedError {
+export interface WalrusError extends CodedError {
   readonly code: WalrusErrorCode;
-  declare readonly outcome?: Outcome;
-  declare readonly details?: Readonly<Record<string, unknown>>;
-
-  constructor(code: WalrusErrorCode, message: string, extras: WalrusErrorExtras = {}) {
-    super(message, extras.cause === undefined ? undefined : { cause: extras.cause });
-    this.name = "WalrusError";
-    this.code = code;
-    if (extras.outcome !== undefined) this.outcome = extras.outcome;
-    if (extras.details !== undefined) this.details = extras.details;
-  }
+  readonly outcome?: Outcome;
+  readonly details?: Readonly<Record<string, unknown>>;
 }
 
-/** Whether `error` is a {@link WalrusError}, and with `code` if one is given. Works across copies of this package. */
-export function isWalrusError(error: unknown, code?: WalrusErrorCode): error is WalrusError {
-  if (!(error instanceof Error) || !("code" in error) || typeof error.code !== "string")
-    return false;
-  return code === undefined ? error.code.startsWith("OCTOPII_WALRUS_") : error.code === code;
-}
+/** The class of {@link WalrusError}. */
+export const WalrusError: CodedErrorClass<WalrusError> = defineError("WalrusError");
+
+/** Tests for a {@link WalrusError}, optionally with a given code. Works across package copies. */
+export const isWalrusError: CodedErrorGuard<WalrusError> = defineErrorGuard({
+  codePrefix: "OCTOPII_WALRUS_",
+});
 
 const restore =
-  "Nothing was changed; restore the directory from a backup, or rebuild the log from another copy of its data.";
+  "Nothing was changed. Restore the directory from a backup, or rebuild the log from another copy of its data.";
 
-/** Corruption to what was once durable. */
+/** Reports corruption of data that was once durable. */
 export function corruptionError(
   file: string,
   offset: number,
@@ -86,7 +94,10 @@ export function corruptionError(
   );
 }
 
-/** A segment that should be there and is not. @param why - how that is known; a clause without a full stop. */
+/**
+ * Reports a missing segment.
+ * @param why - the evidence that it should exist, as a clause without a full stop.
+ */
 export function missingFileError(file: string, why: string): WalrusError {
   const problem = `the file is missing: ${why}`;
   return new WalrusError("OCTOPII_WALRUS_CORRUPT", `${file} is missing: ${why}. ${restore}`, {
@@ -94,15 +105,16 @@ export function missingFileError(file: string, why: string): WalrusError {
   });
 }
 
-/** A file of a format that this release does not read. */
+/** Reports a file format that this release cannot read. */
 export function unsupportedVersionError(file: string, what: string): WalrusError {
-  const message = `${file} has ${what}, which this release does not read; open it with the release that wrote it, or a newer one.`;
+  const message = `${file} has ${what}, which this release cannot read. Open it with the release that wrote it, or a newer one.`;
   return new WalrusError("OCTOPII_WALRUS_UNSUPPORTED_VERSION", message, { details: { file } });
 }
 
 /**
- * The log that was expected is not there.
- * @param found - the id of the one that is; null if there is none. @param lostData - whether that one got its id from a repair that lost something.
+ * Reports an `expectedLogId` mismatch.
+ * @param found - the ID of the log in the directory, or null if there is none.
+ * @param lostData - whether that log got its ID from a repair that lost data.
  */
 export function wrongLogError(
   directory: string,
@@ -110,43 +122,46 @@ export function wrongLogError(
   found: string | null,
   lostData = false,
 ): WalrusError {
-  const why = lostData ? ", since a repair has lost some of it" : "";
+  const why = lostData ? " (a repair lost some of its data)" : "";
   const fact =
     found === null
       ? `There is no log in ${directory}`
       : `The log in ${directory} is ${found}${why}`;
-  const message = `${fact}, but log ${expected} was expected. Nothing was changed; check the path and that its disk is mounted, or restore that log.`;
+  const message = `${fact}, but log ${expected} was expected. Nothing was changed. Check the path and that its disk is mounted, or restore that log.`;
   return new WalrusError("OCTOPII_WALRUS_WRONG_LOG", message, {
     outcome: "failed",
     details: { directory, expected, found, lostData },
   });
 }
 
-/** What helps against a system's error, by its code. */
+/** Advice for each system error code. */
 const remedies: ReadonlyMap<unknown, string> = new Map([
-  ["ENOSPC", "Make room on the disk"],
-  ["EDQUOT", "Make room, or raise the quota"],
-  ["EMFILE", "Raise the number of files that the process may have open (ulimit -n), or close some"],
-  ["ENFILE", "Raise the number of files that the system may have open, or close some"],
-  ["EACCES", "Give this process the right to read and write there"],
-  ["EPERM", "Give this process the right to read and write there"],
-  ["EROFS", "Mount the file system for writing"],
+  ["ENOSPC", "Free disk space"],
+  ["EDQUOT", "Free disk space or raise the quota"],
+  ["EMFILE", "Raise the process's open file limit (ulimit -n) or close some files"],
+  ["ENFILE", "Raise the system's open file limit or close some files"],
+  ["EACCES", "Give this process read and write permission"],
+  ["EPERM", "Give this process read and write permission"],
+  ["EROFS", "Remount the file system read-write"],
   ["ENOTDIR", "Check the path"],
   ["ENOENT", "Check the path, and that its disk is mounted"],
 ]);
 
-/** A file operation that failed. @param doing - what was tried, such as `write to`. */
+/**
+ * Reports a failed file operation.
+ * @param doing - the operation, such as `write to`.
+ */
 export function ioError(
   doing: string,
   path: string,
   cause: unknown,
   outcome?: Outcome,
 ): WalrusError {
-  const why = (cause instanceof Error ? cause.message : String(cause)).replace(/\.$/, "");
+  const why = getErrorMessage(cause).replace(/\.$/, "");
   const remedy =
     remedies.get((cause as { readonly code?: unknown } | null | undefined)?.code) ??
     "Check the disk";
-  // Whoever writes or closes cannot just do it again; whoever reads or opens can.
+  // A failed read or open can be retried. A failed write or close requires reopening the log.
   const next = outcome === undefined ? "try again" : "open the log again";
   const message = `Could not ${doing} ${path}: ${why}. ${remedy}, then ${next}.`;
   const extras = { cause, details: { path } };
@@ -157,12 +172,15 @@ export function ioError(
   );
 }
 
-/** Gives `error` on if it is ours, and otherwise says what failed. */
+/** Returns a {@link WalrusError} unchanged, and wraps any other error as an I/O error. */
 export function asWalrusError(error: unknown, doing: string, path: string): WalrusError {
   return isWalrusError(error) ? error : ioError(doing, path, error);
 }
 
-/** Null for bytes that are corrupt. Anything else is thrown again: a read that failed says nothing of what is in the file. */
+/**
+ * Returns null for a corruption error and rethrows any other. A failed read is no evidence of
+ * corruption.
+ */
 export function nullIfCorrupt(error: unknown): null {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return null;
   throw error;

@@ -1,12 +1,13 @@
+import { toDataView } from "@octopii/common";
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { getUint64, setUint64, viewOf } from "../src/format/bytes.js";
+import { getUint64, setUint64 } from "../src/format/bytes.js";
 import { FrameKind, frameHeaderBytes, RecordType } from "../src/format/format.js";
 import { type Hasher, openHasher } from "../src/format/hasher.js";
 import { decodeSegmentHeader, encodeSegmentHeader } from "../src/format/segment-header.js";
 import { FrameScanner } from "../src/recovery/frame-scanner.js";
 import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
-import { FrameBuilder, vectoredFromBytes } from "../src/write/frame-builder.js";
+import { FrameBuilder, minVectoredBytes } from "../src/write/frame-builder.js";
 import { FrameRecords } from "../src/write/frame-records.js";
 
 let hasher: Hasher;
@@ -14,7 +15,7 @@ beforeAll(async () => {
   hasher = await openHasher();
 });
 
-/** A scanner over bytes in memory, and a count of the bytes that it allocated for a window: none beyond the one it is given. */
+/** Creates a scanner over bytes in memory. */
 function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
   const file = {
     read: async (buffer: Uint8Array, position: number) => {
@@ -38,7 +39,7 @@ function scannerOver(bytes: Uint8Array, seed: bigint): FrameScanner {
 const safeIndex = fc.oneof(fc.integer({ min: 1, max: 1000 }), fc.maxSafeNat());
 const lengths = fc.oneof(
   { weight: 20, arbitrary: fc.nat(300) },
-  { weight: 1, arbitrary: fc.integer({ min: vectoredFromBytes - 1, max: 300_000 }) },
+  { weight: 1, arbitrary: fc.integer({ min: minVectoredBytes - 1, max: 300_000 }) },
 );
 const record = fc.record({
   type: fc.constantFrom(RecordType.append, RecordType.truncateBack, RecordType.truncateFront, 200),
@@ -55,7 +56,7 @@ function build(
 ) {
   const builder = new FrameBuilder();
   for (const { type, topic, index, length, fill } of records) {
-    // Only entries may be longer than a window; the others carry next to nothing.
+    // Only entries may be longer than a window. Other records have almost no payload.
     const kept = type === RecordType.append ? length : 0;
     builder.add(type, topic, index, kept === 0 ? null : new Uint8Array(kept).fill(fill));
   }
@@ -79,7 +80,7 @@ function rows(records: FrameRecords): number[][] {
   );
 }
 
-test("a frame that is written reads back, record for record, wherever it stands", async () => {
+test("round-trips a frame at any offset", async () => {
   const frames = fc.record({
     records: fc.array(record, { maxLength: 40 }),
     position: fc.nat(5000),
@@ -111,7 +112,7 @@ test("a frame that is written reads back, record for record, wherever it stands"
   );
 });
 
-test("a frame is not valid in another place, another segment, or with any bit changed", async () => {
+test("rejects a frame at another offset, in another segment or with a flipped bit", async () => {
   const cases = fc.record({
     records: fc.array(record, { maxLength: 5 }),
     shift: fc.integer({ min: 1, max: 50 }),
@@ -137,7 +138,7 @@ test("a frame is not valid in another place, another segment, or with any bit ch
   );
 });
 
-test("no bytes make the scanner throw, and it finds a frame wherever one is", async () => {
+test("never throws on random bytes, and finds a frame among them", async () => {
   const cases = fc.record({
     before: fc.uint8Array({ maxLength: 500 }),
     after: fc.uint8Array({ maxLength: 500 }),
@@ -166,7 +167,7 @@ test("no bytes make the scanner throw, and it finds a frame wherever one is", as
   );
 });
 
-test("a frame is found across the edges of the window", async () => {
+test("finds a frame that straddles the edge of the window", async () => {
   for (const position of [
     windowBytes - frameHeaderBytes,
     windowBytes - 47,
@@ -180,7 +181,7 @@ test("a frame is found across the edges of the window", async () => {
   }
 });
 
-test("unsigned 64-bit numbers keep every safe integer", () => {
+test("round-trips every safe integer as a uint64", () => {
   const view = new DataView(new ArrayBuffer(8));
   fc.assert(
     fc.property(fc.maxSafeNat(), (value) => {
@@ -191,7 +192,7 @@ test("unsigned 64-bit numbers keep every safe integer", () => {
   );
 });
 
-test("a segment's header reads back; its layout is the documented one", () => {
+test("round-trips a segment header in the documented layout", () => {
   const headers = fc.record({
     number: safeIndex,
     logId: fc.uint8Array({ minLength: 16, maxLength: 16 }),
@@ -203,12 +204,12 @@ test("a segment's header reads back; its layout is the documented one", () => {
       expect(bytes.length).toBe(64);
       expect(decodeSegmentHeader("file", bytes, hasher)).toEqual({ ...header, checksum });
       expect(Buffer.from(bytes.subarray(0, 8)).toString()).toBe("OCTOWAL1");
-      expect(viewOf(bytes).getUint16(8, true)).toBe(2);
+      expect(toDataView(bytes).getUint16(8, true)).toBe(2);
     }),
   );
 });
 
-test("the hash is xxHash64, in one piece and in several", () => {
+test("computes xxHash64 in one piece and incrementally", () => {
   expect(hasher.hash(new Uint8Array(0), 0n)).toBe(0xef46db3751d8e999n);
   expect(hasher.hash(new TextEncoder().encode("abc"), 0n)).toBe(0x44bc2cf5ad770999n);
   const bytes = Uint8Array.from({ length: 700_000 }, (_, at) => (at * 31) % 256);

@@ -1,5 +1,6 @@
+import { toDataView } from "@octopii/common";
 import { expect, test } from "vitest";
-import { setUint64, viewOf } from "../src/format/bytes.js";
+import { setUint64 } from "../src/format/bytes.js";
 import { openHasher } from "../src/format/hasher.js";
 import { openWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
@@ -18,7 +19,7 @@ async function fiveSegments(closed: boolean): Promise<Map<string, Uint8Array>> {
   return disk.files();
 }
 
-/** Nothing is changed by a refusal, not even what a crash left half made. */
+/** A failed open must change nothing, not even temporary files left by a crash. */
 async function expectRefusal(
   files: Map<string, Uint8Array>,
   code: string,
@@ -32,7 +33,7 @@ async function expectRefusal(
 }
 
 test.each([1, 2, 3, 4])(
-  "segment %i missing from five is corruption, and the message names it",
+  "reports missing segment %i of five as corruption, by name",
   async (number) => {
     const files = await fiveSegments(false);
     files.delete(path(number));
@@ -44,7 +45,7 @@ test.each([1, 2, 3, 4])(
   },
 );
 
-test("the last segment missing from a closed log is corruption, and so are all of them", async () => {
+test("reports a closed log without its last segment, or without any, as corrupt", async () => {
   const files = await fiveSegments(true);
   files.delete(path(5));
   await expectRefusal(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
@@ -52,7 +53,7 @@ test("the last segment missing from a closed log is corruption, and so are all o
   await expectRefusal(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
 });
 
-test("a segment more than a closed log had is corruption", async () => {
+test("reports an extra segment after a clean shutdown as corruption", async () => {
   const files = await fiveSegments(true);
   const disk = new CrashDisk(files);
   const log = await openWalrus(options, { fileSystem: disk });
@@ -67,7 +68,7 @@ test("a segment more than a closed log had is corruption", async () => {
   );
 });
 
-test("a truncated topic needs none of the segments before it", async () => {
+test("opens without the segments before a front truncation", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus(options, { fileSystem: disk });
   for (let index = 1; index <= 5; index++) await log.append("a", payload(`a${index}`, 3000));
@@ -82,23 +83,23 @@ test("a truncated topic needs none of the segments before it", async () => {
 test.each([
   ["version", 8, "format version 9"],
   ["features", 12, "features 0x9"],
-])("an unknown %s is refused in a sentence", async (_, at, words) => {
+])("rejects an unknown %s with a clear message", async (_, at, words) => {
   const hasher = await openHasher();
   const files = await fiveSegments(true);
   const bytes = files.get(path(1))?.slice() ?? new Uint8Array(0);
   bytes[at] = 9;
-  viewOf(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
+  toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
   files.set(path(1), bytes);
-  const message = new RegExp(`^${path(1)} has ${words}, which this release does not read; .+\\.$`);
+  const message = new RegExp(`^${path(1)} has ${words}, which this release cannot read\\. .+\\.$`);
   await expectRefusal(files, "OCTOPII_WALRUS_UNSUPPORTED_VERSION", message);
 });
 
-test("a mark of a later version is refused in a sentence", async () => {
+test("rejects a marker of a later version with a clear message", async () => {
   const hasher = await openHasher();
   const files = await fiveSegments(true);
   const bytes = files.get("/log/closed.mark")?.slice() ?? new Uint8Array(0);
   bytes[8] = 9;
-  viewOf(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
+  toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
   await expectRefusal(
     files.set("/log/closed.mark", bytes),
     "OCTOPII_WALRUS_UNSUPPORTED_VERSION",
@@ -106,20 +107,20 @@ test("a mark of a later version is refused in a sentence", async () => {
   );
 });
 
-test("a segment under another name is corruption, even where its checksums are right", async () => {
+test("reports a misnamed segment with valid checksums as corruption", async () => {
   const hasher = await openHasher();
   const files = await fiveSegments(true);
   const bytes = files.get(path(1))?.slice() ?? new Uint8Array(0);
-  setUint64(viewOf(bytes), 16, 7);
-  viewOf(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
+  setUint64(toDataView(bytes), 16, 7);
+  toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
   await expectRefusal(
     files.set(path(1), bytes),
     "OCTOPII_WALRUS_CORRUPT",
-    /segment 7 by its header, but 1 by its name/,
+    /header says segment 7, but its name says 1/,
   );
 });
 
-test("temporary files of a crashed roll are removed, and files of others are left alone", async () => {
+test("removes its own temporary files and leaves unrelated files alone", async () => {
   const files = await fiveSegments(false);
   const foreign = payload("not ours");
   files

@@ -1,9 +1,9 @@
 import { spawnSync } from "node:child_process";
 import { mkdtemp, readdir, readFile, rm, unlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
+import { toDataView } from "@octopii/common";
 import { createSimulation } from "@octopii/testing";
 import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
-import { viewOf } from "../src/format/bytes.js";
 import { openHasher } from "../src/format/hasher.js";
 import { openWalrus, prepareWalrus, type WalrusOptions } from "../src/index.js";
 import { closedLog } from "./support/closed-log.js";
@@ -50,7 +50,11 @@ const refusals: Record<
     spoil: () =>
       edit(segment, async (bytes) => {
         bytes[8] = 9;
-        viewOf(bytes).setBigUint64(56, (await openHasher()).hash(bytes.subarray(0, 56), 0n), true);
+        toDataView(bytes).setBigUint64(
+          56,
+          (await openHasher()).hash(bytes.subarray(0, 56), 0n),
+          true,
+        );
       }),
   },
   "another log": {

@@ -6,9 +6,12 @@ import {
   type NodeOptions,
 } from "@octopii/core";
 import type { InvalidOption, TlsCredentials } from "@octopii/interfaces";
-import { ConfigFile, invalid, show } from "./config-file.js";
+import { ConfigFile, createConfigError, formatValue } from "./config-file.js";
 
-/** The options of a node that a configuration file gives as they are. A new option of the core that is missing here fails to compile. */
+/**
+ * The node options that are copied from the file unchanged. The type makes it a compile error to
+ * omit a new core option.
+ */
 const plainOptions: Record<
   Exclude<keyof NodeOptions, "credentials" | "directory" | "members">,
   true
@@ -56,7 +59,7 @@ const plainOptions: Record<
 };
 
 const paths = ["directory", "certificate", "privateKey", "authorities"];
-/** Every field that the configuration of a node may have. */
+/** All fields allowed in a node configuration. */
 export const nodeConfigFields: readonly string[] = [
   ...Object.keys(plainOptions),
   ...paths,
@@ -64,37 +67,37 @@ export const nodeConfigFields: readonly string[] = [
 ];
 
 /**
- * Reads the configuration of `octopii node`. Nothing on disk is changed.
- * @throws {CliError} `CONFIGURATION_INVALID`, listing every problem at once.
+ * Reads the configuration of `octopii node`. Changes nothing on disk.
+ * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function readNodeConfig(path: string): NodeOptions {
   const file = new ConfigFile(path, nodeConfigFields);
   const plain = Object.fromEntries(
-    Object.keys(plainOptions).map((name) => [name, withoutNull(file, name)]),
+    Object.keys(plainOptions).map((name) => [name, readNonNull(file, name)]),
   );
   const options = {
     ...plain,
     directory: file.filePath("directory"),
     members: readMembers(file),
-    credentials: credentialsIn(file),
+    credentials: readCredentials(file),
   } as unknown as NodeOptions;
   const problems = [...file.problems, ...validateInCore(options, file.problems)];
-  if (problems.length > 0) throw invalid(path, problems);
+  if (problems.length > 0) throw createConfigError(path, problems);
   return options;
 }
 
 /**
- * The credentials that a configuration names now; a running node looks for new ones.
- * @throws {CliError} `CONFIGURATION_INVALID`.
+ * Reads only the credentials that a node configuration names.
+ * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function readNodeCredentials(path: string): TlsCredentials {
   const file = new ConfigFile(path, nodeConfigFields);
-  const credentials = credentialsIn(file);
+  const credentials = readCredentials(file);
   file.check();
   return credentials;
 }
 
-function credentialsIn(file: ConfigFile): TlsCredentials {
+function readCredentials(file: ConfigFile): TlsCredentials {
   return {
     certificate: file.fileText("certificate"),
     privateKey: file.fileText("privateKey"),
@@ -102,11 +105,11 @@ function credentialsIn(file: ConfigFile): TlsCredentials {
   };
 }
 
-/** The core takes `undefined` for "the default", and JSON has only null; but null there is a mistake. */
-function withoutNull(file: ConfigFile, name: string): unknown {
+/** Reads a field, and records `null` as a problem. Only an omitted field selects the default. */
+function readNonNull(file: ConfigFile, name: string): unknown {
   const value = file.get(name);
   if (value !== null) return value;
-  file.problems.push(`${name} must have a value; leave it out for the default`);
+  file.problems.push(`${name} must not be null (omit it to use the default)`);
   return undefined;
 }
 
@@ -116,7 +119,7 @@ function readMembers(file: ConfigFile): readonly Member[] {
     typeof member === "object" && member !== null && !Array.isArray(member);
   if (Array.isArray(value) && value.every(isMember)) return value as Member[];
   file.problems.push(
-    `members must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }], not ${show(value).slice(0, 80)}`,
+    `members must be a list such as [{ "id": 1, "address": "10.0.0.1:7001" }], but it is ${formatValue(value).slice(0, 80)}`,
   );
   return [];
 }

@@ -2,14 +2,14 @@ import { toDataView } from "@octopii/common";
 import { broken } from "../assert.js";
 import { type ConfigChangeError, refuse } from "./refusal.js";
 
-/** What became of bytes that were read back: a value, or why there is none. Nothing is thrown, whatever the bytes are. */
+/** A decoded value, or the reason why the bytes are invalid. Decoders never throw. */
 export type DecodeOutcome<Value> =
   | { readonly accepted: true; readonly value: Value }
   | { readonly accepted: false; readonly rejection: ConfigChangeError };
 
 const two32 = 2 ** 32;
 
-/** Writes a record of a known length, front to back; all numbers little-endian. */
+/** Writes a record of known length sequentially. Numbers are little-endian. */
 export class ByteWriter {
   readonly bytes: Uint8Array;
   readonly #view: DataView;
@@ -30,7 +30,7 @@ export class ByteWriter {
     this.#at += 2;
   }
 
-  /** A safe integer from 0, in eight bytes. */
+  /** Writes a non-negative safe integer in eight bytes. */
   u64(value: number): void {
     this.#view.setUint32(this.#at, value % two32, true);
     this.#view.setUint32(this.#at + 4, Math.floor(value / two32), true);
@@ -43,7 +43,10 @@ export class ByteWriter {
   }
 }
 
-/** Reads what {@link ByteWriter} wrote. Whoever reads asks {@link remaining} first: reading past the end is a bug. */
+/**
+ * Reads the output of {@link ByteWriter}. Check {@link remaining} first: reading past the end is a
+ * bug.
+ */
 export class ByteReader {
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
@@ -66,40 +69,43 @@ export class ByteReader {
     return this.#view.getUint16(this.#take(2), true);
   }
 
-  /** Above the safe integers the result is rounded: whoever reads checks it with `Number.isSafeInteger`. */
+  /**
+   * Values above the safe integers are rounded, so check the result with `Number.isSafeInteger`.
+   */
   u64(): number {
     const at = this.#take(8);
     return this.#view.getUint32(at + 4, true) * two32 + this.#view.getUint32(at, true);
   }
 
-  /** A view into the bytes read; nothing is copied. */
+  /** Returns a view, not a copy. */
   raw(length: number): Uint8Array {
     const at = this.#take(length);
     return this.#bytes.subarray(at, at + length);
   }
 
   #take(length: number): number {
-    if (length > this.remaining) broken(`read ${length} bytes where ${this.remaining} remain`);
+    if (length > this.remaining)
+      broken(`tried to read ${length} bytes with ${this.remaining} remaining`);
     const at = this.#at;
     this.#at += length;
     return at;
   }
 }
 
-/** Refuses bytes that are no such record. */
+/** The outcome for bytes that are not a valid record. */
 export function malformed(
   what: string,
   complaint: string,
 ): { readonly accepted: false; readonly rejection: ConfigChangeError } {
-  const message = `these bytes are no ${what}: ${complaint}; restore them from a healthy member`;
+  const message = `Invalid ${what}: ${complaint}; restore the data from a healthy member`;
   return { accepted: false, rejection: refuse("malformed", message) };
 }
 
-/** Refuses a record of another format version. */
+/** The outcome for a record with an unsupported format version. */
 export function unknownVersion(
   what: string,
   version: number,
 ): { readonly accepted: false; readonly rejection: ConfigChangeError } {
-  const message = `the ${what} has format version ${version}, which this release does not know: upgrade @octopii/raft on this node`;
+  const message = `Unsupported format version ${version} of ${what}: upgrade @octopii/raft on this node`;
   return { accepted: false, rejection: refuse("unknownVersion", message) };
 }

@@ -28,9 +28,9 @@ import {
 import { within } from "./within.js";
 
 /**
- * One replica in its process: a `RaftCore`, driven over the ports. Everything that arrives within a
- * turn of the event loop becomes one input; of its output, one write goes to storage while one
- * batch per peer goes to the network.
+ * A running Raft node: a `RaftCore` connected to storage, a network and a state machine. Everything
+ * that arrives within one event loop turn becomes one input. The resulting write goes to storage in
+ * parallel with one batch of messages per peer.
  */
 export class RaftNode<Result> {
   readonly #parts: Assembly<Result>;
@@ -41,12 +41,13 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Appends a command to the replicated log; resolves with the result of this node's own state
-   * machine once the command is committed and applied here. A follower passes it on to the leader.
-   * @param command - belongs to the log from now on: do not change it.
-   * @throws {RaftError} `NOT_LEADER` while nobody leads, `BUSY`, `TRANSFERRING`, `ENTRY_TOO_LARGE`,
-   *   `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`; `outcome` tells whether the command may have been
-   *   committed all the same. A `TypeError` or `RangeError` for what the types forbid.
+   * Appends a command to the replicated log. Resolves with the local state machine's result once
+   * the command is committed and applied on this node. A follower forwards it to the leader.
+   * @param command - the log takes ownership; do not modify it.
+   * @throws {RaftError} `NOT_LEADER` if there is no leader, `BUSY`, `TRANSFERRING`,
+   *   `ENTRY_TOO_LARGE`, `LEADERSHIP_LOST`, `TIMEOUT`, `STOPPED`. Its `outcome` is `unknown` if the
+   *   command may still be committed.
+   * @throws TypeError or RangeError for invalid arguments.
    */
   propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
@@ -69,12 +70,14 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Waits until this replica's state machine has applied all that was committed when the call was
-   * made, anywhere in the group: reading the state then is linearizable. Works on leaders and
-   * followers. Source: thesis §6.4. Read before you wait for anything else, or have `restore` build
-   * aside and swap at its end: a snapshot may come at any time.
+   * Waits until the local state machine has applied everything that the group had committed when
+   * the call was made. Reading the state then is linearizable. Works on leaders and followers.
+   * Source: thesis §6.4.
+   *
+   * A snapshot restore can start at any time. Read before awaiting anything else, or make `restore`
+   * build a new state and swap it in at the end.
    * @returns the read index.
-   * @throws {RaftError} `NOT_LEADER` if nobody leads who could confirm it, `NOT_MEMBER`, `BUSY`,
+   * @throws {RaftError} `NOT_LEADER` if no leader can confirm the read, `NOT_MEMBER`, `BUSY`,
    *   `TIMEOUT`, `STOPPED`.
    */
   readIndex(options: ReadOptions = {}): Promise<Index> {
@@ -90,11 +93,11 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Changes the membership; resolves with the configuration once it is in effect and a quorum of
-   * its voters holds that on disk, so that whoever was taken out may be switched off. A joint
-   * configuration that is left by itself has been left then; one of an `explicit` transition stays.
-   * Only the leader takes changes, one after the other. Source: RULE 6 of the design.
-   * @throws {RaftError} `CHANGE_REJECTED`, and as {@link propose}.
+   * Changes the membership. Resolves with the new configuration once it is in effect and a quorum
+   * of its voters has persisted that, so removed nodes may then be shut down. Any joint
+   * configuration has been left by then, unless the transition is `explicit`. Only the leader
+   * accepts changes, one at a time (invariant: membership takes effect when applied).
+   * @throws {RaftError} `CHANGE_REJECTED`, and the errors of {@link propose}.
    */
   changeMembership(
     change: ConfigurationChange,
@@ -118,7 +121,7 @@ export class RaftNode<Result> {
     });
   }
 
-  /** Adds a member without a vote, or takes a voter's vote away, unless you have it `keepVote`. */
+  /** Adds a non-voting member. Demotes an existing voter unless `keepVote` is set. */
   async addLearner(id: NodeId, options: LearnerOptions = {}): Promise<Configuration> {
     return this.#change(changeOf("addLearner", id, options.context), options, {
       mustKeepVotes: options.keepVote === true,
@@ -126,23 +129,23 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Gives a member a vote: adds it as a learner if it is none yet, waits until it has caught up,
-   * and promotes it. Without `timeoutMs` that takes as long as it must, a large snapshot included:
-   * the call ends when the member has stood still for `requestTimeoutMs`.
-   * @throws {RaftError} `CATCH_UP_FAILED`, and as {@link changeMembership}. It stays a learner
-   *   then.
+   * Adds a node as a learner if necessary, waits until it has caught up, and promotes it to voter.
+   * Without `timeoutMs` there is no overall deadline: the call fails only if the node makes no
+   * progress for `requestTimeoutMs`.
+   * @throws {RaftError} `CATCH_UP_FAILED`, and the errors of {@link changeMembership}. The node
+   *   then remains a learner.
    */
   async addVoter(
     id: NodeId,
     options: ChangeOptions & { readonly context?: Uint8Array } = {},
   ): Promise<Configuration> {
     const left = timeLeft(options, this.#parts.ports.clock);
-    // One that votes already is proposed all the same: its context may be news, and our own view
-    // may be of yesterday.
+    // Propose the change even for an existing voter: the context may be new, and the local
+    // configuration may be stale.
     const isTold =
       !this.#parts.core.status().configuration.voters.includes(id) &&
       (await this.#addCaughtUp(id, left));
-    // Whoever was removed meanwhile may be switched off, and gets no vote.
+    // A node that was removed meanwhile may be shut down, so it must not be promoted.
     return this.changeMembership(changeOf("addVoter", id, isTold ? undefined : options.context), {
       ...left(),
       membersOnly: true,
@@ -150,8 +153,8 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Takes a member out, which may be switched off then. A leader that removes itself hands
-   * leadership over.
+   * Removes a member, which may then be shut down. A leader that removes itself transfers
+   * leadership.
    */
   async removeMember(id: NodeId, options: ChangeOptions = {}): Promise<Configuration> {
     return this.changeMembership(changeOf("removeNode", id), options);
@@ -171,7 +174,7 @@ export class RaftNode<Result> {
   ): Promise<Configuration> {
     if (oldId === newId)
       throw new RangeError(
-        `Node ${oldId} cannot take its own place; give the newcomer another id.`,
+        `Node ${oldId} cannot replace itself; give the new node a different id.`,
       );
     const left = timeLeft(options, this.#parts.ports.clock);
     const { voters } = this.#parts.core.status().configuration;
@@ -180,13 +183,13 @@ export class RaftNode<Result> {
       (!voters.includes(oldId) || voters.includes(newId))
     ) {
       const fact = voters.includes(newId)
-        ? `node ${newId} votes already`
-        : `node ${oldId} does not vote`;
+        ? `node ${newId} is already a voter`
+        : `node ${oldId} is not a voter`;
       const isMade = voters.includes(newId) && !voters.includes(oldId);
       const remedy = isMade
-        ? `If that was interrupted, removeMember(${oldId}) completes it.`
+        ? `If an earlier replacement was interrupted, removeMember(${oldId}) completes it.`
         : "Add or remove members one by one instead.";
-      const message = `Node ${newId} cannot take the place of node ${oldId}: ${fact}. ${remedy}`;
+      const message = `Cannot replace node ${oldId} with node ${newId}: ${fact}. ${remedy}`;
       throw new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
         outcome: "failed",
         details: { rejection: voters.includes(newId) ? "alreadyVoter" : "notVoter" },
@@ -206,11 +209,11 @@ export class RaftNode<Result> {
   }
 
   /**
-   * As leader, brings `target` up to date and has it elected; resolves when it leads. Proposals are
-   * refused meanwhile.
-   * @throws {RaftError} `TRANSFER_FAILED` after an election timeout, or at once if `target` cannot
-   *   lead; an election timeout after this node has stepped down, with the outcome unknown, if
-   *   nobody is known to lead; `NOT_LEADER`.
+   * Brings `target` up to date and transfers leadership to it. Resolves when it is the leader.
+   * Proposals are rejected meanwhile.
+   * @throws {RaftError} `NOT_LEADER`, or `TRANSFER_FAILED`: immediately if `target` cannot lead,
+   *   otherwise after an election timeout. The outcome is unknown if this node stepped down and no
+   *   leader appeared within an election timeout.
    */
   transferLeadership(target: NodeId, options: WaitOptions = {}): Promise<void> {
     return this.#wait<void>(options, (waiter) => {
@@ -226,22 +229,23 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Takes a snapshot of the state machine as it is now, whatever the policy says, and compacts the
-   * log behind it. While one is being taken already, it is that one which is waited for.
-   * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`; by the latter two it may come to
-   *   be all the same.
+   * Takes a snapshot now, regardless of the thresholds, and compacts the log. If a snapshot is
+   * already in progress, waits for that one.
+   * @throws {RaftError} `SNAPSHOT_FAILED`, `TIMEOUT`, `STOPPED`. After the last two the snapshot
+   *   may still complete.
    */
   snapshot(options: WaitOptions = {}): Promise<SnapshotMetadata> {
     return this.#wait<SnapshotMetadata>(options, (waiter) => this.#parts.snapshotCalls.add(waiter));
   }
 
   /**
-   * Campaigns at once, by pre-vote if so configured. Does nothing on a leader or a non-voter; a
-   * campaign that is under way goes on, for one that is begun anew each time never comes to its
-   * end. It also does nothing while this node has a change of the membership, or after a start its
-   * log, yet to apply, or while it restores, hangs, or shields a lease, as it does for an election
-   * timeout after each start with `leaseReads`: the event `campaignSkipped` says which. Call again
-   * then.
+   * Starts a campaign now, with a pre-vote if configured. A running campaign continues, since
+   * restarting it could keep it from finishing. Does nothing on a leader or a non-voter.
+   *
+   * The campaign is also skipped while a membership change or the log loaded at startup is
+   * unapplied, during a restore or a stall, and during a leader's lease. With `leaseReads` a lease
+   * is assumed for an election timeout after each start. The `campaignSkipped` event gives the
+   * reason; call again later.
    */
   campaign(): void {
     this.#parts.inbox.campaign = true;
@@ -249,9 +253,8 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Whether silence makes this replica campaign; it does until told otherwise, and again after each
-   * start. One that does not still votes, and still campaigns when told to, by {@link campaign} or
-   * by a leader that hands over to it.
+   * Enables or disables campaigning on election timeout. Enabled after every start. When disabled,
+   * the node still votes, and still campaigns on {@link campaign} or a leadership transfer.
    */
   setElectionEnabled(isEnabled: boolean): void {
     this.#parts.inbox.enableElection = isEnabled;
@@ -259,8 +262,8 @@ export class RaftNode<Result> {
   }
 
   /**
-   * As a follower, forgets the leader, so that it helps to elect another without waiting. Does
-   * nothing where leases are in use.
+   * Makes a follower forget its leader, so that it can vote for another without waiting. Does
+   * nothing with `leaseReads`.
    */
   forgetLeader(): void {
     this.#parts.inbox.forgetLeader = true;
@@ -268,43 +271,45 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Resolves as soon as this replica knows of a leader, with its id; at once if it does already.
-   * @throws {RaftError} `NOT_MEMBER` on a node that was removed, `TIMEOUT`, `STOPPED`, `BUSY`.
+   * Resolves with the leader's id as soon as this node knows one.
+   * @throws {RaftError} `NOT_MEMBER` on a removed node, `TIMEOUT`, `STOPPED`, `BUSY`.
    */
   waitForLeader(options: WaitOptions = {}): Promise<NodeId> {
     return this.#wait<NodeId>(options, (waiter) => this.#parts.callers.waitForLeader(waiter));
   }
 
-  /** Who leads, as far as this replica knows; 0 when unknown. */
+  /** The leader known to this node; 0 if unknown. */
   get leaderId(): NodeId {
     return this.#parts.core.leaderId;
   }
 
-  /** A replica's own view of its group; of one that was closed or has stopped, its last. */
+  /** Returns this node's view of the group. A closed or stopped node returns its last state. */
   status(): RaftStatus {
     return this.#parts.status();
   }
 
-  /** Why the node stopped by itself, or null. */
+  /** The fatal error that stopped the node, or null. */
   get stoppedBy(): unknown {
     return this.#parts.stoppedBy;
   }
 
   /**
-   * Promises nothing from here on, as after a failed write: for whoever learns that what this node
-   * holds cannot be trusted. Close it all the same.
+   * Stops the node as a storage failure would: it sends no further votes or acknowledgements. Call
+   * this when its persisted state is known to be invalid. You must still call `close()`.
    */
   fail(error: unknown): void {
     this.#parts.fail(error);
   }
 
   /**
-   * Leaves quietly: settles every pending call, stores the commit index, and waits for storage and
-   * the state machine. What they have not brought to an end by the deadline is left to them, with a
-   * warning: give the next process, or node, a state machine of its own. A leader does not hand
-   * over: call {@link transferLeadership} before, or the others are without one for an election
-   * timeout or two. Repeatable; rejects with the reason of `signal`, or with a `RangeError` for a
-   * deadline that is none, and then the node is closed all the same.
+   * Settles every pending call, persists the commit index, and waits for storage and the state
+   * machine. At the deadline it logs a warning and resolves while they are still running; do not
+   * reuse that state machine. Idempotent.
+   *
+   * It does not transfer leadership. Call {@link transferLeadership} first, or the group has no
+   * leader for one or two election timeouts.
+   * @throws the reason of `signal`, or RangeError for an invalid timeout. The node is closed in
+   *   both cases.
    */
   async close({
     signal,
@@ -317,7 +322,7 @@ export class RaftNode<Result> {
     const late = (): void =>
       logger?.warn(
         { id: this.#parts.id },
-        "Closed, though its storage or state machine still works.",
+        "Node closed while storage or the state machine was still busy",
       );
     await within(
       this.#closing,
@@ -328,10 +333,10 @@ export class RaftNode<Result> {
   }
 
   /**
-   * Waits until a learner is close behind. @param left - the options, with what is left of the
-   * call's time.
-   * @returns whether it was added here, with its context: until it gets its vote, which may take
-   *   long, there may be news of that.
+   * Adds a node as a learner if it is not a member, and waits until it has caught up.
+   * @param left - returns the options with the call's remaining time.
+   * @returns whether this call added it. Its context must then not be sent again, because it may
+   *   have been updated during the catch-up.
    */
   async #addCaughtUp(
     id: NodeId,
@@ -376,5 +381,5 @@ export class RaftNode<Result> {
   }
 }
 
-/** One for all calls: most say nothing, and there are many. */
+/** Shared by all calls without options, to avoid an allocation. */
 const byDefault: WaitOptions = {};

@@ -6,42 +6,42 @@ import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
 import type { RaftNodeDependencies } from "./node-ports.js";
 import { inconsistent, newestOf } from "./open.js";
 
-/** What a replica that is not running has on its disk: the ports that its node had. */
+/** The log and snapshot storage of a stopped node. */
 export type GroupStorage = Pick<RaftNodeDependencies<unknown>, "storage" | "snapshots">;
 
 /**
- * Where a group would go on from with one replica's disk. The survivor to choose has the highest
- * `lastTerm`, and among equals the highest `lastIndex`.
+ * The state from which a group would resume using one node's storage. Choose the survivor with the
+ * highest `lastTerm`, then the highest `lastIndex`.
  */
 export interface GroupRecoveryInfo {
   readonly group: GroupId;
-  /** The last entry that would count; nothing before it is missing. */
+  /** The last entry that would be kept. No earlier entry is missing. */
   readonly lastIndex: Index;
   readonly lastTerm: Term;
   /**
-   * Up to where entries were known to be committed: those beyond `lastIndex` are lost, and those
-   * behind this may have been committed, too.
+   * The last known commit index. If it exceeds `lastIndex`, the entries in between are lost. Later
+   * entries may also have been committed.
    */
   readonly commitIndex: Index;
-  /** The newest term that the replica knew of. */
+  /** The highest term known to the node. */
   readonly currentTerm: Term;
   /**
-   * What takes the place of a log that ends before it, or does not reach back to any snapshot; null
-   * if the log goes on.
+   * The snapshot that replaces a log which ends before it or has no matching snapshot; null if the
+   * log is kept.
    */
   readonly snapshot: SnapshotMetadata | null;
   /**
-   * The index behind which the group goes on: no log gives an index twice, so it may be above
-   * `lastIndex`.
+   * The group resumes after this index. It may exceed `lastIndex`, because a log never reuses a
+   * compacted index.
    */
   readonly resumesAfter: Index;
 }
 
 /**
- * Looks at what {@link recoverGroup} would go on with, and changes nothing. Reads the log, and the
- * snapshot that would be needed, in full.
- * @throws {RaftError} `STORAGE_INCONSISTENT` if that is nothing, or a snapshot cannot be read. Or
- *   what storage throws.
+ * Reports the state that {@link recoverGroup} would resume from, without changing anything. Reads
+ * the whole log and the required snapshot.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if nothing is recoverable or a snapshot is unreadable,
+ *   or an error from storage.
  */
 export async function inspectGroup(
   { storage, snapshots }: GroupStorage,
@@ -54,8 +54,8 @@ export async function inspectGroup(
   const hasBeginning = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
   const log = hasBeginning ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
-  // As voters judge each other's logs. What a snapshot holds was committed, so a log that has less,
-  // or other entries there, gives way.
+  // Compare as in an election. A snapshot's entries were committed, so it wins over a shorter or
+  // conflicting log.
   const isAhead = (a: Position, b: Position): boolean =>
     a.term > b.term || (a.term === b.term && a.index > b.index);
   const ahead = all.reduce<SnapshotMetadata | null>(
@@ -65,14 +65,14 @@ export async function inspectGroup(
   const last = ahead ?? log;
   if (last.index === 0) {
     if (!hasBeginning && snapshots === undefined)
-      throw inconsistent("The log was compacted: give the port snapshots as well.", {
+      throw inconsistent("The log was compacted: provide the snapshots dependency as well.", {
         compactedIndex,
       });
     const problem = hasBeginning
-      ? "There is nothing in this log"
-      : `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: there is nothing`;
+      ? "The log is empty"
+      : `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries`;
     throw inconsistent(
-      `${problem} that a group could go on with; take another survivor, or found a new group.`,
+      `${problem}, so there is nothing to recover. Use another survivor, or bootstrap a new group.`,
       { compactedIndex },
     );
   }
@@ -91,20 +91,22 @@ export async function inspectGroup(
 }
 
 /**
- * Has a group go on that has lost the disks of most of its voters for ever: makes `survivor` the
- * only voter, by an entry at the end of its log, while it is not running. All that
- * {@link inspectGroup} found counts as committed from then on. Start it, and add others under new
- * ids, with empty storage.
+ * Recovers a group that has permanently lost the disks of most voters. Appends an entry to the
+ * stopped `survivor`'s log that makes it the only voter. Everything that {@link inspectGroup} found
+ * then counts as committed. Start the survivor and add new members with new ids and empty storage.
  *
- * This gives up what Raft promises. What only the lost disks held is gone, acknowledged or not;
- * what was never acknowledged may come into effect. And if the others were not lost after all,
- * there are two groups: they must never run again with the storage that they had, nor may this
- * group's messages reach them. Indexes that only they knew are given again: whoever has kept one,
- * as a name for something, must forget it.
- * @param found - what was found in the same storage. After a failure, look again.
- * @returns the index of that entry.
- * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` is not what is there now. Or what storage
- *   throws.
+ * This breaks Raft's guarantees:
+ *
+ * - Entries stored only on the lost disks are gone even if acknowledged, and unacknowledged entries
+ *   may take effect.
+ * - If the other nodes were not lost, there are now two groups. They must never run with their old
+ *   storage or receive this group's messages.
+ * - Indexes known only to the lost nodes are reused, so discard any that you kept as identifiers.
+ * @param found - the result of {@link inspectGroup} for the same storage. Inspect again after a
+ *   failure.
+ * @returns the index of the appended entry.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if `found` does not match the storage, or an error
+ *   from storage.
  */
 export async function recoverGroup(
   { storage, snapshots }: GroupStorage,
@@ -113,7 +115,7 @@ export async function recoverGroup(
 ): Promise<Index> {
   const { group, snapshot, resumesAfter } = found;
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
-  // This may be the last copy, and by another's survey it would be cut short.
+  // This may be the last copy, and a result from other storage could truncate it.
   const now = await inspectGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
   const places = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
   if (
@@ -121,11 +123,11 @@ export async function recoverGroup(
     now.snapshot?.index !== snapshot?.index
   ) {
     throw inconsistent(
-      "The survey is of other storage, or this has changed since. Nothing was done: survey it again.",
+      "The inspection result does not match this storage. Nothing was changed; run inspectGroup() again.",
       { found, now },
     );
   }
-  // Above that of every snapshot, too: none of them can ever pass for one of the new log's.
+  // Also above every snapshot's term, so that no old snapshot can match the new log.
   const term = found.currentTerm + 1;
   if (snapshot !== null && snapshots !== undefined) {
     const isBehind = snapshot.index < resumesAfter;
@@ -142,7 +144,7 @@ export async function recoverGroup(
 
 type Position = Pick<SnapshotMetadata, "index" | "term">;
 
-/** Reads a snapshot to its end, and stores it as another one if there is a `target`. */
+/** Reads a whole snapshot, and stores a copy under `target` if given. */
 async function copy(
   snapshots: SnapshotStorage,
   group: GroupId,
@@ -159,16 +161,15 @@ async function copy(
 }
 
 /**
- * A start would stumble over the same snapshot. Whether to do without it is not for us to say: a
- * backup, or another try, may bring it back.
+ * Reports an unreadable snapshot, which would also fail a start. The operator decides whether to
+ * discard it, since a backup or a retry may recover it.
  */
 async function readable<Value>(reading: Promise<Value>): Promise<Value> {
   try {
     return await reading;
   } catch (error) {
     const why = getErrorMessage(error);
-    const remedy =
-      "Where no other survivor is left, take that snapshot away, and look at what there is without it.";
+    const remedy = "If there is no other survivor, remove that snapshot and inspect again.";
     throw inconsistent(`${why} ${remedy}`, {}, error);
   }
 }

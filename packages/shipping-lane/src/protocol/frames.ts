@@ -1,4 +1,5 @@
 import { crc32 } from "node:zlib";
+import { sanitizeText, toDataView } from "@octopii/common";
 import type { Outcome } from "@octopii/interfaces";
 import { chunkHeadBytes, digestBytes, encodingPlain, frameKinds, idBytes } from "./frame-format.js";
 
@@ -78,7 +79,7 @@ export function encodeOffer(offer: OfferToEncode): Uint8Array {
 
 /** The offer in a frame; a sentence if it makes no sense. */
 export function decodeOffer(bytes: Uint8Array): Offer | string {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const fixed = 1 + 19 + idBytes;
   if (bytes.length < fixed) return "it is too short";
   const size = view.getBigUint64(10, true);
@@ -101,7 +102,7 @@ export function decodeOffer(bytes: Uint8Array): Offer | string {
 }
 
 function decodeTexts(bytes: Uint8Array, from: number, count: number): string[] | string {
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const texts: string[] = [];
   let at = from;
   for (let left = count; left > 0; left -= 1) {
@@ -139,7 +140,7 @@ export function decodeChunk(
   bytes: Uint8Array,
 ): { readonly offset: bigint; readonly data: Uint8Array } | string | null {
   if (bytes.length <= chunkHeadBytes) return "a chunk is empty";
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const data = bytes.subarray(chunkHeadBytes);
   if (crc32(data, crc32(bytes.subarray(0, 10))) !== view.getUint32(10, true)) return null;
   if (view.getUint8(1) !== encodingPlain)
@@ -156,7 +157,7 @@ export function encodeCount(kind: "accept" | "taken" | "copy", count: number): U
 
 /** The u64 of a frame that holds nothing else; null if it does not. */
 export function decodeCount(bytes: Uint8Array): bigint | null {
-  return bytes.length === 9 ? viewOf(bytes).getBigUint64(1, true) : null;
+  return bytes.length === 9 ? toDataView(bytes).getBigUint64(1, true) : null;
 }
 
 /** `have`: the digest of the next chunk that the receiver has kept. */
@@ -182,7 +183,7 @@ export function encodeTotal(kind: "end" | "done", { size, digest }: Total): Uint
 /** Whether a frame of kind `end` or `done` says the same as we do; null if it is none. */
 export function totalFits(bytes: Uint8Array, { size, digest }: Total): boolean | null {
   if (bytes.length !== 9 + digestBytes) return null;
-  if (viewOf(bytes).getBigUint64(1, true) !== BigInt(size)) return false;
+  if (toDataView(bytes).getBigUint64(1, true) !== BigInt(size)) return false;
   return digest.every((byte, at) => byte === bytes[9 + at]);
 }
 
@@ -199,7 +200,7 @@ export function encodeAbort({ number, outcome, sentence }: Abort): Uint8Array {
 /** The abort in a frame; null if it is none. */
 export function decodeAbort(bytes: Uint8Array): Abort | null {
   if (bytes.length < 4) return null;
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   const sentence = printable(new TextDecoder().decode(bytes.subarray(4)));
   // What a later version may say instead of 0 is not sure to be a failure.
   return {
@@ -209,10 +210,6 @@ export function decodeAbort(bytes: Uint8Array): Abort | null {
   };
 }
 
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
 function printable(sentence: string): string {
-  return sentence.slice(0, maxSentenceChars).replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
+  return sanitizeText(sentence, maxSentenceChars);
 }

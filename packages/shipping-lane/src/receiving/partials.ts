@@ -1,5 +1,6 @@
+import { toHex } from "@octopii/common";
 import type { PeerIdentity } from "@octopii/interfaces";
-import { hex, systemCode } from "../facts.js";
+import { systemCode } from "../facts.js";
 import { digestOf } from "../hasher.js";
 import { baseName, directoryOf, temporaryPrefix } from "../name.js";
 import type { ShippingLaneConfig } from "../options.js";
@@ -40,7 +41,7 @@ export class Partials {
   /** The peer is part of the key: the digests of a partial file tell of its content, which is nobody else's business. */
   async keyOf({ cluster, name, nodeId }: PeerIdentity, path: string): Promise<string> {
     const text = JSON.stringify([cluster, name, nodeId, baseName(path)]);
-    return hex(await digestOf(this.#ports.hasher, new TextEncoder().encode(text))).slice(0, 32);
+    return toHex(await digestOf(this.#ports.hasher, new TextEncoder().encode(text))).slice(0, 32);
   }
 
   /** What is kept under a key; null if nothing is. Never rejects. */
@@ -157,7 +158,7 @@ export class Partials {
 
   #newPath(directory: string, key: string): string {
     const { clock, random } = this.#ports;
-    return `${directory}/${temporaryPrefix}1-${key}-${Math.floor(clock.wallTime())}-${hex(random.bytes(12))}`;
+    return `${directory}/${temporaryPrefix}1-${key}-${Math.floor(clock.wallTime())}-${toHex(random.bytes(12))}`;
   }
 
   /** In either direction: a clock that was set back must not keep a file for years. */

@@ -1,7 +1,7 @@
+import { onAbort, toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
-import type { AbortWatch } from "../abort-watch.js";
 import { LaneError } from "../errors.js";
-import { hex, localError, withFacts } from "../facts.js";
+import { localError, withFacts } from "../facts.js";
 import { digestOf } from "../hasher.js";
 import type { ShippingLaneConfig } from "../options.js";
 import { checkNumber } from "../options.js";
@@ -35,7 +35,6 @@ export interface ReceptionParts {
   readonly isWindows: boolean;
   /** Wraps what a caller gave, which may throw. */
   readonly guarded: (onProgress: OnProgress | undefined) => OnProgress;
-  readonly aborts: AbortWatch;
   /** Aborts when the lane closes. */
   readonly closing: AbortSignal;
 }
@@ -70,10 +69,10 @@ export class Reception {
 
   /** Resolves when all is over; once the lane closes, a handler that has not settled is not waited for. Never rejects. */
   async run(handler: OfferHandler): Promise<void> {
-    const { aborts, closing, ports, peer } = this.#parts;
+    const { closing, ports, peer } = this.#parts;
     let unwatch = (): void => undefined;
     const closed = new Promise<void>((resolve) => {
-      unwatch = aborts.watch(closing, () => {
+      unwatch = onAbort(closing, () => {
         this.#giveUp(closing.reason);
         resolve();
       });
@@ -127,7 +126,7 @@ export class Reception {
       giveUp: (reason: unknown) => this.#giveUp(reason),
     };
     return {
-      id: hex(offer.id),
+      id: toHex(offer.id),
       name: offer.name,
       size: offer.size,
       metadata: offer.metadata,
@@ -190,7 +189,7 @@ export class Reception {
   ): Promise<{ readonly result: TransferResult; readonly target: Kind }> {
     const { signal, maxBytes = bytesMax, onProgress } = options;
     const cancelled = (): void => this.#giveUp(signal?.reason);
-    const unwatch = this.#parts.aborts.watch(signal, cancelled);
+    const unwatch = onAbort(signal, cancelled);
     let target: Kind | null = null;
     try {
       checkNumber("maxBytes", maxBytes, 0);
@@ -256,12 +255,12 @@ export class Reception {
     this.#frames.finish(this.#protocol.done(total), 0);
     const durationMs = ports.clock.now() - this.#startedAt;
     return {
-      id: hex(offer.id),
+      id: toHex(offer.id),
       name: offer.name,
       peer,
       bytes: total.size,
       resumedBytes: this.#protocol.resumed,
-      checksum: hex(digest),
+      checksum: toHex(digest),
       durationMs,
     };
   }

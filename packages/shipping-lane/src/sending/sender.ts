@@ -1,6 +1,7 @@
+import { toHex } from "@octopii/common";
 import type { PeerIdentity, Stream } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
-import { hex, withFacts } from "../facts.js";
+import { withFacts } from "../facts.js";
 import { digestOf } from "../hasher.js";
 import type { LanePorts } from "../ports.js";
 import { cutShort, failureNumber } from "../protocol/failure-codes.js";
@@ -56,12 +57,12 @@ export class Sender {
       this.#frames.release(null);
       const durationMs = ports.clock.now() - this.#startedAt;
       return {
-        id: hex(shipment.id),
+        id: toHex(shipment.id),
         name: shipment.name,
         peer,
         bytes: shipment.size,
         resumedBytes: this.#protocol.resumed,
-        checksum: hex(digest),
+        checksum: toHex(digest),
         durationMs,
       };
     } catch (error) {

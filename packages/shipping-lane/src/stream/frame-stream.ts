@@ -1,6 +1,6 @@
+import { FrameReader } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
 import { LaneError } from "../errors.js";
-import { FrameReader } from "./frame-reader.js";
 
 /**
  * Frames on a stream, at the pace of both ends: what nobody asked for stays in the stream's window and holds its sender up, and a writer waits
@@ -32,7 +32,7 @@ export class FrameStream {
     closedBy: (close: StreamClose["error"]) => LaneError,
   ) {
     this.#stream = stream;
-    this.#reader = new FrameReader(maxFrameBytes);
+    this.#reader = new FrameReader(maxFrameBytes, { minFrameBytes: 1 });
     this.#closedBy = closedBy;
     stream.onReadable = () => {
       if (this.#wakeReader === null) return;
@@ -63,12 +63,15 @@ export class FrameStream {
   async next(): Promise<Uint8Array | null> {
     for (;;) {
       if (this.#failure !== null) throw this.#failure.reason;
+      if (this.#reader.next()) return this.#reader.frame;
+      if (this.#reader.invalidLength !== null) {
+        const message = `Invalid frame length ${this.#reader.invalidLength}: expected 1 to ${this.#reader.maxFrameBytes} bytes.`;
+        throw new LaneError("OCTOPII_LANE_PROTOCOL", message);
+      }
       const bytes = this.#rest ?? this.#read();
       this.#rest = null;
-      if (bytes !== null) {
-        const frame = this.#take(bytes);
-        if (frame !== null) return frame;
-      } else if (this.#stream.ended) return null;
+      if (bytes !== null) this.#reader.push(bytes);
+      else if (this.#stream.ended) return null;
       else if (this.#closure !== null) throw this.#closure.reason;
       else if (this.#stream.resetCode !== null)
         throw this.#closedBy({ by: "reset", code: this.#stream.resetCode });
@@ -134,17 +137,6 @@ export class FrameStream {
     const bytes = this.#stream.read();
     if (bytes !== null) this.onMoved?.();
     return bytes;
-  }
-
-  #take(bytes: Uint8Array): Uint8Array | null {
-    const step = this.#reader.take(bytes);
-    if (step === null)
-      throw new LaneError(
-        "OCTOPII_LANE_PROTOCOL",
-        `A frame is empty, or longer than ${this.#reader.maxFrameBytes} bytes.`,
-      );
-    if (step.taken < bytes.length) this.#rest = bytes.subarray(step.taken);
-    return step.frame;
   }
 
   /** @returns false if there is no more room now, or never again. */

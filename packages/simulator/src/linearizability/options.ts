@@ -1,14 +1,19 @@
-/** Bounds on a check. NP-complete in general (Gibbons and Korach 1997), so every check needs a point at which it gives up. */
+import { integer, OptionValidator, withDefaults } from "@octopii/common";
+
+/**
+ * Limits of a check. They are needed because the problem is NP-complete (Gibbons and Korach 1997).
+ */
 export interface LinearizabilityOptions {
   /**
-   * Steps of the model after which the check of one partition ends as `unknown`; 64 comparisons with what the search remembers count as
-   * one. Counting steps, not time, gives one history the same verdict on every machine. Default: 5,000,000, a few seconds; a history
-   * without violation needs about one per operation.
+   * Number of model steps after which a partition's verdict is `unknown`. 64 cache comparisons
+   * count as one step. Limiting steps instead of time gives the same verdict on every machine. A
+   * linearizable history needs about one step per operation. Default: 5,000,000 (a few seconds).
    */
   readonly maxStepsPerPartition?: number;
   /**
-   * Bytes of remembered configurations in one partition, states themselves not counted; a quarter of it more while it grows.
-   * Beyond it the check goes on with what it remembers. Default: 256 MiB, a million configurations of 2,000 operations.
+   * Size limit of the configuration cache for one partition, excluding the states themselves. The
+   * cache briefly uses 25% more while it grows. When it is full, the search continues without
+   * adding to it. Default: 256 MiB (a million configurations of 2,000 operations).
    */
   readonly maxCacheBytes?: number;
 }
@@ -16,34 +21,22 @@ export interface LinearizabilityOptions {
 /** {@link LinearizabilityOptions} with every default filled in. */
 export type LinearizabilityConfig = Readonly<Required<LinearizabilityOptions>>;
 
-/** The defaults of {@link LinearizabilityOptions}; each field there gives the reason. */
+/** The defaults of {@link LinearizabilityOptions}. */
 export const linearizabilityDefaults: LinearizabilityConfig = {
   maxStepsPerPartition: 5_000_000,
   maxCacheBytes: 256 * 1024 * 1024,
 };
 
-/** Fills in defaults. @throws {RangeError} naming every option that is out of range. */
+/**
+ * Applies the defaults and validates the options.
+ * @throws {RangeError} listing every invalid option.
+ */
 export function resolveLinearizabilityOptions(
   options: LinearizabilityOptions = {},
 ): LinearizabilityConfig {
-  const config = {
-    maxStepsPerPartition:
-      options.maxStepsPerPartition ?? linearizabilityDefaults.maxStepsPerPartition,
-    maxCacheBytes: options.maxCacheBytes ?? linearizabilityDefaults.maxCacheBytes,
-  };
-  const problems: string[] = [];
-  if (!Number.isSafeInteger(config.maxStepsPerPartition) || config.maxStepsPerPartition < 1) {
-    problems.push(
-      `maxStepsPerPartition must be a positive integer, not ${config.maxStepsPerPartition}`,
-    );
-  }
-  if (
-    !Number.isSafeInteger(config.maxCacheBytes) ||
-    config.maxCacheBytes < 0 ||
-    config.maxCacheBytes > 2 ** 31
-  ) {
-    problems.push(`maxCacheBytes must be an integer from 0 to 2 GiB, not ${config.maxCacheBytes}`);
-  }
-  if (problems.length > 0) throw new RangeError(`Linearizability options: ${problems.join("; ")}.`);
+  const config = withDefaults(linearizabilityDefaults, options, { nullIsDefault: true });
+  new OptionValidator()
+    .check(config, { maxStepsPerPartition: integer(1), maxCacheBytes: integer(0, 2 ** 31) })
+    .throwIfInvalid("linearizability");
   return config;
 }

@@ -1,36 +1,37 @@
+import { boolean, integer, OptionValidator, type Rules, rule } from "@octopii/common";
 import {
-  type ChangeKind,
+  causesDataLoss,
   changeKinds,
-  changesBeside,
-  type FaultKind,
   faultKinds,
-  isDamaging,
-  touchesVoters,
+  filterCompatibleChanges,
+  isMembershipChange,
 } from "./kinds.js";
-import { type ClusterPlan, faultless, type Kept, type NodeTuning } from "./plan.js";
+import { type ClusterPlan, type KeptSteps, type NodeTuning, noBackgroundFaults } from "./plan.js";
 
-/** A founder for each of at most so many lanes; more tell nothing new. */
+/** Larger clusters test nothing new. */
 const maxNodes = 9;
-/** The largest drift that leases can be told to allow for. */
+/** The largest `maxClockDrift` that nodes accept. */
 const maxDrift = 0.5;
 
-/** How far a clock may be off, in parts per million, so that two differ by no more than leases allow for: (1 - d)(1 + d/2) < 1 - d/2. */
+/**
+ * Returns the largest skew per clock, in parts per million, that keeps any two clocks within the
+ * drift d that leases allow: (1 - d)(1 + d/2) < 1 - d/2.
+ */
 export const leaseSkew = (maxClockDrift: number): number =>
   Math.round((maxClockDrift / 2) * 1_000_000);
 
 /**
- * Puts what was given in the place of what was drawn, single options of the tuning included. Where the two contradict each other, what was drawn
- * gives way. @throws {RangeError} listing everything in `given` that makes no sense.
+ * Applies overrides, including individual tuning options, to a drawn plan. Drawn values that
+ * conflict with an override are adjusted.
+ * @throws {RangeError} listing every invalid value in `given`.
  */
-export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): ClusterPlan {
-  const problems = valueProblems(given);
-  if (problems.length === 0) problems.push(...contradictions(given));
-  if (problems.length > 0)
-    throw new RangeError(`This cannot be simulated: ${problems.join("; ")}.`);
+export function applyOverrides(drawn: ClusterPlan, given: Partial<ClusterPlan>): ClusterPlan {
+  validateValues(given).throwIfInvalid("simulation");
+  validateCombination(given).throwIfInvalid("simulation");
   const plan = {
     ...drawn,
-    ...givingWay(drawn, given),
-    ...(namesLimits(given) && { mixed: false }),
+    ...adjustFaults(drawn, given),
+    ...(overridesLimits(given) && { mixed: false }),
     ...defined(given),
   };
   const { spares, learners, faults, changes } = plan;
@@ -38,23 +39,23 @@ export function settlePlan(drawn: ClusterPlan, given: Partial<ClusterPlan>): Clu
     ...plan,
     spares: given.spares ?? Math.max(spares, given.learners ?? 0),
     learners: Math.min(learners, given.spares ?? learners),
-    changes: changesBeside(faults, changes),
-    ...settleClocks(plan.maxClockSkew, drawn.tuning, given),
+    changes: filterCompatibleChanges(faults, changes),
+    ...reconcileClocks(plan.maxClockSkew, drawn.tuning, given),
   };
 }
 
-/** Who asks for no faults gets none in the background either; who asks for changes of the voters gets no faults that rule them out. */
-function givingWay(
+/** `faults: []` also disables background faults, and membership changes exclude data loss. */
+function adjustFaults(
   drawn: ClusterPlan,
   { faults, changes = [] }: Partial<ClusterPlan>,
 ): Partial<ClusterPlan> {
-  if (faults?.length === 0) return faultless;
-  return changes.some(touchesVoters)
-    ? { faults: drawn.faults.filter((kind) => !isDamaging(kind)) }
+  if (faults?.length === 0) return noBackgroundFaults;
+  return changes.some(isMembershipChange)
+    ? { faults: drawn.faults.filter((kind) => !causesDataLoss(kind)) }
     : {};
 }
 
-/** What differs from node to node where options are `mixed`. */
+/** The options that differ between nodes if the plan is `mixed`. */
 const mixedNames: readonly (keyof NodeTuning)[] = [
   "logSegmentBytes",
   "maxCacheBytes",
@@ -65,22 +66,22 @@ const mixedNames: readonly (keyof NodeTuning)[] = [
   "electionTicks",
 ];
 
-const namesLimits = ({ tuning }: Partial<ClusterPlan>): boolean =>
+const overridesLimits = ({ tuning }: Partial<ClusterPlan>): boolean =>
   mixedNames.some((name) => tuning?.[name] !== undefined);
 
-/** Ticks and clocks that go with each other. */
-function settleClocks(
+/** Makes the tick settings, lease settings and clock skew consistent. */
+function reconcileClocks(
   maxClockSkew: number,
   drawn: NodeTuning,
   given: Partial<ClusterPlan>,
 ): Pick<ClusterPlan, "maxClockSkew" | "tuning"> {
   const own = defined(given.tuning ?? {});
-  // No machine sleeps beside leases, so they give way where nothing else could strike.
-  const onlySleeps = given.faults?.length === 1 && given.faults[0] === "suspend";
+  // `suspend` is skipped when leases are on, so turn them off if it is the only fault.
+  const onlySuspends = given.faults?.length === 1 && given.faults[0] === "suspend";
   const tuning = {
     ...drawn,
-    ...settlePace(drawn, own),
-    ...(onlySleeps && { leaseReads: false }),
+    ...reconcileTicks(drawn, own),
+    ...(onlySuspends && { leaseReads: false }),
     ...own,
   };
   const allowed = leaseSkew(tuning.maxClockDrift ?? 0);
@@ -91,89 +92,81 @@ function settleClocks(
   return { maxClockSkew, tuning: { ...tuning, maxClockDrift: (2 * maxClockSkew) / 1_000_000 } };
 }
 
-/** A leader must be heard more than once before somebody else campaigns. */
-function settlePace(drawn: NodeTuning, { electionTicks, heartbeatTicks }: NodeTuning): NodeTuning {
+/** Keeps the election timeout at least twice the heartbeat interval. */
+function reconcileTicks(
+  drawn: NodeTuning,
+  { electionTicks, heartbeatTicks }: NodeTuning,
+): NodeTuning {
   if (electionTicks !== undefined) return { heartbeatTicks: 1 };
   return heartbeatTicks === undefined
     ? {}
     : { electionTicks: Math.max(drawn.electionTicks ?? 0, 2 * heartbeatTicks) };
 }
 
-/** What cannot be true together. */
-function contradictions({
+/** Reports conflicts between overrides. */
+function validateCombination({
   faults = [],
   changes = [],
   spares,
   learners = 0,
   maxClockSkew = 0,
   tuning = {},
-}: Partial<ClusterPlan>): string[] {
-  const problems: string[] = [];
-  if (changesBeside(faults, changes).length < changes.length)
-    problems.push(
-      "where disks are lost for good, the voters must stay: leave out faults that damage a log, or changes of the membership",
-    );
+}: Partial<ClusterPlan>): OptionValidator {
+  const validator = new OptionValidator();
+  if (filterCompatibleChanges(faults, changes).length < changes.length)
+    validator.add("changes", "must not change the voters if faults can corrupt or lose a log");
   if (learners > (spares ?? learners))
-    problems.push(`${learners} learners need as many spares, not ${spares}`);
+    validator.add("spares", `must be at least learners (${learners}), not ${spares}`);
   const { leaseReads, maxClockDrift = maxDrift } = tuning;
   if (leaseReads === true && maxClockSkew > leaseSkew(maxClockDrift))
-    problems.push(
-      `leases that allow for a drift of ${maxClockDrift} need a maxClockSkew of ${leaseSkew(maxClockDrift)} at most, not ${maxClockSkew}`,
+    validator.add(
+      "maxClockSkew",
+      `must be at most ${leaseSkew(maxClockDrift)} for leases with a maxClockDrift of ${maxClockDrift}, not ${maxClockSkew}`,
     );
-  return problems;
+  return validator;
 }
 
-/** What a value should be; null if it is that. */
-type Rule = (value: unknown) => string | null;
+const amount = rule(
+  "a finite number of at least 0",
+  (value) => Number.isFinite(value) && (value as number) >= 0,
+);
+const list = rule("an array", Array.isArray);
+const object = rule("an object", (value) => typeof value === "object" && value !== null);
+const numbers = rule(
+  "a non-empty array of integers of at least 0",
+  (value) => Array.isArray(value) && value.length > 0 && value.every(integer(0).accepts),
+);
 
-const whole =
-  (least: number, most: number = Number.MAX_SAFE_INTEGER): Rule =>
-  (value) =>
-    Number.isSafeInteger(value) && (value as number) >= least && (value as number) <= most
-      ? null
-      : `a whole number from ${least}${most === Number.MAX_SAFE_INTEGER ? "" : ` to ${most}`}`;
-const amount: Rule = (value) =>
-  typeof value === "number" && value >= 0 && value < Number.POSITIVE_INFINITY
-    ? null
-    : "a number from 0";
-const flag: Rule = (value) => (typeof value === "boolean" ? null : "true or false");
-const numbers: Rule = (value) =>
-  Array.isArray(value) && value.length > 0 && value.every((one) => whole(0)(one) === null)
-    ? null
-    : "a list of whole numbers from 0";
-const object: Rule = (value) => (typeof value === "object" && value !== null ? null : "an object");
-const list: Rule = (value) => (Array.isArray(value) ? null : "a list");
-
-const rules: Readonly<Record<keyof ClusterPlan, Rule>> = {
-  nodes: whole(1, maxNodes),
-  spares: whole(0),
-  learners: whole(0),
-  clients: whole(1),
-  remoteClients: whole(0),
-  maxBurst: whole(1),
-  keys: whole(1),
-  valueBytes: whole(0),
-  operations: whole(0),
+const rules: Rules<ClusterPlan> = {
+  nodes: integer(1, maxNodes),
+  spares: integer(0),
+  learners: integer(0),
+  clients: integer(1),
+  remoteClients: integer(0),
+  maxBurst: integer(1),
+  keys: integer(1),
+  valueBytes: integer(0),
+  operations: integer(0),
   faults: list,
   meanMsBetweenFaults: amount,
   changes: list,
   meanMsBetweenChanges: amount,
   meanMsBetweenShipments: amount,
-  lossPerMillion: whole(0, 1_000_000),
-  duplicatePerMillion: whole(0, 1_000_000),
+  lossPerMillion: integer(0, 1_000_000),
+  duplicatePerMillion: integer(0, 1_000_000),
   meanDelayMs: amount,
-  streamWindowBytes: whole(1),
-  flushMs: amount,
-  maxClockSkew: whole(0, 900_000),
+  streamWindowBytes: integer(1),
+  meanSyncMs: amount,
+  maxClockSkew: integer(0, 900_000),
   electionDelays: numbers,
-  coreFirst: flag,
-  repairs: flag,
+  coreFirst: boolean,
+  repairs: boolean,
   tuning: object,
-  mixed: flag,
+  mixed: boolean,
   keep: object,
 };
 
-/** Names alone: the values are for the nodes to judge. */
+/** Only the names are checked here. The nodes validate the values. */
 const tuningNames: Readonly<Record<keyof NodeTuning, true>> = {
   tickMs: true,
   electionTicks: true,
@@ -187,49 +180,41 @@ const tuningNames: Readonly<Record<keyof NodeTuning, true>> = {
   preVote: true,
   leaseReads: true,
   maxClockDrift: true,
-  snapshotEntries: true,
+  snapshotThreshold: true,
   snapshotBytes: true,
-  tailEntries: true,
+  trailingEntries: true,
   snapshotBytesPerSecond: true,
 };
 
-const keptNames: Readonly<Record<keyof Kept, true>> = {
+const keptNames: Readonly<Record<keyof KeptSteps, true>> = {
   faults: true,
   changes: true,
   operations: true,
 };
 
-function valueProblems(given: Partial<ClusterPlan>): string[] {
-  const problems = unknownNames(given, rules, "a plan");
-  for (const [name, value] of Object.entries(defined(given))) {
-    const wanted = Object.hasOwn(rules, name) ? rules[name as keyof ClusterPlan](value) : null;
-    if (wanted !== null) problems.push(`${name} must be ${wanted}, not ${String(value)}`);
-  }
+function validateValues(given: Partial<ClusterPlan>): OptionValidator {
+  const validator = new OptionValidator().rejectUnknown(given, rules, "plan.");
+  const values = defined(given);
+  validator.check(
+    values,
+    Object.fromEntries(Object.entries(rules).filter(([name]) => name in values)),
+  );
   for (const kind of listed(given.faults))
-    if (!faultKinds.includes(kind as FaultKind)) problems.push(`there is no fault ${kind}`);
+    if (!faultKinds.includes(kind)) validator.add("faults", `has the unknown kind ${kind}`);
   for (const kind of listed(given.changes))
-    if (!changeKinds.includes(kind as ChangeKind)) problems.push(`there is no change ${kind}`);
+    if (!changeKinds.includes(kind)) validator.add("changes", `has the unknown kind ${kind}`);
   for (const [name, kept] of Object.entries(given.keep ?? {}))
     if (kept !== null && !Array.isArray(kept))
-      problems.push(`keep.${name} must be a list, or null for all, not ${String(kept)}`);
-  return [
-    ...problems,
-    ...unknownNames(given.tuning, tuningNames, "the tuning"),
-    ...unknownNames(given.keep, keptNames, "keep"),
-  ];
-}
-
-/** A sentence for each name in `given` that `known` has not. */
-export function unknownNames(given: object | undefined, known: object, where: string): string[] {
-  return Object.keys(given ?? {}).flatMap((name) =>
-    Object.hasOwn(known, name) ? [] : [`there is no ${name} in ${where}`],
-  );
+      validator.add(`keep.${name}`, `must be an array, or null for all, not ${String(kept)}`);
+  return validator
+    .rejectUnknown(given.tuning ?? {}, tuningNames, "plan.tuning.")
+    .rejectUnknown(given.keep ?? {}, keptNames, "plan.keep.");
 }
 
 const listed = <Item>(list: readonly Item[] | undefined): readonly Item[] =>
   Array.isArray(list) ? list : [];
 
-/** Without what is there only by name. */
+/** Removes properties whose value is undefined. */
 function defined<Values extends object>(values: Values): Partial<Values> {
   return Object.fromEntries(
     Object.entries(values).filter(([, value]) => value !== undefined),

@@ -1,22 +1,22 @@
 import type { StateMachine } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { type ClusterPlan, faultKinds, planOf, simulate } from "../../src/index.js";
+import { type ClusterPlan, createPlan, faultKinds, simulate } from "../../src/index.js";
 import { Account, bankWorkload } from "./bank.js";
 
 const seeds = Array.from({ length: 60 }, (_, i) => i + 1);
 const plans = (plan: Partial<ClusterPlan>): ClusterPlan[] =>
-  seeds.map((seed) => planOf({ seed, plan }));
+  seeds.map((seed) => createPlan({ seed, plan }));
 const leaseSkew = (share: number): number => (share / 2) * 1_000_000;
 
-describe("a plan that is given in part", () => {
-  it("can be given again as it was settled, as shrinking does", () => {
+describe("plan overrides", () => {
+  it("accepts a resolved plan as overrides, as shrinking requires", () => {
     for (let maxClockSkew = 11_000; maxClockSkew <= 250_000; maxClockSkew += 100) {
-      const plan = planOf({ seed: 52, plan: { maxClockSkew, tuning: { leaseReads: true } } });
-      expect(planOf({ seed: 52, plan }).maxClockSkew).toBe(maxClockSkew);
+      const plan = createPlan({ seed: 52, plan: { maxClockSkew, tuning: { leaseReads: true } } });
+      expect(createPlan({ seed: 52, plan }).maxClockSkew).toBe(maxClockSkew);
     }
   });
 
-  it("gives every node a limit that it names, unless it asks for mixed options too", () => {
+  it("applies an overridden limit to every node unless mixed is set", () => {
     expect(plans({}).some(({ mixed }) => mixed)).toBe(true);
     expect(plans({ tuning: { maxAppendBytes: 4_096 } }).some(({ mixed }) => mixed)).toBe(false);
     expect(
@@ -24,19 +24,19 @@ describe("a plan that is given in part", () => {
     ).toBe(true);
   });
 
-  it("leaves the rest as it was drawn, single options included", () => {
+  it("leaves other values unchanged, including other tuning options", () => {
     for (const seed of seeds) {
-      const drawn = planOf({ seed });
-      expect(planOf({ seed, plan: { tuning: { snapshotEntries: 7 }, keys: 9 } })).toEqual({
+      const drawn = createPlan({ seed });
+      expect(createPlan({ seed, plan: { tuning: { snapshotThreshold: 7 }, keys: 9 } })).toEqual({
         ...drawn,
         keys: 9,
-        tuning: { ...drawn.tuning, snapshotEntries: 7 },
+        tuning: { ...drawn.tuning, snapshotThreshold: 7 },
       });
-      expect(planOf({ seed, plan: drawn })).toEqual(drawn);
+      expect(createPlan({ seed, plan: drawn })).toEqual(drawn);
     }
   });
 
-  it("has what was drawn give way: clocks to leases, leases to clocks, learners to spares, heartbeats to elections", () => {
+  it("adjusts drawn clocks, leases, learners and ticks to fit the overrides", () => {
     const { length } = seeds;
     const clocksFit = ({ maxClockSkew, tuning }: ClusterPlan): boolean =>
       tuning.leaseReads !== true || maxClockSkew <= leaseSkew(tuning.maxClockDrift ?? 0);
@@ -63,29 +63,34 @@ describe("a plan that is given in part", () => {
       { nodes: 2.5, lossPerMillion: -1, mixed: "yes" },
       /nodes must be .* 1 to 9, not 2.5; lossPerMillion must be .*; mixed must be true or false/,
     ],
-    [{ snapshotEntries: 3 }, /there is no snapshotEntries in a plan/],
-    [{ tuning: { snapshots: 3 } }, /there is no snapshots in the tuning/],
-    [{ faults: ["flood"], changes: ["mind"] }, /there is no fault flood; there is no change mind/],
-    [{ spares: 1, learners: 2 }, /2 learners need as many spares, not 1/],
+    [{ snapshotThreshold: 3 }, /plan\.snapshotThreshold is not an option/],
+    [{ tuning: { snapshots: 3 } }, /plan\.tuning\.snapshots is not an option/],
+    [
+      { faults: ["flood"], changes: ["mind"] },
+      /faults has the unknown kind flood; changes has the unknown kind mind/,
+    ],
+    [{ spares: 1, learners: 2 }, /spares must be at least learners \(2\), not 1/],
     [
       { maxClockSkew: 200_000, tuning: { leaseReads: true, maxClockDrift: 0.1 } },
-      /a maxClockSkew of 50000 at most, not 200000/,
+      /maxClockSkew must be at most 50000 .*, not 200000/,
     ],
-  ])("is refused where it makes no sense: %j", (plan, words) => {
-    expect(() => planOf({ seed: 1, plan: plan as Partial<ClusterPlan> })).toThrow(words);
+  ])("rejects invalid overrides: %j", (plan, words) => {
+    expect(() => createPlan({ seed: 1, plan: plan as Partial<ClusterPlan> })).toThrow(words);
   });
 
-  it("is refused where the nodes refuse it", async () => {
+  it("rejects tuning that the nodes reject", async () => {
     const options = {
       seed: 1,
       stateMachine: () => new Account(),
       workload: bankWorkload,
       plan: { tuning: { tickMs: -1 } },
     };
-    await expect(simulate(options)).rejects.toThrow(/This cannot be simulated: .*tickMs/);
+    await expect(simulate(options)).rejects.toThrow(/Invalid simulation options: .*tickMs/);
   });
 
-  it("takes no snapshots of a state machine that has none", { timeout: 60_000 }, async () => {
+  it("takes no snapshots of a state machine without snapshot support", {
+    timeout: 60_000,
+  }, async () => {
     const stateMachine = (): StateMachine => {
       const account = new Account();
       return { apply: (command) => account.apply(command), query: () => account.query() };
@@ -102,7 +107,7 @@ describe("a plan that is given in part", () => {
   });
 });
 
-describe("what is asked for", () => {
+describe("simulate options", () => {
   const options = {
     seed: 1,
     nodes: 1,
@@ -111,21 +116,21 @@ describe("what is asked for", () => {
     workload: bankWorkload,
   };
 
-  it("is done in every seed, if it is changes of the membership", () => {
+  it("keeps requested membership changes in every seed", () => {
     for (const { changes } of plans({ changes: ["voter", "remove"] }))
       expect(changes).toEqual(["voter", "remove"]);
   });
 
-  it("leaves packets and clocks alone, if it is no faults", () => {
+  it("disables packet loss and clock drift when there are no faults", () => {
     for (const plan of [
       ...plans({ faults: [] }),
-      ...seeds.map((seed) => planOf({ seed, profile: "calm" })),
+      ...seeds.map((seed) => createPlan({ seed, profile: "no-faults" })),
     ])
       expect(plan).toMatchObject({ lossPerMillion: 0, duplicatePerMillion: 0, maxClockSkew: 0 });
-    expect(planOf({ seed: 1, plan: { faults: [], lossPerMillion: 5 } }).lossPerMillion).toBe(5);
+    expect(createPlan({ seed: 1, plan: { faults: [], lossPerMillion: 5 } }).lossPerMillion).toBe(5);
   });
 
-  it("has lost disks in some seeds and new voters in others, if it is all faults", async () => {
+  it("mixes data loss seeds and membership change seeds when all faults are given", async () => {
     const results = await Promise.all(
       seeds.slice(0, 12).map((seed) => simulate({ ...options, seed, faults: faultKinds })),
     );
@@ -135,17 +140,17 @@ describe("what is asked for", () => {
   });
 
   it.each<[object, RegExp]>([
-    [{ fault: [], profile: "calm" }, /no fault in the options; there is no profile in/],
+    [{ fault: [], profile: "no-faults" }, /fault is not an option; profile is not an option/],
     [
       { workload: undefined, stateMachine: new Account() },
-      /stateMachine must be of type function, not object; workload must be/,
+      /stateMachine must be a function, not an object; workload must be/,
     ],
     [{ workload: { model: {} } }, /workload.next must .* workload.model.step must/],
     [
-      { workload: { ...bankWorkload, markOfInput: () => "x" } },
-      /both markOfInput and markOfCommand/,
+      { workload: { ...bankWorkload, getInputWriteId: () => "x" } },
+      /both getInputWriteId and getCommandWriteId/,
     ],
-  ])("is refused where it makes no sense: %j", async (wrong, words) => {
+  ])("rejects invalid options: %j", async (wrong, words) => {
     await expect(simulate({ ...options, ...wrong })).rejects.toMatchObject({
       name: "RangeError",
       message: expect.stringMatching(words),

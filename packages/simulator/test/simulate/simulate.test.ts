@@ -1,10 +1,10 @@
 import { Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type ClusterRunResult, explain, type SimulateOptions, simulate } from "../../src/index.js";
-import { Account, type BankInput, bankWorkload, refusable } from "./bank.js";
+import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
 
 /** Snapshots after every third entry, so that they are restored often. */
-const plan = { tuning: { snapshotEntries: 3, tailEntries: 0 }, clients: 2 };
+const plan = { tuning: { snapshotThreshold: 3, trailingEntries: 0 }, clients: 2 };
 
 const bank = (seed: number, stateMachine: () => Account): SimulateOptions<BankInput, number> => ({
   seed,
@@ -18,19 +18,19 @@ const bank = (seed: number, stateMachine: () => Account): SimulateOptions<BankIn
   plan,
 });
 
-/** Each deposit is another amount, and so a name of its own. */
+/** Each deposit has a unique amount, which serves as its write ID. */
 const marks = {
-  markOfInput: (input: BankInput) => (input === "balance" ? null : String(input.deposit)),
-  markOfCommand: (bytes: Uint8Array) => {
+  getInputWriteId: (input: BankInput) => (input === "balance" ? null : String(input.deposit)),
+  getCommandWriteId: (bytes: Uint8Array) => {
     const amount = bytes.slice(-8);
     return amount.length < 8 ? null : String(new DataView(amount.buffer).getFloat64(0));
   },
 };
 
-/** Takes no odd amounts. */
+/** Rejects odd amounts. */
 class PickyAccount extends Account {
   override apply(command: Uint8Array): Uint8Array {
-    if (Number(marks.markOfCommand(command)) % 2 === 1)
+    if (Number(marks.getCommandWriteId(command)) % 2 === 1)
       throw new Rejection("No odd amounts, please.");
     return super.apply(command);
   }
@@ -45,8 +45,8 @@ async function firstFailure(
   }
 }
 
-describe("a user's state machine", () => {
-  it("keeps its promises in a simulated cluster when it is sound", {
+describe("simulate", () => {
+  it("passes a correct state machine", {
     timeout: 60_000,
   }, async () => {
     for (let seed = 1; seed <= 5; seed++) {
@@ -56,7 +56,7 @@ describe("a user's state machine", () => {
     }
   });
 
-  it("is found out when its snapshots lose a cent", { timeout: 60_000 }, async () => {
+  it("detects snapshots that lose a cent", { timeout: 60_000 }, async () => {
     const broken: string[] = [];
     for (let seed = 1; seed <= 5; seed++) {
       const { failure } = await simulate(
@@ -68,7 +68,7 @@ describe("a user's state machine", () => {
     expect(["linearizability", "equal state"]).toEqual(expect.arrayContaining([broken[0]]));
   });
 
-  it("has its failure made smaller, and drawn", { timeout: 120_000 }, async () => {
+  it("shrinks and renders a failure with explain()", { timeout: 120_000 }, async () => {
     class Forgetful extends Account {
       override query(): Uint8Array {
         return new Account().query();
@@ -85,19 +85,19 @@ describe("a user's state machine", () => {
     expect(page).toContain("Not linearizable");
   });
 
-  it("may refuse commands: to its clients that is an answer, and no write that failed", {
+  it("treats a rejected command as a result, not as a failed write", {
     timeout: 60_000,
   }, async () => {
     for (let seed = 1; seed <= 3; seed++) {
       const result = await simulate({
         ...bank(seed, () => new PickyAccount()),
-        workload: { ...refusable((amount) => amount % 2 === 1), ...marks },
+        workload: { ...createRejectingWorkload((amount) => amount % 2 === 1), ...marks },
       });
       expect(result).toMatchObject({ seed, failure: null });
     }
   });
 
-  it("is simulated only as far as that makes sense", async () => {
+  it("rejects invalid options", async () => {
     const options = {
       ...bank(1, () => new Account()),
       nodes: 0,
@@ -105,15 +105,15 @@ describe("a user's state machine", () => {
       faults: ["flood" as never],
     };
     await expect(simulate(options)).rejects.toThrow(
-      /nodes must be .* operations must be .* there is no fault flood/,
+      /nodes must be .* operations must be .* faults has the unknown kind flood/,
     );
   });
 
-  it("keeps its voters where disks are lost for good", async () => {
+  it("does not combine data loss with membership changes", async () => {
     const { changes: _, ...options } = bank(29, () => new Account());
     await expect(
       simulate({ ...options, faults: ["wipedDisk"], changes: ["voter"] }),
-    ).rejects.toThrow("the voters must stay");
+    ).rejects.toThrow("must not change the voters");
     expect(await simulate({ ...options, faults: ["wipedDisk"] })).toMatchObject({ failure: null });
   });
 });

@@ -20,7 +20,7 @@ const calling = (call: typeof bankWorkload.call): typeof options => ({
 afterEach(() => void vi.useRealTimers());
 
 describe("a workload", { timeout: 60_000 }, () => {
-  it("may give its calls more time than clients wait", async () => {
+  it("allows call timeouts longer than the client's own", async () => {
     const patient = calling((cluster, input, consistency) => {
       const propose = (command: Uint8Array): Promise<Uint8Array> =>
         cluster.propose(command, { timeoutMs: 9_000 });
@@ -36,7 +36,7 @@ describe("a workload", { timeout: 60_000 }, () => {
     ).toBeNull();
   });
 
-  it("has shown something if its only write that was not refused ended in doubt", async () => {
+  it("passes if the only accepted write has an unknown outcome", async () => {
     const stateMachine = () => {
       let isTaken = false;
       const apply = (): Uint8Array => {
@@ -48,7 +48,7 @@ describe("a workload", { timeout: 60_000 }, () => {
     };
     const workload: Workload<boolean, unknown> = {
       next: ({ number }) => number % 2 === 0,
-      // The winner's second claim is refused, and nobody knows what came of the two.
+      // The winner's second claim is rejected, so the operation's outcome is unknown.
       call: (cluster, claims) =>
         claims
           ? cluster.propose(Uint8Array.of(1)).then(() => cluster.propose(Uint8Array.of(2)))
@@ -57,23 +57,23 @@ describe("a workload", { timeout: 60_000 }, () => {
     expect((await simulate({ ...options, stateMachine, workload })).failure).toBeNull();
   });
 
-  it("is told that it waits for what is not simulated", async () => {
+  it("reports a call that awaits something outside the simulation", async () => {
     const { failure } = await simulate(calling(() => new Promise(() => undefined)));
     expect(failure?.oracle).toBe("real time");
   });
 
-  it("must not answer undefined, which a model takes for any answer", async () => {
+  it("reports a call that returns undefined", async () => {
     const { failure } = await simulate(
       calling((...all) => bankWorkload.call(...all).then(() => undefined as never)),
     );
-    expect(failure?.message).toContain("give null for nothing");
+    expect(failure?.message).toContain("return null instead");
   });
 
-  it("is refused with a misspelt name, which would switch an oracle off", async () => {
+  it("rejects a misspelt key, which would disable a check", async () => {
     const { model: modle, ...rest } = bankWorkload;
     const workload = { ...rest, modle };
     await expect(simulate({ ...options, workload })).rejects.toThrow(
-      "there is no modle in the workload",
+      "workload.modle is not an option",
     );
   });
 

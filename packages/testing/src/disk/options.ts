@@ -1,4 +1,5 @@
-import { OptionProblems } from "../options.js";
+import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import { createOptionsError } from "../options.js";
 
 /** How long an operation takes: a minimum and, on top, an exponential-like share with a mean. Milliseconds. */
 export interface Latency {
@@ -35,29 +36,24 @@ export const diskDefaults: DiskConfig = {
   maxOpenFiles: 1024,
 };
 
-const longestMs = 3_600_000;
+const latencyRules: Rules<Latency> = {
+  minMs: between(0, 3_600_000),
+  meanMs: between(0, 3_600_000),
+};
 
-/** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
+/**
+ * Applies the defaults and validates the options.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function resolveDiskOptions(
   options: DiskOptions,
   base: DiskConfig = diskDefaults,
 ): DiskConfig {
-  const config: DiskConfig = {
-    readLatency: options.readLatency ?? base.readLatency,
-    writeLatency: options.writeLatency ?? base.writeLatency,
-    syncLatency: options.syncLatency ?? base.syncLatency,
-    metadataLatency: options.metadataLatency ?? base.metadataLatency,
-    capacityBytes: options.capacityBytes ?? base.capacityBytes,
-    maxOpenFiles: options.maxOpenFiles ?? base.maxOpenFiles,
-  };
-  const problems = new OptionProblems("disk options");
-  problems.names(options, Object.keys(config));
-  for (const name of ["readLatency", "writeLatency", "syncLatency", "metadataLatency"] as const) {
-    problems.number(`${name}.minMs`, config[name].minMs, 0, longestMs);
-    problems.number(`${name}.meanMs`, config[name].meanMs, 0, longestMs);
-  }
-  problems.integer("capacityBytes", config.capacityBytes, 0, Number.MAX_SAFE_INTEGER);
-  problems.integer("maxOpenFiles", config.maxOpenFiles, 1, 2 ** 31);
-  problems.throwIfAny();
+  const config = withDefaults(base, options, { nullIsDefault: true });
+  const validator = new OptionValidator().rejectUnknown(options, config);
+  for (const name of ["readLatency", "writeLatency", "syncLatency", "metadataLatency"] as const)
+    validator.check(config[name], latencyRules, `${name}.`);
+  validator.check(config, { capacityBytes: integer(0), maxOpenFiles: integer(1, 2 ** 31) });
+  validator.throwIfInvalid("disk", createOptionsError);
   return config;
 }

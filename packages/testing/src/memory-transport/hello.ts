@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import type { ConnectionClose, Identification, Identify } from "@octopii/interfaces";
 import type { MemoryConnection } from "./memory-connection.js";
 import type { MemoryListener } from "./memory-listener.js";
@@ -31,7 +32,7 @@ export function judge(identify: Identify, chain: readonly Uint8Array[]): Identif
   } catch (error) {
     return {
       accepted: false,
-      reason: `The peer could not be identified: ${error instanceof Error ? error.message : String(error)}`,
+      reason: `The peer could not be identified: ${getErrorMessage(error)}`,
     };
   }
 }

@@ -1,5 +1,6 @@
+import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
 import type { Identify, PeerIdentity } from "@octopii/interfaces";
-import { OptionProblems } from "../options.js";
+import { createOptionsError } from "../options.js";
 
 /** The limits of the in-memory transport. */
 export interface MemoryTransportLimits {
@@ -54,30 +55,25 @@ export const memoryTransportDefaults: MemoryTransportConfig = {
   maxConnections: 1_024,
 };
 
-/** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
+const rules: Rules<MemoryTransportConfig> = {
+  connectTimeoutMs: between(1, 3_600_000),
+  idleTimeoutMs: between(4, 3_600_000),
+  streamWindowBytes: integer(1, 2 ** 30),
+  connectionWindowBytes: integer(1, 2 ** 32),
+  sendBufferBytes: integer(1, 2 ** 30),
+  maxStreams: integer(1, 1_000_000),
+  maxWaitingStreams: integer(0, 1_000_000),
+  maxConnections: integer(1, 1_000_000),
+};
+
+/**
+ * Applies the defaults and validates the options.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function resolveMemoryTransportOptions(
   options: MemoryTransportLimits,
 ): MemoryTransportConfig {
-  const base = memoryTransportDefaults;
-  const config: MemoryTransportConfig = {
-    connectTimeoutMs: options.connectTimeoutMs ?? base.connectTimeoutMs,
-    idleTimeoutMs: options.idleTimeoutMs ?? base.idleTimeoutMs,
-    streamWindowBytes: options.streamWindowBytes ?? base.streamWindowBytes,
-    connectionWindowBytes: options.connectionWindowBytes ?? base.connectionWindowBytes,
-    sendBufferBytes: options.sendBufferBytes ?? base.sendBufferBytes,
-    maxStreams: options.maxStreams ?? base.maxStreams,
-    maxWaitingStreams: options.maxWaitingStreams ?? base.maxWaitingStreams,
-    maxConnections: options.maxConnections ?? base.maxConnections,
-  };
-  const problems = new OptionProblems("memory transport options");
-  problems.number("connectTimeoutMs", config.connectTimeoutMs, 1, 3_600_000);
-  problems.number("idleTimeoutMs", config.idleTimeoutMs, 4, 3_600_000);
-  problems.integer("streamWindowBytes", config.streamWindowBytes, 1, 2 ** 30);
-  problems.integer("connectionWindowBytes", config.connectionWindowBytes, 1, 2 ** 32);
-  problems.integer("sendBufferBytes", config.sendBufferBytes, 1, 2 ** 30);
-  problems.integer("maxStreams", config.maxStreams, 1, 1_000_000);
-  problems.integer("maxWaitingStreams", config.maxWaitingStreams, 0, 1_000_000);
-  problems.integer("maxConnections", config.maxConnections, 1, 1_000_000);
-  problems.throwIfAny();
+  const config = withDefaults(memoryTransportDefaults, options, { nullIsDefault: true });
+  new OptionValidator().check(config, rules).throwIfInvalid("memory transport", createOptionsError);
   return config;
 }

@@ -1,4 +1,5 @@
-import { OptionProblems } from "../options.js";
+import { between, integer, OptionValidator, type Rules, withDefaults } from "@octopii/common";
+import { createOptionsError } from "../options.js";
 
 /** How the network treats messages on one link, in one direction. */
 export interface LinkOptions {
@@ -26,25 +27,26 @@ export const linkDefaults: LinkConfig = {
   maxPacketBytes: Number.MAX_SAFE_INTEGER,
 };
 
-/** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
+const rules: Rules<LinkConfig> = {
+  minDelayMs: between(0, 3_600_000),
+  meanDelayMs: between(0, 3_600_000),
+  lossPerMillion: integer(0, 1_000_000),
+  duplicatePerMillion: integer(0, 1_000_000),
+  maxPacketBytes: integer(0),
+};
+
+/**
+ * Applies the defaults and validates the options.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function resolveLinkOptions(
   options: LinkOptions,
   base: LinkConfig = linkDefaults,
 ): LinkConfig {
-  const config: LinkConfig = {
-    minDelayMs: options.minDelayMs ?? base.minDelayMs,
-    meanDelayMs: options.meanDelayMs ?? base.meanDelayMs,
-    lossPerMillion: options.lossPerMillion ?? base.lossPerMillion,
-    duplicatePerMillion: options.duplicatePerMillion ?? base.duplicatePerMillion,
-    maxPacketBytes: options.maxPacketBytes ?? base.maxPacketBytes,
-  };
-  const problems = new OptionProblems("link options");
-  problems.names(options, Object.keys(config));
-  problems.number("minDelayMs", config.minDelayMs, 0, 3_600_000);
-  problems.number("meanDelayMs", config.meanDelayMs, 0, 3_600_000);
-  problems.integer("lossPerMillion", config.lossPerMillion, 0, 1_000_000);
-  problems.integer("duplicatePerMillion", config.duplicatePerMillion, 0, 1_000_000);
-  problems.integer("maxPacketBytes", config.maxPacketBytes, 0, Number.MAX_SAFE_INTEGER);
-  problems.throwIfAny();
+  const config = withDefaults(base, options, { nullIsDefault: true });
+  new OptionValidator()
+    .rejectUnknown(options, config)
+    .check(config, rules)
+    .throwIfInvalid("link", createOptionsError);
   return config;
 }

@@ -20,16 +20,3 @@ export function assertSameBytes(actual: Uint8Array, expected: Uint8Array, what: 
   }
   assert.equal(actual.length, expected.length, `${what}: wrong number of bytes`);
 }
-
-/** One array of all chunks. */
-export function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
-  let length = 0;
-  for (const chunk of chunks) length += chunk.length;
-  const joined = new Uint8Array(length);
-  let position = 0;
-  for (const chunk of chunks) {
-    joined.set(chunk, position);
-    position += chunk.length;
-  }
-  return joined;
-}

@@ -1,5 +1,5 @@
+import { concatBytes } from "@octopii/common";
 import type { Stream, StreamClose } from "@octopii/interfaces";
-import { concatenate } from "./bytes.js";
 
 /** Owns one end of a stream: reads it, writes it with regard for back-pressure, and notes how it ended. */
 export class StreamProbe {
@@ -41,7 +41,7 @@ export class StreamProbe {
 
   /** What was read so far. */
   bytes(): Uint8Array {
-    return concatenate(this.chunks);
+    return concatBytes(this.chunks);
   }
 
   text(): string {

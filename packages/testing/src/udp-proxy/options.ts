@@ -1,4 +1,5 @@
-import { OptionProblems } from "../options.js";
+import { integer, OptionValidator, withDefaults } from "@octopii/common";
+import { createOptionsError } from "../options.js";
 import type { Seed } from "../random/seeding.js";
 
 /** What becomes of datagrams, of each alone. Shares are in a million, as in the simulated network. */
@@ -31,24 +32,24 @@ export interface UdpProxyOptions extends Partial<UdpFaults> {
   readonly seed: Seed;
 }
 
-/** Checks faults and fills in what is left out. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS` with every problem. */
+/**
+ * Applies the defaults and validates the options.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function resolveUdpFaults(
   given: Partial<UdpFaults>,
   before: UdpFaults = udpFaultDefaults,
 ): UdpFaults {
-  const faults: UdpFaults = {
-    lossPerMillion: given.lossPerMillion ?? before.lossPerMillion,
-    duplicatePerMillion: given.duplicatePerMillion ?? before.duplicatePerMillion,
-    corruptPerMillion: given.corruptPerMillion ?? before.corruptPerMillion,
-    minDelayMs: given.minDelayMs ?? before.minDelayMs,
-    maxDelayMs: given.maxDelayMs ?? before.maxDelayMs,
-  };
-  const problems = new OptionProblems("UDP proxy");
-  for (const name of ["lossPerMillion", "duplicatePerMillion", "corruptPerMillion"] as const) {
-    problems.integer(name, faults[name], 0, 1_000_000);
-  }
-  problems.integer("minDelayMs", faults.minDelayMs, 0, 60_000);
-  problems.integer("maxDelayMs", faults.maxDelayMs, faults.minDelayMs, 60_000);
-  problems.throwIfAny();
+  const faults = withDefaults(before, given, { nullIsDefault: true });
+  const perMillion = integer(0, 1_000_000);
+  new OptionValidator()
+    .check(faults, {
+      lossPerMillion: perMillion,
+      duplicatePerMillion: perMillion,
+      corruptPerMillion: perMillion,
+      minDelayMs: integer(0, 60_000),
+      maxDelayMs: integer(faults.minDelayMs, 60_000),
+    })
+    .throwIfInvalid("UDP proxy", createOptionsError);
   return faults;
 }

@@ -1,3 +1,12 @@
+import {
+  between,
+  integer,
+  OptionValidator,
+  oneOf,
+  type Rules,
+  rule,
+  withDefaults,
+} from "@octopii/common";
 import { type DiskOptions, resolveDiskOptions } from "../disk/options.js";
 import {
   type MemoryTransportLimits,
@@ -5,7 +14,7 @@ import {
   resolveMemoryTransportOptions,
 } from "../memory-transport/options.js";
 import { type LinkOptions, resolveLinkOptions } from "../network/options.js";
-import { OptionProblems } from "../options.js";
+import { createOptionsError } from "../options.js";
 import type { Seed } from "../random/seeding.js";
 import type { MicrotaskMode } from "./runner.js";
 import type { TraceRecord } from "./trace.js";
@@ -47,34 +56,39 @@ export const simulationDefaults: SimulationConfig = {
   maxEventsPerInstant: 1_000_000,
 };
 
-/** Fills in the defaults and checks. @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, naming every problem. */
+const rules: Rules<SimulationConfig & { seed: Seed }> = {
+  seed: rule(
+    "a finite number or a string",
+    (seed) => typeof seed === "string" || Number.isFinite(seed),
+  ),
+  startWallTime: between(0, 8.64e15),
+  microtasks: oneOf("auto", "portable"),
+  maxEventsPerInstant: integer(1, 2 ** 21),
+};
+
+/**
+ * Applies the defaults and validates the options.
+ * @throws {TestingError} `OCTOPII_TESTING_INVALID_OPTIONS`, listing every invalid option.
+ */
 export function resolveSimulationOptions(options: SimulationOptions): SimulationConfig {
-  const config: SimulationConfig = {
-    startWallTime: options.startWallTime ?? simulationDefaults.startWallTime,
-    microtasks: options.microtasks ?? simulationDefaults.microtasks,
-    maxEventsPerInstant: options.maxEventsPerInstant ?? simulationDefaults.maxEventsPerInstant,
-  };
-  const problems = new OptionProblems("simulation options");
-  const seedFits = typeof options.seed === "string" || Number.isFinite(options.seed);
-  problems.check(seedFits, `seed must be a finite number or a text, not ${String(options.seed)}`);
-  problems.number("startWallTime", config.startWallTime, 0, 8.64e15);
-  problems.check(
-    config.microtasks === "auto" || config.microtasks === "portable",
-    `microtasks must be "auto" or "portable", not ${JSON.stringify(config.microtasks)}`,
-  );
-  problems.integer("maxEventsPerInstant", config.maxEventsPerInstant, 1, 2 ** 21);
-  problems.names(options, [
-    "seed",
-    "network",
-    "disk",
-    "transport",
-    "traceSink",
-    ...Object.keys(config),
-  ]);
-  problems.include(() => resolveLinkOptions(options.network ?? {}));
-  problems.include(() => resolveDiskOptions(options.disk ?? {}));
-  problems.include(() => resolveMemoryTransportOptions(options.transport ?? {}));
-  problems.names(options.transport ?? {}, Object.keys(memoryTransportDefaults));
-  problems.throwIfAny();
+  const config = withDefaults(simulationDefaults, options, { nullIsDefault: true });
+  const { seed, network, disk, transport, traceSink } = options;
+  new OptionValidator()
+    .check({ seed, ...config }, rules)
+    .rejectUnknown(options, { seed, network, disk, transport, traceSink, ...config })
+    .include(
+      () => resolveLinkOptions(network ?? {}),
+      (name) => `network.${name}`,
+    )
+    .include(
+      () => resolveDiskOptions(disk ?? {}),
+      (name) => `disk.${name}`,
+    )
+    .include(
+      () => resolveMemoryTransportOptions(transport ?? {}),
+      (name) => `transport.${name}`,
+    )
+    .rejectUnknown(transport ?? {}, memoryTransportDefaults, "transport.")
+    .throwIfInvalid("simulation", createOptionsError);
   return config;
 }

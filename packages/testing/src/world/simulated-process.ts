@@ -1,3 +1,4 @@
+import { OptionValidator, oneOf } from "@octopii/common";
 import type { Clock, FileSystem, Scheduler, Transport } from "@octopii/interfaces";
 import { DiskFileSystem } from "../disk/disk-file-system.js";
 import type { PowerLossOptions, SimulatedDisk } from "../disk/simulated-disk.js";
@@ -6,7 +7,7 @@ import type { MemoryConnection } from "../memory-transport/memory-connection.js"
 import { createMemoryTransport } from "../memory-transport/memory-transport.js";
 import type { MemoryTransportLimits } from "../memory-transport/options.js";
 import { DatagramSocket } from "../network/datagram-socket.js";
-import { OptionProblems } from "../options.js";
+import { createOptionsError } from "../options.js";
 import type { SeededRandom } from "../random/seeded-random.js";
 import { Lifetime, type LifetimeState } from "./lifetime.js";
 import type { Machine } from "./machine.js";
@@ -210,11 +211,7 @@ export class SimulatedProcess {
 }
 
 function checkPowerLoss({ unsynced = "seed" }: PowerLossOptions): void {
-  const modes = ["seed", "prefix", "subset", "lose", "keep"];
-  const problems = new OptionProblems("crash options");
-  problems.check(
-    modes.includes(unsynced),
-    `unsynced must be one of ${modes.join(", ")}, not ${unsynced}`,
-  );
-  problems.throwIfAny();
+  new OptionValidator()
+    .check({ unsynced }, { unsynced: oneOf("seed", "prefix", "subset", "lose", "keep") })
+    .throwIfInvalid("crash", createOptionsError);
 }

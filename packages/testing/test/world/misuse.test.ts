@@ -10,7 +10,7 @@ it("refuses all wrong options of a world at once, misspelt ones too", () => {
     transport: { idleTimeoutMs: -1 },
   };
   expect(() => createSimulation(options as never)).toThrow(
-    /no option disks.*no option loss.*capacityBytes.*idleTimeoutMs/,
+    /disks is not an option.*loss is not an option.*capacityBytes.*idleTimeoutMs/,
   );
 });
 

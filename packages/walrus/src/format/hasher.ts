@@ -1,61 +1,69 @@
+import { toDataView } from "@octopii/common";
 import { openXxhash, type RunningXxhash, stateBytes, type Xxhash } from "../adapters/xxhash.js";
-import { viewOf } from "./bytes.js";
-
-/** Input goes through the memory in slices of this size: they stay in the processor's cache between copying and hashing. */
-const sliceBytes = 256 * 1024;
-const sliceAt = Math.ceil(stateBytes / 64) * 64;
-/** Where the bench begins in the memory. */
-export const benchAt: number = sliceAt + sliceBytes;
-/** How many bytes of records can be on the bench at a time. */
-export const benchBytes: number = 256 * 1024;
-/** The memory that a hasher works on. */
-export const hasherBytes: number = benchAt + benchBytes;
 
 /**
- * xxHash64 with a seed. It works on a memory of its own, of fixed size: the state of a running hash, a slice of input, and the bench, where
- * records that stand in a row are copied together and hashed one by one.
+ * Input is hashed in slices of this size, which stay in the CPU cache between copying and hashing.
+ */
+const sliceBytes = 256 * 1024;
+const sliceAt = Math.ceil(stateBytes / 64) * 64;
+/** The address of the scratch buffer in the hasher's memory. */
+export const scratchAt: number = sliceAt + sliceBytes;
+/** The size of the scratch buffer. */
+export const scratchBytes: number = 256 * 1024;
+/** The size of the hasher's memory. */
+export const hasherBytes: number = scratchAt + scratchBytes;
+
+/**
+ * Seeded xxHash64. Its fixed-size memory holds the state of an incremental hash, one slice of
+ * input, and a scratch buffer. Consecutive records are copied to the scratch buffer together and
+ * then hashed one by one.
  */
 export class Hasher {
   readonly #xxhash: Xxhash;
-  readonly #bench: Uint8Array;
-  /** All of the memory; the bench begins at `benchAt`. */
+  readonly #scratch: Uint8Array;
+  /** The whole memory. The scratch buffer starts at `scratchAt`. */
   readonly view: DataView;
-  /** The hash of a part of the memory: of its 64 bits as a signed or an unsigned number. */
+  /** Hashes a range of the memory. The 64-bit result may be signed or unsigned. */
   readonly hashAt: Xxhash["hash"];
-  #fillings = 0;
+  #fillCount = 0;
 
   constructor(xxhash: Xxhash) {
     this.#xxhash = xxhash;
     this.hashAt = xxhash.hash;
-    this.view = viewOf(xxhash.memory);
-    this.#bench = xxhash.memory.subarray(benchAt, benchAt + benchBytes);
+    this.view = toDataView(xxhash.memory);
+    this.#scratch = xxhash.memory.subarray(scratchAt, scratchAt + scratchBytes);
   }
 
-  /** How often the bench was filled: who finds it changed must fill it anew. */
-  get fillings(): number {
-    return this.#fillings;
+  /**
+   * Counts the fills of the scratch buffer. A caller that sees it change must fill the buffer
+   * again.
+   */
+  get fillCount(): number {
+    return this.#fillCount;
   }
 
-  /** The hash of `bytes`. */
   hash(bytes: Uint8Array, seed: bigint): bigint {
     if (bytes.length > sliceBytes) return this.start(seed).update(bytes).digest();
     this.#xxhash.memory.set(bytes, sliceAt);
     return BigInt.asUintN(64, this.hashAt(sliceAt, bytes.length, seed));
   }
 
-  /** A hash over bytes that come in several pieces. */
+  /** Starts an incremental hash. */
   start(seed: bigint): HashStream {
     return new HashStream(this.#xxhash, seed);
   }
 
-  /** Copies bytes, `benchBytes` at most, onto the bench. Gives the number of this filling. */
+  /** Copies at most `scratchBytes` to the scratch buffer and returns the new `fillCount`. */
   fill(bytes: Uint8Array): number {
-    this.#bench.set(bytes);
-    return ++this.#fillings;
+    this.#scratch.set(bytes);
+    return ++this.#fillCount;
   }
 }
 
-/** A hash over bytes that come in several pieces; equal to the hash of the pieces in one. Others may hash between two pieces. */
+/**
+ * An incremental hash, equal to the hash of the concatenated input. The hasher may be used for
+ * other input between updates.
+ */
 export class HashStream {
   readonly #memory: Uint8Array;
   readonly #running: RunningXxhash;
@@ -81,7 +89,10 @@ export class HashStream {
 
 let shared: Promise<Hasher> | null = null;
 
-/** The hash function; compiled once per process, which takes about two milliseconds. Between two calls it keeps nothing that matters. */
+/**
+ * Returns the shared hasher, which keeps no state between calls. It is compiled once per process,
+ * in about 2 ms.
+ */
 export function openHasher(): Promise<Hasher> {
   shared ??= openXxhash(hasherBytes).then((xxhash) => new Hasher(xxhash));
   return shared;

@@ -1,22 +1,24 @@
+import { toDataView } from "@octopii/common";
 import { corruptionError, unsupportedVersionError } from "../errors.js";
-import { startsWith, viewOf } from "./bytes.js";
-import { formatVersion, markBytes } from "./format.js";
+import { startsWith } from "./bytes.js";
+import { formatVersion, markerBytes } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/*
- * A mark: magic (8), u16 format version, 6 zero bytes, 40 bytes of its own, u64 checksum of the 56 bytes before it with seed 0.
- */
+/* Marker file: magic (8), u16 format version, 6 zero bytes, body (40), u64 checksum of the preceding 56 bytes with seed 0. */
 
 const checksumAt = 56;
 
-/** @param fill - writes the mark's own bytes, from 16 on. */
-export function encodeMark(
+/**
+ * Encodes a marker file.
+ * @param fill - writes the body, which starts at offset 16.
+ */
+export function encodeMarker(
   magic: Uint8Array,
   hasher: Hasher,
   fill: (bytes: Uint8Array, view: DataView) => void,
 ): Uint8Array {
-  const bytes = new Uint8Array(markBytes);
-  const view = viewOf(bytes);
+  const bytes = new Uint8Array(markerBytes);
+  const view = toDataView(bytes);
   bytes.set(magic);
   view.setUint16(8, formatVersion, true);
   fill(bytes, view);
@@ -25,10 +27,12 @@ export function encodeMark(
 }
 
 /**
- * Checks a mark. @param what - it is, for the error. @param remedy - what to do if it is corrupt.
+ * Validates the magic, checksum and version of a marker file.
+ * @param what - names the marker in the error message.
+ * @param remedy - what the error message advises if the marker is corrupt.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
-export function checkMarkBytes(
+export function checkMarkerBytes(
   file: string,
   bytes: Uint8Array,
   magic: Uint8Array,
@@ -36,8 +40,8 @@ export function checkMarkBytes(
   what: string,
   remedy: string,
 ): DataView {
-  const view = viewOf(bytes);
-  const whole = bytes.length === markBytes && startsWith(bytes, magic);
+  const view = toDataView(bytes);
+  const whole = bytes.length === markerBytes && startsWith(bytes, magic);
   if (
     !whole ||
     hasher.hash(bytes.subarray(0, checksumAt), 0n) !== view.getBigUint64(checksumAt, true)

@@ -1,31 +1,31 @@
-import { getUint64, setUint64, viewOf } from "./bytes.js";
+import { toDataView } from "@octopii/common";
+import { getUint64, setUint64 } from "./bytes.js";
 import { formatVersion, maxRunEntries, trailerBytes, trailerMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/*
- * The end of a sealed segment: a seal frame with one record for each run of entries that was live when the segment was sealed, then the
- * directory of those records, and after the frame a trailer that says where the directory is. So a reader of the last few kilobytes knows
- * what is in the segment, and reads the place of an entry when somebody asks for it.
- */
+/* A sealed segment ends with a seal frame and a trailer. The frame has one record for each run of entries that was live at sealing, followed by a directory of those records. The trailer points to the directory. The last few kilobytes thus describe the segment, and entry locations are read on demand. */
 
 /** A run of entries of one topic in a sealed segment. */
 export interface RunEntry {
   readonly topic: number;
-  /** The index of its first entry; the others follow without a gap. */
+  /** The index of the first entry. The others follow contiguously. */
   readonly first: number;
   readonly count: number;
   /** The bytes of its records. */
   readonly bytes: number;
-  /** The offset of the record that says where each of its entries is. */
+  /** The offset of the run record, which holds the entry locations. */
   readonly recordAt: number;
 }
 
 const runBytes = 32;
 
-/** The payload of a directory: u32 topic id, u32 count, u64 first index, u64 bytes, u32 offset of the run's record, u32 zero; for each run. */
+/**
+ * Encodes a directory payload. Per run: u32 topic ID, u32 count, u64 first index, u64 bytes, u32
+ * offset of the run record, u32 zero.
+ */
 export function encodeDirectory(runs: readonly RunEntry[]): Uint8Array {
   const payload = new Uint8Array(runs.length * runBytes);
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   for (const [number, { topic, first, count, bytes, recordAt }] of runs.entries()) {
     const at = number * runBytes;
     view.setUint32(at, topic, true);
@@ -37,10 +37,10 @@ export function encodeDirectory(runs: readonly RunEntry[]): Uint8Array {
   return payload;
 }
 
-/** The runs in a directory's payload; null if they make no sense. */
+/** Decodes a directory payload. Returns null if it is invalid. */
 export function decodeDirectory(payload: Uint8Array): RunEntry[] | null {
   if (payload.length % runBytes !== 0) return null;
-  const view = viewOf(payload);
+  const view = toDataView(payload);
   const runs: RunEntry[] = [];
   for (let at = 0; at < payload.length; at += runBytes) {
     const first = getUint64(view, at + 8);
@@ -61,44 +61,52 @@ export function decodeDirectory(payload: Uint8Array): RunEntry[] | null {
 
 const isLittleEndian = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
 
-/** The payload of a run's record: for each entry u32 offset of its record, u32 length of its payload. May be the bytes of `places` themselves. */
-export function encodePlaces(places: Uint32Array): Uint8Array {
-  if (isLittleEndian) return new Uint8Array(places.buffer, places.byteOffset, places.byteLength);
-  const payload = new Uint8Array(places.length * 4);
-  const view = viewOf(payload);
-  for (let at = 0; at < places.length; at++) view.setUint32(at * 4, places[at] ?? 0, true);
+/**
+ * Encodes the payload of a run record. Per entry: u32 record offset, u32 payload length. The result
+ * may share memory with `locations`.
+ */
+export function encodeLocations(locations: Uint32Array): Uint8Array {
+  if (isLittleEndian)
+    return new Uint8Array(locations.buffer, locations.byteOffset, locations.byteLength);
+  const payload = new Uint8Array(locations.length * 4);
+  const view = toDataView(payload);
+  for (let at = 0; at < locations.length; at++) view.setUint32(at * 4, locations[at] ?? 0, true);
   return payload;
 }
 
-/** The places in a run's record. */
-export function decodePlaces(payload: Uint8Array): Uint32Array {
-  const places = new Uint32Array(payload.length >>> 2);
-  if (isLittleEndian) new Uint8Array(places.buffer).set(payload.subarray(0, places.byteLength));
+/** Decodes the payload of a run record. */
+export function decodeLocations(payload: Uint8Array): Uint32Array {
+  const locations = new Uint32Array(payload.length >>> 2);
+  if (isLittleEndian)
+    new Uint8Array(locations.buffer).set(payload.subarray(0, locations.byteLength));
   else {
-    const view = viewOf(payload);
-    for (let at = 0; at < places.length; at++) places[at] = view.getUint32(at * 4, true);
+    const view = toDataView(payload);
+    for (let at = 0; at < locations.length; at++) locations[at] = view.getUint32(at * 4, true);
   }
-  return places;
+  return locations;
 }
 
-/** What the last bytes of a sealed segment say. */
+/** The decoded last bytes of a sealed segment. */
 export interface Trailer {
   /** The offset of the seal frame. */
   readonly sealAt: number;
-  /** The offset of the directory's record in it. */
+  /** The offset of the directory record, inside the seal frame. */
   readonly directoryAt: number;
   /** The seal frame's checksum, which the next segment's header repeats. */
   readonly seal: bigint;
 }
 
-/** Trailer: u32 magic, u16 format version, u16 zero, u32 offset of the seal, u32 offset of the directory, u64 seal's checksum, u64 zero, u64 checksum. */
+/**
+ * Trailer: u32 magic, u16 format version, u16 zero, u32 offset of the seal, u32 offset of the
+ * directory, u64 seal's checksum, u64 zero, u64 checksum.
+ */
 export function encodeTrailer(
   { sealAt, directoryAt, seal }: Trailer,
   seed: bigint,
   hasher: Hasher,
 ): Uint8Array {
   const bytes = new Uint8Array(trailerBytes);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   view.setUint32(0, trailerMagic, true);
   view.setUint16(4, formatVersion, true);
   view.setUint32(8, sealAt, true);
@@ -108,10 +116,10 @@ export function encodeTrailer(
   return bytes;
 }
 
-/** The trailer in the last bytes of a file; null if there is none that is valid in this segment. */
+/** Decodes a trailer. Returns null unless it is valid for this segment. */
 export function decodeTrailer(bytes: Uint8Array, seed: bigint, hasher: Hasher): Trailer | null {
   if (bytes.length !== trailerBytes) return null;
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   if (view.getUint32(0, true) !== trailerMagic) return null;
   if (
     hasher.hash(bytes.subarray(0, trailerBytes - 8), seed) !==

@@ -1,19 +1,16 @@
+import { toDataView } from "@octopii/common";
 import { corruptionError, unsupportedVersionError } from "../errors.js";
-import { getUint64, setUint64, startsWith, viewOf } from "./bytes.js";
+import { getUint64, setUint64, startsWith } from "./bytes.js";
 import { formatVersion, logIdBytes, segmentHeaderBytes, segmentMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/*
- * A segment's header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log id (16), u64 checksum of the
- * previous segment's seal, u64 zero, u64 checksum of the 56 bytes before it with seed 0. Every later version keeps these 64 bytes' magic,
- * version, length and checksum, so that corruption can always be told from a newer format.
- */
+/* Segment header: magic (8), u16 format version, u16 zero, u32 features, u64 segment number, log ID (16), u64 checksum of the previous segment's seal, u64 zero, u64 checksum of the preceding 56 bytes with seed 0. Later versions must keep the magic, version, length and checksum in place, so that readers can distinguish corruption from a newer format. */
 
 const checksumAt = 56;
 const logIdAt = 24;
 const previousAt = 40;
 
-/** What a segment's header says. */
+/** A decoded segment header. */
 export interface SegmentHeader {
   readonly number: number;
   /** Random, the same in all segments of a log. */
@@ -22,13 +19,13 @@ export interface SegmentHeader {
   readonly previous: bigint;
 }
 
-/** The bytes of a header, and its checksum. */
+/** Encodes a header and returns it with its checksum. */
 export function encodeSegmentHeader(
   header: SegmentHeader,
   hasher: Hasher,
 ): { bytes: Uint8Array; checksum: bigint } {
   const bytes = new Uint8Array(segmentHeaderBytes);
-  const view = viewOf(bytes);
+  const view = toDataView(bytes);
   bytes.set(segmentMagic);
   view.setUint16(8, formatVersion, true);
   setUint64(view, 16, header.number);
@@ -40,7 +37,7 @@ export function encodeSegmentHeader(
 }
 
 /**
- * Checks and reads the first bytes of a segment file.
+ * Validates and decodes a segment header.
  * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`
  */
 export function decodeSegmentHeader(
@@ -52,15 +49,15 @@ export function decodeSegmentHeader(
     throw corruptionError(
       file,
       0,
-      `its header is cut short: ${bytes.length} of ${segmentHeaderBytes} bytes are there`,
+      `the header is truncated: ${bytes.length} of ${segmentHeaderBytes} bytes`,
     );
   }
   if (!startsWith(bytes, segmentMagic))
-    throw corruptionError(file, 0, "it does not begin with the mark of a segment");
-  const view = viewOf(bytes);
+    throw corruptionError(file, 0, "the segment magic number is missing");
+  const view = toDataView(bytes);
   const checksum = view.getBigUint64(checksumAt, true);
   if (hasher.hash(bytes.subarray(0, checksumAt), 0n) !== checksum)
-    throw corruptionError(file, 0, "the checksum of its header does not match");
+    throw corruptionError(file, 0, "header checksum mismatch");
   const version = view.getUint16(8, true);
   if (version !== formatVersion) throw unsupportedVersionError(file, `format version ${version}`);
   const features = view.getUint32(12, true);
@@ -73,11 +70,11 @@ export function decodeSegmentHeader(
   };
 }
 
-/** What {@link segmentSeed} hashes; kept, because every read asks for a seed. */
+/** Reused by {@link segmentSeed}, which every read calls. */
 const seedInput = new Uint8Array(logIdBytes + 8);
-const seedInputView = viewOf(seedInput);
+const seedInputView = toDataView(seedInput);
 
-/** The seed of all checksums in a segment: the hash of the log's id and the segment's number. */
+/** Computes the seed of all checksums in a segment from the log ID and the segment number. */
 export function segmentSeed(logId: Uint8Array, number: number, hasher: Hasher): bigint {
   seedInput.set(logId);
   setUint64(seedInputView, logIdBytes, number);

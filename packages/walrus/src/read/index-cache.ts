@@ -1,18 +1,18 @@
+import { toDataView } from "@octopii/common";
 import { asWalrusError, corruptionError } from "../errors.js";
-import { viewOf } from "../format/bytes.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordType, verifyRecord } from "../format/record-codec.js";
-import { decodePlaces } from "../format/segment-footer.js";
+import { decodeLocations } from "../format/segment-footer.js";
 import { readExactly } from "../recovery/read-exactly.js";
 import type { EntryTable } from "../state/entry-table.js";
 import type { SegmentFiles } from "./segment-files.js";
 
 const bytesPerEntry = 8;
-/** What a table takes besides: its objects and its place among the others. With one entry of each topic in a segment that is nearly all. */
+/** The fixed memory cost of a table. It dominates when a segment has one entry per topic. */
 const bytesPerTable = 300;
 
-/** Where the entries of sealed segments are: read from the segments when somebody asks, and kept as far as there is room. */
+/** An LRU cache of the entry locations of sealed segments, which are read on demand. */
 export class IndexCache {
   readonly #files: SegmentFiles;
   readonly #hasher: Hasher;
@@ -36,26 +36,29 @@ export class IndexCache {
     this.#capacity = capacity;
   }
 
-  /** The bytes that the tables of sealed segments take now. */
+  /** The memory used by the cached tables. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Takes tables that are in memory and, from now on, in a sealed segment too. */
+  /** Adds tables that are already in memory and are now also stored in a sealed segment. */
   hold(tables: readonly EntryTable[]): void {
     for (const table of tables) {
       this.#held.add(table);
-      this.#bytes += bytesOf(table);
+      this.#bytes += getTableBytes(table);
     }
     this.#shrink();
   }
 
-  /** The places of a table's entries; a promise only if they have to be read. The caller holds the segment. */
-  places(table: EntryTable): Uint32Array | Promise<Uint32Array> {
-    const { places } = table;
-    if (places === null) return this.#load(table);
+  /**
+   * Returns a table's entry locations, as a promise only on a cache miss. The caller must hold the
+   * segment.
+   */
+  locations(table: EntryTable): Uint32Array | Promise<Uint32Array> {
+    const { locations } = table;
+    if (locations === null) return this.#load(table);
     if (table.recordAt > 0 && this.#held.delete(table)) this.#held.add(table);
-    return places;
+    return locations;
   }
 
   #load(table: EntryTable): Promise<Uint32Array> {
@@ -77,7 +80,7 @@ export class IndexCache {
     } finally {
       this.#files.release(segment);
     }
-    const view = viewOf(bytes);
+    const view = toDataView(bytes);
     const isOurs =
       recordLength(view, 0) === count * bytesPerEntry &&
       verifyRecord(bytes, view, 0, recordAt, this.#seed(segment), this.#hasher) &&
@@ -90,22 +93,22 @@ export class IndexCache {
         `the index of entries ${first} to ${first + count - 1} of a topic is corrupt`,
         indexRemedy,
       );
-    const places = decodePlaces(bytes.subarray(recordHeaderBytes));
-    table.places = places;
+    const locations = decodeLocations(bytes.subarray(recordHeaderBytes));
+    table.locations = locations;
     this.hold([table]);
-    return places;
+    return locations;
   }
 
   #shrink(): void {
     for (const table of this.#held) {
       if (this.#bytes <= this.#capacity) return;
       this.#held.delete(table);
-      this.#bytes -= bytesOf(table);
-      table.places = null;
+      this.#bytes -= getTableBytes(table);
+      table.locations = null;
     }
   }
 }
 
-const bytesOf = ({ count }: EntryTable): number => bytesPerTable + count * bytesPerEntry;
+const getTableBytes = ({ count }: EntryTable): number => bytesPerTable + count * bytesPerEntry;
 
-const indexRemedy = "Nothing was changed; close the log and repair it, which makes the index anew.";
+const indexRemedy = "Nothing was changed. Close the log and repair it to rebuild the index.";

@@ -1,5 +1,5 @@
+import { toDataView } from "@octopii/common";
 import { asWalrusError, corruptionError, WalrusError } from "../errors.js";
-import { viewOf } from "../format/bytes.js";
 import { RecordType, recordHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { recordIndex, recordLength, recordTopic, recordType } from "../format/record-codec.js";
@@ -13,23 +13,26 @@ import type { IndexCache } from "./index-cache.js";
 import type { SegmentFiles } from "./segment-files.js";
 import { type Span, SpanPlan } from "./span.js";
 
-/** How much one read returns if the caller does not say: a good size for one frame on the wire. */
+/** The default limits of one read, sized to fit one network frame. */
 export const readDefaults: Readonly<{ maxEntries: number; maxBytes: number }> = {
   maxEntries: 1024,
   maxBytes: 1024 * 1024,
 };
 
-function limit(name: string, value: number | undefined, fallback: number): number {
+function resolveLimit(name: string, value: number | undefined, fallback: number): number {
   if (value === undefined) return fallback;
   if (Number.isSafeInteger(value) && value >= 1) return value;
-  throw new RangeError(`${name} must be a whole number of at least 1, not ${String(value)}.`);
+  throw new RangeError(`${name} must be an integer of at least 1, not ${String(value)}.`);
 }
 
-/** Spans that are read while the bytes of one are checked: with only one of them every fifth part of the time went by in waiting. */
+/**
+ * How many spans are read ahead while one is verified. With one, a fifth of the time was spent
+ * waiting.
+ */
 const spansAhead = 2;
 
-/** What a read may return, and in which direction. */
-interface Wanted {
+/** The range, direction and limits of a read. */
+interface ReadRequest {
   readonly topic: TopicIndex;
   readonly from: number;
   readonly step: 1 | -1;
@@ -39,11 +42,11 @@ interface Wanted {
 
 /** A part of a run, as it was when the read began. */
 interface Piece extends Pick<Run, "table" | "first" | "next"> {
-  /** Where its entries are, where that may change before the plan is made. */
-  readonly places: Uint32Array | null;
+  /** A copy of the entry locations, if they could change before the read is planned. */
+  readonly locations: Uint32Array | null;
 }
 
-/** Reads entries back, and checks every byte. */
+/** Reads entries and verifies their checksums. */
 export class LogReader {
   readonly #state: LogState;
   readonly #files: SegmentFiles;
@@ -65,12 +68,12 @@ export class LogReader {
     this.#seed = seed;
   }
 
-  /** Entries from `from` on, oldest first. */
+  /** Reads entries starting at `from`, oldest first. */
   async read(name: string, from: number, options: ReadOptions): Promise<Entry[]> {
     return this.#begin(name, from, 1, options);
   }
 
-  /** Entries from `from` backwards, newest first; from the last one if `from` is beyond it. */
+  /** Reads entries backwards from `from`, or from the last entry if `from` is past the end. */
   async readReverse(name: string, from: number, options: ReadOptions): Promise<Entry[]> {
     return this.#begin(name, from, -1, options);
   }
@@ -81,11 +84,11 @@ export class LogReader {
     step: 1 | -1,
     options: ReadOptions,
   ): Entry[] | Promise<Entry[]> {
-    const maxEntries = limit("maxEntries", options.maxEntries, readDefaults.maxEntries);
-    const maxBytes = limit("maxBytes", options.maxBytes, readDefaults.maxBytes);
+    const maxEntries = resolveLimit("maxEntries", options.maxEntries, readDefaults.maxEntries);
+    const maxBytes = resolveLimit("maxBytes", options.maxBytes, readDefaults.maxBytes);
     const topic = this.#state.topic(name);
     if (topic === undefined) return [];
-    if (from < topic.first) throw truncated(name, from, topic.first);
+    if (from < topic.first) throw truncatedError(name, from, topic.first);
     if (topic.first === topic.next || (step === 1 && from >= topic.next)) return [];
     return this.#collect({
       topic,
@@ -97,21 +100,21 @@ export class LogReader {
   }
 
   /**
-   * The runs are taken down, and their segments held, before the first turn is over: so the read sees one state of the topic, whatever is
-   * truncated, sealed or moved while it goes on.
+   * Captures the runs and holds their segments synchronously. The read therefore sees one state of
+   * the topic, despite concurrent truncation, sealing or rewriting.
    */
-  async #collect(wanted: Wanted): Promise<Entry[]> {
-    const pieces = piecesOf(wanted);
+  async #collect(request: ReadRequest): Promise<Entry[]> {
+    const pieces = capturePieces(request);
     for (const { table } of pieces) this.#files.hold(table.segment);
     const entries: Entry[] = [];
     try {
-      const { spans } = await this.#plan(pieces, wanted);
+      const { spans } = await this.#plan(pieces, request);
       const ahead = spans.slice(0, spansAhead).map((span) => this.#load(span));
       for (const [at, span] of spans.entries()) {
-        const bytes = (await ahead.shift()) ?? nothing;
+        const bytes = (await ahead.shift()) ?? emptyBytes;
         const next = spans[at + spansAhead];
         if (next !== undefined) ahead.push(this.#load(next));
-        this.#decode(span, bytes, wanted, entries);
+        this.#decode(span, bytes, request, entries);
       }
     } finally {
       for (const { table } of pieces) this.#files.release(table.segment);
@@ -121,24 +124,23 @@ export class LogReader {
 
   async #plan(
     pieces: readonly Piece[],
-    { from, step, maxEntries, maxBytes }: Wanted,
+    { from, step, maxEntries, maxBytes }: ReadRequest,
   ): Promise<SpanPlan> {
     const plan = new SpanPlan(step, maxEntries, maxBytes);
-    for (const { table, first, next, places: copied } of pieces) {
-      const known = copied ?? this.#index.places(table);
-      const places = known instanceof Uint32Array ? known : await known;
+    for (const { table, first, next, locations: copied } of pieces) {
+      const known = copied ?? this.#index.locations(table);
+      const locations = known instanceof Uint32Array ? known : await known;
       const index = step === 1 ? Math.max(first, from) : Math.min(next - 1, from);
       const stop = (step === 1 ? next : first - 1) - table.first;
-      if (!plan.add({ segment: table.segment, places, slot: index - table.first, stop, index }))
+      if (!plan.add({ segment: table.segment, locations, slot: index - table.first, stop, index }))
         return plan;
     }
     return plan;
   }
 
-  /** The bytes of a span. */
   #load(span: Span): Promise<Uint8Array> {
     const bytes = this.#read(span);
-    // Whoever waits for it hears of a failure; if something else failed before, nobody does.
+    // Avoids an unhandled rejection if an earlier failure means this promise is never awaited.
     bytes.catch(() => undefined);
     return bytes;
   }
@@ -147,7 +149,7 @@ export class LogReader {
     const path = this.#files.path(segment);
     try {
       const file = await this.#files.acquire(segment);
-      // Not zeroed first: it is filled whole, or nobody sees it.
+      // Safe without zeroing: the buffer is either filled completely or discarded.
       const bytes = new Uint8Array(Buffer.allocUnsafeSlow(end - start).buffer);
       await readExactly(file, bytes, start, path);
       return bytes;
@@ -158,16 +160,21 @@ export class LogReader {
     }
   }
 
-  #decode(span: Span, bytes: Uint8Array, { topic: { id }, step }: Wanted, entries: Entry[]): void {
-    const { places, start, segment, firstIndex } = span;
-    const view = viewOf(bytes);
+  #decode(
+    span: Span,
+    bytes: Uint8Array,
+    { topic: { id }, step }: ReadRequest,
+    entries: Entry[],
+  ): void {
+    const { locations, start, segment, firstIndex } = span;
+    const view = toDataView(bytes);
     const hasher = new RecordHasher(this.#hasher, this.#seed(segment)).begin(bytes, bytes.length);
-    // A view keeps all of `bytes` in memory: not worth it where most of them belong to others.
+    // A view keeps all of `bytes` alive, so copy if most of them belong to other topics.
     const copy = span.payloadBytes * 2 < bytes.length;
-    const count = places.length / 2;
+    const count = locations.length / 2;
     for (let number = 0; number < count; number++) {
       const index = firstIndex + number * step;
-      const offset = places[(step === 1 ? number : count - 1 - number) * 2] ?? 0;
+      const offset = locations[(step === 1 ? number : count - 1 - number) * 2] ?? 0;
       const at = offset - start;
       const payloadAt = at + recordHeaderBytes;
       const end = payloadAt + recordLength(view, at);
@@ -175,13 +182,13 @@ export class LogReader {
         throw corruptionError(
           this.#files.path(segment),
           offset,
-          `the checksum of entry ${index} does not match`,
+          `checksum mismatch in entry ${index}`,
         );
       if (!isEntry(view, at, id, index))
         throw corruptionError(
           this.#files.path(segment),
           offset,
-          `there is another record where entry ${index} should be`,
+          `expected entry ${index} but found another record`,
         );
       entries.push({
         index,
@@ -191,7 +198,7 @@ export class LogReader {
   }
 }
 
-const nothing = new Uint8Array(0);
+const emptyBytes = new Uint8Array(0);
 
 function isEntry(view: DataView, at: number, topic: number, index: number): boolean {
   const type = recordType(view, at);
@@ -202,23 +209,23 @@ function isEntry(view: DataView, at: number, topic: number, index: number): bool
   );
 }
 
-/** Takes down as many runs as the read can need: at least one, and by their lengths no more than one too many. */
-function piecesOf({ topic, from, step, maxEntries, maxBytes }: Wanted): Piece[] {
+/** Captures the runs that the read may need: at least one, and at most one too many. */
+function capturePieces({ topic, from, step, maxEntries, maxBytes }: ReadRequest): Piece[] {
   const pieces: Piece[] = [];
   let entries = 0;
   let bytes = 0;
   let waits = false;
   for (const run of step === 1 ? topic.runsFrom(from) : topic.runsBack(from)) {
     const { table } = run;
-    // While an earlier piece is read, entries of the segment that is written to may be cut and their slots be used again.
+    // While an earlier piece loads, the active segment may be truncated and its slots reused.
     const isVolatile = waits && table.recordAt === 0;
     pieces.push({
       table,
       first: run.first,
       next: run.next,
-      places: isVolatile ? (table.places?.slice() ?? null) : null,
+      locations: isVolatile ? (table.locations?.slice() ?? null) : null,
     });
-    waits ||= table.places === null;
+    waits ||= table.locations === null;
     const isFirst = pieces.length === 1;
     entries += isFirst
       ? step === 1
@@ -231,8 +238,8 @@ function piecesOf({ topic, from, step, maxEntries, maxBytes }: Wanted): Piece[] 
   return pieces;
 }
 
-function truncated(name: string, from: number, first: number): WalrusError {
-  const message = `Entry ${from} of topic "${name}" was removed by front truncation; read from ${first} on.`;
+function truncatedError(name: string, from: number, first: number): WalrusError {
+  const message = `Entry ${from} of topic "${name}" was removed by front truncation. Read from ${first} or later.`;
   return new WalrusError("OCTOPII_WALRUS_TRUNCATED", message, {
     details: { topic: name, from, first },
   });

@@ -1,44 +1,45 @@
+import { getErrorCode } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
 import { ioError, type WalrusError } from "../errors.js";
 import { segmentName, temporarySuffix } from "../format/format.js";
 import type { WalrusConfig } from "../options.js";
 import type { SegmentFiles } from "../read/segment-files.js";
 import type { LogState } from "../state/log-state.js";
-import { type DirectorySyncer, isShortOfDescriptors } from "../write/directory-syncer.js";
+import { type DirectorySyncer, isOutOfDescriptors } from "../write/directory-syncer.js";
 
-/** What the remover works with. */
-export interface SegmentRemoverParts {
+export interface SegmentRemoverContext {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
-  readonly names: DirectorySyncer;
+  readonly directorySyncer: DirectorySyncer;
   readonly state: LogState;
   readonly files: SegmentFiles;
   readonly poison: (error: WalrusError) => void;
 }
 
-/** Removes the files of segments in which nothing is live. */
+/** Removes the files of dead segments. */
 export class SegmentRemover {
-  readonly #parts: SegmentRemoverParts;
-  /** The file of a segment that is none any more, if it could not be removed yet. */
+  readonly #context: SegmentRemoverContext;
+  /** The temporary file of a removed segment, if it could not be deleted yet. */
   #leftOver: string | null = null;
 
-  constructor(parts: SegmentRemoverParts) {
-    this.#parts = parts;
+  constructor(context: SegmentRemoverContext) {
+    this.#context = context;
   }
 
   /**
-   * Removes the oldest segment. That is durable before it resolves, so that a crash cannot leave a gap. Its bytes go only when its name is gone
-   * for certain: `removeTemporaries` says why. Gives false if the log has failed over it.
+   * Removes the oldest segment durably, so that a crash cannot leave a gap. The file is deleted
+   * only after its rename is durable; see `removeTemporaries` for the reason. Returns false if a
+   * failure poisoned the log.
    */
   async removeOldest(): Promise<boolean> {
-    const { config, names, files, state, poison } = this.#parts;
+    const { config, directorySyncer, files, state, poison } = this.#context;
     const number = state.segments.first;
     await files.retire(number);
-    const removed = await this.#takeName(number);
+    const removed = await this.#renameToTemporary(number);
     try {
-      await names.sync();
+      await directorySyncer.sync();
     } catch (error) {
-      if (isShortOfDescriptors(error)) throw error;
+      if (isOutOfDescriptors(error)) throw error;
       poison(ioError("sync the directory", config.directory, error, "failed"));
       return false;
     }
@@ -48,15 +49,15 @@ export class SegmentRemover {
     return true;
   }
 
-  /** Gives a segment the name of what may go; gives that. */
-  async #takeName(number: number): Promise<string> {
-    const { config, fileSystem, files } = this.#parts;
+  /** Renames a segment to its temporary name and returns the new path. */
+  async #renameToTemporary(number: number): Promise<string> {
+    const { config, fileSystem, files } = this.#context;
     const path = files.path(number);
     try {
       await fileSystem.rename(path, path + temporarySuffix);
     } catch (error) {
-      // An earlier try may have had its effect, though an error was all that was heard of it.
-      const isGone = codeOf(error) === "ENOENT";
+      // An earlier attempt may have succeeded even though it reported an error.
+      const isGone = getErrorCode(error) === "ENOENT";
       if (
         !isGone ||
         !(await fileSystem.readDirectory(config.directory)).includes(
@@ -68,18 +69,17 @@ export class SegmentRemover {
     return path + temporarySuffix;
   }
 
-  /** Nobody counts its bytes any more, so no other segment goes before it: the log would take more and more disk unseen. */
+  /**
+   * Must succeed before another segment is removed. The file no longer counts towards the log's
+   * size, so disk usage would otherwise grow unnoticed.
+   */
   async removeLeftOver(): Promise<void> {
     if (this.#leftOver === null) return;
     try {
-      await this.#parts.fileSystem.remove(this.#leftOver);
+      await this.#context.fileSystem.remove(this.#leftOver);
     } catch (error) {
-      if (codeOf(error) !== "ENOENT") throw error;
+      if (getErrorCode(error) !== "ENOENT") throw error;
     }
     this.#leftOver = null;
   }
-}
-
-function codeOf(error: unknown): unknown {
-  return (error as { readonly code?: unknown } | null)?.code;
 }

@@ -1,4 +1,4 @@
-import { viewOf } from "../format/bytes.js";
+import { toDataView } from "@octopii/common";
 import {
   FrameKind,
   firstFooterType,
@@ -24,16 +24,19 @@ import { RecordHasher } from "../format/record-hasher.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import type { ScanWindow } from "./scan-window.js";
 
-/** Records up to this length are checked in the window; longer ones piece by piece. */
-const wholeUpToBytes = 64 * 1024;
+/** Records up to this length are verified within the window, longer ones in chunks. */
+const maxShortRecordBytes = 64 * 1024;
 
-const mismatch = "the checksum of a record does not match";
+const mismatch = "record checksum mismatch";
 
-/** What stands at one place of a segment. */
+/** The result of reading a frame. */
 export type ScannedFrame =
-  /** A frame whose checksums are all right. */
+  /** All checksums are valid. */
   | { readonly corrupt: false; readonly header: FrameHeader; readonly end: number }
-  /** Something else. `torn`: a write that was cut off could have left it; otherwise it was written like this, or is a mixture. */
+  /**
+   * Invalid bytes. `torn` is true if an interrupted write could have left them, and false if they
+   * were written this way or mix several writes.
+   */
   | {
       readonly corrupt: true;
       readonly torn: boolean;
@@ -49,14 +52,14 @@ function impossible(offset: number, problem: string): ScannedFrame {
   return { corrupt: true, torn: false, offset, problem };
 }
 
-/** Reads the frames of one segment and checks their checksums. What they mean is not its business. */
+/** Reads the frames of one segment and verifies their checksums, without applying them. */
 export class FrameScanner {
   readonly #window: ScanWindow;
   readonly #seed: bigint;
   readonly #hasher: Hasher;
   readonly #checksums: ChecksumBatch;
   readonly #recordHasher: RecordHasher;
-  /** Which contents of the window `#recordHasher` looks at. */
+  /** The window load that `#recordHasher` currently reads. */
   #loads = -1;
 
   constructor(window: ScanWindow, seed: bigint, hasher: Hasher) {
@@ -67,24 +70,26 @@ export class FrameScanner {
     this.#recordHasher = new RecordHasher(hasher, seed);
   }
 
-  /** Reads the frame at `offset`. @param records - gets a line for each of its records. */
+  /**
+   * Reads the frame at `offset`.
+   * @param records - receives one row per record.
+   */
   async read(offset: number, records: FrameRecords): Promise<ScannedFrame> {
     records.clear();
     this.#checksums.clear();
     const header = await this.headerAt(offset);
-    if (header === null) return torn(offset, "there is no valid frame");
-    if (!isFrameKind(header.kind))
-      return impossible(offset, `a frame of unknown kind ${header.kind}`);
+    if (header === null) return torn(offset, "no valid frame header");
+    if (!isFrameKind(header.kind)) return impossible(offset, `unknown frame kind ${header.kind}`);
     if (header.count * recordHeaderBytes > header.bodyBytes)
-      return impossible(offset, "a frame with more records than fit in it");
+      return impossible(offset, "the frame has more records than fit in it");
     const start = offset + frameHeaderBytes;
     const end = start + header.bodyBytes;
     if (end > this.#window.size)
-      return torn(offset, `a frame of ${header.bodyBytes} bytes that does not end within the file`);
+      return torn(offset, `a frame of ${header.bodyBytes} bytes extends past the end of the file`);
     const failure = await this.#readBody(start, end, header, records);
     if (failure !== null) return failure;
     if (this.#checksums.digest() !== header.digest)
-      return torn(offset, "the records of a frame are not those that it was written with");
+      return torn(offset, "the records do not match the frame's digest");
     return { corrupt: false, header, end };
   }
 
@@ -97,13 +102,14 @@ export class FrameScanner {
     const window = this.#window;
     let at = start;
     for (let record = 0; record < header.count; record++) {
-      if (at + recordHeaderBytes > end) return torn(at, "a record beyond the end of its frame");
+      if (at + recordHeaderBytes > end)
+        return torn(at, "a record extends past the end of its frame");
       if (!window.has(at, recordHeaderBytes)) await window.load(at);
       if (!window.has(at, recordHeaderBytes)) return torn(at, "the file ends within a record");
       const length = recordLength(window.view, window.at(at));
       const next = at + recordHeaderBytes + length;
-      if (next > end) return torn(at, "a record beyond the end of its frame");
-      if (length > wholeUpToBytes) {
+      if (next > end) return torn(at, "a record extends past the end of its frame");
+      if (length > maxShortRecordBytes) {
         const failure = await this.#readLong(at, length, header.kind, records);
         if (failure !== null) return failure;
       } else {
@@ -114,7 +120,7 @@ export class FrameScanner {
       }
       at = next;
     }
-    return at === end ? null : torn(at, "bytes in a frame that belong to no record");
+    return at === end ? null : torn(at, "the frame has bytes after its last record");
   }
 
   #readShort(
@@ -131,29 +137,26 @@ export class FrameScanner {
     if (kind === FrameKind.seal)
       return type >= firstFooterType
         ? null
-        : impossible(offset, `a record of type ${type} in a seal`);
+        : impossible(offset, `unexpected record type ${type} in a seal`);
     if (recordEncoding(view, at) !== 0)
-      return impossible(
-        offset,
-        `a record in encoding ${recordEncoding(view, at)}, which is not known`,
-      );
+      return impossible(offset, `unknown record encoding ${recordEncoding(view, at)}`);
     records.add(type, recordTopic(view, at), recordIndex(view, at), offset, length);
     if (type === RecordType.cursor || type === RecordType.dropCursor) {
       const cursor = decodeCursorRecord(bytes, view, at);
-      if (cursor === null) return impossible(offset, "a cursor's record that makes no sense");
+      if (cursor === null) return impossible(offset, "invalid cursor record");
       records.cursors.push(cursor);
       return kind === FrameKind.checkpoint && type !== RecordType.cursor
-        ? impossible(offset, "a dropped cursor in a checkpoint")
+        ? impossible(offset, "unexpected dropCursor record in a checkpoint")
         : null;
     }
     if (type === RecordType.topic) {
       const declaration = decodeTopicRecord(bytes, view, at);
-      if (declaration === null) return impossible(offset, "a topic record that makes no sense");
+      if (declaration === null) return impossible(offset, "invalid topic record");
       records.declarations.push(declaration);
       return null;
     }
     return kind === FrameKind.checkpoint
-      ? impossible(offset, `a record of type ${type} in a checkpoint`)
+      ? impossible(offset, `unexpected record type ${type} in a checkpoint`)
       : null;
   }
 
@@ -166,7 +169,7 @@ export class FrameScanner {
     return this.#recordHasher.verify(at, end, offset);
   }
 
-  /** A record that is checked piece by piece, because it may not fit in the window. */
+  /** Verifies a record in chunks, because it may not fit in the window. */
   async #readLong(
     offset: number,
     length: number,
@@ -185,12 +188,12 @@ export class FrameScanner {
     if (kind === FrameKind.seal && type >= firstFooterType) return null;
     const isEntry = type === RecordType.append || type === RecordType.move;
     if (kind !== FrameKind.commit || !isEntry || encoding !== 0)
-      return impossible(offset, `a record of type ${type} and ${length} bytes`);
+      return impossible(offset, `invalid record of type ${type} and ${length} bytes`);
     records.add(type, topic, index, offset, length);
     return null;
   }
 
-  /** The frame header at `offset`; null if there is none that is valid. */
+  /** Returns the frame header at `offset`, or null if it is invalid. */
   async headerAt(offset: number): Promise<FrameHeader | null> {
     const window = this.#window;
     if (!window.has(offset, frameHeaderBytes)) await window.load(offset);
@@ -205,7 +208,7 @@ export class FrameScanner {
     );
   }
 
-  /** The checksum of a record that does not fit in the window. */
+  /** Computes the checksum of a long record. Returns null if the file ends first. */
   async #digestLong(offset: number, length: number): Promise<bigint | null> {
     const window = this.#window;
     const stream = startVerifying(
@@ -227,15 +230,16 @@ export class FrameScanner {
   }
 
   /**
-   * The place of the first valid frame header at or after `from` that was written when all up to `durable` was on stable storage; null if
-   * there is none. @param durable - default: any.
+   * Returns the offset of the first valid frame header at or after `from`, or null.
+   * @param durable - only matches frames written when the segment was durable up to this offset.
    */
   async find(from: number, durable = 0): Promise<number | null> {
     const window = this.#window;
     for (let offset = from; offset + frameHeaderBytes <= window.size; ) {
       const got = await window.load(offset);
       if (got < frameHeaderBytes) return null;
-      // A Buffer searches many bytes at a time, and a log that is filled ahead ends in a MiB of zeros.
+      // `Buffer.indexOf` is vectorised, which matters because a preallocated log ends in 1 MiB of
+      // zeros.
       const bytes = Buffer.from(window.bytes.buffer, window.bytes.byteOffset, window.bytes.length);
       for (let at = 0; ; at++) {
         at = bytes.indexOf(frameMagicFirstByte, at);
@@ -258,12 +262,12 @@ export class FrameScanner {
 
 const batchChecksums = 1024;
 
-/** Hashes checksums, many at a time. */
+/** Computes the digest of a frame's record checksums in batches. */
 class ChecksumBatch {
   readonly #seed: bigint;
   readonly #hasher: Hasher;
   readonly #bytes: Uint8Array = new Uint8Array(batchChecksums * 8);
-  readonly #view: DataView = viewOf(this.#bytes);
+  readonly #view: DataView = toDataView(this.#bytes);
   #filled = 0;
   #stream: HashStream | null = null;
 

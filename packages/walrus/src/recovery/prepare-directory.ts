@@ -1,55 +1,56 @@
+import { getErrorCode, getParentDirectory } from "@octopii/common";
 import type { FileSystem } from "@octopii/interfaces";
-import { markName, segmentNumber } from "../format/format.js";
+import { segmentNumber, shutdownMarkerName } from "../format/format.js";
 
-/** Directories that were there before us are synced as far as we may; these say that we may not. */
-const harmless: ReadonlySet<unknown> = new Set(["EACCES", "EPERM", "EINVAL", "EROFS", "ENOTSUP"]);
+/**
+ * Syncing a pre-existing ancestor directory is best effort. These errors mean it is not permitted.
+ */
+const ignorableCodes: ReadonlySet<unknown> = new Set([
+  "EACCES",
+  "EPERM",
+  "EINVAL",
+  "EROFS",
+  "ENOTSUP",
+]);
 
-function codeOf(error: unknown): unknown {
-  return error instanceof Error && "code" in error ? error.code : undefined;
-}
-
-/** The directory that `path` is in; null for the root. A relative path ends at the process's own directory. */
-function parentOf(path: string): string | null {
-  const trimmed = path.replace(/\/+$/, "");
-  if (trimmed === "" || trimmed === ".") return null;
-  const slash = trimmed.lastIndexOf("/");
-  if (slash === -1) return ".";
-  return slash === 0 ? "/" : trimmed.slice(0, slash);
-}
-
-/** Whether there is a directory at `path`; one that we may not list is there. */
+/** Whether a directory exists at `path`. One that cannot be listed counts as existing. */
 async function exists(fileSystem: FileSystem, path: string): Promise<boolean> {
   try {
     await fileSystem.readDirectory(path);
     return true;
   } catch (error) {
-    return codeOf(error) !== "ENOENT";
+    return getErrorCode(error) !== "ENOENT";
   }
 }
 
-/** Whether anything of a log is in the directory, were it only the mark of its close. False if there is no such directory. */
-export async function holdsLog(fileSystem: FileSystem, directory: string): Promise<boolean> {
+/** Whether the directory has a segment or a clean shutdown marker. False if it does not exist. */
+export async function hasLogFiles(fileSystem: FileSystem, directory: string): Promise<boolean> {
   try {
     return (await fileSystem.readDirectory(directory)).some(
-      (name) => segmentNumber(name) !== null || name === markName,
+      (name) => segmentNumber(name) !== null || name === shutdownMarkerName,
     );
   } catch (error) {
-    if (codeOf(error) === "ENOENT") return false;
+    if (getErrorCode(error) === "ENOENT") return false;
     throw error;
   }
 }
 
 /**
- * Makes the directory, with its parents, and puts their names on stable storage: a log whose directory a power cut can take away is not
- * durable. Also done where the directory is there without a log, since whoever made it may have died before it was synced.
+ * Creates the directory and fsyncs its ancestors, so that a power failure cannot remove it. Does
+ * the same for an existing directory without a log, because its creator may have crashed before the
+ * fsync.
  */
 export async function prepareDirectory(fileSystem: FileSystem, directory: string): Promise<void> {
-  if (await holdsLog(fileSystem, directory)) return;
+  if (await hasLogFiles(fileSystem, directory)) return;
   const parents: string[] = [];
-  /** Those that get a new entry: syncing them must succeed. */
+  /** The ancestors that get a new entry. Their fsync must succeed. */
   const changed = new Set<string>();
   let isMissing = !(await exists(fileSystem, directory));
-  for (let parent = parentOf(directory); parent !== null; parent = parentOf(parent)) {
+  for (
+    let parent = getParentDirectory(directory);
+    parent !== null;
+    parent = getParentDirectory(parent)
+  ) {
     parents.push(parent);
     if (isMissing) changed.add(parent);
     isMissing = isMissing && !(await exists(fileSystem, parent));
@@ -59,8 +60,8 @@ export async function prepareDirectory(fileSystem: FileSystem, directory: string
     try {
       await fileSystem.syncDirectory(parent);
     } catch (error) {
-      const code = codeOf(error);
-      if (code !== "ENOENT" && (changed.has(parent) || !harmless.has(code))) throw error;
+      const code = getErrorCode(error);
+      if (code !== "ENOENT" && (changed.has(parent) || !ignorableCodes.has(code))) throw error;
     }
   }
 }

@@ -1,10 +1,10 @@
+import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
-import { viewOf } from "../format/bytes.js";
 
-/** How much of a file is held at a time. */
+/** How much of a file is buffered at a time. */
 export const windowBytes: number = 1024 * 1024;
 
-/** What is left before bytes that are read ahead: for the beginning of a record, found at the end of the bytes before. */
+/** Space reserved in front of read-ahead data, for a record that starts in the previous window. */
 const headBytes = 128 * 1024;
 
 /** A sliding view of a file that is read from front to back. */
@@ -13,7 +13,7 @@ export class ScanWindow {
   readonly #file: File;
   readonly #onRead: ((offset: number) => void) | null;
   #buffer: Uint8Array;
-  /** Where the bytes that come next are read while these are looked at; null for never. */
+  /** The buffer for reading ahead. Null disables read-ahead. */
   #spare: Uint8Array | null;
   #ahead: { readonly offset: number; readonly read: Promise<number> } | null = null;
   #bytes: Uint8Array;
@@ -23,8 +23,11 @@ export class ScanWindow {
   #loads = 0;
 
   /**
-   * @param buffer - at least `windowBytes` long, or as long as the file; used again for the next file. @param onRead - told how far it has read.
-   * @param spare - as long as `buffer`: to read ahead, which takes {@link settled} before the file is closed.
+   * @param buffer - at least `windowBytes` long, or as long as the file. Can be reused for the next
+   *   file.
+   * @param onRead - called with the offset reached after each read.
+   * @param spare - enables read-ahead, and must be as long as `buffer`. Await {@link settled}
+   *   before closing the file.
    */
   constructor(
     file: File,
@@ -39,10 +42,10 @@ export class ScanWindow {
     this.#buffer = buffer;
     this.#spare = spare;
     this.#bytes = buffer.subarray(0, 0);
-    this.#view = viewOf(this.#bytes);
+    this.#view = toDataView(this.#bytes);
   }
 
-  /** What is loaded. Another array after each {@link load}. */
+  /** The loaded bytes. A different array after each {@link load}. */
   get bytes(): Uint8Array {
     return this.#bytes;
   }
@@ -51,7 +54,7 @@ export class ScanWindow {
     return this.#view;
   }
 
-  /** How often its contents have changed. */
+  /** Counts the calls to {@link load}. */
   get loads(): number {
     return this.#loads;
   }
@@ -61,16 +64,16 @@ export class ScanWindow {
     return offset >= this.#start && offset + length <= this.#end;
   }
 
-  /** Where byte `offset` of the file is in `bytes`. */
+  /** Converts a file offset to an index into `bytes`. */
   at(offset: number): number {
     return offset - this.#start;
   }
 
-  /** Reads on from `offset`, as much as fits. Gives how many bytes are there. */
+  /** Moves the window to `offset`, and returns how many bytes it now holds. */
   async load(offset: number): Promise<number> {
     const kept = offset >= this.#start && offset < this.#end ? this.#end - offset : 0;
     const got = (await this.#takeAhead(offset, kept)) ?? (await this.#read(offset, kept));
-    this.#view = viewOf(this.#bytes);
+    this.#view = toDataView(this.#bytes);
     this.#start = offset;
     this.#end = offset + got;
     this.#loads++;
@@ -79,7 +82,7 @@ export class ScanWindow {
     return got;
   }
 
-  /** Resolves when nothing is being read. */
+  /** Resolves when no read is in flight. */
   async settled(): Promise<void> {
     await this.#ahead?.read.catch(() => undefined);
   }
@@ -94,7 +97,7 @@ export class ScanWindow {
     return kept + got;
   }
 
-  /** Uses what was read ahead; gives null if that is not what comes next. */
+  /** Switches to the read-ahead buffer. Returns null if it does not hold the next bytes. */
   async #takeAhead(offset: number, kept: number): Promise<number | null> {
     const ahead = this.#ahead;
     const spare = this.#spare;
@@ -117,12 +120,12 @@ export class ScanWindow {
     if (spare === null || offset >= this.size || spare.length <= headBytes) return;
     const wanted = Math.min(spare.length - headBytes, this.size - offset);
     const read = this.#file.read(spare.subarray(headBytes, headBytes + wanted), offset);
-    // Whoever loads next hears of a failure.
+    // The next `load()` reports a failure.
     read.catch(() => undefined);
     this.#ahead = { offset, read };
   }
 
-  /** The place of the last byte at or after `from` that is not zero; null if there is none. */
+  /** Returns the offset of the last non-zero byte at or after `from`, or null. */
   async lastNonZero(from: number): Promise<number | null> {
     let last: number | null = null;
     for (let offset = from; offset < this.size; ) {
@@ -138,7 +141,10 @@ export class ScanWindow {
 
 const zeros = Buffer.alloc(4096);
 
-/** The length without the zeros at the end: a log that is filled ahead has a MiB of them, which are compared many at a time. */
+/**
+ * Returns the length without trailing zeros. Compares in blocks, because a preallocated log has 1
+ * MiB of them.
+ */
 function lengthWithoutZeros(bytes: Uint8Array): number {
   let length = bytes.length;
   while (length >= zeros.length && zeros.equals(bytes.subarray(length - zeros.length, length)))

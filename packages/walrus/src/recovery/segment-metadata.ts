@@ -1,6 +1,6 @@
+import { toDataView } from "@octopii/common";
 import type { File } from "@octopii/interfaces";
 import { corruptionError } from "../errors.js";
-import { viewOf } from "../format/bytes.js";
 import {
   maxSegmentBytes,
   RecordType,
@@ -19,10 +19,10 @@ import {
 import { decodeSegmentHeader, type SegmentHeader, segmentSeed } from "../format/segment-header.js";
 import { readExactly } from "./read-exactly.js";
 
-/** The end of a segment that is read at once: enough for the directory of a few hundred runs. */
+/** How much of a segment's end is read at once. Enough for a directory of a few hundred runs. */
 const tailBytes = 16 * 1024;
 
-/** What a sealed segment says of itself at its head and its end. */
+/** The header, trailer and directory of a sealed segment. */
 export interface SegmentMetadata {
   readonly number: number;
   readonly size: number;
@@ -31,7 +31,10 @@ export interface SegmentMetadata {
   readonly runs: readonly RunEntry[];
 }
 
-/** Reads and checks the header of a segment. @param number - by its name. */
+/**
+ * Reads and validates a segment header.
+ * @param number - the segment number in the file name.
+ */
 export async function readHeader(
   path: string,
   file: File,
@@ -40,7 +43,11 @@ export async function readHeader(
   hasher: Hasher,
 ): Promise<SegmentHeader & { readonly checksum: bigint }> {
   if (size > maxSegmentBytes)
-    throw corruptionError(path, maxSegmentBytes, `it is ${size} bytes long, more than any segment`);
+    throw corruptionError(
+      path,
+      maxSegmentBytes,
+      `its size of ${size} bytes exceeds the format's limit`,
+    );
   const bytes = new Uint8Array(Math.min(size, segmentHeaderBytes));
   await readExactly(file, bytes, 0, path);
   const header = decodeSegmentHeader(path, bytes, hasher);
@@ -48,13 +55,13 @@ export async function readHeader(
     throw corruptionError(
       path,
       16,
-      `it is segment ${header.number} by its header, but ${number} by its name`,
+      `its header says segment ${header.number}, but its name says ${number}`,
     );
   return header;
 }
 
-/** Reads the outline of a segment that another one follows, which is therefore sealed. */
-export async function readOutline(
+/** Reads the metadata of a segment that has a successor, and so must be sealed. */
+export async function readSegmentMetadata(
   path: string,
   file: File,
   size: number,
@@ -75,12 +82,12 @@ export async function readOutline(
     throw corruptionError(
       path,
       trailerAt,
-      "its end is not that of a sealed segment, though another one follows it",
+      "it has no valid trailer, though another segment follows it",
     );
   const { directoryAt } = trailer;
   const length = trailerAt - directoryAt;
   if (directoryAt < segmentHeaderBytes || length < recordHeaderBytes)
-    throw corruptionError(path, trailerAt, "its trailer makes no sense");
+    throw corruptionError(path, trailerAt, "its trailer is invalid");
   let record = tail.subarray(
     Math.max(0, tail.length - trailerBytes - length),
     tail.length - trailerBytes,
@@ -94,18 +101,18 @@ export async function readOutline(
     size,
     header,
     trailer,
-    runs: directoryOf(path, record, directoryAt, seed, hasher),
+    runs: parseDirectory(path, record, directoryAt, seed, hasher),
   };
 }
 
-function directoryOf(
+function parseDirectory(
   path: string,
   record: Uint8Array,
   directoryAt: number,
   seed: bigint,
   hasher: Hasher,
 ): RunEntry[] {
-  const view = viewOf(record);
+  const view = toDataView(record);
   const whole =
     recordLength(view, 0) === record.length - recordHeaderBytes &&
     verifyRecord(record, view, 0, directoryAt, seed, hasher);

@@ -1,30 +1,33 @@
+import { toHex } from "@octopii/common";
 import { nullIfCorrupt } from "../errors.js";
-import { toHex } from "../format/bytes.js";
 import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
-import { readMark, withFile } from "../recovery/recovery.js";
+import { readShutdownMarker, withFile } from "../recovery/recovery.js";
 import { readHeader } from "../recovery/segment-metadata.js";
 import type { LogDirectory } from "./log-directory.js";
 
-/** A segment whose header is sound. */
-interface Named {
+/** A segment with a valid header. */
+interface IdentifiedSegment {
   readonly number: number;
   readonly bytes: number;
   readonly logId: Uint8Array;
 }
 
-/** To which log a directory's segments belong. */
-export interface Belonging {
-  /** The id of the log whose directory it is, as its segments have it; null if no segment's header is sound. */
+/** Which log owns a directory, and which segments belong to other logs. */
+export interface Ownership {
+  /** The owning log's ID as in its segment headers. Null if no header is valid. */
   readonly logId: Uint8Array | null;
-  /** Segments of other logs: somebody has put their files there. */
-  readonly strangers: readonly Named[];
-  readonly mark: CleanShutdownMarker | null;
+  /** Segments of other logs that were copied into the directory. */
+  readonly foreignSegments: readonly IdentifiedSegment[];
+  readonly marker: CleanShutdownMarker | null;
 }
 
-/** Judges by the mark of a clean close; without one by how many segments name a log, and if that is no help, by their bytes. */
-export async function findForeignSegments(log: LogDirectory): Promise<Belonging> {
+/**
+ * The owner is the log named by the clean shutdown marker. Failing that, it is the log with the
+ * most segments, and then the most bytes.
+ */
+export async function findForeignSegments(log: LogDirectory): Promise<Ownership> {
   const { fileSystem, directory, hasher, contents, path } = log;
-  const segments: Named[] = [];
+  const segments: IdentifiedSegment[] = [];
   for (const number of contents.segments) {
     const named = withFile(fileSystem, path(number), async (file, bytes) => {
       const { logId } = await readHeader(path(number), file, bytes, number, hasher);
@@ -33,19 +36,23 @@ export async function findForeignSegments(log: LogDirectory): Promise<Belonging>
     const known = await named.catch(nullIfCorrupt);
     if (known !== null) segments.push(known);
   }
-  const mark = contents.marked
-    ? await readMark(fileSystem, directory, hasher).catch(nullIfCorrupt)
+  const marker = contents.hasShutdownMarker
+    ? await readShutdownMarker(fileSystem, directory, hasher).catch(nullIfCorrupt)
     : null;
-  const logId = ownId(segments, mark);
+  const logId = ownId(segments, marker);
   return {
     logId,
-    strangers: segments.filter((one) => logId !== null && !isSame(one.logId, logId)),
-    mark,
+    foreignSegments: segments.filter((one) => logId !== null && !isSame(one.logId, logId)),
+    marker,
   };
 }
 
-function ownId(segments: readonly Named[], mark: CleanShutdownMarker | null): Uint8Array | null {
-  if (mark !== null && segments.some(({ logId }) => isSame(logId, mark.logId))) return mark.logId;
+function ownId(
+  segments: readonly IdentifiedSegment[],
+  marker: CleanShutdownMarker | null,
+): Uint8Array | null {
+  if (marker !== null && segments.some(({ logId }) => isSame(logId, marker.logId)))
+    return marker.logId;
   const weigh = (id: Uint8Array): readonly [number, number] => {
     const same = segments.filter(({ logId }) => isSame(logId, id));
     return [same.length, same.reduce((sum, { bytes }) => sum + bytes, 0)];

@@ -1,4 +1,4 @@
-import { viewOf } from "../format/bytes.js";
+import { toDataView } from "@octopii/common";
 import { FrameKind, frameHeaderBytes, logIdBytes, segmentHeaderBytes } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
@@ -14,19 +14,21 @@ import type { LogDirectory } from "./log-directory.js";
 const checksumAt = 56;
 const logIdAt = 24;
 
-/** How a segment begins. */
+/** The head of a segment: its header, and its checkpoint if that was rebuilt. */
 export interface Head {
   readonly bytes: Uint8Array;
-  /** Whether that is what stands there. */
-  readonly isSound: boolean;
+  /** Whether the file already has these bytes. */
+  readonly isValid: boolean;
 }
 
 /**
- * The first bytes of a segment as they must have been, where the frames behind them prove it: a header in which one byte is corrupt, and the first frame,
- * which restates what the segments before have led to. Null if that cannot be known.
- * @param before - the log up to this segment, as far as it could be read; null if it begins here.
+ * Reconstructs the head of a segment if the checksum chain of the following frames confirms the
+ * result. It can correct one corrupt byte in the header, and rebuild the checkpoint from the
+ * earlier segments. Returns null if the head cannot be confirmed.
+ * @param before - the state before this segment, as far as it was readable. Null if the log starts
+ *   here.
  */
-export async function headOf(
+export async function rebuildHead(
   { hasher, fileSystem, path }: LogDirectory,
   number: number,
   before: LogState | null,
@@ -35,8 +37,8 @@ export async function headOf(
     if (size < segmentHeaderBytes + frameHeaderBytes) return null;
     const found = new Uint8Array(segmentHeaderBytes);
     await readExactly(file, found, 0, path(number));
-    const header = soundHeader(found.slice(), hasher);
-    const checksum = viewOf(header).getBigUint64(checksumAt, true);
+    const header = correctHeader(found.slice(), hasher);
+    const checksum = toDataView(header).getBigUint64(checksumAt, true);
     const seed = segmentSeed(header.subarray(logIdAt, logIdAt + logIdBytes), number, hasher);
     const scanner = new FrameScanner(
       new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes))),
@@ -48,25 +50,28 @@ export async function headOf(
       return !frame.corrupt && frame.header.previous === previous;
     };
     if (await isFollowed(segmentHeaderBytes, checksum))
-      return { bytes: header, isSound: header.every((byte, at) => found[at] === byte) };
+      return { bytes: header, isValid: header.every((byte, at) => found[at] === byte) };
     if (before === null && number !== 1) return null;
     const checkpoint = new FrameBuilder();
     before?.writeCheckpoint(checkpoint);
-    const place = {
+    const location = {
       seed,
       position: segmentHeaderBytes,
       previous: checksum,
       durable: segmentHeaderBytes,
     };
-    const first = checkpoint.finish(FrameKind.checkpoint, place, hasher);
+    const first = checkpoint.finish(FrameKind.checkpoint, location, hasher);
     if (!(await isFollowed(segmentHeaderBytes + first.byteLength, first.checksum))) return null;
-    return { bytes: new Uint8Array(Buffer.concat([header, ...first.buffers])), isSound: false };
+    return { bytes: new Uint8Array(Buffer.concat([header, ...first.buffers])), isValid: false };
   });
 }
 
-/** The header with the one byte changed that makes its checksum right; or with another checksum, if there is no such byte. */
-function soundHeader(header: Uint8Array, hasher: Hasher): Uint8Array {
-  const view = viewOf(header);
+/**
+ * Corrects the single byte that makes the checksum match. If there is none, recomputes the checksum
+ * instead.
+ */
+function correctHeader(header: Uint8Array, hasher: Hasher): Uint8Array {
+  const view = toDataView(header);
   const body = header.subarray(0, checksumAt);
   const stored = view.getBigUint64(checksumAt, true);
   if (hasher.hash(body, 0n) === stored) return header;

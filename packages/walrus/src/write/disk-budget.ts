@@ -1,60 +1,58 @@
+import { getErrorMessage, onAbort } from "@octopii/common";
 import { WalrusError } from "../errors.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { Settle } from "./group.js";
-import { SignalWatch } from "./signal-watch.js";
 
-/** What the budget works with. */
-export interface DiskBudgetParts {
+export interface DiskBudgetContext {
   readonly config: WalrusConfig;
   readonly state: LogState;
   readonly queue: CommitQueue;
-  /** Throws once the log takes nothing more. */
+  /** Throws if the log is closed or poisoned. */
   readonly checkOpen: () => void;
-  /** Wakes the writer. */
-  readonly kick: () => void;
-  /** Starts to give disk back, if there is something to gain: for the first who waits, too. */
+  readonly wakeWriter: () => void;
+  /** Starts reclaiming if there is space to gain, taking the first waiting call into account. */
   readonly reclaim: () => void;
   readonly isReclaiming: () => boolean;
-  /** Called when an append finds no room, unless the one before found none either. */
+  /** Called when an append lacks space and the previous one did not. */
   readonly onFull: () => void;
-  /** Whether what was consumed is on its way to being dropped. `serve` is called when that is over. */
+  /** Whether consumed entries are being dropped. `admitWaiters()` is called afterwards. */
   readonly isReleasing: () => boolean;
 }
 
-/** A call that waits for room. */
+/** A call that waits for disk space. */
 interface WaitingCall {
   readonly bytes: number;
   readonly signal: AbortSignal | undefined;
-  /** Has it taken now; throws if that cannot be any more. */
-  readonly take: () => void;
+  readonly unsubscribe?: (() => void) | undefined;
+  /** Admits the call. Throws if it is no longer valid. */
+  readonly admit: () => void;
   readonly reject: (reason: unknown) => void;
 }
 
-/** What the log may take on disk, and the calls that wait for room, in their order. */
+/** Enforces `maxDiskBytes`, and queues the calls that wait for space in FIFO order. */
 export class DiskBudget {
-  readonly #parts: DiskBudgetParts;
+  readonly #context: DiskBudgetContext;
   readonly #waiting = new Set<WaitingCall>();
-  readonly #signals = new SignalWatch((signal) => this.#endBy(signal));
   #waitingBytes = 0;
-  #lacksRoom = false;
+  #lacksSpace = false;
 
-  constructor(parts: DiskBudgetParts) {
-    this.#parts = parts;
+  constructor(context: DiskBudgetContext) {
+    this.#context = context;
   }
 
-  /** Whether the last append found no room. Then consumers are to say what they have passed, and not put it off. */
-  get lacksRoom(): boolean {
-    return this.#lacksRoom;
+  /** Whether the last append lacked space. Cursors then store their positions without delay. */
+  get lacksSpace(): boolean {
+    return this.#lacksSpace;
   }
 
-  /** The bytes of the calls that wait for room. */
+  /** The bytes of the calls that wait for space. */
   get waitingBytes(): number {
     return this.#waitingBytes;
   }
 
-  /** How many bytes are to be given back before the first of those who wait can go on; 0 if nobody waits for that. */
+  /** How many bytes must be freed for the first waiting call. 0 if none is waiting. */
   get lackingBytes(): number {
     if (this.#waiting.size === 0) return 0;
     const [first] = this.#waiting;
@@ -62,13 +60,16 @@ export class DiskBudget {
       0,
       this.#usedBytes +
         (first?.bytes ?? 0) -
-        (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY),
+        (this.#context.config.maxDiskBytes ?? Number.POSITIVE_INFINITY),
     );
   }
 
-  /** Whether appends have taken a log that evicts so far over its limit, by a segment, that to move what is live would only make it worse. */
+  /**
+   * Whether an evicting log is more than a segment over its limit, so that a rewrite would only
+   * make it worse.
+   */
   get isOutrun(): boolean {
-    const { config, state } = this.#parts;
+    const { config, state } = this.#context;
     const { maxDiskBytes, whenFull, segmentBytes } = config;
     return (
       maxDiskBytes !== null &&
@@ -77,126 +78,138 @@ export class DiskBudget {
     );
   }
 
-  /** Whether a call may be taken at once: there is room for it, and nobody was there before. */
+  /** Whether a call can be admitted now: it fits, and no earlier call is waiting. */
   admits(bytes: number): boolean {
-    const { maxDiskBytes, whenFull } = this.#parts.config;
+    const { maxDiskBytes, whenFull } = this.#context.config;
     if (maxDiskBytes === null || whenFull === "evict") return true;
     return this.#waiting.size === 0 && this.#fits(bytes);
   }
 
   /**
-   * Has a call taken once there is room for it.
-   * @param take - takes the call, and has `settle` called with its result.
+   * Queues a call until there is space for it.
+   * @param admit - admits the call and passes its result to `settle`.
    */
   wait<T>(
     bytes: number,
     signal: AbortSignal | undefined,
-    take: (settle: Settle) => unknown,
+    admit: (settle: Settle) => unknown,
   ): Promise<T> {
-    const { maxQueuedBytes } = this.#parts.config;
+    const { maxQueuedBytes } = this.#context.config;
     if (this.#waitingBytes + bytes > maxQueuedBytes) {
-      const message = `${this.#waitingBytes} bytes already wait for room in the log and maxQueuedBytes is ${maxQueuedBytes}; wait for some appends and try again.`;
+      const message = `${this.#waitingBytes} bytes are already waiting for space and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;
       throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
         outcome: "failed",
         details: { waitingBytes: this.#waitingBytes },
       });
     }
     return new Promise<T>((resolve, reject) => {
-      this.#waiting.add({ bytes, signal, take: () => take(resolve as Settle), reject });
-      if (signal !== undefined) this.#signals.add(signal);
+      const unsubscribe = signal && onAbort(signal, () => this.#abortWaiters(signal));
+      this.#waiting.add({
+        bytes,
+        signal,
+        unsubscribe,
+        admit: () => admit(resolve as Settle),
+        reject,
+      });
       this.#waitingBytes += bytes;
-      this.serve();
-    });
-  }
-
-  /** Resolves when everybody who waits now has been taken or refused; null if nobody waits. */
-  passed(): Promise<void> | null {
-    if (this.#waiting.size === 0) return null;
-    return new Promise((resolve) => {
-      this.#waiting.add({ bytes: 0, signal: undefined, take: resolve, reject: () => resolve() });
+      this.admitWaiters();
     });
   }
 
   /**
-   * Goes on with those for whom there is room now, in their order, and refuses those for whom there will be none.
-   * @param failure - why the room that there could be was not given back just now: then nobody goes on waiting for it unheard.
+   * Resolves when all currently waiting calls are admitted or rejected. Null if none is waiting.
    */
-  serve(failure: unknown = null): void {
+  waitForQueued(): Promise<void> | null {
+    if (this.#waiting.size === 0) return null;
+    return new Promise((resolve) => {
+      this.#waiting.add({ bytes: 0, signal: undefined, admit: resolve, reject: () => resolve() });
+    });
+  }
+
+  /**
+   * Admits the waiting calls that now fit, in order, and rejects those that never will.
+   * @param failure - the error that stopped reclaiming. Calls that do not fit are rejected with it
+   *   instead of waiting on.
+   */
+  admitWaiters(failure: unknown = null): void {
     if (this.#waiting.size === 0) return;
-    const { checkOpen, config, kick, queue } = this.#parts;
+    const { checkOpen, config, wakeWriter, queue } = this.#context;
     for (const call of this.#waiting) {
       try {
         checkOpen();
-        // Others hear of an abort before this does, and may come here.
+        // An earlier abort listener may call into the log before ours has run.
         call.signal?.throwIfAborted();
         if (call.bytes === 0 || this.#fits(call.bytes)) {
           if (queue.callersBytes + call.bytes > config.maxQueuedBytes) break;
-          call.take();
+          call.admit();
         } else if (failure === null && this.#mayFit(call.bytes)) break;
-        else throw this.#full(call.bytes, failure);
+        else throw this.#fullError(call.bytes, failure);
       } catch (error) {
         call.reject(error);
       }
       this.#remove(call);
     }
-    kick();
+    wakeWriter();
   }
 
-  /** Nobody goes on before all whom the signal ends are gone: there may be room for them now. */
-  #endBy(signal: AbortSignal): void {
+  /**
+   * Removes all calls that share the signal before admitting others, so that no aborted call is
+   * admitted.
+   */
+  #abortWaiters(signal: AbortSignal): void {
     for (const call of this.#waiting) {
       if (call.signal !== signal) continue;
       call.reject(signal.reason);
       this.#remove(call);
     }
-    this.serve();
+    this.admitWaiters();
   }
 
   #remove(call: WaitingCall): void {
-    if (call.signal !== undefined) this.#signals.remove(call.signal);
+    call.unsubscribe?.();
     this.#waiting.delete(call);
     this.#waitingBytes -= call.bytes;
   }
 
   get #usedBytes(): number {
-    return this.#parts.state.segments.bytes + this.#parts.queue.queuedBytes;
+    return this.#context.state.segments.bytes + this.#context.queue.queuedBytes;
   }
 
   #fits(bytes: number): boolean {
-    const hadRoom = !this.#lacksRoom;
-    this.#lacksRoom =
-      this.#usedBytes + bytes > (this.#parts.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
-    if (hadRoom && this.#lacksRoom) this.#parts.onFull();
-    return !this.#lacksRoom;
+    const hadSpace = !this.#lacksSpace;
+    this.#lacksSpace =
+      this.#usedBytes + bytes > (this.#context.config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
+    if (hadSpace && this.#lacksSpace) this.#context.onFull();
+    return !this.#lacksSpace;
   }
 
-  /** Whether there may be room later for what does not fit now. */
+  /** Whether a call that does not fit now may fit later. */
   #mayFit(bytes: number): boolean {
-    const { config, isReclaiming, isReleasing, queue, reclaim, state } = this.#parts;
+    const { config, isReclaiming, isReleasing, queue, reclaim, state } = this.#context;
     if (bytes > (config.maxDiskBytes ?? 0)) return false;
     reclaim();
     if (isReclaiming() || isReleasing()) return true;
     if (config.whenFull !== "wait") return false;
     if (queue.queuedBytes > 0) return true;
-    // Truncation would not help where nothing is left to truncate. And what takes most of the disk may never fit, as long as any entry stays:
-    // everybody behind it would wait for ever.
+    // Truncation cannot help if nothing is live. A call that needs more than half the limit may
+    // never fit while any entry remains, and would block all later calls.
     return bytes <= (config.maxDiskBytes ?? 0) / 2 && state.segments.liveBytes > 0;
   }
 
-  #full(bytes: number, failure: unknown): WalrusError {
+  #fullError(bytes: number, failure: unknown): WalrusError {
     const usedBytes = this.#usedBytes;
-    const { maxDiskBytes } = this.#parts.config;
-    const fact = `There is no room for ${bytes} bytes: the log holds ${usedBytes} and maxDiskBytes is ${maxDiskBytes}`;
+    const { maxDiskBytes } = this.#context.config;
+    const fact = `No space for ${bytes} bytes: the log uses ${usedBytes} and maxDiskBytes is ${maxDiskBytes}`;
     const extras = { outcome: "failed", details: { usedBytes } } as const;
     if (failure === null) {
       return new WalrusError(
         "OCTOPII_WALRUS_FULL",
-        `${fact}; truncate topics at their front, or raise it.`,
+        `${fact}. Call truncateFront() or raise the limit.`,
         extras,
       );
     }
-    const why = failure instanceof Error ? failure.message : String(failure);
-    const message = `${fact}, and what is dead could not be given back: ${why.replace(/\.$/, "")}. The next append tries again.`;
+    const why = getErrorMessage(failure);
+    const message = `${fact}, and reclaiming space failed: ${why.replace(/\.$/, "")}. The next append retries.`;
     return new WalrusError("OCTOPII_WALRUS_FULL", message, { ...extras, cause: failure });
   }
 }

@@ -1,11 +1,11 @@
-import { viewOf } from "../format/bytes.js";
+import { toDataView } from "@octopii/common";
 import { frameHeaderBytes, RecordType, recordHeaderBytes } from "../format/format.js";
 import { writeFrameHeader } from "../format/frame-codec.js";
 import type { Hasher } from "../format/hasher.js";
 import {
-  checkOutside,
+  checkExternalPayload,
   checksumAt,
-  checksumOutside,
+  checksumExternalRecord,
   decodeCursorRecord,
   decodeTopicRecord,
   encodeCursorName,
@@ -19,142 +19,165 @@ import {
 import { RecordHasher } from "../format/record-hasher.js";
 import { FrameRecords } from "./frame-records.js";
 
-/** Payloads from here on are written from where they are; copying a shorter one costs less than a vector more in the write. */
-export const vectoredFromBytes: number = 64 * 1024;
+/**
+ * Payloads of at least this size are written without copying. For shorter ones, a copy is cheaper
+ * than another vector in the write.
+ */
+export const minVectoredBytes: number = 64 * 1024;
 
 const startBytes = 4 * 1024;
-/** A buffer that one large sync has made longer than this is given back to the garbage collector afterwards. */
+/** A buffer that has grown beyond this size is released after its frame. */
 const keepBytes = 8 * 1024 * 1024;
-/** Likewise for the list of checksums. */
+/** The same limit for the checksum buffer. */
 const keepChecksumBytes = 1024 * 1024;
 
-/** Where in the log a frame goes. */
-export interface FramePlace {
+/** Where a frame goes in the log. */
+export interface FrameLocation {
   /** The seed of the segment's checksums. */
   readonly seed: bigint;
   /** The frame's offset in the segment. */
   readonly position: number;
-  /** The checksum of what stands before it. */
+  /** The checksum of the previous frame or the segment header. */
   readonly previous: bigint;
-  /** Up to which offset all is on stable storage. */
+  /** The offset up to which the segment is durable. */
   readonly durable: number;
 }
 
 /** A frame that is ready to be written. */
 export interface FinishedFrame {
-  /** To be written back to back. Parts of the builder's buffer and of the callers' payloads: good until the builder is cleared. */
+  /**
+   * The buffers to write, in order. They alias the builder's buffer and callers' payloads, and are
+   * valid until `clear()`.
+   */
   readonly buffers: readonly Uint8Array[];
   readonly byteLength: number;
   readonly checksum: bigint;
 }
 
-/** Collects records, and makes a frame of them once it is known where in the log it goes. */
+/**
+ * Collects records and encodes them as a frame once its location is known. An external payload is
+ * one that is referenced instead of copied.
+ */
 export class FrameBuilder {
   #bytes: Uint8Array = new Uint8Array(startBytes);
-  #view: DataView = viewOf(this.#bytes);
+  #view: DataView = toDataView(this.#bytes);
   #length = frameHeaderBytes;
-  #outsideBytes = 0;
-  #outside: Uint8Array[] = [];
-  /** For each payload outside, where in `#bytes` it belongs. */
-  #outsideAt: number[] = [];
+  #externalBytes = 0;
+  #external: Uint8Array[] = [];
+  /** For each external payload, its insertion point in `#bytes`. */
+  #externalAt: number[] = [];
   #checksums: Uint8Array = new Uint8Array(1024);
-  #checksumView: DataView = viewOf(this.#checksums);
+  #checksumView: DataView = toDataView(this.#checksums);
   #count = 0;
-  /** What those of its records say that have their checksums: all of them, once it is finished. */
+  /** The metadata of the records checksummed so far. Complete after `finish()`. */
   readonly records: FrameRecords = new FrameRecords();
-  /** For which place in which segment the checksums are; null while there are none. */
-  #sealer: RecordHasher | null = null;
+  /**
+   * The hasher and frame offset that the checksums were computed for. Null while there are none.
+   */
+  #recordHasher: RecordHasher | null = null;
   #position = 0;
-  /** Where in `#bytes` the first record without a checksum is, and how many payloads outside belong before it. */
-  #sealedTo = frameHeaderBytes;
-  #sealedOutside = 0;
-  #sealedOutsideBytes = 0;
+  /**
+   * The offset in `#bytes` of the first record without a checksum, and the external payloads before
+   * it.
+   */
+  #hashedTo = frameHeaderBytes;
+  #hashedExternal = 0;
+  #hashedExternalBytes = 0;
 
-  /** How many records there are. */
   get count(): number {
     return this.#count;
   }
 
-  /** How long the frame will be. */
+  /** The size of the finished frame. */
   get byteLength(): number {
-    return this.#length + this.#outsideBytes;
+    return this.#length + this.#externalBytes;
   }
 
-  /** Makes room for records of that many bytes, payloads that are not copied left out: if there is no memory, nothing of a batch is added. */
+  /**
+   * Reserves space for `bytes` of copied data, so that a batch cannot run out of memory halfway.
+   */
   reserve(bytes: number): void {
     if (this.#length + bytes > this.#bytes.length) this.#grow(this.#length + bytes);
   }
 
-  /** Adds a record. A payload of `vectoredFromBytes` or more is not copied: it must stay as it is until the frame is written. */
+  /**
+   * Adds a record. A payload of `minVectoredBytes` or more is not copied, and must stay unchanged
+   * until the frame is written.
+   */
   add(type: number, topic: number, index: number, payload: Uint8Array | null): void {
     const length = payload === null ? 0 : payload.length;
-    const copied = length < vectoredFromBytes;
+    const copied = length < minVectoredBytes;
     const at = this.#length;
     const end = at + recordHeaderBytes + (copied ? length : 0);
     if (end > this.#bytes.length) this.#grow(end);
     writeRecordHeader(this.#view, at, length, type, topic, index);
     if (payload !== null) {
       if (copied) this.#bytes.set(payload, at + recordHeaderBytes);
-      else this.#addOutside(payload, end);
+      else this.#addExternal(payload, end);
     }
     this.#length = end;
     this.#count++;
   }
 
-  /** Adds the record that declares a topic, or restates where it stands. */
+  /** Adds a record that declares a topic, or lists it in a checkpoint. */
   addTopic(id: number, name: string, first: number, next: number): void {
     this.add(RecordType.topic, id, first, encodeTopicPayload(name, next));
   }
 
-  /** Adds the record that says where a cursor stands. */
+  /** Adds a record with a cursor's position. */
   addCursor(topic: number, name: string, position: number): void {
     this.add(RecordType.cursor, topic, position, encodeCursorName(name));
   }
 
-  #addOutside(payload: Uint8Array, at: number): void {
-    this.#outside.push(payload);
-    this.#outsideAt.push(at);
-    this.#outsideBytes += payload.length;
+  #addExternal(payload: Uint8Array, at: number): void {
+    this.#external.push(payload);
+    this.#externalAt.push(at);
+    this.#externalBytes += payload.length;
   }
 
   #grow(needed: number): void {
     const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
     larger.set(this.#bytes.subarray(0, this.#length));
     this.#bytes = larger;
-    this.#view = viewOf(larger);
+    this.#view = toDataView(larger);
   }
 
-  /** How many bytes of records have no checksum yet. */
-  get unsealedBytes(): number {
-    return this.#length - this.#sealedTo;
+  /** The bytes of records that have no checksum yet. */
+  get unhashedBytes(): number {
+    return this.#length - this.#hashedTo;
   }
 
   /**
-   * Fills in the checksums of the records that are there so far, for a frame at `position` in the segment with this seed: so that little is
-   * left to do when the one before it is written. If the frame goes elsewhere after all, {@link finish} does them anew.
+   * Computes the checksums of the current records for a frame at `position`, so that little work
+   * remains when the previous write completes. If the frame ends up elsewhere, {@link finish}
+   * recomputes them.
    */
-  sealAhead(seed: bigint, position: number, hasher: Hasher): void {
-    if (this.#sealer === null || this.#sealer.seed !== seed || this.#position !== position) {
-      this.#sealer = new RecordHasher(hasher, seed);
+  hashAhead(seed: bigint, position: number, hasher: Hasher): void {
+    if (
+      this.#recordHasher === null ||
+      this.#recordHasher.seed !== seed ||
+      this.#position !== position
+    ) {
+      this.#recordHasher = new RecordHasher(hasher, seed);
       this.#position = position;
-      this.#sealedTo = frameHeaderBytes;
-      this.#sealedOutside = 0;
-      this.#sealedOutsideBytes = 0;
+      this.#hashedTo = frameHeaderBytes;
+      this.#hashedExternal = 0;
+      this.#hashedExternalBytes = 0;
       this.records.clear();
     }
     try {
-      this.#sealRecords(this.#sealer.begin(this.#bytes, this.#length), hasher);
+      this.#hashRecords(this.#recordHasher.begin(this.#bytes, this.#length), hasher);
     } catch (error) {
-      this.#sealer = null;
+      this.#recordHasher = null;
       throw error;
     }
   }
 
-  /** Fills in all checksums. */
-  finish(kind: number, place: FramePlace, hasher: Hasher): FinishedFrame {
-    const { seed, position, previous, durable } = place;
+  /** Computes the remaining checksums and the frame header. */
+  finish(kind: number, location: FrameLocation, hasher: Hasher): FinishedFrame {
+    const { seed, position, previous, durable } = location;
     this.checkPayloads();
-    this.sealAhead(seed, position, hasher);
+    this.hashAhead(seed, position, hasher);
     const digest = hasher.hash(this.#checksums.subarray(0, this.#count * 8), seed);
     const header = {
       kind,
@@ -168,38 +191,49 @@ export class FrameBuilder {
     return { buffers: this.#pieces(), byteLength: this.byteLength, checksum };
   }
 
-  #sealRecords(sealer: RecordHasher, hasher: Hasher): void {
+  #hashRecords(recordHasher: RecordHasher, hasher: Hasher): void {
     const { records } = this;
     const view = this.#view;
     const checksums = this.#checksumsFor(this.#count);
-    let at = this.#sealedTo;
-    let position = this.#position + at + this.#sealedOutsideBytes;
+    let at = this.#hashedTo;
+    let position = this.#position + at + this.#hashedExternalBytes;
     for (let record = records.count; record < this.#count; record++) {
       const length = recordLength(view, at);
       const payloadAt = at + recordHeaderBytes;
-      const outside = this.#outsideFrom(payloadAt);
-      const end = outside === null ? payloadAt + length : payloadAt;
+      const external = this.#takeExternalAt(payloadAt);
+      const end = external === null ? payloadAt + length : payloadAt;
       const checksum =
-        outside === null
-          ? sealer.checksum(at, end, position)
-          : checksumOutside(this.#bytes, view, at, position, outside, sealer.seed, hasher);
+        external === null
+          ? recordHasher.checksum(at, end, position)
+          : checksumExternalRecord(
+              this.#bytes,
+              view,
+              at,
+              position,
+              external,
+              recordHasher.seed,
+              hasher,
+            );
       view.setBigUint64(at + checksumAt, checksum, true);
       checksums.setBigUint64(record * 8, checksum, true);
       const type = recordType(view, at);
       records.add(type, recordTopic(view, at), recordIndex(view, at), position, length);
-      if (type >= RecordType.topic) this.#note(type, at, records);
+      if (type >= RecordType.topic) this.#decodeRecord(type, at, records);
       at = end;
       position += recordHeaderBytes + length;
     }
-    this.#sealedTo = at;
+    this.#hashedTo = at;
   }
 
-  /** The payload outside that belongs at `at`, the next that has no checksum yet; null if there is none. */
-  #outsideFrom(at: number): Uint8Array | null {
-    if (this.#sealedOutside === this.#outside.length || this.#outsideAt[this.#sealedOutside] !== at)
+  /** Consumes the next external payload if it belongs at `at`. Otherwise returns null. */
+  #takeExternalAt(at: number): Uint8Array | null {
+    if (
+      this.#hashedExternal === this.#external.length ||
+      this.#externalAt[this.#hashedExternal] !== at
+    )
       return null;
-    const payload = this.#outside[this.#sealedOutside++] ?? null;
-    this.#sealedOutsideBytes += payload?.length ?? 0;
+    const payload = this.#external[this.#hashedExternal++] ?? null;
+    this.#hashedExternalBytes += payload?.length ?? 0;
     return payload;
   }
 
@@ -214,10 +248,10 @@ export class FrameBuilder {
 
   #setChecksums(bytes: Uint8Array): void {
     this.#checksums = bytes;
-    this.#checksumView = viewOf(bytes);
+    this.#checksumView = toDataView(bytes);
   }
 
-  #note(type: number, at: number, records: FrameRecords): void {
+  #decodeRecord(type: number, at: number, records: FrameRecords): void {
     if (type === RecordType.topic) {
       const declaration = decodeTopicRecord(this.#bytes, this.#view, at);
       if (declaration !== null) records.declarations.push(declaration);
@@ -227,18 +261,25 @@ export class FrameBuilder {
     }
   }
 
-  /** Makes sure that no payload which was not copied has lost its buffer, though it may have its checksum since long. @throws TypeError */
+  /**
+   * Checks that no external payload was detached, even after its checksum was computed.
+   * @throws TypeError
+   */
   checkPayloads(): void {
-    for (const [place, payload] of this.#outside.entries()) {
-      checkOutside(payload, this.#view, (this.#outsideAt[place] ?? 0) - recordHeaderBytes);
+    for (const [location, payload] of this.#external.entries()) {
+      checkExternalPayload(
+        payload,
+        this.#view,
+        (this.#externalAt[location] ?? 0) - recordHeaderBytes,
+      );
     }
   }
 
   #pieces(): Uint8Array[] {
     const pieces: Uint8Array[] = [];
     let from = 0;
-    for (const [place, payload] of this.#outside.entries()) {
-      const at = this.#outsideAt[place] ?? from;
+    for (const [location, payload] of this.#external.entries()) {
+      const at = this.#externalAt[location] ?? from;
       pieces.push(this.#bytes.subarray(from, at), payload);
       from = at;
     }
@@ -246,18 +287,18 @@ export class FrameBuilder {
     return pieces;
   }
 
-  /** Forgets all records, so that the builder can be used again. */
+  /** Resets the builder for reuse. */
   clear(): void {
     this.#length = frameHeaderBytes;
-    this.#outsideBytes = 0;
-    this.#outside = [];
-    this.#outsideAt = [];
+    this.#externalBytes = 0;
+    this.#external = [];
+    this.#externalAt = [];
     this.#count = 0;
-    this.#sealer = null;
-    this.#sealedTo = frameHeaderBytes;
+    this.#recordHasher = null;
+    this.#hashedTo = frameHeaderBytes;
     if (this.#bytes.length > keepBytes) {
       this.#bytes = new Uint8Array(startBytes);
-      this.#view = viewOf(this.#bytes);
+      this.#view = toDataView(this.#bytes);
     }
     if (this.#checksums.length > keepChecksumBytes) this.#setChecksums(new Uint8Array(1024));
   }

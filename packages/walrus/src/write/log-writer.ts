@@ -1,3 +1,4 @@
+import { getErrorMessage } from "@octopii/common";
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
 import { ioError, WalrusError } from "../errors.js";
 import { FrameKind } from "../format/format.js";
@@ -13,55 +14,54 @@ import type { SyncPolicy } from "./sync-policy.js";
 
 const settled: Promise<void> = Promise.resolve();
 
-/** What is at least this long has a write of its own, even where more could be waited for. */
+/** A group of at least this size is written without waiting for more calls. */
 const splitBytes = 128 * 1024;
-/** Checksums are made ahead for so much at a time: for less, each beginning would cost more than it saves. */
-const sealAheadBytes = 32 * 1024;
+/** The smallest batch worth checksumming ahead, given the setup cost. */
+const minHashAheadBytes = 32 * 1024;
 /**
- * Where writes block the thread, their callers may go on for ever without a turn of the event loop, and nobody would hear of timers, messages and
- * signals. So often, in milliseconds, a write waits for one: that costs next to nothing.
+ * With blocking I/O, a loop of appends could starve timers, messages and signals. The writer
+ * therefore yields to the event loop at this interval, at negligible cost.
  */
-const turnMs = 5;
+const yieldIntervalMs = 5;
 
-/** What the writer works with. */
-export interface LogWriterParts {
+export interface LogWriterContext {
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
   readonly directory: string;
   readonly segmentBytes: number;
-  /** Whether the thread goes on while something is written. */
+  /** Whether writes are asynchronous, so that other work can overlap them. */
   readonly overlaps: boolean;
   readonly hasher: Hasher;
   readonly state: LogState;
   readonly queue: CommitQueue;
   readonly segments: SegmentWriter;
   readonly policy: SyncPolicy;
-  /** Called with the tables of each segment that was sealed. */
+  /** Called with the entry tables of each newly sealed segment. */
   readonly onSealed: (tables: readonly EntryTable[]) => void;
-  /** Called when a group is written and its callers are settled, and when the log is poisoned. */
+  /** Called after a group's callers are settled, and when the log is poisoned. */
   readonly onSettled: () => void;
 }
 
-/** Carries groups from the queue to the disk, one write at a time. */
+/** Writes groups from the commit queue to disk, one at a time. */
 export class LogWriter {
-  readonly #parts: LogWriterParts;
+  readonly #context: LogWriterContext;
   #active: ActiveSegment;
   #scheduled = false;
-  /** When the last turn came that was waited for. */
-  #turnedAt = 0;
+  /** When the writer last yielded to the event loop. */
+  #yieldedAt = 0;
   #writing = false;
   /** The length of the frame that is being written. */
   #writingBytes = 0;
-  /** What the last write was: its length, and how many calls waited for it. */
+  /** The size of the last write, and how many calls waited for it. */
   #lastBytes = 0;
   #lastWaiting = 0;
   #failure: WalrusError | null = null;
   #syncs = 0;
   #recordsWritten = 0;
 
-  constructor(parts: LogWriterParts, active: ActiveSegment) {
-    this.#parts = parts;
+  constructor(context: LogWriterContext, active: ActiveSegment) {
+    this.#context = context;
     this.#active = active;
   }
 
@@ -69,7 +69,7 @@ export class LogWriter {
     return this.#active;
   }
 
-  /** Why the log is poisoned; null while it is not. */
+  /** The error that poisoned the log, or null. */
   get failure(): WalrusError | null {
     return this.#failure;
   }
@@ -83,75 +83,79 @@ export class LogWriter {
   }
 
   /**
-   * Something was put into the queue. It is written once everything of this turn has been gathered; at once if it is a lot; and as soon as
-   * everybody is back whom the last write set free, since more are then hardly to come.
+   * Schedules the next group. Normally it is written in the next event loop turn, to collect more
+   * calls. A large group is written immediately. A group with as many calls as the last one is
+   * written in a microtask, since more calls are unlikely.
    */
-  kick(): void {
-    const { next } = this.#parts.queue;
+  wakeWriter(): void {
+    const { next } = this.#context.queue;
     if (next === undefined) return;
-    if (this.#writing) this.#sealAhead(next);
+    if (this.#writing) this.#hashAhead(next);
     else if (this.#isTurnDue()) this.#startLater();
-    else if (this.#isWorthASync(next)) this.#start();
+    else if (this.#isWorthWriting(next)) this.#start();
     else if (next.waiting === this.#lastWaiting && this.#needsDisk(next))
       void settled.then(this.#onSoon);
     else this.#startLater();
   }
 
-  /** What does not would be done without a turn of the event loop, and a loop of syncs would keep everybody else from running. */
+  /**
+   * A group without I/O would complete without yielding, so a loop of `sync()` calls would starve
+   * the event loop.
+   */
   #needsDisk({ frame }: Group): boolean {
     return frame.count > 0 || this.#active.unsyncedBytes > 0;
   }
 
   #isTurnDue(): boolean {
-    const { overlaps, clock } = this.#parts;
-    return !overlaps && clock.now() - this.#turnedAt >= turnMs;
+    const { overlaps, clock } = this.#context;
+    return !overlaps && clock.now() - this.#yieldedAt >= yieldIntervalMs;
   }
 
   #startLater(): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    this.#parts.scheduler.nextTurn(this.#onTurn);
+    this.#context.scheduler.nextTurn(this.#onTurn);
   }
 
   readonly #onTurn = (): void => {
     this.#scheduled = false;
-    if (!this.#parts.overlaps) this.#turnedAt = this.#parts.clock.now();
+    if (!this.#context.overlaps) this.#yieldedAt = this.#context.clock.now();
     this.#start();
   };
 
   #start(): void {
     if (this.#writing) return;
-    const group = this.#parts.queue.take();
+    const group = this.#context.queue.take();
     if (group !== undefined) void this.#write(group);
   }
 
-  /** After what the caller of this turn still has to say. */
+  /** Runs in a microtask, after the caller's remaining synchronous calls. */
   readonly #onSoon = (): void => this.#start();
 
   /**
-   * Whether it pays to write what has been gathered by itself, so that the disk and the makers of what comes next work side by side: it is
-   * long enough for its own time on disk not to matter, and no small rest of what was written last.
+   * Whether to write a group now, so that the disk works while callers produce the next one. It
+   * must be large enough to amortise a write, and not a small remainder of the last one.
    */
-  #isWorthASync(group: Group): boolean {
+  #isWorthWriting(group: Group): boolean {
     return group.frame.byteLength >= Math.max(splitBytes, this.#lastBytes / 2);
   }
 
-  /** Works on the checksums of the next frame while the disk is busy with the one before it. */
-  #sealAhead({ frame }: Group): void {
-    if (frame.unsealedBytes < sealAheadBytes) return;
-    const { hasher, segmentBytes } = this.#parts;
+  /** Checksums the next frame while the current one is being written. */
+  #hashAhead({ frame }: Group): void {
+    if (frame.unhashedBytes < minHashAheadBytes) return;
+    const { hasher, segmentBytes } = this.#context;
     const position = this.#active.end + this.#writingBytes;
     if (position + frame.byteLength > segmentBytes) return;
     try {
-      frame.sealAhead(this.#active.seed, position, hasher);
+      frame.hashAhead(this.#active.seed, position, hasher);
     } catch {
-      // A payload was changed. Whoever made it hears of that when its own frame is finished.
+      // A payload was modified. `finish()` reports that when this frame is written.
     }
   }
 
-  /** Writes one group and settles its callers; never rejects. */
+  /** Writes one group and settles its callers. Never rejects. */
   async #write(group: Group): Promise<void> {
-    const { queue, policy, overlaps, onSettled } = this.#parts;
+    const { queue, policy, overlaps, onSettled } = this.#context;
     const count = group.frame.count;
     this.#writing = true;
     const error =
@@ -171,11 +175,11 @@ export class LogWriter {
     this.#lastBytes = group.frame.byteLength;
     this.#lastWaiting = group.waiting;
     const { next } = queue;
-    if (next !== undefined && overlaps && this.#isWorthASync(next)) this.#start();
+    if (next !== undefined && overlaps && this.#isWorthWriting(next)) this.#start();
     group.resolve();
     queue.done(group);
     onSettled();
-    if (!queue.isEmpty) this.kick();
+    if (!queue.isEmpty) this.wakeWriter();
   }
 
   async #sync(group: Group): Promise<WalrusError | null> {
@@ -189,9 +193,9 @@ export class LogWriter {
     return null;
   }
 
-  /** Writes the group's frame, and makes it durable if it is to be; gives the error if that fails. */
+  /** Writes the group's frame and syncs it if required. Returns the error on failure. */
   async #commit(group: Group): Promise<WalrusError | null> {
-    const { hasher, segmentBytes, state, policy } = this.#parts;
+    const { hasher, segmentBytes, state, policy } = this.#context;
     try {
       if (
         this.#active.used &&
@@ -199,16 +203,16 @@ export class LogWriter {
       )
         await this.#roll();
     } catch (error) {
-      return ioError("begin a new segment in", this.#parts.directory, error, "failed");
+      return ioError("create a new segment in", this.#context.directory, error, "failed");
     }
-    // The sync behind a removal may have failed beside that.
+    // The directory fsync of a concurrent segment removal may have poisoned the log.
     if (this.#failure !== null || group.frame.count === 0) return this.#failure;
     const active = this.#active;
     let frame: FinishedFrame;
     try {
-      frame = group.frame.finish(FrameKind.commit, active.place, hasher);
+      frame = group.frame.finish(FrameKind.commit, active.location, hasher);
     } catch (error) {
-      return lostPayload(active.path, error, "failed");
+      return changedPayloadError(active.path, error, "failed");
     }
     const durable = group.durable || policy.isDue(active.unsyncedBytes + frame.byteLength);
     this.#writingBytes = frame.byteLength;
@@ -218,43 +222,46 @@ export class LogWriter {
       return ioError("write to", active.path, error, "unknown");
     }
     try {
-      // One that was transferred while it was written is missing in the file, and what stands behind it is out of place.
+      // A payload transferred during the write is missing from the file, which shifts all later
+      // bytes.
       group.frame.checkPayloads();
     } catch (error) {
-      return lostPayload(active.path, error, "unknown");
+      return changedPayloadError(active.path, error, "unknown");
     }
     if (durable) this.#syncs++;
     state.segments.lengthen(frame.byteLength);
-    const misfit = state.applyCommit(group.frame.records, active.number);
-    return misfit === null ? null : brokenInvariant(active.path, misfit.problem);
+    const inconsistency = state.applyCommit(group.frame.records, active.number);
+    return inconsistency === null
+      ? null
+      : inconsistentRecordError(active.path, inconsistency.problem);
   }
 
   async #roll(): Promise<void> {
-    const { segments, state, logger, onSealed } = this.#parts;
+    const { segments, state, logger, onSealed } = this.#context;
     const full = this.#active;
     const { checksum, tables } = await segments.seal(full, state);
     this.#active = await segments.create(full.number + 1, checksum, state);
     onSealed(tables);
     logger?.debug(
       { segment: this.#active.number, sealedBytes: full.end },
-      "walrus began a new segment",
+      "Started a new WAL segment",
     );
   }
 
-  /** A failed write or sync is final: nothing that was not acknowledged yet ever will be, and nothing more is taken. */
+  /** Rejects all unacknowledged and future calls (invariant: a failed fsync is fatal). */
   poison(error: WalrusError): void {
     if (this.#failure !== null) return;
     this.#failure = error;
-    const { logger, directory, policy, onSettled } = this.#parts;
+    const { logger, directory, policy, onSettled } = this.#context;
     policy.stop();
-    logger?.error({ error, directory }, "walrus is poisoned: a write or sync failed");
+    logger?.error({ error, directory }, "WAL poisoned by a failed write or fsync");
     if (!this.#writing) this.#rejectQueued();
     onSettled();
   }
 
-  /** Rejects all that was never written. */
+  /** Rejects the groups that were never written. */
   #rejectQueued(): void {
-    const { queue, directory } = this.#parts;
+    const { queue, directory } = this.#context;
     const error = ioError(
       "write, after an earlier failure, to",
       directory,
@@ -268,14 +275,19 @@ export class LogWriter {
   }
 }
 
-/** A long payload is written from where it lies. Whoever changed it took its entry away after others had got theirs behind it. */
-function lostPayload(file: string, cause: unknown, outcome: "failed" | "unknown"): WalrusError {
-  const why = cause instanceof Error ? cause.message : String(cause);
+/**
+ * A caller modified or transferred an uncopied payload. Later entries already have their indexes,
+ * so the whole write fails.
+ */
+function changedPayloadError(
+  file: string,
+  cause: unknown,
+  outcome: "failed" | "unknown",
+): WalrusError {
+  const why = getErrorMessage(cause);
   const what =
-    outcome === "failed"
-      ? "Nothing of this write is on disk"
-      : "What of this write is on disk shows when the log is opened again";
-  const message = `${what}: a payload was changed or transferred meanwhile (${why}). Leave payloads alone until their call has settled; open the log again.`;
+    outcome === "failed" ? "Nothing of this write is on disk" : "This write may be partly on disk";
+  const message = `${what}: a payload was changed or transferred meanwhile (${why}). Do not touch a payload until its call has settled. Open the log again.`;
   return new WalrusError("OCTOPII_WALRUS_IO_FAILED", message, {
     outcome,
     cause,
@@ -283,9 +295,11 @@ function lostPayload(file: string, cause: unknown, outcome: "failed" | "unknown"
   });
 }
 
-/** The state refused what the admission had let through. It is on disk already, so nobody can tell what it is worth. */
-function brokenInvariant(file: string, problem: string): WalrusError {
-  const message = `The log took what does not fit: ${problem}. This is a bug in @octopii/walrus; report it, and open the log again.`;
+/**
+ * The state rejected an admitted record. The record is already on disk, so the outcome is unknown.
+ */
+function inconsistentRecordError(file: string, problem: string): WalrusError {
+  const message = `The log wrote an inconsistent record: ${problem}. This is a bug in @octopii/walrus. Report it, and open the log again.`;
   return new WalrusError("OCTOPII_WALRUS_CORRUPT", message, {
     outcome: "unknown",
     details: { file, problem },

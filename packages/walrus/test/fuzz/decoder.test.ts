@@ -1,6 +1,9 @@
+import { toDataView } from "@octopii/common";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from "vitest";
-import { viewOf } from "../../src/format/bytes.js";
-import { decodeCleanShutdownMarker, encodeCleanShutdownMarker } from "../../src/format/clean-shutdown-marker.js";
+import {
+  decodeCleanShutdownMarker,
+  encodeCleanShutdownMarker,
+} from "../../src/format/clean-shutdown-marker.js";
 import { FrameKind, RecordType } from "../../src/format/format.js";
 import { readFrameHeader, writeFrameHeader } from "../../src/format/frame-codec.js";
 import { type Hasher, openHasher } from "../../src/format/hasher.js";
@@ -11,7 +14,7 @@ import {
 } from "../../src/format/record-codec.js";
 import {
   decodeDirectory,
-  decodePlaces,
+  decodeLocations,
   decodeTrailer,
   encodeDirectory,
   encodeTrailer,
@@ -20,7 +23,7 @@ import { decodeSegmentHeader, encodeSegmentHeader } from "../../src/format/segme
 import { isWalrusError } from "../../src/index.js";
 import { FrameScanner } from "../../src/recovery/frame-scanner.js";
 import { ScanWindow } from "../../src/recovery/scan-window.js";
-import { readOutline } from "../../src/recovery/segment-metadata.js";
+import { readSegmentMetadata } from "../../src/recovery/segment-metadata.js";
 import { LogState } from "../../src/state/log-state.js";
 import { FrameBuilder } from "../../src/write/frame-builder.js";
 import { FrameRecords } from "../../src/write/frame-records.js";
@@ -35,19 +38,21 @@ let hasher: Hasher;
 const { stackTraceLimit } = Error;
 beforeAll(async () => {
   hasher = await openHasher();
-  // Millions of refusals are thrown here, and their traces, which nobody reads, would take nine tenths of the time.
+  // Capturing stack traces for millions of errors would take 90% of the time.
   Error.stackTraceLimit = 0;
 });
 afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-/** No input here has a thousandth of it, and lengths that lie say up to 4 GiB. */
+/**
+ * A thousand times larger than any input, and far below the 4 GiB that a forged length can claim.
+ */
 const capBytes = 1024 * 1024;
 let largestBytes = 0;
 beforeEach(() => {
   largestBytes = 0;
-  // Decoders allocate nothing else by a length.
+  // These are the only types that decoders allocate by length.
   for (const kind of [Uint8Array, Uint32Array, Float64Array]) {
     const construct = (_: unknown, given: unknown[]): object => {
       if (typeof given[0] === "number")
@@ -63,7 +68,10 @@ afterEach(() => {
   expect(largestBytes).toBeLessThanOrEqual(capBytes);
 });
 
-/** Bits flip, bytes vanish and appear, and lengths lie. Changes `bytes`, and gives as much of them as is left. */
+/**
+ * Mutates `bytes` in place by flipping, overwriting, copying or truncating. Returns the remaining
+ * part.
+ */
 function spoil(random: () => number, bytes: Uint8Array): Uint8Array {
   const below = (limit: number): number => Math.floor(random() * limit);
   let length = bytes.length;
@@ -79,10 +87,12 @@ function spoil(random: () => number, bytes: Uint8Array): Uint8Array {
   return bytes.subarray(0, length);
 }
 
-/** Half of the time the checksum is made right again, so that what stands behind it is tried too. */
+/**
+ * Checksum offsets. Half of the inputs get a valid checksum, to exercise the code after that check.
+ */
 const sealed = { header: 56, mark: 56, frame: 40 } as const;
 
-/** A frame with one record of each kind that a commit has most of. */
+/** Builds a frame with one record of each common type. */
 function exampleFrame(): Uint8Array {
   const builder = new FrameBuilder();
   builder.addTopic(1, "topic", 1, 1);
@@ -94,7 +104,10 @@ function exampleFrame(): Uint8Array {
 
 type Decode = (bytes: Uint8Array, view: DataView) => unknown;
 
-/** Every decoder with bytes that are right for it. They give null or throw a typed error; anything else is a bug. */
+/**
+ * Pairs each decoder with a valid input. On invalid input a decoder must return null or throw a
+ * `WalrusError`.
+ */
 function decoders(): [Uint8Array, Decode][] {
   const record = (decode: typeof decodeTopicRecord | typeof decodeCursorRecord): Decode => {
     return (bytes, view) =>
@@ -110,10 +123,13 @@ function decoders(): [Uint8Array, Decode][] {
       encodeSegmentHeader(header, hasher).bytes,
       (bytes) => decodeSegmentHeader("file", bytes, hasher),
     ],
-    [encodeCleanShutdownMarker(mark, hasher), (bytes) => decodeCleanShutdownMarker("file", bytes, hasher)],
+    [
+      encodeCleanShutdownMarker(mark, hasher),
+      (bytes) => decodeCleanShutdownMarker("file", bytes, hasher),
+    ],
     [encodeTrailer(seal, SEED, hasher), (bytes) => decodeTrailer(bytes, SEED, hasher)],
     [encodeDirectory([run]), decodeDirectory],
-    [encodeDirectory([run]), decodePlaces],
+    [encodeDirectory([run]), decodeLocations],
     [
       frame,
       (bytes, view) => bytes.length >= 48 && readFrameHeader(bytes, view, 0, 0, SEED, hasher),
@@ -131,28 +147,28 @@ function expectTyped(decode: Decode, bytes: Uint8Array, view: DataView): void {
   }
 }
 
-test(`no input makes a decoder throw, hang or allocate by a length that lies: ${factor}000000 inputs`, {
+test(`decodes ${factor}000000 fuzzed inputs without crashing, hanging or over-allocating`, {
   timeout: 1_800_000,
 }, () => {
   const random = seededRandom(5);
   const all = decoders();
   const scratch = new Uint8Array(512);
   for (let input = 0; input < factor * 1_000_000; input++) {
-    const [example, decode] = all[input % all.length] ?? [scratch, decodePlaces];
+    const [example, decode] = all[input % all.length] ?? [scratch, decodeLocations];
     const copy = scratch.subarray(0, example.length);
     copy.set(example);
     const bytes = spoil(random, copy);
-    const view = viewOf(bytes);
+    const view = toDataView(bytes);
     const at = input % 3 === 0 ? sealed.frame : sealed.header;
     if (random() < 0.5 && bytes.length >= at + 8)
       view.setBigUint64(at, hasher.hash(bytes.subarray(0, at), 0n), true);
     expectTyped(decode, bytes, view);
-    // What is meant for one may come to any other, though not as often.
+    // Occasionally feed the input to all other decoders too.
     if (random() < 0.1) for (const [, other] of all) expectTyped(other, bytes, view);
   }
 });
 
-/** A frame whose checksums are right, whatever it says. */
+/** Builds a frame with random contents and valid checksums. */
 function forged(random: () => number): Uint8Array {
   const below = (limit: number): number => Math.floor(random() * limit);
   const builder = new FrameBuilder();
@@ -166,7 +182,7 @@ function forged(random: () => number): Uint8Array {
   const bytes = Buffer.concat(builder.finish(1 + below(4), place, hasher).buffers);
   const copy = Uint8Array.from(bytes);
   if (below(3) === 0) {
-    const header = readFrameHeader(copy, viewOf(copy), 0, 0, SEED, hasher);
+    const header = readFrameHeader(copy, toDataView(copy), 0, 0, SEED, hasher);
     const lie = {
       ...header,
       kind: below(5),
@@ -175,7 +191,7 @@ function forged(random: () => number): Uint8Array {
     };
     writeFrameHeader(
       copy,
-      viewOf(copy),
+      toDataView(copy),
       { previous: 5n, durable: 0, digest: 0n, ...lie },
       0,
       SEED,
@@ -185,7 +201,7 @@ function forged(random: () => number): Uint8Array {
   return copy;
 }
 
-test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and forged ones whose checksums are right`, {
+test(`scans and applies ${factor * 60_000} mutated or forged frames without crashing`, {
   timeout: 600_000,
 }, async () => {
   const random = seededRandom(6);
@@ -217,7 +233,7 @@ test(`the scanner and the state bear ${factor * 60_000} frames, spoilt ones and 
   for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(100);
 });
 
-test(`the ends of ${factor * 30_000} sealed segments that are not any are refused with a sentence`, {
+test(`rejects ${factor * 30_000} random segment trailers as corrupt`, {
   timeout: 600_000,
 }, async () => {
   const random = seededRandom(7);
@@ -230,9 +246,13 @@ test(`the ends of ${factor * 30_000} sealed segments that are not any are refuse
       Math.floor(random() * 256),
     );
     const bytes = Buffer.concat([header, noise]);
-    const failure = await readOutline("file", memoryFile(bytes), bytes.length, 1, hasher).catch(
-      (error: unknown) => error,
-    );
+    const failure = await readSegmentMetadata(
+      "file",
+      memoryFile(bytes),
+      bytes.length,
+      1,
+      hasher,
+    ).catch((error: unknown) => error);
     if (!isWalrusError(failure, "OCTOPII_WALRUS_CORRUPT"))
       expect.fail(`input ${input}: ${String(failure)}`);
   }

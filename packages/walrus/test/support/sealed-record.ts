@@ -1,4 +1,4 @@
-import { viewOf } from "../../src/format/bytes.js";
+import { toDataView } from "@octopii/common";
 import { RecordType, recordHeaderBytes } from "../../src/format/format.js";
 import type { Hasher } from "../../src/format/hasher.js";
 import { writeRecordHeader } from "../../src/format/record-codec.js";
@@ -12,7 +12,7 @@ export function sealedRecord(
 ): { whole: Buffer; position: number } {
   const position = index * 1_000_003;
   const whole = Buffer.alloc(recordHeaderBytes + payload.length);
-  const view = viewOf(whole);
+  const view = toDataView(whole);
   writeRecordHeader(view, 0, payload.length, RecordType.append, 1, index);
   whole.set(payload, recordHeaderBytes);
   view.setBigUint64(16, BigInt(position), true);

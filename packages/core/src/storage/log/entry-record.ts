@@ -2,11 +2,11 @@ import { readU64, writeU64 } from "@octopii/common";
 import type { Entry, EntryKind, HardState } from "@octopii/raft";
 
 /**
- * Raft's records in the log, numbers little-endian. An entry:
- * `version u8, kind u8, term u64, data`. Its index is the record's own in its topic. A hard state:
- * `version u8, currentTerm u64, votedFor u64, commitIndex
- * u64`, and on a node that has joined `nonVotingUntilIndex
- * u64`. A base, the entry after which the log begins: `version u8, index u64, term u64`.
+ * The formats of Raft's WAL records, little-endian:
+ * - Entry: `version u8, kind u8, term u64, data`. Its index is the record's index in the topic.
+ * - Hard state: `version u8, currentTerm u64, votedFor u64, commitIndex u64`, followed on a node
+ *   that joined later by `nonVotingUntilIndex u64`.
+ * - Base (the last compacted entry): `version u8, index u64, term u64`.
  */
 const formatVersion = 1;
 const entryHeaderBytes = 10;
@@ -16,10 +16,7 @@ const baseBytes = 17;
 /** The array index is the value stored on disk, so only append to this list. */
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/**
- * A stored record that this release cannot make sense of: written by a newer one, or not by Raft at
- * all.
- */
+/** A WAL record that cannot be decoded. It was written by a newer release, or not by Raft. */
 export class UnreadableRecordError extends Error {
   readonly code = "OCTOPII_CORE_UNREADABLE_RECORD" as const;
 

@@ -5,42 +5,51 @@ import { misuseOf } from "../refusals.js";
 
 /** Deadline and cancellation of one call. */
 export interface WaitOptions {
-  /** Ends the wait; the call rejects with the signal's reason. What was proposed may be committed all the same. */
+  /** Stops waiting and rejects with the signal's reason. A proposal may still be committed. */
   readonly signal?: AbortSignal;
-  /** How long to wait, looked at once per tick. Default: the node's `requestTimeoutMs`. */
+  /** The timeout in milliseconds, checked once per tick. Default: the node's `requestTimeoutMs`. */
   readonly timeoutMs?: number;
 }
 
-/** How a read may be confirmed. */
+/** Options of a linearizable read. */
 export interface ReadOptions extends WaitOptions {
-  /** A leader's lease will do, where leases are in use. Default false: a quorum confirms. */
+  /** Accept the leader's lease if `leaseReads` is on. Default false: a quorum confirms the read. */
   readonly lease?: boolean;
 }
 
-/** How a change of the membership is judged. */
+/** Options of a membership change. */
 export interface ChangeOptions extends WaitOptions {
-  /** Propose it although the voters that remain have not been heard of lately, or store nothing; it ends when it is in effect here. Default false. */
+  /**
+   * Propose the change even if no quorum of the resulting voters is active and storing entries. The
+   * call then resolves once the change is in effect on this node. Default false.
+   */
   readonly force?: boolean;
-  /** Refuse it if one whom it names is no member by the time that it has its turn: another's removal stands then. Default false. */
+  /**
+   * Reject the change if it names a node that is not a member when it is proposed, so that it
+   * cannot undo a concurrent removal. Default false.
+   */
   readonly membersOnly?: boolean;
 }
 
-/** How a learner is added. */
+/** Options of `addLearner`. */
 export interface LearnerOptions extends ChangeOptions {
-  /** The application's, such as its address. */
+  /** Application data, such as the learner's address. */
   readonly context?: Uint8Array;
-  /** Leave it its vote if it has one by the time that the change has its turn; the context is taken all the same. Default false. */
+  /**
+   * Do not demote the node if it is a voter when the change is proposed. The context is still
+   * delivered. Default false.
+   */
   readonly keepVote?: boolean;
 }
 
-/** One caller's promise, settled once, by whichever comes first. */
+/** One caller's promise. Only the first resolve or reject takes effect. */
 export class Waiter<Value> {
   readonly deadline: number;
   readonly #resolve: (value: Value) => void;
   readonly #reject: (error: unknown) => void;
   readonly #signal: AbortSignal | undefined;
   settled = false;
-  /** The term of the entry that it waits for, once there is one. */
+  /** The term of the proposal's entry, once it is appended. */
   term: Term = 0;
 
   constructor(
@@ -68,7 +77,7 @@ export class Waiter<Value> {
     this.reject(reason);
   }
 
-  /** Rejects it if its time is up. @returns whether it is settled. */
+  /** Rejects the call if its deadline has passed. @returns whether it is settled. */
   expire(now: number, error: () => unknown): boolean {
     if (this.deadline <= now) this.reject(error());
     return this.settled;
@@ -82,7 +91,10 @@ export class Waiter<Value> {
   }
 }
 
-/** For calls of several steps: all of them together end by the caller's deadline. Without one, each has its own. */
+/**
+ * Returns a function that gives the options for each step of a multi-step call, with the remaining
+ * time. Without `timeoutMs`, each step gets the default timeout.
+ */
 export function timeLeft<Options extends WaitOptions>(
   options: Options,
   clock: Clock,

@@ -1,10 +1,10 @@
+import { toDataView } from "@octopii/common";
 import {
   Corruption,
   type FormatRecord,
   type Frame,
   Segment,
   type Trailer,
-  viewOf,
   type Xxh64,
 } from "./segment.js";
 
@@ -31,8 +31,8 @@ interface Mark {
 /** The files of a directory, by name. */
 export type Directory = ReadonlyMap<string, Uint8Array>;
 
-function readMark(bytes: Uint8Array, xxh64: Xxh64): Mark {
-  const view = viewOf(bytes);
+function readShutdownMarker(bytes: Uint8Array, xxh64: Xxh64): Mark {
+  const view = toDataView(bytes);
   const isRight =
     bytes.length === 64 && new TextDecoder().decode(bytes.subarray(0, 8)) === "OCTOCLSD";
   if (!isRight || xxh64(0n, bytes.subarray(0, 56)) !== view.getBigUint64(56, true))
@@ -57,7 +57,7 @@ export class FormatReader {
   constructor(files: Directory, xxh64: Xxh64) {
     const names = [...files.keys()].filter((name) => /^\d{16}\.wal$/.test(name)).sort();
     const mark = files.get("closed.mark");
-    this.#mark = mark === undefined ? null : readMark(mark, xxh64);
+    this.#mark = mark === undefined ? null : readShutdownMarker(mark, xxh64);
     this.#segments = names.map(
       (name) => new Segment(name, files.get(name) ?? new Uint8Array(0), xxh64),
     );
@@ -101,7 +101,7 @@ export class FormatReader {
     const directory = segment.record(directoryAt, limit);
     if (directory?.type !== 129 || directoryAt + 24 + directory.payload.length !== limit)
       throw new Corruption(segment.name, directoryAt, "no directory");
-    const runs = viewOf(directory.payload);
+    const runs = toDataView(directory.payload);
     for (let at = 0; at < directory.payload.length; at += 32) {
       const topic = runs.getUint32(at, true);
       const first = Number(runs.getBigUint64(at + 8, true));
@@ -110,7 +110,7 @@ export class FormatReader {
         throw new Corruption(segment.name, directoryAt, "no such run");
       const entries = into.get(topic) ?? new Map();
       into.set(topic, entries);
-      for (const [number, offset] of placesOf(run).entries()) {
+      for (const [number, offset] of copyLocations(run).entries()) {
         const payload = segment.record(offset, limit)?.payload;
         if (payload === undefined) throw new Corruption(segment.name, offset, "a bad record");
         entries.set(first + number, { segment: segment.number, offset, payload });
@@ -197,7 +197,7 @@ export class FormatReader {
       fail("another trailer behind it");
     const listed = records.filter(({ type }) => type === 128);
     const said = listed.flatMap((run) =>
-      [...placesOf(run)].map(
+      [...copyLocations(run)].map(
         (offset, number) => `${run.topic} ${Number(run.index) + number} ${offset}`,
       ),
     );
@@ -214,7 +214,7 @@ export class FormatReader {
     const directory = records.at(-1);
     if (directory?.type !== 129 || Number(directory.index) * 32 !== directory.payload.length)
       fail("no directory at its end");
-    const view = viewOf(directory?.payload ?? new Uint8Array(0));
+    const view = toDataView(directory?.payload ?? new Uint8Array(0));
     for (const [at, run] of records.slice(0, -1).entries()) {
       const same =
         view.getUint32(at * 32, true) === run.topic &&
@@ -259,7 +259,7 @@ export class FormatReader {
     atHead: boolean,
     fail: (problem: string) => never,
   ): void {
-    const next = Number(viewOf(payload).getBigUint64(0, true));
+    const next = Number(toDataView(payload).getBigUint64(0, true));
     if (id !== this.topics.size + 1 || next < first || (!atHead && (first !== 1 || next !== 1)))
       fail("a topic that does not fit");
     this.topics.set(id, {
@@ -287,8 +287,8 @@ function liveIndexes({ first, next }: FormatTopic): number[] {
 }
 
 /** The offsets in the payload of a run. */
-function placesOf({ payload }: FormatRecord): number[] {
+function copyLocations({ payload }: FormatRecord): number[] {
   return Array.from({ length: payload.length / 8 }, (_, at) =>
-    viewOf(payload).getUint32(at * 8, true),
+    toDataView(payload).getUint32(at * 8, true),
   );
 }
