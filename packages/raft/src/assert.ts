@@ -1,18 +1,20 @@
-/** Thrown when the core finds its own state impossible. The node stops: going on could lose data. */
+/**
+ * Thrown when the core's state is inconsistent. The node stops, because continuing could lose data.
+ */
 export class InvariantError extends Error {
   readonly code = "OCTOPII_RAFT_INVARIANT" as const;
 
   constructor(message: string) {
     super(
-      `Raft invariant broken: ${message}. This is a bug in @octopii/raft: stop this node, keep its data, and report it.`,
+      `Raft invariant violated: ${message}. This is a bug in @octopii/raft: stop this node, keep its data, and report it.`,
     );
     this.name = "InvariantError";
   }
 }
 
 /**
- * An invariant does not hold. The checks stay on in production: the cost of one is a comparison, since the sentence is made only when it is
- * needed, and the alternative is a silently diverged log.
+ * Throws an {@link InvariantError}. The checks stay on in production: each costs one comparison,
+ * and without them a log could diverge silently.
  */
 export function broken(message: string): never {
   throw new InvariantError(message);

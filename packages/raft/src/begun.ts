@@ -1,16 +1,16 @@
-/** An iterator that has begun, and can be given up. */
+/** An iterator that has already started and can be cancelled. */
 export interface BegunIterator extends AsyncIterableIterator<Uint8Array> {
   return(): Promise<IteratorResult<Uint8Array>>;
 }
 
 /**
- * Has `source` begin now, not when somebody reads: the body of an async generator would wait for that, and find a later state. Up to its first
- * `await` or `yield` it runs within this call.
+ * Starts `source` immediately, running it up to its first `await` or `yield`. An async generator
+ * would otherwise wait for the first read and see a later state.
  */
 export function begun(source: AsyncIterable<Uint8Array>): BegunIterator {
   const iterator = source[Symbol.asyncIterator]();
   let first: Promise<IteratorResult<Uint8Array>> | null = iterator.next();
-  // Whoever reads gets to know; perhaps nobody does.
+  // A reader still gets the rejection. This only prevents an unhandled one if there is no reader.
   first.catch(() => undefined);
   return {
     [Symbol.asyncIterator]() {

@@ -8,21 +8,29 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * - `NOT_LEADER`: this node does not lead; `details.leaderId` names who does, 0 if unknown. Failed.
- * - `NOT_MEMBER`: the leader has removed this node from the group; ask a member. Failed.
- * - `BUSY`: a queue is full or too much waits for its commit; try again later. Failed.
- * - `TRANSFERRING`: leadership is being handed over; try again. Failed.
+ * The codes of {@link RaftError}, each with its outcome.
+ *
+ * - `NOT_LEADER`: this node is not the leader. `details.leaderId` is the leader, or 0 if unknown.
+ *   Failed.
+ * - `NOT_MEMBER`: this node was removed from the group. Failed.
+ * - `BUSY`: a queue is full or `maxUncommittedBytes` is reached; retry later. Failed.
+ * - `TRANSFERRING`: a leadership transfer is in progress; retry. Failed.
  * - `ENTRY_TOO_LARGE`: the command exceeds `maxEntryBytes`. Failed.
- * - `CHANGE_REJECTED`: the membership cannot change like that, or not now; `details.rejection` says which. Failed.
- * - `CATCH_UP_FAILED`: a learner did not come close enough to the leader to be given a vote; it stays a learner. Failed.
- * - `TRANSFER_FAILED`: the target did not become leader in time, or cannot. Unknown if it was told to campaign, and may win yet.
- * - `SNAPSHOT_FAILED`: no snapshot could be taken, in `cause`; the log is as it was. Failed.
- * - `LEADERSHIP_LOST`: another leader's entry took the proposal's place; or the leader that it was passed on to cannot be heard any more, its
- *   result went by before this node could tell it apart, or a change of the membership is in effect here but not known to be held by a quorum.
- *   Failed if another entry is committed in its place, otherwise unknown.
- * - `TIMEOUT`: the deadline passed first. Unknown for a proposal that was appended.
- * - `STORAGE_INCONSISTENT`: the log and the snapshots do not fit together; acknowledged entries are missing. The node must not start.
- * - `STOPPED`: the node was closed or has stopped on an error, in `cause`. Unknown for a proposal that was appended.
+ * - `CHANGE_REJECTED`: the membership change is invalid or not possible now. `details.rejection` is
+ *   the reason. Failed.
+ * - `CATCH_UP_FAILED`: a learner did not catch up with the leader and remains a learner. Failed.
+ * - `TRANSFER_FAILED`: the target cannot lead or was not elected in time. Unknown if it was sent
+ *   TimeoutNow, since it may still win.
+ * - `SNAPSHOT_FAILED`: taking a snapshot failed; see `cause`. The log is unchanged. Failed.
+ * - `LEADERSHIP_LOST`: another leader's entry replaced the proposal, contact with the leader was
+ *   lost after forwarding, the result could not be matched to the proposal, or a membership change
+ *   was applied but not confirmed by a quorum. Failed if another entry was committed instead,
+ *   otherwise unknown.
+ * - `TIMEOUT`: the deadline passed. Unknown if the proposal was appended.
+ * - `STORAGE_INCONSISTENT`: the log and the snapshots do not match, so acknowledged entries are
+ *   missing. The node must not start.
+ * - `STOPPED`: the node was closed, or stopped after the error in `cause`. Unknown if the proposal
+ *   was appended.
  */
 export type RaftErrorCode =
   | "OCTOPII_RAFT_NOT_LEADER"
@@ -44,7 +52,7 @@ export interface RaftErrorOptions extends CodedErrorOptions {
   readonly outcome: Outcome;
 }
 
-/** An expected rejection. Test the `code`, best by {@link isRaftError}. */
+/** An expected failure of a call. Test its `code` with {@link isRaftError}. */
 export interface RaftError extends CodedError {
   readonly code: RaftErrorCode;
   readonly outcome: Outcome;

@@ -1,12 +1,12 @@
 /**
- * Raft consensus for Node.js: a pure core that turns inputs into outputs, and a driver that runs it
- * over ports.
+ * Raft consensus for Node.js: a pure core that turns inputs into outputs, and a driver that
+ * connects it to your storage, network and state machine.
  *
  * @packageDocumentation
  */
 
 export { InvariantError } from "./assert.js";
-// For those who write a port, or drive the core themselves.
+// For implementing storage or a network, or for driving the core directly.
 export * from "./configuration/index.js";
 export type {
   Applied,
@@ -27,7 +27,7 @@ export type {
   SnapshotReport,
 } from "./core/input-output.js";
 export { RaftCore, type RaftCoreStart } from "./core/raft-core.js";
-// For those who run a group: the driver, its ports, and what it says.
+// For running a group.
 export { isRaftError, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.js";
 export type { LogStart } from "./log/raft-log.js";
 export type * from "./messages.js";

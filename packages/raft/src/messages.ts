@@ -26,7 +26,7 @@ interface Envelope {
   readonly term: Term;
 }
 
-/** Replicates entries, or tells a commit index when `entries` is empty. Source: Raft §5.3. */
+/** Replicates entries, or only the commit index when `entries` is empty. Source: Raft §5.3. */
 export interface AppendEntries extends Envelope {
   readonly type: "AppendEntries";
   readonly prevLogIndex: Index;
@@ -35,7 +35,10 @@ export interface AppendEntries extends Envelope {
   readonly leaderCommit: Index;
 }
 
-/** Answers {@link AppendEntries}. Sent only when what it acknowledges is on stable storage. */
+/**
+ * Response to {@link AppendEntries}. Sent only after the acknowledged entries are on stable
+ * storage.
+ */
 export interface AppendEntriesResponse extends Envelope {
   readonly type: "AppendEntriesResponse";
   readonly rejected: boolean;
@@ -45,18 +48,17 @@ export interface AppendEntriesResponse extends Envelope {
    */
   readonly index: Index;
   /**
-   * Rejected: the largest index at which the logs might match, and our term there, so that the
-   * leader skips whole terms.
+   * Rejected: the largest index at which the logs might match, and the follower's term there, so
+   * that the leader can skip whole terms.
    */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
 }
 
 /**
- * How far the sender knows the log to be committed; absent: not at all. Who holds that very entry,
- * and has no leader to hear it from, may commit as far: otherwise voters of which one knows that a
- * change of the membership is committed, and the other does not, could refuse each other for ever.
- * Source: etcd-io/etcd#12359 and tikv/raft-rs#411.
+ * The sender's commit index; absent if unknown. A leaderless receiver that has this exact entry may
+ * commit up to it. Otherwise two voters that disagree on whether a membership change is committed
+ * could reject each other indefinitely. Source: etcd-io/etcd#12359 and tikv/raft-rs#411.
  */
 interface KnownCommit {
   readonly commitIndex?: Index;
@@ -64,55 +66,54 @@ interface KnownCommit {
   readonly commitTerm?: Term;
 }
 
-/** Asks for a vote. Source: Raft §5.2, §5.4.1. */
+/** Requests a vote. Source: Raft §5.2, §5.4.1. */
 export interface RequestVote extends Envelope, KnownCommit {
   readonly type: "RequestVote";
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
-  /**
-   * The old leader asked for this election: voters ignore that they heard from it lately. Source:
-   * thesis §4.2.3.
-   */
+  /** The old leader requested this election, so voters ignore its lease. Source: thesis §4.2.3. */
   readonly leadershipTransfer: boolean;
 }
 
+/** Response to {@link RequestVote}. */
 export interface RequestVoteResponse extends Envelope, KnownCommit {
   readonly type: "RequestVoteResponse";
   readonly granted: boolean;
 }
 
-/** Asks whether a vote would be granted, without changing any term. Source: thesis §9.6. */
+/** Checks whether a vote would be granted, without changing any term. Source: thesis §9.6. */
 export interface PreVote extends Envelope, KnownCommit {
   readonly type: "PreVote";
   readonly lastLogIndex: Index;
   readonly lastLogTerm: Term;
 }
 
+/** Response to {@link PreVote}. */
 export interface PreVoteResponse extends Envelope, KnownCommit {
   readonly type: "PreVoteResponse";
   readonly granted: boolean;
 }
 
 /**
- * Offers a snapshot in place of entries that the leader has compacted away. It is given to the core
- * once the data has arrived in full and is safe in storage. Source: Raft §7.
+ * Offers a snapshot to replace entries that the leader has compacted. The core receives it only
+ * after all its data is on stable storage. Source: Raft §7.
  */
 export interface InstallSnapshot extends Envelope {
   readonly type: "InstallSnapshot";
   readonly snapshot: SnapshotMetadata;
-  /** The data goes on behind this, which the receiver has kept. */
+  /** Set when resuming a transfer: the prefix that the receiver already has. */
   readonly omitted?: SnapshotPrefix;
 }
 
-/** The beginning of a snapshot's data. */
+/** Identifies the first `bytes` bytes of a snapshot's data. */
 export interface SnapshotPrefix {
   readonly bytes: number;
   readonly sha256: Uint8Array;
 }
 
 /**
- * A follower has kept so much of the snapshot of `index`, which broke off. Drivers exchange it; the
- * core knows nothing of it.
+ * Reports how much of an interrupted snapshot transfer a follower has kept. Handled by the driver,
+ * not the core.
  */
 export interface SnapshotResumeOffset extends Envelope {
   readonly type: "SnapshotResumeOffset";
@@ -121,74 +122,73 @@ export interface SnapshotResumeOffset extends Envelope {
 }
 
 /**
- * Keeps followers quiet, apart from data, so that a long append cannot cause an election.
- * `commitIndex` never exceeds what the follower is known to hold.
+ * Resets followers' election timers. Separate from {@link AppendEntries} so that a large append
+ * cannot cause an election. `commitIndex` never exceeds the follower's match index.
  */
 export interface Heartbeat extends Envelope {
   readonly type: "Heartbeat";
   readonly commitIndex: Index;
   /**
-   * The leader's read round; the echo confirms that it was still leader when the round began.
-   * Source: thesis §6.4.
+   * The leader's read round. Echoing it confirms that the sender was still leader when the round
+   * began. Source: thesis §6.4.
    */
   readonly readRound: number;
 }
 
-/** How far a state machine is. */
+/** The progress of a state machine. */
 export interface ApplyProgress {
   readonly appliedIndex: Index;
-  /** Changes while it works at a long range or a snapshot, where `appliedIndex` stands still. */
+  /** Increases during a long apply range or a restore, while `appliedIndex` does not change. */
   readonly steps: number;
 }
 
+/** Response to {@link Heartbeat}. */
 export interface HeartbeatResponse extends Envelope {
   readonly type: "HeartbeatResponse";
-  /** From one that has no vote, and may be waiting for it. */
+  /** Sent by a non-voter, which may be waiting for promotion. */
   readonly applyProgress?: ApplyProgress;
   readonly readRound: number;
 }
 
-/**
- * A follower asks the leader for a read index. `requestId` is the follower's own. Source: thesis
- * §6.4.
- */
+/** A follower's request for a read index. The follower chooses `requestId`. Source: thesis §6.4. */
 export interface ReadIndexRequest extends Envelope {
   readonly type: "ReadIndex";
   readonly requestId: number;
-  /** A leader that holds a lease may answer at once. */
+  /** Lets a leader with a valid lease respond immediately. */
   readonly lease: boolean;
 }
 
+/** Response to {@link ReadIndexRequest}. */
 export interface ReadIndexResponse extends Envelope {
   readonly type: "ReadIndexResponse";
   readonly requestId: number;
-  /** Reads at or after this applied index are linearizable; 0 if refused. */
+  /** Reads at or after this applied index are linearizable; 0 if rejected. */
   readonly index: Index;
   readonly rejection: ReadRejection | null;
 }
 
-/** Makes the receiver campaign at once. Source: thesis §3.10. */
+/** Makes the receiver campaign immediately. Source: thesis §3.10. */
 export interface TimeoutNow extends Envelope {
   readonly type: "TimeoutNow";
 }
 
 /**
- * No heartbeats follow until something is asked: every member holds the whole log, which ends at
- * `commitIndex`. Gets no answer.
+ * Announces that heartbeats stop until the group is woken. Every member has the whole log, which
+ * ends at `commitIndex`. Has no response.
  */
 export interface Quiesce extends Envelope {
   readonly type: "Quiesce";
   readonly commitIndex: Index;
 }
 
-/** Ends the receiver's quiescence, and does nothing else, whatever its term. */
+/** Ends the receiver's quiescence. Has no other effect, regardless of its term. */
 export interface Wake extends Envelope {
   readonly type: "Wake";
 }
 
 /**
- * A follower passes its callers' commands on to the leader. Drivers exchange it; the core knows
- * nothing of it. The follower learns the results from its own state machine.
+ * Forwards a follower's proposals to the leader. Handled by the driver, not the core. The follower
+ * gets the results from its own state machine.
  */
 export interface ForwardProposals extends Envelope {
   readonly type: "ForwardProposals";
@@ -197,18 +197,18 @@ export interface ForwardProposals extends Envelope {
 }
 
 /**
- * Commands that a node passes on in one turn, and so in one frame. An empty one takes four bytes
- * there, and a hundred in memory.
+ * Limit on forwarded commands per turn, and therefore per frame. An empty command takes 4 bytes on
+ * the wire but about 100 in memory.
  */
 export const maxForwardedCommands = 65_536;
 
 /**
- * Why a leader did not take all commands that were forwarded to it: the core's reasons, a full
- * queue, and a sender that it has removed.
+ * Why a leader rejected forwarded commands: the core's reasons, a full queue, or a sender that was
+ * removed.
  */
 export type ForwardRejection = ProposalRejection | "busy" | "notMember";
 
-/** All reasons there are. Position in the list plus one is the number on the wire: append only. */
+/** The wire code is the list position plus one, so only append to this list. */
 export const forwardRejections: readonly ForwardRejection[] = [
   "notLeader",
   "removed",
@@ -218,12 +218,12 @@ export const forwardRejections: readonly ForwardRejection[] = [
   "busy",
   "notMember",
 ];
-/** Likewise. */
+/** Encoded like {@link forwardRejections}. */
 export const readRejections: readonly ReadRejection[] = ["noLeader", "tooManyReads"];
 
 /**
- * Where the forwarded commands stand in the log: the first `count` at
- * `[firstIndex, firstIndex + count)`, in `entryTerm`; the rest were refused.
+ * The first `count` forwarded commands were appended at `[firstIndex, firstIndex + count)` in
+ * `entryTerm`. The rest were rejected.
  */
 export interface ForwardProposalsResponse extends Envelope {
   readonly type: "ForwardProposalsResponse";
@@ -234,7 +234,7 @@ export interface ForwardProposalsResponse extends Envelope {
   readonly rejection: ForwardRejection | null;
 }
 
-/** Everything that replicas of a group say to each other. */
+/** Any message between the nodes of a group. */
 export type Message =
   | AppendEntries
   | AppendEntriesResponse
@@ -254,4 +254,5 @@ export type Message =
   | ForwardProposals
   | ForwardProposalsResponse;
 
+/** The `type` of a {@link Message}. */
 export type MessageType = Message["type"];

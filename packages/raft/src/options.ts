@@ -7,153 +7,146 @@ import {
   withDefaults,
 } from "@octopii/common";
 
-/** Settings of the core. Every time is counted in ticks, whose length the driver chooses. */
+/**
+ * Options of the core. Durations are in ticks, whose length the driver chooses. See
+ * {@link raftCoreDefaults} for the defaults.
+ */
 export interface RaftCoreOptions {
   /**
-   * Ticks without a leader's word before a follower campaigns; the real timeout is random in
-   * `[n, 2n)`. While nobody leads it is longer on a node whose writes take more than a tick.
+   * Ticks without leader contact before a follower campaigns. The actual timeout is random in
+   * `[n, 2n)`. While there is no leader, it is longer on a node whose writes take more than a tick.
    */
   readonly electionTicks?: number;
   /** Ticks between a leader's heartbeats. */
   readonly heartbeatTicks?: number;
   /**
-   * Asks for a vote first without raising the term, so that a node that was cut off does not depose
-   * a working leader. Where this is off, a node does so all the same once it has campaigned three
-   * times in vain, until it knows of a leader.
+   * Runs a pre-vote before raising the term, so that a partitioned node does not depose a working
+   * leader. If disabled, a node still uses pre-vote after three failed elections, until it knows a
+   * leader.
    */
   readonly preVote?: boolean;
   /**
-   * A leader that has not heard from a quorum for an election timeout steps down, and voters shield
-   * a live leader.
+   * A leader steps down after an election timeout without contact with a quorum, and voters ignore
+   * vote requests while their leader is alive.
    */
   readonly checkQuorum?: boolean;
   /**
-   * Ticks that this node waits on top of its election timeout before it campaigns: the lower its
-   * priority, the more. It orders elections among nodes that could all win, and can neither prevent
-   * one nor stop one. At most 1,000.
+   * Extra ticks added to this node's election timeout; a higher value means a lower priority. It
+   * only orders nodes that could all win, and cannot prevent an election. At most 1,000.
    */
   readonly electionDelayTicks?: number;
   /**
-   * After so many ticks in which nothing was asked, and all members were there and up to date, the
-   * group stops its heartbeats and timers until something is. For processes with many groups, most
-   * of them idle. A leader that dies meanwhile is missed only then, or when the network tells. At
-   * least twice `electionTicks`, the same on every member, and needs `preVote`. 0: never.
+   * Stops heartbeats and timers after this many idle ticks in which all members were active and up
+   * to date. Intended for processes with many mostly idle groups. A leader failure is then noticed
+   * only on the next call or when the network reports it. Must be at least twice `electionTicks`
+   * and the same on every member, and requires `preVote`. 0 disables it.
    */
   readonly quiesceTicks?: number;
   /**
-   * A leader answers `lease` reads from its own state while a quorum shields it from rivals. Must
-   * be the same on every member, with the same ticks, and needs `checkQuorum`. A node that starts
-   * then grants no vote for an election timeout, since it may have promised the shield.
+   * Lets a leader serve `lease` reads without a round trip while its lease is valid. Requires
+   * `checkQuorum`. This option and the tick settings must be the same on every member. After
+   * starting, a node grants no vote for an election timeout, since a lease may still depend on it.
    */
   readonly leaseReads?: boolean;
   /**
-   * By how much two members' clocks may differ in rate: the lease is shortened by this share. In
-   * `[0, 0.5]`.
+   * The maximum difference between members' clock rates, as a fraction in `[0, 0.5]`. The lease is
+   * shortened by this fraction.
    */
   readonly maxClockDrift?: number;
   /**
-   * When a change of the voters is in effect on the leader, it has one entry more committed: then a
-   * quorum of the new voters holds on disk that the change is committed, and needs nobody who was
-   * taken out. A leader that votes no more leads until then, and hands over. Only the conformance
-   * tests turn it off.
+   * After a change of voters takes effect, the leader commits a barrier entry. A quorum of the new
+   * voters has then persisted the commit of the change and no longer needs the removed nodes. A
+   * leader that lost its vote stays until then and transfers leadership. Disabled only by the
+   * conformance tests.
    */
   readonly confirmChanges?: boolean;
   /**
-   * Without `confirmChanges`: a leader that a change has removed, or made a learner, steps down at
-   * once. For the conformance tests.
+   * Without `confirmChanges`, a removed or demoted leader steps down immediately. For the
+   * conformance tests.
    */
   readonly stepDownOnRemoval?: boolean;
   /**
-   * A change waits for the one before it, and must fit the configuration it is proposed in. Only
-   * the conformance tests turn it off.
+   * Rejects a change while another is pending or if it does not fit the configuration. Disabled
+   * only by the conformance tests.
    */
   readonly validateChanges?: boolean;
-  /** Data bytes in one AppendEntries; a larger single entry is sent alone. */
+  /** The maximum data bytes in one AppendEntries. A larger entry is sent alone. */
   readonly maxAppendBytes?: number;
-  /** AppendEntries on their way to one follower. */
+  /** The maximum number of unacknowledged AppendEntries per follower. */
   readonly maxInflightMessages?: number;
   /**
-   * With this many AppendEntries on their way to a follower, the next waits until it is full or an
-   * answer comes. So what arrives meanwhile goes out in one message: deep pipelines of small
-   * messages cost more than the wait.
+   * With this many AppendEntries in flight to a follower, the next one waits until it is full or a
+   * response arrives. Batching is cheaper than a deep pipeline of small messages.
    */
   readonly maxEagerAppends?: number;
   /**
-   * A new commit index goes out at once, if need be in a message of its own. Otherwise it waits for
-   * the next step, which under load has entries to go with it. Only the conformance tests turn it
-   * on.
+   * Sends a new commit index immediately instead of with the next step's entries. Enabled only by
+   * the conformance tests.
    */
   readonly eagerCommits?: boolean;
-  /** Data bytes on their way to one follower. */
+  /** The maximum unacknowledged data bytes per follower. */
   readonly maxInflightBytes?: number;
   /**
-   * Bytes of entries not yet committed, or committed and not yet applied here, some 256 for each
-   * besides its data, beyond which a leader refuses proposals: so slow followers, a slow disk and a
-   * slow state machine all hold it back.
+   * The leader rejects proposals when its uncommitted and unapplied entries exceed this size,
+   * counting 256 bytes of overhead each. Slow followers, a slow disk and a slow state machine all
+   * cause back-pressure this way.
    */
   readonly maxUncommittedBytes?: number;
-  /** Data bytes in one entry. */
+  /** The maximum data bytes in one entry. */
   readonly maxEntryBytes?: number;
   /**
-   * Bytes of recent entries kept in memory, some 256 for each besides its data. What is not durable
-   * and applied stays regardless.
+   * The size of the cache of recent entries, counting 256 bytes of overhead each. Entries that are
+   * not yet durable and applied may exceed it.
    */
   readonly maxCacheBytes?: number;
-  /**
-   * Data bytes of committed entries given to the state machine at once, which never are more than
-   * 1,024.
-   */
+  /** The maximum data bytes per apply batch. A batch also has at most 1,024 entries. */
   readonly maxApplyBytes?: number;
   /**
-   * For how many election timeouts storage, or the state machine, may work without bringing
-   * anything to an end. After that a leader steps down, and nobody campaigns. Raise it if a batch
-   * of your commands takes longer to apply.
+   * How many election timeouts may pass without a write or an apply batch completing before the
+   * node counts as stalled. A stalled node steps down and does not campaign. Raise it if a batch of
+   * your commands takes longer to apply.
    */
   readonly stallTimeouts?: number;
-  /** Questions for a confirmation of reads that wait. The reads of one turn share one. */
+  /** The maximum number of pending read index requests. All reads of one turn share a request. */
   readonly maxPendingReads?: number;
   /**
-   * Every message, write and step is an event too, as `createStateTrace` needs it. Off by default:
-   * these are several for each command.
+   * Also emits an event for every message, write and step, as `createStateTrace` requires. That is
+   * several events per command.
    */
   readonly traceSteps?: boolean;
 }
 
-/** {@link RaftCoreOptions} with everything decided. */
+/** {@link RaftCoreOptions} with defaults applied. */
 export type RaftCoreConfig = Readonly<Required<RaftCoreOptions>>;
 
 const mebibyte = 1024 * 1024;
 
-/** Why each value: see the comments. */
+/** The core's default options. */
 export const raftCoreDefaults: RaftCoreConfig = {
-  // Ten heartbeats may be lost before anyone campaigns: the ratio that etcd has proven in the
-  // field.
+  // Tolerates ten lost heartbeats, the ratio that etcd uses.
   electionTicks: 10,
   heartbeatTicks: 1,
   preVote: true,
   checkQuorum: true,
   electionDelayTicks: 0,
-  // The heartbeats of one group cost next to nothing, and have a dead leader replaced before
-  // anybody needs it.
+  // One group's heartbeats are cheap, and they replace a failed leader before it is needed.
   quiesceTicks: 0,
-  // Reads then depend on clocks; ReadIndex does not, and costs one round trip that all waiting
-  // reads share.
+  // Lease reads depend on clocks. ReadIndex does not, and all waiting reads share its round trip.
   leaseReads: false,
-  // A thousand times what quartz does, for virtual machines that are slowed and sped up to follow a
-  // time server.
+  // A thousand times the drift of quartz, for virtual machines whose clocks are slewed by a time
+  // server.
   maxClockDrift: 0.1,
   confirmChanges: true,
   stepDownOnRemoval: true,
   validateChanges: true,
-  // Large enough to fill a fast link per message, small enough that a heartbeat never waits long
-  // behind one.
+  // Large enough to fill a fast link, and small enough not to delay heartbeats much.
   maxAppendBytes: mebibyte,
-  // Bytes bound memory; the count only bounds bookkeeping.
+  // The byte limit bounds memory. This count only bounds bookkeeping.
   maxInflightMessages: 256,
-  // Two keep a link busy while the follower writes; from there on batches pay. Measured by
+  // Two keep a link busy while the follower writes; beyond that, batching wins. Measured with
   // `pnpm bench raft`.
   maxEagerAppends: 4,
-  // Under load one message then does for two, and one step of the follower for two.
+  // Under load, deferring the commit index halves the messages and the follower's steps.
   eagerCommits: false,
   traceSteps: false,
   maxInflightBytes: 16 * mebibyte,
@@ -161,8 +154,8 @@ export const raftCoreDefaults: RaftCoreConfig = {
   maxEntryBytes: 16 * mebibyte,
   maxCacheBytes: 64 * mebibyte,
   maxApplyBytes: 4 * mebibyte,
-  // Ten seconds at the driver's default tick: no disk that works takes so long, and callers wait no
-  // longer either.
+  // Ten seconds at the default tick: longer than a healthy disk takes, and equal to the request
+  // timeout.
   stallTimeouts: 10,
   maxPendingReads: 65_536,
 };

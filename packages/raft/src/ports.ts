@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { InstallSnapshot, Message } from "./messages.js";
 import type { Entry, GroupId, HardState, Index, SnapshotMetadata, TermRun } from "./types.js";
 
-/** What storage holds of one group's log, read back and verified in full before the node takes part in anything. */
+/** One group's stored log, fully read and verified before the node starts. */
 export interface StoredLog {
   /** Null if none was ever written. */
   readonly hardState: HardState | null;
@@ -14,18 +14,22 @@ export interface StoredLog {
   readonly terms: readonly TermRun[];
 }
 
-/** Keeps the log and the hard state of each group on stable storage. */
+/** Stores the log and the hard state of each group on stable storage. */
 export interface LogStorage {
   /**
-   * Reads everything back. Rejects rather than leave out a record that was once acknowledged. A node calls it before anything else of its group,
-   * and goes on when it has resolved.
+   * Loads a group's log. Must reject rather than omit a record that was once acknowledged. A node
+   * awaits this before any other call for the group.
    */
   load(group: GroupId): Promise<StoredLog>;
   /**
-   * Writes all of `entries` and `hardState`, or nothing, even through a crash; resolves when they are on stable storage. Entries
-   * replace everything from the first one's index on. Calls may overlap, also with {@link install}; they take effect, and resolve, in order.
-   * A rejection, or throw, is final: nothing may be promised on this storage again until it has been reopened.
-   * @returns nothing instead of a promise if all of it is durable already, which spares the node a turn: for storage in memory.
+   * Writes `entries` and `hardState` atomically, even across a crash, and resolves when they are on
+   * stable storage. The entries replace everything from the first entry's index on. Calls may
+   * overlap, also with {@link install}; they take effect and resolve in order.
+   *
+   * A rejection or throw is final: the storage must not acknowledge another write until it is
+   * reopened.
+   * @returns `undefined` if the write is already durable. This saves in-memory storage an event
+   *   loop turn.
    */
   append(
     group: GroupId,
@@ -33,81 +37,88 @@ export interface LogStorage {
     entries: readonly Entry[],
   ): Promise<void> | undefined;
   /**
-   * Entries in `[from, to]`, oldest first: at least one, and no more than about `maxBytes` of data; none if `from` was compacted away. `to` is never
-   * beyond what storage has acknowledged.
+   * Reads entries in `[from, to]`, oldest first: at least one, and at most about `maxBytes` of
+   * data. Returns none if `from` was compacted. `to` never exceeds the last acknowledged index.
    */
   read(group: GroupId, from: Index, to: Index, maxBytes: number): Promise<readonly Entry[]>;
   /**
-   * Forgets the entries up to `index`, but not the term of that one. Need not be durable when it resolves: after a crash they may be back.
-   * May be called while appends are on their way.
+   * Discards the entries up to `index` but keeps the term of `index`. Need not be durable: the
+   * entries may reappear after a crash. May be called while appends are in flight.
    */
   compact(group: GroupId, index: Index): Promise<void>;
   /**
-   * Forgets all entries: the log begins after `snapshot` from now on, and is empty. All or nothing, with `hardState`, even through a crash;
-   * resolves when it is on stable storage. The snapshot is never of an index below `compactedIndex`: a log does not go back.
+   * Discards all entries, leaving an empty log that starts after `snapshot`. Atomic together with
+   * `hardState`, even across a crash, and resolves when it is on stable storage. `snapshot.index`
+   * is never below `compactedIndex`.
    */
   install(group: GroupId, hardState: HardState | null, snapshot: SnapshotMetadata): Promise<void>;
 }
 
-/** Takes the data of one snapshot. */
+/** Writes the data of one snapshot. */
 export interface SnapshotWriter {
-  /** Adds bytes; resolves when more may come. The writer is done with `chunk` then. */
+  /** Appends bytes. Once it resolves, the caller may reuse `chunk` and write more. */
   write(chunk: Uint8Array): Promise<void>;
-  /** Puts the whole snapshot on stable storage, and only then makes it visible. */
+  /** Syncs the whole snapshot to stable storage, then makes it visible. */
   commit(): Promise<void>;
-  /** Gives up: as if it had never been begun. Does nothing after `commit`. Never rejects. */
+  /** Discards the snapshot. Does nothing after `commit`. Never rejects. */
   abort(): Promise<void>;
 }
 
-/** Keeps snapshots: the newest of each group, and older ones as long as somebody reads them. */
+/** Stores the newest snapshot of each group, and older ones while they are being read. */
 export interface SnapshotStorage {
   /**
-   * The complete snapshots of a group, oldest first, checked as far as their length. What a crash left unfinished is removed; a writer that is
-   * at work goes on.
+   * Lists a group's complete snapshots, oldest first, after checking their length. Removes
+   * snapshots that a crash left unfinished, without affecting active writers.
    */
   list(group: GroupId): Promise<readonly SnapshotMetadata[]>;
-  /** Begins a snapshot. One for the same index replaces the earlier one when it is committed. */
+  /** Starts a snapshot. On commit it replaces any snapshot with the same index. */
   create(group: GroupId, metadata: SnapshotMetadata): Promise<SnapshotWriter>;
   /**
-   * The data of a complete snapshot, chunk by chunk, checked as it is read. It stays readable to the end even if it is removed meanwhile.
-   * @throws (from the iteration) if it is not there, or damaged.
+   * Streams a complete snapshot's data and verifies it while reading. The data stays readable to
+   * the end even if the snapshot is removed meanwhile.
+   * @throws (from the iteration) if the snapshot is missing or corrupt.
    */
   read(group: GroupId, index: Index): AsyncIterable<Uint8Array>;
   /** Removes the snapshots below `index`. */
   removeBelow(group: GroupId, index: Index): Promise<void>;
 }
 
-/** What a {@link PeerNetwork} delivers to. */
+/** Receives what a {@link PeerNetwork} delivers. */
 export interface PeerReceiver {
   /**
-   * Called from the event loop, never from inside `send`.
-   * @param from - the sender as the network has authenticated it; messages that claim another are dropped.
+   * Delivers messages. Called from the event loop, never from inside `send`.
+   * @param from - the authenticated sender. Messages that claim another sender are dropped.
    */
   receive(from: NodeId, messages: readonly Message[]): void;
   /**
-   * A snapshot comes in. Resolves when all of it was taken and is safe; rejects when it is not wanted or could not be stored. The network
-   * tells the sender which.
-   * @param chunks - rejects from its iteration when the connection breaks.
+   * Delivers a snapshot. Resolves when all of it is on stable storage, and rejects if it is
+   * unwanted or could not be stored. The network reports the result to the sender.
+   * @param chunks - the iteration rejects if the connection breaks.
    */
   receiveSnapshot(
     from: NodeId,
     message: InstallSnapshot,
     chunks: AsyncIterable<Uint8Array>,
   ): Promise<void>;
-  /** What was sent to the peer lately is probably lost. May be called from inside `send`. */
+  /**
+   * Reports that recent messages to `peer` were probably lost. May be called from inside `send`.
+   */
   unreachable(peer: NodeId): void;
 }
 
-/** Carries messages between replicas: best effort, may lose, delay, repeat and reorder. */
+/** Carries messages between nodes. Best effort: it may lose, delay, duplicate and reorder them. */
 export interface PeerNetwork {
   /**
-   * Takes the messages of one turn for one peer; `encodeMessages` makes bytes of them. Never blocks, never throws; what does not fit its limits
-   * is lost. Where bytes stay in order, `AppendEntries` and `ForwardProposals` need a stream apart from the rest, or heartbeats wait behind them.
+   * Sends one turn's messages to one peer; use `encodeMessages` to serialize them. Never blocks or
+   * throws, and drops messages that exceed its limits. On an ordered transport, send
+   * `AppendEntries` and `ForwardProposals` on a separate stream so that they do not delay
+   * heartbeats.
    */
   send(to: NodeId, messages: readonly Message[]): void;
   /**
-   * Carries a snapshot, apart from the messages, so that it holds none of them up. Pulls `chunks` no faster than the peer takes them.
-   * Resolves when the peer's `receiveSnapshot` has; rejects when it rejected, the connection broke, or `signal` was aborted.
+   * Sends a snapshot without delaying other messages, pulling `chunks` no faster than the peer
+   * consumes them. Resolves when the peer's `receiveSnapshot` resolves. Rejects if that call
+   * rejects, the connection breaks or `signal` is aborted.
    */
   sendSnapshot(
     to: NodeId,
@@ -115,36 +126,44 @@ export interface PeerNetwork {
     chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): Promise<void>;
-  /** Delivers what comes for `group` to `receiver` from now on. @returns a function that ends it. */
+  /**
+   * Starts delivering the messages of `group` to `receiver`. @returns a function that stops
+   * delivery.
+   */
   attach(group: GroupId, receiver: PeerReceiver): () => void;
 }
 
 /**
- * What is replicated. Every replica applies the same commands in the same order, so it must depend on nothing else: no clock, no
- * randomness, no iteration order that can differ.
+ * The replicated state. Every node applies the same commands in the same order, so it must be
+ * deterministic: no clock, no randomness and no iteration order that can differ.
  */
 export interface StateMachine<Result> {
   /**
-   * Applies committed commands, one result each, in order. A throw or rejection is taken for a bug: the node stops before it counts any of them
-   * as applied, so that nothing is lost. A rejection of a command is a result like any other.
-   * @param commands - not to be changed. `data` may be a view of the whole message that brought it: copy what you keep of a few bytes.
+   * Applies committed commands in order and returns one result for each. To reject a command,
+   * return a result that says so. A throw or a rejected promise is treated as a bug: the node stops
+   * without counting any of the batch as applied, so nothing is lost.
+   * @param commands - must not be modified. `data` may be a view of a whole network frame, so copy
+   *   small parts that you keep.
    */
   apply(commands: readonly Entry[]): readonly Result[] | Promise<readonly Result[]>;
   /**
-   * Entries that change the membership were applied, in order, among the commands of the same batch: for those who keep what stands in the
-   * context of a change, such as addresses. Called after `apply`. A throw stops the node as one of `apply` does.
+   * Receives the membership entries of a batch, in order, after `apply`. Use it to record the
+   * context of a change, such as an address. A throw stops the node, as in `apply`.
    */
   membershipApplied?(entries: readonly Entry[]): void;
   /**
-   * The state as it is at this moment, to be read while later commands are applied: so the state machine copies what it is about to change,
-   * or keeps its data in a form that is never changed. Called between two calls of `apply`. An async generator will do: its first chunk is asked
-   * for at once, so what its body does before the first `await` or `yield` is done at this moment too, and all that it yields later must come
-   * from what it copied then. Without this method nothing is ever compacted. Whoever reads it reads it to the end, or calls the iterator's `return`.
+   * Returns the state as of this call, which happens between two calls of `apply`. The result is
+   * read while later commands are applied, so copy the state or use immutable data. Without this
+   * method the log is never compacted.
+   *
+   * An async generator works: its first chunk is requested immediately, so it can copy the state
+   * before its first `await` or `yield`. The node either reads to the end or calls the iterator's
+   * `return`.
    */
   snapshot?(): AsyncIterable<Uint8Array>;
   /**
-   * Becomes what a snapshot holds, whatever it was before. Chunks are not those in which it was written. One that takes no chunk for `stallTimeouts`
-   * is reported as hanging.
+   * Replaces the whole state with a snapshot. Chunk boundaries may differ from those written. A
+   * restore that consumes no chunk for `stallTimeouts` is reported as stalled.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }

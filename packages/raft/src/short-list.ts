@@ -1,6 +1,7 @@
 /**
- * `list` with `item` at its end; use what it returns. An array that grows gets room for sixteen more, and a turn makes a dozen lists of which
- * most never hold more than two: without this, that room is half of the memory that a turn goes through.
+ * Appends `item` and returns the list, which may be a new array. V8 reserves 16 extra slots when an
+ * array grows, and a turn creates a dozen lists that rarely exceed two items. Avoiding those slots
+ * halves the memory allocated per turn.
  */
 export function withItem<Item>(list: Item[], item: Item): Item[] {
   if (list.length === 0) return [item];

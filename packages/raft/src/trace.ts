@@ -6,45 +6,42 @@ import type { Entry, HardState, Index, Role, SnapshotMetadata, Term, TermRun } f
 
 /** Why a message from a peer had no effect. */
 export type DropReason =
-  /** More messages wait than `maxInboxMessages` allows. */
+  /** `maxInboxMessages` is reached. */
   | "inboxFull"
-  /** Another group, or another node, is meant. */
+  /** It is addressed to another group or node. */
   | "wrongRecipient"
-  /** It claims another sender than the network names, or comes from no member. */
+  /** It claims a sender other than the authenticated one, or comes from a non-member. */
   | "unknownSender"
-  /** It is none that a sound node sends. */
+  /** No correct node would send it. */
   | "malformed"
   | "staleTerm"
-  /** A candidate's question, while this node hears from a leader. */
+  /** A vote request arrived during the leader's lease. */
   | "leaderIsAlive"
-  /** Nobody asked for it, or this node has another part by now. */
+  /** It matches no pending request, or this node's role has changed. */
   | "unexpected"
-  /** It would replace entries that are committed. */
+  /** It would replace committed entries. */
   | "contradictsCommitted"
-  /**
-   * It holds a change of the membership that only a later version of this software can read: update
-   * this node.
-   */
+  /** It contains a membership change in a newer format. Upgrade this node. */
   | "unknownFormat"
-  /** This node knows another leader of that term. */
+  /** This node already knows a different leader for that term. */
   | "secondLeader";
 
 /** The two kinds of ballots. Source: Raft §5.2; pre-votes: thesis §9.6. */
 export type Ballot = "preVote" | "vote";
 
-/** What moved a follower's progress, where that is worth telling. */
+/** Why a follower's replication progress changed. */
 export type ProgressCause =
-  /** It refused an append; the next one begins earlier. */
+  /** The follower rejected an append, so the next one starts earlier. */
   | "steppedBack"
   | "snapshotSent"
-  /** It gets nothing else until the snapshot has arrived or failed. */
+  /** Replication is paused until the snapshot arrives or fails. */
   | "snapshotPaused"
   | "snapshotCaughtUp"
   | "snapshotDelivered"
   | "snapshotFailed"
   | "unreachable";
 
-/** Why a node did not campaign though it was time, or was told to. */
+/** Why a node did not campaign after an election timeout or an explicit request. */
 export type CampaignObstacle =
   | "leader"
   | "notVoter"
@@ -53,35 +50,32 @@ export type CampaignObstacle =
   | "stalled"
   | "unappliedChange";
 
-/** What of a node may hang while its heartbeats go on. */
+/** A component that can hang while the node still sends heartbeats. */
 export type StallingPart = "storage" | "stateMachine";
 
 /** Elections. */
 export type ElectionEvent =
-  /** The node changed its part, or its term. `leaderId` is 0 while nobody is known to lead. */
+  /** The role or term changed. `leaderId` is 0 while the leader is unknown. */
   | { readonly type: "role"; readonly role: Role; readonly term: Term; readonly leaderId: NodeId }
-  /** A follower heard of, or forgot (0), the leader of its term. */
+  /** A follower learned the leader of its term, or forgot it (0). */
   | { readonly type: "leader"; readonly term: Term; readonly leaderId: NodeId }
-  /**
-   * This node stands for election: by itself, or because the leader told it to. `term` is the one
-   * that it is in before that.
-   */
+  /** This node starts a campaign. `term` is its term before the campaign. */
   | {
       readonly type: "campaign";
       readonly kind: "timeout" | "transfer";
       readonly ballot: Ballot;
       readonly term: Term;
     }
-  /** It was time to campaign, or somebody asked for it, and this node did not. */
+  /** A campaign was due or requested, but this node did not start it. */
   | { readonly type: "campaignSkipped"; readonly obstacle: CampaignObstacle; readonly term: Term }
-  /** The question goes out to one voter. */
+  /** A vote request is sent to one voter. */
   | {
       readonly type: "voteRequested";
       readonly ballot: Ballot;
       readonly term: Term;
       readonly voter: NodeId;
     }
-  /** This node judged a candidate. `votedFor` is what it was before. */
+  /** This node granted or rejected a vote. `votedFor` is the previous value. */
   | {
       readonly type: "vote";
       readonly ballot: Ballot;
@@ -93,16 +87,13 @@ export type ElectionEvent =
       readonly lastLogTerm: Term;
       readonly votedFor: NodeId;
     }
-  /**
-   * A candidate was not even judged: for so many ticks more, this node shields the leader that it
-   * heard from.
-   */
+  /** A vote request was ignored because the leader's lease lasts for `remainingTicks`. */
   | {
       readonly type: "inLease";
       readonly message: RequestVote | PreVote;
       readonly remainingTicks: number;
     }
-  /** A candidate counted an answer, its own included. */
+  /** A candidate counted a vote response, including its own. */
   | {
       readonly type: "voteCounted";
       readonly ballot: Ballot;
@@ -112,21 +103,16 @@ export type ElectionEvent =
       readonly grantedCount: number;
       readonly rejectedCount: number;
     }
-  /** A leader has not heard from a quorum for an election timeout and steps down. */
+  /** The leader had no contact with a quorum for an election timeout and steps down. */
   | { readonly type: "quorumLost"; readonly term: Term }
   /**
-   * This node's storage or state machine has brought nothing to an end for `stallTimeouts`. Until
-   * it does, it neither leads nor campaigns.
+   * Storage or the state machine completed nothing for `stallTimeouts`. Until it does, this node
+   * neither leads nor campaigns.
    */
   | { readonly type: "stalled"; readonly part: StallingPart; readonly term: Term }
-  /**
-   * This node has stopped its clocks, since the group has nothing to do, or has started them again.
-   */
+  /** This node stopped its timers because the group is idle, or restarted them. */
   | { readonly type: "quiescence"; readonly isQuiescent: boolean }
-  /**
-   * How far a leader has come with handing over to `target`. `timeoutNow`: it was told to campaign,
-   * and may win from then on.
-   */
+  /** Progress of a leadership transfer. After `timeoutNow`, `target` may win at any time. */
   | {
       readonly type: "transfer";
       readonly phase: "started" | "repeated" | "replaced" | "timeoutNow" | "aborted" | "rejected";
@@ -134,11 +120,14 @@ export type ElectionEvent =
       readonly target: NodeId;
     };
 
-/** The log, and its replication. */
+/** Log replication. */
 export type ReplicationEvent =
   /** Entries were added to this node's log; they are not durable yet. */
   | { readonly type: "append"; readonly entries: readonly Entry[] }
-  /** Another leader's entries replace ours from `index` on. `durableIndex` is as it was before. */
+  /**
+   * Another leader's entries replace the local ones from `index` on. `durableIndex` is the previous
+   * value.
+   */
   | {
       readonly type: "truncate";
       readonly index: Index;
@@ -147,9 +136,12 @@ export type ReplicationEvent =
       readonly durableIndex: Index;
       readonly lastIndex: Index;
     }
-  /** Everything up to `index` is committed, as this node knows from now on. */
+  /** The commit index advanced to `index`. */
   | { readonly type: "commit"; readonly index: Index; readonly term: Term }
-  /** A follower refused an append: its own term at `prevLogIndex` is `ownTerm`, -1 for none. */
+  /**
+   * A follower rejected an append. Its term at `prevLogIndex` is `ownTerm`, or -1 if it has no such
+   * entry.
+   */
   | {
       readonly type: "appendMismatch";
       readonly leader: NodeId;
@@ -157,7 +149,7 @@ export type ReplicationEvent =
       readonly prevLogTerm: Term;
       readonly ownTerm: Term;
     }
-  /** A leader learned that a follower had refused an append. */
+  /** A leader received a follower's rejection of an append. */
   | {
       readonly type: "appendRejected";
       readonly peer: NodeId;
@@ -165,11 +157,11 @@ export type ReplicationEvent =
       readonly hintIndex: Index;
       readonly hintTerm: Term;
     }
-  /** On a leader: how a follower is fed from now on. */
+  /** Leader only: a follower's replication progress changed. */
   | { readonly type: "progress"; readonly cause: ProgressCause; readonly progress: PeerProgress }
   /**
-   * This follower has acknowledged entries to the leader that it does not hold any more: its disk
-   * was wiped, or is another's. Nothing is sent to it in their place; once per term.
+   * This follower no longer has entries that it acknowledged, because its disk was wiped or
+   * swapped. The leader does not resend them. Emitted once per term.
    */
   | {
       readonly type: "entriesLost";
@@ -178,7 +170,7 @@ export type ReplicationEvent =
       readonly acknowledgedIndex: Index;
       readonly lastIndex: Index;
     }
-  /** So many commands, or a change, were not taken: by the core, or before that by its driver. */
+  /** The core or the driver rejected `count` commands, or a membership change. */
   | {
       readonly type: "proposalsDropped";
       readonly rejection: ForwardRejection;
@@ -188,63 +180,62 @@ export type ReplicationEvent =
 
 /** Membership and snapshots. */
 export type MembershipEvent =
-  /** The configuration of the entry, or snapshot, at `index` is in effect from now on. */
+  /** The configuration from the entry or snapshot at `index` took effect. */
   | { readonly type: "configuration"; readonly index: Index; readonly configuration: Configuration }
   /**
-   * On a leader: the voters can go on without whoever the configuration from `index` has left out,
-   * and without any minority.
+   * Leader only: a quorum of the new voters has persisted the commit of the change at `index`.
+   * Removed nodes are no longer needed, and any minority may fail.
    */
   | { readonly type: "changeConfirmed"; readonly index: Index }
-  /** A committed change that cannot be carried out; it has no effect on any replica. */
+  /** A committed change is invalid. Every node ignores it. */
   | { readonly type: "changeIgnored"; readonly index: Index; readonly reason: string }
-  /** A leader has appended a change of the membership; it is not in effect yet. */
+  /** The leader appended a membership change. It is not in effect yet. */
   | { readonly type: "changeProposed"; readonly index: Index; readonly change: ConfigurationChange }
-  /** A leader has not appended it. */
+  /** The leader rejected a membership change. */
   | {
       readonly type: "changeRejected";
       readonly change: ConfigurationChange;
       readonly rejection: ChangeRejection;
       readonly reason: string;
     }
-  /** The leader leaves a joint configuration by itself. */
+  /** The leader automatically leaves a joint configuration. */
   | { readonly type: "autoLeave"; readonly index: Index; readonly configuration: Configuration }
   | {
       readonly type: "snapshot";
       /**
-       * `fastForwarded`: the log held the snapshot's last entry already. `ignored`: it was stale,
-       * or not for us.
+       * `fastForwarded`: the log already had the snapshot's last entry. `ignored`: the snapshot was
+       * stale or invalid.
        */
       readonly phase: "available" | "restoring" | "restored" | "fastForwarded" | "ignored";
       readonly snapshot: SnapshotMetadata;
     }
-  /** The log has forgotten everything up to `index`. */
+  /** The log discarded the entries up to `index`. */
   | { readonly type: "compact"; readonly index: Index };
 
-/** Told only with `traceSteps`: there are several for each command. */
+/** Emitted only with `traceSteps`, because each command causes several. */
 export type StepEvent =
   /**
-   * `sent`: it was made; if it promises something, it leaves when that is durable. `received`: it
-   * is about to be handled.
+   * `sent`: the message was created, though it may still wait for a write. `received`: it is about
+   * to be handled.
    */
   | { readonly type: "message"; readonly way: "sent" | "received"; readonly message: Message }
-  /** Storage has reported every write up to `sequence`. */
+  /** Every write up to `sequence` is durable. */
   | { readonly type: "durable"; readonly sequence: number }
   /**
-   * A step ends. `sequence` is that of its write, 0 for none; `isApplying`: it gives the state
-   * machine something.
+   * A step ended. `sequence` is that of its write, or 0. `isApplying`: it produced entries to
+   * apply.
    */
   | { readonly type: "stepped"; readonly sequence: number; readonly isApplying: boolean };
 
 /**
- * What a replica tells of itself, in the order in which it happens. Logs, metrics and test oracles
- * are made from these.
+ * A core event, emitted in order of occurrence. Logs, metrics and test oracles are built on these.
  */
 export type TraceEvent =
-  /** The first of all: what this node found in its storage. */
+  /** The first event: the state loaded from storage. */
   | {
       readonly type: "restore";
       readonly hardState: HardState;
-      /** Beyond that of `hardState` where a snapshot is. */
+      /** May exceed the one in `hardState` if there is a snapshot. */
       readonly commitIndex: Index;
       readonly lastIndex: Index;
       readonly terms: readonly TermRun[];
@@ -254,10 +245,10 @@ export type TraceEvent =
   | ReplicationEvent
   | MembershipEvent
   | StepEvent
-  /** A message told of a later term, which the replica enters. */
+  /** A message carried a higher term, which this node adopts. */
   | { readonly type: "higherTerm"; readonly message: Message; readonly ownTerm: Term }
   /** A message had no effect. */
   | { readonly type: "drop"; readonly message: Message; readonly reason: DropReason };
 
-/** Called synchronously; must not throw, and must not call the replica. */
+/** Called synchronously. Must not throw or call back into the core. */
 export type TraceSink = (event: TraceEvent) => void;

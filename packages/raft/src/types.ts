@@ -8,21 +8,24 @@ export type Term = number;
 export type Index = number;
 
 /**
- * Names one Raft group among those that share a node's storage and network: a safe integer, 0 where
- * there is just one.
+ * Identifies a Raft group among those sharing a node's storage and network. A safe integer; 0 if
+ * there is only one group.
  */
 export type GroupId = number;
 
 /**
- * What an entry is for. `command`: an application's. `noop`: the entry by which a new leader
- * commits its predecessors' (Raft §8). `configuration`: a membership change, encoded by
- * `encodeConfigurationChange`. `bootstrap`: the first entry of a group, in the place of a noop; it
- * holds the founders' configuration by `encodeConfiguration`, so that whoever joins later learns it
- * from the log. A later one is `recoverGroup`'s.
+ * The purpose of an entry.
+ *
+ * - `command`: an application command.
+ * - `noop`: appended by a new leader to commit the entries of earlier terms (Raft §8).
+ * - `configuration`: a membership change, encoded by `encodeConfigurationChange`.
+ * - `bootstrap`: the first entry of a group, instead of a noop. It holds the initial configuration
+ *   (`encodeConfiguration`) so that joining nodes learn it from the log. `recoverGroup` also
+ *   appends one.
  */
 export type EntryKind = "command" | "noop" | "configuration" | "bootstrap";
 
-/** One entry of the replicated log. Nobody changes an entry, or its bytes, after it was made. */
+/** One entry of the replicated log. The entry and its bytes are immutable. */
 export interface Entry {
   readonly index: Index;
   /** The term in which the leader created it. */
@@ -31,48 +34,45 @@ export interface Entry {
   readonly data: Uint8Array;
 }
 
-/**
- * What an entry costs in memory besides its data, roughly: small entries count too, or a million of
- * them would be free.
- */
+/** Approximate memory overhead per entry, so that small entries count towards byte limits. */
 export const entryMemoryBytes = 256;
 
-/** What an entry costs in a message besides its data: a bound. */
+/** Upper bound of the wire overhead per entry. */
 export const entryWireBytes = 16;
 
 /**
- * What must be on stable storage before a node answers in a term. Source: Raft figure 2,
+ * State that must be on stable storage before a node responds in a term. Source: Raft figure 2,
  * "persistent state".
  */
 export interface HardState {
   readonly currentTerm: Term;
-  /** Whom this node voted for in `currentTerm`; 0 for nobody. */
+  /** The candidate that this node voted for in `currentTerm`; 0 for none. */
   readonly votedFor: NodeId;
   /**
-   * How far the log was known to be committed. It may lag behind: it spares work at a restart,
-   * safety does not need it.
+   * The last known commit index. It may lag: it speeds up restarts, and safety does not depend on
+   * it.
    */
   readonly commitIndex: Index;
   /**
-   * On a node that has joined with empty storage: it has no vote until it knows the log to be
-   * committed up to here, whatever older configurations say. Default 0: nothing keeps it from
-   * voting.
+   * Set on a node that joined with empty storage. The node does not vote until its commit index
+   * reaches this value, even if an older configuration lists it as a voter. Default 0: no
+   * restriction.
    */
   readonly nonVotingUntilIndex?: Index;
 }
 
-/** A replica's part at present. Source: Raft §5.1; preCandidate: thesis §9.6. */
+/** A node's current role. Source: Raft §5.1; preCandidate: thesis §9.6. */
 export type Role = "follower" | "preCandidate" | "candidate" | "leader";
 
-/** Copied from the log: a run of entries of one term, from `firstIndex` up to the next run. */
+/** Consecutive entries of one term, from `firstIndex` up to the next run. */
 export interface TermRun {
   readonly firstIndex: Index;
   readonly term: Term;
 }
 
 /**
- * What a snapshot stands for: the state after the entry at `index`. The data itself never passes
- * through the core.
+ * Describes a snapshot of the state after the entry at `index`. The data never passes through the
+ * core.
  */
 export interface SnapshotMetadata {
   readonly index: Index;

@@ -50,9 +50,9 @@ const typeOf: readonly (MemberChangeType | undefined)[] = [
 ];
 
 /**
- * A change as the data of an entry of kind `configuration`.
- * @throws RangeError if it is malformed or over a limit: ask {@link validateConfigurationChange}
- *   first.
+ * Encodes a change as the data of a `configuration` entry.
+ * @throws RangeError if it is malformed or exceeds a limit. Call
+ *   {@link validateConfigurationChange} first.
  */
 export function encodeConfigurationChange(change: ConfigurationChange): Uint8Array {
   const problem = validateConfigurationChange(change);
@@ -74,23 +74,22 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
 }
 
 /**
- * Reads a change back. Never throws. The contexts are views into `bytes`, which nobody may change
- * any more.
+ * Decodes a change. Never throws. The contexts are views of `bytes`, which must not be modified
+ * afterwards.
  */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
   const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(what, "they are empty");
+  if (reader.remaining < 1) return malformed(what, "the record is empty");
   const found = reader.u8();
   if (found !== version) return unknownVersion(what, found);
   if (bytes.length < headerBytes)
-    return malformed(what, `${bytes.length} bytes are less than a header`);
+    return malformed(what, `${bytes.length} bytes is shorter than the header`);
   const transitionCode = reader.u8();
   const transition = transitionOf[transitionCode];
-  if (transition === undefined)
-    return malformed(what, `the transition ${transitionCode} is not defined`);
+  if (transition === undefined) return malformed(what, `unknown transition ${transitionCode}`);
   const count = reader.u16();
   if (count > maxConfigurationChanges)
-    return malformed(what, `${count} steps are more than ${maxConfigurationChanges}`);
+    return malformed(what, `${count} steps exceed the limit of ${maxConfigurationChanges}`);
   const changes: MemberChange[] = [];
   for (let read = 0; read < count; read++) {
     const step = readStep(reader);
@@ -102,19 +101,19 @@ export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<Conf
     : malformed(what, `${reader.remaining} bytes follow the last step`);
 }
 
-/** @returns the step, or what is wrong with it. */
+/** @returns the step, or a description of the problem. */
 function readStep(reader: ByteReader): MemberChange | string {
-  if (reader.remaining < stepBytes) return "is cut off";
+  if (reader.remaining < stepBytes) return "is truncated";
   const nodeId = reader.u64();
-  if (!Number.isSafeInteger(nodeId)) return "names a node whose id is above the safe integers";
+  if (!Number.isSafeInteger(nodeId)) return "has a node id that is not a safe integer";
   const typeCode = reader.u8();
   const type = typeOf[typeCode];
-  if (type === undefined) return `has the type ${typeCode}, which is not defined`;
+  if (type === undefined) return `has unknown type ${typeCode}`;
   const hasContext = reader.u8();
   const length = reader.u16();
-  if (hasContext > 1 || (hasContext === 0 && length > 0)) return "is unclear about its context";
+  if (hasContext > 1 || (hasContext === 0 && length > 0)) return "has an invalid context flag";
   if (length > maxChangeContextBytes)
     return `has a context of ${length} bytes, more than ${maxChangeContextBytes}`;
-  if (length > reader.remaining) return "has a context that is cut off";
+  if (length > reader.remaining) return "has a truncated context";
   return hasContext === 0 ? { type, nodeId } : { type, nodeId, context: reader.raw(length) };
 }

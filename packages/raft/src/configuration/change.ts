@@ -13,51 +13,52 @@ export type MemberChangeType = "addVoter" | "addLearner" | "removeNode" | "updat
 export interface MemberChange {
   readonly type: MemberChangeType;
   /**
-   * Whom it concerns. 0 names nobody: the step is skipped, by which a proposed step can be made
-   * void in place.
+   * The affected node. A step with id 0 is skipped, which allows a proposed step to be disabled in
+   * place.
    */
   readonly nodeId: NodeId;
   /**
-   * The application's, such as the node's address; at most {@link maxChangeContextBytes}. Default:
+   * Application data, such as the node's address; at most {@link maxChangeContextBytes}. Default:
    * none.
    */
   readonly context?: Uint8Array;
 }
 
 /**
- * How the change is carried out. `auto`: in one step if it is a single one, otherwise through a
- * joint configuration that the leader leaves by itself. `implicit`: through a joint configuration,
- * left by itself. `explicit`: through a joint configuration that stays until
- * {@link leaveJointChange} is proposed.
+ * How a change is performed.
+ *
+ * - `auto`: directly if it has a single step, otherwise like `implicit`.
+ * - `implicit`: through a joint configuration that the leader leaves automatically.
+ * - `explicit`: through a joint configuration that stays until {@link leaveJointChange} is
+ *   proposed.
  */
 export type Transition = "auto" | "implicit" | "explicit";
 
 /**
- * What an entry of kind `configuration` holds. Source: thesis §4.1 (one voter at a time), §4.3
- * (joint).
+ * The content of a `configuration` entry. Source: thesis §4.1 (one voter at a time), §4.3 (joint).
  */
 export interface ConfigurationChange {
   readonly transition: Transition;
-  /** Carried out in order, all or none; at most {@link maxConfigurationChanges}. */
+  /** Applied atomically and in order; at most {@link maxConfigurationChanges}. */
   readonly changes: readonly MemberChange[];
 }
 
-/** How many steps one change may have: enough to replace the largest configuration. */
+/** The maximum number of steps in a change: enough to replace the largest configuration. */
 export const maxConfigurationChanges = 2048;
 
-/** How long one step's context may be: room for addresses, not for data. */
+/** The maximum size of a step's context, which is meant for addresses and similar metadata. */
 export const maxChangeContextBytes = 4096;
 
-/** Leaves a joint configuration: the change without steps. */
+/** The empty change, which leaves a joint configuration. */
 export const leaveJointChange: ConfigurationChange = { transition: "auto", changes: [] };
 
-/** The way that a change takes. */
+/** Whether a change is simple, enters a joint configuration or leaves one. */
 export type ChangeRoute =
   | { readonly kind: "simple" }
   | { readonly kind: "enterJoint"; readonly autoLeave: boolean }
   | { readonly kind: "leaveJoint" };
 
-/** Which way a change takes; see {@link Transition}. */
+/** Classifies a change; see {@link Transition}. */
 export function routeOf(change: ConfigurationChange): ChangeRoute {
   if (change.transition !== "auto")
     return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
@@ -74,20 +75,19 @@ const changeTypes: readonly string[] = [
 ] satisfies MemberChangeType[];
 
 /**
- * Checks a change on its own, before it is proposed: types, ids and limits. Whether the membership
- * admits it, the changer says.
- * @returns null if it can be encoded, otherwise the first thing wrong.
+ * Checks a change's types, ids and limits, independently of the current membership.
+ * @returns null if it can be encoded, otherwise the first problem.
  */
 export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
   if (!transitions.includes(change.transition))
     return refuse(
       "unknownChange",
-      `${change.transition} is no transition: use auto, implicit or explicit`,
+      `Unknown transition ${change.transition}: use auto, implicit or explicit`,
     );
   if (change.changes.length > maxConfigurationChanges) {
     return refuse(
       "tooManyChanges",
-      `${change.changes.length} steps are too many: split the change, at most ${maxConfigurationChanges} are allowed`,
+      `The change has ${change.changes.length} steps, but at most ${maxConfigurationChanges} are allowed: split it`,
     );
   }
   for (const step of change.changes) {
@@ -104,14 +104,14 @@ function validateStep({ type, nodeId, context }: MemberChange): ConfigChangeErro
       `Unknown change type ${type}: use addVoter, addLearner, removeNode or updateNode`,
     );
   if (nodeId !== 0 && !isNodeId(nodeId))
-    return refuse("invalidNodeId", `${nodeId} is no node id: ids are safe integers above 0`, [
+    return refuse("invalidNodeId", `Invalid node id ${nodeId}: ids are safe integers above 0`, [
       nodeId,
     ]);
   if (context !== undefined && context.length > maxChangeContextBytes) {
     const limit = `at most ${maxChangeContextBytes} are allowed`;
     return refuse(
       "contextTooLong",
-      `the context of node ${nodeId} has ${context.length} bytes: shorten it, ${limit}`,
+      `The context of node ${nodeId} has ${context.length} bytes, but ${limit}: shorten it`,
       [nodeId],
     );
   }

@@ -13,12 +13,12 @@ import { type ConfigChangeError, type ConfigChangeErrorCode, refuse } from "./re
 import { Roster } from "./roster.js";
 import { checkSize, validateConfiguration } from "./validate.js";
 
-/** The membership of a node that was neither bootstrapped nor told of a group. */
+/** The membership of a node that has neither bootstrapped nor joined a group. */
 export const emptyMembership: Membership = { configuration: emptyConfiguration, progress: [] };
 
 /**
- * Takes over a configuration from a snapshot or from storage. Everybody's progress begins anew.
- * @param lastIndex - the last index of the own log: where probing begins.
+ * Builds a membership with fresh progress records from a stored configuration.
+ * @param lastIndex - the last index of the local log, where probing starts.
  */
 export function restoreMembership(
   configuration: Configuration,
@@ -30,8 +30,8 @@ export function restoreMembership(
 }
 
 /**
- * Carries out the change of a committed entry by the way that its transition asks for.
- * @param lastIndex - the last index of the own log: where probing of new members begins.
+ * Applies the change of a committed entry according to its transition.
+ * @param lastIndex - the last index of the local log, where probing of new members starts.
  */
 export function applyConfigurationChange(
   membership: Membership,
@@ -48,8 +48,8 @@ export function applyConfigurationChange(
 }
 
 /**
- * Changes the membership in one step. At most one voter may come or go, so that every old majority
- * overlaps every new one; learners may change at will. Source: thesis §4.1.
+ * Changes the membership in one step. At most one voter may be added or removed, so that every old
+ * majority overlaps every new one. Any number of learners may change. Source: thesis §4.1.
  */
 export function simpleChange(
   membership: Membership,
@@ -60,7 +60,10 @@ export function simpleChange(
   const roster = takeApart(membership, changes);
   if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (isJoint(configuration))
-    return refused("alreadyJoint", "a joint configuration admits no simple change: leave it first");
+    return refused(
+      "alreadyJoint",
+      "Cannot make a simple change in a joint configuration: leave it first",
+    );
   roster.perform(changes);
   if (!roster.hasVoters) return refusedNoVotersLeft();
   const outcome = finish(membership, roster, lastIndex);
@@ -69,14 +72,14 @@ export function simpleChange(
   if (changed.length <= 1) return outcome;
   return refused(
     "jointRequired",
-    `${changed.length} voters cannot change in one step: use a joint configuration, or one at a time`,
+    `Cannot change ${changed.length} voters in one step: use a joint configuration, or change one at a time`,
     changed,
   );
 }
 
 /**
- * Enters a joint configuration: from now on decisions need a majority of the old voters and one of
- * the new. Any number of voters may change. Source: Raft §6, thesis §4.3.
+ * Enters a joint configuration, in which decisions need a majority of both the old and the new
+ * voters. Any number of voters may change. Source: Raft §6, thesis §4.3.
  * @param autoLeave - the leader leaves it as soon as it is applied.
  */
 export function enterJoint(
@@ -88,11 +91,11 @@ export function enterJoint(
   const roster = takeApart(membership, changes);
   if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (isJoint(membership.configuration))
-    return refused("alreadyJoint", "the configuration is joint already: leave it first");
+    return refused("alreadyJoint", "The configuration is already joint: leave it first");
   if (!roster.hasVoters)
     return refused(
       "noVotersYet",
-      "a configuration without voters cannot become joint: add the first voter by itself",
+      "A configuration without voters cannot become joint: add the first voter on its own",
     );
   roster.splitVoters(autoLeave);
   roster.perform(changes);
@@ -100,19 +103,22 @@ export function enterJoint(
 }
 
 /**
- * Leaves the joint configuration: the incoming voters decide alone, and those who were to become
- * learners do.
+ * Leaves the joint configuration. Only the incoming voters remain, and `learnersNext` become
+ * learners.
  */
 export function leaveJoint(membership: Membership, lastIndex: Index): MembershipOutcome {
   const roster = takeApart(membership, []);
   if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
   if (!isJoint(membership.configuration))
-    return refused("notJoint", "the configuration is not joint: there is nothing to leave");
+    return refused(
+      "notJoint",
+      "Cannot leave a joint configuration: the configuration is not joint",
+    );
   roster.dropOutgoing();
   return finish(membership, roster, lastIndex);
 }
 
-/** Refuses to build on a membership, or on steps, that are unsound: the result would be too. */
+/** Validates the membership and the steps, then returns a builder for the change. */
 function takeApart(
   membership: Membership,
   changes: readonly MemberChange[],
@@ -128,17 +134,18 @@ function takeApart(
   if (members.length === progress.length && members.every(matches)) return new Roster(membership);
   return refuse(
     "inconsistent",
-    "the progress records are not those of the configuration: restore the membership from the configuration",
+    "The progress records do not match the configuration: restore the membership from the configuration",
   );
 }
 
 function finish(before: Membership, roster: Roster, lastIndex: Index): MembershipOutcome {
-  if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0)) broken(`last index ${lastIndex}`);
+  if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0))
+    broken(`invalid last index ${lastIndex}`);
   const membership = roster.toMembership(lastIndex);
   const excess = checkSize(membership.configuration);
   if (excess !== null) return { accepted: false, rejection: excess };
   const problem = validateConfiguration(membership.configuration);
-  if (problem !== null) broken(`a change made the configuration unsound: ${problem?.message}`);
+  if (problem !== null) broken(`a change produced an invalid configuration: ${problem?.message}`);
   const kept = roster.keptMembers();
   const startOver = (progress: Membership["progress"]): NodeId[] =>
     progress.filter(({ id }) => !kept.has(id)).map(({ id }) => id);
@@ -150,7 +157,7 @@ function finish(before: Membership, roster: Roster, lastIndex: Index): Membershi
   };
 }
 
-/** The ids that are in one list only. */
+/** The symmetric difference of two lists. */
 function difference(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
   return [
     ...some.filter((id) => !others.includes(id)),
@@ -161,7 +168,7 @@ function difference(some: readonly NodeId[], others: readonly NodeId[]): NodeId[
 function refusedNoVotersLeft(): MembershipOutcome {
   return refused(
     "noVotersLeft",
-    "the change would remove all voters: keep one, or add one in the same change",
+    "The change would remove all voters: keep one, or add one in the same change",
   );
 }
 

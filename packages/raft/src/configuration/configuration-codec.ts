@@ -19,8 +19,8 @@ const autoLeaveFlag = 1;
 const what = "membership configuration";
 
 /**
- * A configuration as bytes, for snapshots and storage.
- * @throws RangeError if it is unsound: see {@link validateConfiguration}.
+ * Encodes a configuration for snapshots and storage.
+ * @throws RangeError if it fails {@link validateConfiguration}.
  */
 export function encodeConfiguration(configuration: Configuration): Uint8Array {
   const problem = validateConfiguration(configuration);
@@ -40,25 +40,25 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   return writer.bytes;
 }
 
-/**
- * Reads a configuration back, and checks that it is sound. Never throws. The result shares nothing
- * with `bytes`.
- */
+/** Decodes and validates a configuration. Never throws. The result does not reference `bytes`. */
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
   const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(what, "they are empty");
+  if (reader.remaining < 1) return malformed(what, "the record is empty");
   const found = reader.u8();
   if (found !== version) return unknownVersion(what, found);
   if (bytes.length < headerBytes)
-    return malformed(what, `${bytes.length} bytes are less than a header`);
+    return malformed(what, `${bytes.length} bytes is shorter than the header`);
   const flags = reader.u8();
-  if ((flags & ~autoLeaveFlag) !== 0) return malformed(what, `the flags ${flags} are not defined`);
+  if ((flags & ~autoLeaveFlag) !== 0) return malformed(what, `unknown flags ${flags}`);
   const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16()] as const;
   const total = counts[0] + counts[1] + counts[2] + counts[3];
   if (Math.max(...counts) > maxConfigurationMembers)
     return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
   if (reader.remaining !== 8 * total)
-    return malformed(what, `${total} ids take ${8 * total} bytes, not ${reader.remaining}`);
+    return malformed(
+      what,
+      `expected ${8 * total} bytes for ${total} ids, found ${reader.remaining}`,
+    );
   const configuration: Configuration = {
     voters: readIds(reader, counts[0]),
     votersOutgoing: readIds(reader, counts[1]),

@@ -1,19 +1,15 @@
 import type { NodeId } from "@octopii/interfaces";
 
 /**
- * Who belongs to a group, and in which part: plain data, never changed after it was made. All lists
- * are ascending, each id once. It is what a snapshot stores. Source: Raft §6; learners: thesis
- * §4.2.1.
+ * The members of a group and their roles, as stored in snapshots. Immutable. Each list is ascending
+ * and has no duplicates. Source: Raft §6; learners: thesis §4.2.1.
  */
 export interface Configuration {
-  /** Who votes. While joint: the incoming half. */
+  /** The voters. In a joint configuration, the incoming half. */
   readonly voters: readonly NodeId[];
-  /**
-   * While joint: who voted before the change, and votes still, in a quorum of its own. Otherwise
-   * empty.
-   */
+  /** In a joint configuration, the previous voters, which form a second quorum. Otherwise empty. */
   readonly votersOutgoing: readonly NodeId[];
-  /** Who receives the log without a vote. */
+  /** Members that receive the log but do not vote. */
   readonly learners: readonly NodeId[];
   /**
    * Outgoing voters that become learners when the joint configuration is left; until then they
@@ -21,12 +17,12 @@ export interface Configuration {
    */
   readonly learnersNext: readonly NodeId[];
   /**
-   * While joint: the leader leaves it by itself as soon as the change is applied. Otherwise false.
+   * Whether the leader leaves the joint configuration as soon as it is applied. False if not joint.
    */
   readonly autoLeave: boolean;
 }
 
-/** Nobody: a node that was neither bootstrapped nor told of a group. */
+/** The configuration of a node that has neither bootstrapped nor joined a group. */
 export const emptyConfiguration: Configuration = {
   voters: [],
   votersOutgoing: [],
@@ -36,18 +32,17 @@ export const emptyConfiguration: Configuration = {
 };
 
 /**
- * How many members a configuration may have, over all its parts. A decision needs a majority to
- * answer, so nobody profits from thousands; the bound keeps what a stored or received configuration
- * can make us allocate at a few kilobytes.
+ * The maximum number of members of all roles. Larger groups are impractical, and the limit keeps
+ * the memory needed to decode a configuration to a few kilobytes.
  */
 export const maxConfigurationMembers = 1024;
 
-/** Whether a change of membership is half done: decisions need a majority of both halves. */
+/** Whether the configuration is joint, so that decisions need a majority of both halves. */
 export function isJoint(configuration: Configuration): boolean {
   return configuration.votersOutgoing.length > 0;
 }
 
-/** Everybody in the configuration, ascending, each once. */
+/** Returns all members, ascending and without duplicates. */
 export function membersOf(configuration: Configuration): NodeId[] {
   const { voters, votersOutgoing, learners } = configuration;
   // `learnersNext` are outgoing voters.
@@ -59,7 +54,7 @@ export function ascending(a: NodeId, b: NodeId): number {
   return a - b;
 }
 
-/** A configuration in a few words, for people. */
+/** Formats a configuration for logs and error messages. */
 export function describeConfiguration({
   voters,
   votersOutgoing,
@@ -72,7 +67,7 @@ export function describeConfiguration({
     ...part("voters", voters),
     ...part("outgoing voters", votersOutgoing),
     ...part("learners", learners),
-    ...part("learners to be", learnersNext),
+    ...part("next learners", learnersNext),
   ];
   return parts.length === 0 ? "no members" : parts.join(", ");
 }

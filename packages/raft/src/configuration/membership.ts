@@ -3,32 +3,38 @@ import type { Index } from "../types.js";
 import type { Configuration } from "./configuration.js";
 import type { ConfigChangeError } from "./refusal.js";
 
-/** What a leader starts from when it begins to replicate to a member. */
+/** The leader's initial replication state for a member. */
 export interface MemberProgress {
   readonly id: NodeId;
-  /** 0: nothing is known of a new member's log. */
+  /** 0 for a new member, whose log is unknown. */
   readonly matchIndex: Index;
-  /** Where the first probe begins: the leader's last index when the member was added, and at least 1. */
+  /**
+   * Where the first probe begins: the leader's last index when the member was added, and at least
+   * 1.
+   */
   readonly nextIndex: Index;
-  /** It has no vote, in either half. */
+  /** The member votes in neither half. */
   readonly isLearner: boolean;
 }
 
-/** A configuration and, for each of its members, the progress that its leader started from. */
+/** A configuration and the initial progress of each member. */
 export interface Membership {
   readonly configuration: Configuration;
   /** One for each member, ascending by id. */
   readonly progress: readonly MemberProgress[];
 }
 
-/** What became of a change. A rejection leaves everything as it was. */
+/** The result of a change. A rejected change modifies nothing. */
 export type MembershipOutcome =
   | {
       readonly accepted: true;
       readonly membership: Membership;
-      /** Members whose progress begins anew, ascending. */
+      /** Members that get fresh progress, ascending. */
       readonly added: readonly NodeId[];
-      /** Members whose progress is to be dropped, ascending. Who is in `added` as well was removed and came back. */
+      /**
+       * Members whose progress must be dropped, ascending. A member that is also in `added` was
+       * removed and added again.
+       */
       readonly removed: readonly NodeId[];
     }
   | { readonly accepted: false; readonly rejection: ConfigChangeError };

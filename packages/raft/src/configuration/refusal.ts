@@ -1,19 +1,18 @@
 import type { NodeId } from "@octopii/interfaces";
 
 /**
- * Why a membership change, or a configuration read from outside, was not accepted. Stable across
- * releases.
+ * Why a membership change or a decoded configuration was rejected. Stable across releases.
  *
- * - `alreadyJoint`: a joint configuration must be left before anything else can change.
+ * - `alreadyJoint`: the joint configuration must be left before any other change.
  * - `notJoint`: there is no joint configuration to leave.
- * - `noVotersYet`: a joint configuration needs voters to begin with.
- * - `noVotersLeft`: the change would leave nobody to vote.
- * - `jointRequired`: more than one voter would change in one step, so the old and the new majority
+ * - `noVotersYet`: a configuration without voters cannot become joint.
+ * - `noVotersLeft`: the change would remove all voters.
+ * - `jointRequired`: more than one voter would change in one step, so the old and new majorities
  *   might not overlap.
- * - `tooManyMembers`, `tooManyChanges`, `contextTooLong`: over a documented limit.
- * - `invalidNodeId`, `unknownChange`: the request itself is malformed.
- * - `inconsistent`: the parts of a configuration contradict each other.
- * - `unknownVersion`, `malformed`: bytes that are of another format version, or no such record.
+ * - `tooManyMembers`, `tooManyChanges`, `contextTooLong`: a documented limit is exceeded.
+ * - `invalidNodeId`, `unknownChange`: the request is malformed.
+ * - `inconsistent`: the lists of a configuration contradict each other.
+ * - `unknownVersion`, `malformed`: the bytes have an unsupported format version or are invalid.
  */
 export type ConfigChangeErrorCode =
   | "alreadyJoint"
@@ -30,16 +29,16 @@ export type ConfigChangeErrorCode =
   | "unknownVersion"
   | "malformed";
 
-/** A rejection as data: nothing was changed. */
+/** A rejected change, returned as a value. Nothing was modified. */
 export interface ConfigChangeError {
   readonly code: ConfigChangeErrorCode;
-  /** One sentence that names what is wrong and the remedy; for people only. */
+  /** A human-readable description of the problem and its remedy. */
   readonly message: string;
-  /** The nodes that it is about; empty if it is about none in particular. */
+  /** The nodes concerned, if any. */
   readonly nodes: readonly NodeId[];
 }
 
-/** Makes a rejection. */
+/** Creates a {@link ConfigChangeError}. */
 export function refuse(
   code: ConfigChangeErrorCode,
   message: string,

@@ -5,19 +5,20 @@ import { ascending, type Configuration } from "./configuration.js";
 import type { MemberProgress, Membership } from "./membership.js";
 
 /**
- * A member's parts, side by side, so that no combination of steps can leave it in two lists that
- * exclude each other.
+ * A member's roles in one record, so that no sequence of steps can put it in two mutually exclusive
+ * lists.
  */
 interface Member {
   votes: boolean;
   votesOutgoing: boolean;
   learns: "no" | "now" | "afterJoint";
-  /** What it had before the change; null for one whose progress begins anew. */
+  /** Its progress before the change; null if it gets fresh progress. */
   known: MemberProgress | null;
 }
 
 /**
- * A membership taken apart for a change; it is put together again by {@link Roster.toMembership}.
+ * A mutable form of a membership. Apply steps to it, then call
+ * {@link MembershipBuilder.toMembership}.
  */
 export class Roster {
   readonly #members = new Map<NodeId, Member>();
@@ -44,13 +45,13 @@ export class Roster {
     return false;
   }
 
-  /** The voters of now become the outgoing half as well. */
+  /** Copies the current voters into the outgoing half. */
   splitVoters(autoLeave: boolean): void {
     this.#autoLeave = autoLeave;
     for (const member of this.#members.values()) member.votesOutgoing = member.votes;
   }
 
-  /** The outgoing half loses its votes, and whoever was in nothing else is gone. */
+  /** Drops the outgoing half, removing members that have no other role. */
   dropOutgoing(): void {
     this.#autoLeave = false;
     for (const [id, member] of this.#members) {
@@ -83,7 +84,7 @@ export class Roster {
     return { configuration, progress: ids.map((id) => this.#progressOf(id, lastIndex)) };
   }
 
-  /** Members that kept what was known of them. */
+  /** Returns the members that keep their progress. */
   keptMembers(): Set<NodeId> {
     const kept = new Set<NodeId>();
     for (const [id, member] of this.#members) if (member.known !== null) kept.add(id);
@@ -99,8 +100,7 @@ export class Roster {
   #addLearner(id: NodeId): void {
     const member = this.#member(id);
     member.votes = false;
-    // While its old vote counts it cannot be a learner yet: who takes part in decisions must be
-    // treated as a voter.
+    // An outgoing voter still counts towards a quorum, so it cannot become a learner yet.
     member.learns = member.votesOutgoing ? "afterJoint" : "now";
   }
 

@@ -5,15 +5,14 @@ import { type ConfigChangeError, refuse } from "./refusal.js";
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 type List = (typeof lists)[number];
 
-/** Whether `id` can be a node's: a safe integer above 0. */
+/** Whether `id` is a valid node id: a safe integer above 0. */
 export function isNodeId(id: number): boolean {
   return Number.isSafeInteger(id) && id > 0;
 }
 
 /**
- * Checks everything that must hold between the parts of a configuration.
- * @returns null if it is sound, otherwise the first thing wrong. {@link emptyConfiguration} is
- *   sound.
+ * Checks that the lists of a configuration are valid and consistent with each other.
+ * @returns null if it is valid, as {@link emptyConfiguration} is, otherwise the first problem.
  */
 export function validateConfiguration(configuration: Configuration): ConfigChangeError | null {
   for (const name of lists) {
@@ -23,7 +22,7 @@ export function validateConfiguration(configuration: Configuration): ConfigChang
   return checkSize(configuration) ?? checkDisjoint(configuration) ?? checkPhase(configuration);
 }
 
-/** Refuses a configuration with more than {@link maxConfigurationMembers} members. */
+/** Rejects a configuration with more than {@link maxConfigurationMembers} members. */
 export function checkSize(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners } = configuration;
   const members = new Set([...voters, ...votersOutgoing, ...learners]).size;
@@ -33,7 +32,7 @@ export function checkSize(configuration: Configuration): ConfigChangeError | nul
 function tooManyMembers(members: number): ConfigChangeError {
   return refuse(
     "tooManyMembers",
-    `${members} members are too many: remove some, at most ${maxConfigurationMembers} are allowed`,
+    `The configuration has ${members} members, but at most ${maxConfigurationMembers} are allowed: remove some`,
   );
 }
 
@@ -45,13 +44,13 @@ function checkList(configuration: Configuration, name: List): ConfigChangeError 
     if (!isNodeId(id))
       return refuse(
         "invalidNodeId",
-        `${id} in ${name} is no node id: ids are safe integers above 0`,
+        `Invalid node id ${id} in ${name}: ids are safe integers above 0`,
         [id],
       );
     if (id <= previous)
       return refuse(
         "inconsistent",
-        `${name} must be ascending with each id once, but ${id} follows ${previous}`,
+        `${name} must be ascending without duplicates, but ${id} follows ${previous}`,
         [id],
       );
     previous = id;
@@ -63,17 +62,11 @@ function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return (
     refuseAny(common(learners, voters), "are both voters and learners") ??
-    refuseAny(
-      common(learners, votersOutgoing),
-      "are learners though they still vote in the outgoing half",
-    ) ??
-    refuseAny(
-      common(learnersNext, voters),
-      "are to become learners though they are incoming voters",
-    ) ??
+    refuseAny(common(learners, votersOutgoing), "are both learners and outgoing voters") ??
+    refuseAny(common(learnersNext, voters), "are in learnersNext but are incoming voters") ??
     refuseAny(
       learnersNext.filter((id) => !votersOutgoing.includes(id)),
-      "are to become learners later though they are not outgoing voters",
+      "are in learnersNext but are not outgoing voters",
     )
   );
 }
@@ -81,10 +74,10 @@ function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
 function checkPhase(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, autoLeave } = configuration;
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
-    return refuse("inconsistent", "a configuration with members must have a voter among them");
+    return refuse("inconsistent", "A non-empty configuration must have at least one voter");
   }
   if (autoLeave && !isJoint(configuration))
-    return refuse("inconsistent", "only a joint configuration can be left automatically");
+    return refuse("inconsistent", "autoLeave requires a joint configuration");
   return null;
 }
 
@@ -97,7 +90,7 @@ function refuseAny(nodes: readonly NodeId[], complaint: string): ConfigChangeErr
     ? null
     : refuse(
         "inconsistent",
-        `the configuration contradicts itself: ${nodes.join(", ")} ${complaint}`,
+        `Inconsistent configuration: nodes ${nodes.join(", ")} ${complaint}`,
         nodes,
       );
 }

@@ -1,20 +1,23 @@
-/** One thing that an implementation must do. */
+/** One conformance test. */
 export interface ConformanceCase {
   /** The implementation's name and what is tested. */
   readonly name: string;
-  /** Rejects with an `AssertionError` when the implementation does something else. Run one case at a time. */
+  /**
+   * Rejects with an `AssertionError` if the implementation does not conform. Run one case at a
+   * time.
+   */
   run(): Promise<void>;
 }
 
 /** Cases by name. */
 export type CaseTable<Lab> = Readonly<Record<string, (lab: Lab) => Promise<void>>>;
 
-/** What a case works with: it cleans up after itself. */
+/** A test harness that cleans up after its case. */
 export interface Disposable {
   dispose(): Promise<void>;
 }
 
-/** The cases of all `tables`, each with a lab of its own. */
+/** Creates the cases of all `tables`, each with its own harness. */
 export function casesOf<Lab extends Disposable>(
   name: string,
   tables: readonly CaseTable<Lab>[],
@@ -30,7 +33,7 @@ export function casesOf<Lab extends Disposable>(
           await body(lab);
           failed = false;
         } finally {
-          // The case's own failure says more than what follows from it.
+          // A cleanup error must not hide the case's own failure.
           await (failed ? lab.dispose().catch(() => undefined) : lab.dispose());
         }
       },

@@ -1,5 +1,6 @@
 /**
- * What every `LogStorage`, `SnapshotStorage` and `StateMachine` must do, as cases for any test runner; and all ports in memory.
+ * Conformance suites for `LogStorage`, `SnapshotStorage` and `StateMachine` that work with any test
+ * runner, and in-memory implementations of all of a node's dependencies.
  *
  * @packageDocumentation
  */

@@ -3,14 +3,14 @@ import type { Entry, EntryKind, HardState, SnapshotMetadata } from "../types.js"
 
 const kinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/** Bytes that differ from place to place, and from those of another seed. */
+/** Returns bytes that vary by position and by seed. */
 export function sampleBytes(length: number, seed: number): Uint8Array {
   return inLargerBuffer(
     Uint8Array.from({ length }, (_, at) => (at * 31 + seed * 101 + (at >>> 8)) & 0xff),
   );
 }
 
-/** A copy as a follower gets it: amid other bytes, those of its frame, at an offset that is no multiple of anything. */
+/** Copies `bytes` to an unaligned offset in a larger buffer, as in a follower's network frame. */
 export function inLargerBuffer(bytes: Uint8Array): Uint8Array {
   const [before, behind] = [13, 5];
   const frame = new Uint8Array(before + bytes.length + behind).fill(0xa5);
@@ -18,7 +18,7 @@ export function inLargerBuffer(bytes: Uint8Array): Uint8Array {
   return frame.subarray(before, before + bytes.length);
 }
 
-/** Entries `[from, to]` of one term; data of all sizes from none to `bytes`, and every kind. */
+/** Entries `[from, to]` of one term, of every kind and with data sizes from 0 to `bytes`. */
 export function sampleEntries(from: number, to: number, term: number, bytes = 40): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, at) => {
     const index = from + at;
@@ -27,7 +27,7 @@ export function sampleEntries(from: number, to: number, term: number, bytes = 40
   });
 }
 
-/** Entries `[from, to]` of which each has exactly `bytes` of data. */
+/** Entries `[from, to]` with exactly `bytes` of data each. */
 export function entriesOf(bytes: number, from: number, to: number, term = 1): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, at) => {
     const index = from + at;
@@ -60,7 +60,7 @@ const settled: Configuration = {
   autoLeave: false,
 };
 
-/** Every other one in the midst of a change of the membership. */
+/** Snapshot metadata. Even indexes have a joint configuration. */
 export function sampleSnapshot(index: number, term: number): SnapshotMetadata {
   return { index, term, configuration: index % 2 === 0 ? joint : settled };
 }

@@ -8,29 +8,24 @@ import type { Replica } from "./replica.js";
 import { announceLeadership } from "./replication.js";
 import { stalledPart } from "./stall.js";
 
-/**
- * How a campaign began: `timeout` asks for pre-votes if so configured, `transfer` is the old
- * leader's wish.
- */
+/** `timeout` starts with a pre-vote if configured. `transfer` is requested by the old leader. */
 export type CampaignKind = "timeout" | "transfer";
 
 /**
- * After so many campaigns without a leader, a node asks for pre-votes though they are switched off.
- * One that has missed a change of the membership may never win; if its timer is the quicker one it
- * is first in every term, and keeps out the only one who could. Split votes rarely take more.
+ * After this many failed elections a node uses pre-vote even if it is disabled. A node that missed
+ * a membership change may be unable to win, and if its timer is faster it would preempt the only
+ * electable node in every term. Split votes rarely take more rounds.
  */
 const maxFailedElections = 3;
 
 /**
- * Starts a campaign, unless this node may not lead. Source: Raft §5.2, thesis §9.6 for the
- * pre-vote.
- * @param isOrdered - somebody said so: the leader, or who runs this node. Otherwise it was the
- *   election timer.
+ * Starts a campaign if this node is eligible. Source: Raft §5.2; pre-vote: thesis §9.6.
+ * @param isForced - the leader or the application requested it, rather than the election timer.
  */
 export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean): void {
   const obstacle = obstacleTo(raft, kind);
-  // Whatever else keeps it from campaigning, be it that it has no vote yet: the change may be what
-  // ends that.
+  // Remember the request regardless of the obstacle: the change may be the one that makes this node
+  // a voter.
   raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null)
     return raft.trace({ type: "campaignSkipped", obstacle, term: raft.currentTerm });
@@ -47,59 +42,53 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
 }
 
 /**
- * Whoever runs this node has it campaign. What is under way goes on as ordered: begun anew each
- * time, it would never come to its end.
+ * Handles the application's request to campaign. A running campaign continues as a forced one,
+ * because restarting it on every request could keep it from finishing.
  */
 export function requestCampaign(raft: Replica): void {
   if (isCampaigning(raft)) raft.isCampaignOrdered = true;
   else campaign(raft, "timeout", true);
 }
 
-/**
- * More is applied: a change in the log may have been all that kept this node from what its leader
- * told it to do.
- */
+/** Retries a campaign that the leader requested and an unapplied change had blocked. */
 export function campaignIfTold(raft: Replica): void {
   if (raft.isToldToCampaign && !hasUnappliedChange(raft, raft.log.lastIndex))
     campaign(raft, "transfer", true);
 }
 
-/** What keeps this node from campaigning; null for nothing. */
+/** Returns the reason why this node cannot campaign, or null. */
 function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null {
   if (raft.role === "leader") return "leader";
   if (!raft.isVoter) return "notVoter";
   if (raft.log.restoringIndex !== 0) return "restoring";
   if (stalledPart(raft) !== null) return "stalled";
-  // Our own vote must not depose a leader whose lease rests on our shield, whoever told us to
-  // campaign; only that leader itself may.
+  // The leader's lease relies on this node not voting, even for itself. Only a transfer overrides
+  // that.
   if (kind !== "transfer" && raft.config.leaseReads && isShielding(raft)) return "inLease";
-  // Its leader's word may overtake the news of what is committed. Learned later, from the voters,
-  // that would end the campaign in its middle; so the word stands until it is applied.
+  // TimeoutNow may overtake the commit index. Learning of a committed change from the voters would
+  // abort the campaign, so a transfer waits until every change in the log is applied.
   const { committedIndex, lastIndex } = raft.log;
   return hasUnappliedChange(raft, kind === "transfer" ? lastIndex : committedIndex)
     ? "unappliedChange"
     : null;
 }
 
-/** Whether the election timer drives this node at all. */
+/** Whether an election timeout may start a campaign on this node. */
 export function mayCampaign(raft: Replica): boolean {
   return (
     (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && raft.log.restoringIndex === 0
   );
 }
 
-/**
- * Whether it campaigns because somebody said so. It goes on with that, however often it must ask:
- * whoever shields a leader does not answer.
- */
+/** A forced campaign keeps retrying, because voters inside a leader's lease do not respond. */
 const isUnderOrders = (raft: Replica): boolean => raft.isCampaignOrdered && isCampaigning(raft);
 
 const isCampaigning = ({ role }: Replica): boolean =>
   role === "preCandidate" || role === "candidate";
 
 /**
- * Switches the election timer's campaigns on or off. One that it has begun ends with it; one that
- * was ordered goes on.
+ * Enables or disables timer-driven campaigns. Disabling aborts a running campaign unless it was
+ * forced.
  */
 export function enableElection(raft: Replica, isEnabled: boolean): void {
   raft.isElectionEnabled = isEnabled;
@@ -137,9 +126,8 @@ function askForPreVotes(raft: Replica): void {
 function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
   raft.becomeCandidate();
   const term = raft.currentTerm;
-  // Both our vote and our request are promises. The request says how far our log reaches and that
-  // this term is ours; a crash that took either back could have us elected on the strength of what
-  // we no longer hold.
+  // Both the self-vote and the requests wait for the write. A request states this node's term and
+  // log position, and if a crash lost either, it could be elected on entries that it no longer has.
   raft.promise({
     type: "RequestVoteResponse",
     group: raft.group,
@@ -178,9 +166,9 @@ function forEachOtherVoter(raft: Replica, visit: (id: NodeId) => void): void {
 }
 
 /**
- * A voter that heard from a leader lately refuses to depose it. So does one that just started where
- * leases are in use: it may have heard from one before. Source: Raft §6, last paragraph; thesis
- * §4.2.3.
+ * Whether to ignore a vote request because a leader was in contact recently. With `leaseReads` this
+ * also holds just after startup, since the previous process may have been in contact. Source: Raft
+ * §6, last paragraph; thesis §4.2.3.
  */
 export function isShieldingLeader(raft: Replica, message: RequestVote | PreVote): boolean {
   if (message.type === "RequestVote" && message.leadershipTransfer) return false;
@@ -191,7 +179,7 @@ function isShielding(raft: Replica): boolean {
   return shieldTicks(raft) > 0;
 }
 
-/** For how many ticks more this node shields a leader; not above 0 if it does not. */
+/** Ticks until this node may vote against the current leader. Not positive if it already may. */
 export function shieldTicks(raft: Replica): number {
   const shielded =
     raft.config.checkQuorum && raft.leaderId !== 0
@@ -201,21 +189,21 @@ export function shieldTicks(raft: Replica): number {
 }
 
 /**
- * A follower is about to leave its term. A lease may rest on its shield all the same, and the lease
- * knows nothing of the later term.
+ * Carries the remaining lease into the next term. The old leader does not know of that term and may
+ * still serve lease reads.
  */
 export function keepShield(raft: Replica): void {
   if (raft.config.leaseReads && raft.role === "follower") raft.olderShieldTicks = shieldTicks(raft);
 }
 
-/** What we tell with every ballot: see the messages. */
+/** The commit position included in every vote request and response. */
 function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term } {
   return { commitIndex: log.committedIndex, commitTerm: log.termAt(log.committedIndex) };
 }
 
 /**
- * Someone else's ballot tells what is committed, and the logs match there: so it is here. A change
- * among it ends our campaign.
+ * Adopts the commit index of a vote message if the logs match there. A newly committed membership
+ * change aborts this node's campaign.
  */
 export function learnCommit(
   raft: Replica,
@@ -236,8 +224,8 @@ export function learnCommit(
 }
 
 /**
- * Whether a candidate, or who would be one, holds all that this node knows to be committed, or may
- * have helped to commit.
+ * Whether the candidate has every entry that this node knows to be committed or may have helped to
+ * commit.
  */
 function holdsEnough(
   raft: Replica,
@@ -257,7 +245,7 @@ export function handleRequestVote(raft: Replica, message: RequestVote): void {
   raft.votedFor = message.from;
 }
 
-/** Tells a candidate whether it has our vote, and of our term, once both are written. */
+/** Responds to a vote request once the vote and the term are durable. */
 export function answerVote(raft: Replica, message: RequestVote, granted: boolean): void {
   traceVote(raft, "vote", message, granted);
   const { group, id: from, currentTerm: term } = raft;
@@ -283,8 +271,8 @@ export function handlePreVote(raft: Replica, message: PreVote): void {
 }
 
 /**
- * A rejection carries our own term, so that a candidate from the past catches up; a grant echoes the
- * asked-for one.
+ * A rejection carries this node's term so that a stale candidate catches up. A grant echoes the
+ * requested term.
  */
 export function answerPreVote(raft: Replica, message: PreVote, granted: boolean): void {
   traceVote(raft, "preVote", message, granted);
@@ -332,15 +320,15 @@ export function handleVoteResponse(
         ? "RequestVoteResponse"
         : null;
   if (message.type !== expected) return raft.drop(message, "unexpected");
-  // A grant echoes the term that was asked about. One for an earlier question says nothing of this
-  // one: nobody else may have been asked yet.
+  // A grant echoes the requested term, so a grant from an earlier pre-vote does not count for this
+  // one.
   if (
     message.type === "PreVoteResponse" &&
     message.granted &&
     message.term !== raft.currentTerm + 1
   )
     return raft.drop(message, "staleTerm");
-  // The first answer of a voter stands; repetitions change nothing.
+  // Only a voter's first response counts.
   if (!raft.votes.has(message.from)) raft.votes.set(message.from, message.granted);
   traceCount(raft, message);
   const result = raft.quorumVote((id) => raft.votes.get(id));
@@ -351,7 +339,7 @@ export function handleVoteResponse(
   announceLeadership(raft);
 }
 
-/** Counts the votes of all who were asked, whether they are voters any more or not. */
+/** Traces the tally of all responses, including those from former voters. */
 function traceCount(raft: Replica, message: RequestVoteResponse | PreVoteResponse): void {
   let grantedCount = 0;
   for (const granted of raft.votes.values()) if (granted) grantedCount++;
@@ -367,8 +355,8 @@ function traceCount(raft: Replica, message: RequestVoteResponse | PreVoteRespons
 }
 
 /**
- * As a follower, forgets who leads. Refused where leases are in use: our shield is what a lease
- * rests on.
+ * Makes a follower forget its leader. Does nothing with `leaseReads`, because the lease relies on
+ * followers remembering.
  */
 export function forgetLeader(raft: Replica): void {
   if (raft.role !== "follower" || raft.leaderId === 0 || raft.config.leaseReads) return;

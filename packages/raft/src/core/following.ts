@@ -10,19 +10,21 @@ import { hasUnappliedChange, switchTo } from "./membership.js";
 import { heedCommit, untold } from "./newcomer.js";
 import type { Replica } from "./replica.js";
 
-/** A follower takes entries, or says where the logs may match. Source: Raft §5.3. */
+/**
+ * Appends the leader's entries, or responds with a hint of where the logs may match. Source: Raft
+ * §5.3.
+ */
 export function handleAppendEntries(raft: Replica, message: AppendEntries): void {
   const { log } = raft;
   heedCommit(raft, message.leaderCommit);
-  // The sender is behind on what we have committed: tell it, so that it goes on from there.
+  // These entries are already committed here, so let the leader continue from the commit index.
   if (message.prevLogIndex < log.committedIndex)
     return acknowledge(raft, message.from, log.committedIndex);
   if (!log.matches(message.prevLogIndex, message.prevLogTerm)) return reject(raft, message);
   const fresh = firstNewEntry(raft, message.entries);
   const conflict = message.entries[fresh];
   if (conflict !== undefined) {
-    // We could not tell who belongs to the group once it is committed; so we don't help to commit
-    // it.
+    // Do not help to commit a membership change that this node cannot decode.
     if (message.entries.some(isOfLaterVersion)) return raft.drop(message, "unknownFormat");
     if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");
     if (conflict.index <= log.lastIndex) replaceFrom(raft, conflict);
@@ -40,7 +42,9 @@ function isOfLaterVersion({ kind, data }: Entry): boolean {
   return !decoded.accepted && decoded.rejection.code === "unknownVersion";
 }
 
-/** Position in `entries` of the first one that our log lacks or contradicts. */
+/**
+ * Returns the position of the first entry that is missing from the local log or conflicts with it.
+ */
 function firstNewEntry(raft: Replica, entries: readonly Entry[]): number {
   let position = 0;
   for (const entry of entries) {
@@ -50,7 +54,7 @@ function firstNewEntry(raft: Replica, entries: readonly Entry[]): number {
   return position;
 }
 
-/** Removes our entries from that of `conflict` on. */
+/** Truncates the local log at the conflicting entry. */
 function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
   const { durableIndex, lastIndex } = raft.log;
   raft.trace({
@@ -66,10 +70,7 @@ function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
   raft.changesAhead = raft.changesAhead.filter((ahead) => ahead < index);
 }
 
-/**
- * The response waits for this step's write, so it never acknowledges an entry that a crash could
- * take back.
- */
+/** The response waits for this step's write (invariant: persist before acknowledging). */
 export function acknowledge(raft: Replica, to: NodeId, index: Index): void {
   const { group, id: from, currentTerm: term } = raft;
   raft.promise({
@@ -111,8 +112,7 @@ function reject(raft: Replica, message: AppendEntries): void {
 }
 
 export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
-  // An honest leader never tells of more than we acknowledged; a confused one must not bring us
-  // down.
+  // A correct leader never exceeds the acknowledged index. A faulty one must not crash this node.
   if (message.commitIndex > raft.log.lastIndex) {
     tellOfLoss(raft, message);
     return raft.drop(message, "malformed");
@@ -128,7 +128,7 @@ export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
     term,
     readRound: message.readRound,
   } as const;
-  // Whoever replays the log may pass through configurations in which its id had a vote.
+  // A learner that replays the log may pass through old configurations in which its id was a voter.
   const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
   raft.send(
     mayBeLearner
@@ -155,19 +155,19 @@ function tellOfLoss(
 }
 
 /**
- * A follower takes a snapshot in the place of its log, or says how far it is without. Source: Raft
+ * Replaces the log with a snapshot if needed, and acknowledges the resulting index. Source: Raft
  * §7.
  */
 export function handleInstallSnapshot(raft: Replica, message: InstallSnapshot): void {
   const { from, snapshot } = message;
   const accepted = restoreSnapshot(raft, snapshot);
-  // What a newcomer acknowledges may earn it a vote, so it has to know from when on it may use
-  // that: the next append tells.
+  // An acknowledgement may get a joining node promoted, so it must first learn
+  // `nonVotingUntilIndex` from an append.
   if (raft.nonVotingUntilIndex === untold) return;
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
 
-/** A stale or repeated snapshot changes nothing. @returns whether it took the place of the log. */
+/** Ignores stale and duplicate snapshots. @returns whether the snapshot replaced the log. */
 function restoreSnapshot(raft: Replica, snapshot: SnapshotMetadata): boolean {
   const { log } = raft;
   const ignored = (): false => {
@@ -176,11 +176,10 @@ function restoreSnapshot(raft: Replica, snapshot: SnapshotMetadata): boolean {
   };
   if (snapshot.index <= log.committedIndex) return ignored();
   const outcome = restoreMembership(snapshot.configuration, snapshot.index);
-  // It may be older than the change that added us: that change follows in the log, and until it is
-  // applied we have no vote.
+  // The snapshot need not list this node: the change that adds it may follow in the log.
   if (!outcome.accepted) return ignored();
   if (log.matches(snapshot.index, snapshot.term)) {
-    // We hold all of it already: no need to start over.
+    // The log already contains the snapshot's entries.
     raft.trace({ type: "snapshot", phase: "fastForwarded", snapshot });
     raft.commitTo(snapshot.index);
     return false;

@@ -1,9 +1,11 @@
 import type { Index } from "../types.js";
 
-/** What a new ring holds; it doubles while it has to, up to the limit. */
+/** The initial capacity of the ring. It doubles as needed. */
 const initialSize = 16;
 
-/** Append messages that a follower has not acknowledged: a ring of their last indexes, bounded by count and bytes. */
+/**
+ * A follower's unacknowledged appends: a ring of their last indexes, bounded by count and bytes.
+ */
 export class Inflights {
   readonly #maxCount: number;
   readonly #maxBytes: number;
@@ -13,7 +15,10 @@ export class Inflights {
   #count = 0;
   #bytes = 0;
 
-  /** @param maxCount - at least 1. @param maxBytes - a message over it is still sent when nothing else is in flight. */
+  /**
+   * @param maxCount - at least 1.
+   * @param maxBytes - a larger message is still sent when nothing else is in flight.
+   */
   constructor(maxCount: number, maxBytes: number) {
     this.#maxCount = maxCount;
     this.#maxBytes = maxBytes;
@@ -30,7 +35,7 @@ export class Inflights {
     return this.#count >= this.#maxCount || this.#bytes >= this.#maxBytes;
   }
 
-  /** Notes a message that ends with `lastIndex` and carries `bytes` of data. */
+  /** Records a message that ends at `lastIndex` and carries `bytes` of data. */
   add(lastIndex: Index, bytes: number): void {
     if (this.#count === this.#lastIndexes.length) this.#grow();
     const slot = (this.#start + this.#count) % this.#lastIndexes.length;
@@ -40,7 +45,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index` was acknowledged. */
+  /** Frees the messages acknowledged up to `index`. */
   freeThrough(index: Index): void {
     while (this.#count > 0 && (this.#lastIndexes[this.#start] as Index) <= index) {
       this.#bytes -= this.#sizes[this.#start] as number;

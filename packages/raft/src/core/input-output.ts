@@ -13,126 +13,118 @@ export interface FetchedEntries {
   readonly peer: NodeId;
   /** The request's `from`. */
   readonly from: Index;
-  /**
-   * Contiguous from `from`; empty if storage no longer has them, which makes the core ask again
-   * later.
-   */
+  /** Contiguous from `from`. Empty if storage no longer has them; the core then retries later. */
   readonly entries: readonly Entry[];
 }
 
-/** What the state machine has done with the last {@link ApplyRange}. */
+/** Reports that the state machine has applied the last {@link ApplyRange}. */
 export interface Applied {
   /** Everything up to here was applied. */
   readonly index: Index;
   /**
-   * The entries of kind `configuration` and `bootstrap` among what was applied, in order; they take
-   * effect now (RULE 6 of the design).
+   * The applied `configuration` and `bootstrap` entries, in order (invariant: membership takes
+   * effect when applied).
    */
   readonly configurations: readonly Entry[];
 }
 
-/** A wish to change the membership. */
+/** A request to change the membership. */
 export interface ChangeRequest {
   readonly change: ConfigurationChange;
   /**
-   * Refuse the change if a quorum of the voters that it leaves has not been heard of lately, or
-   * stores nothing: the group could not commit anything then, not even the change back.
+   * Reject the change unless a quorum of the resulting voters is active and storing entries.
+   * Otherwise the group could commit nothing, not even a change back.
    */
   readonly mustKeepQuorum: boolean;
-  /**
-   * Adding a voter as a learner leaves it its vote, and only brings the context. Default: it is
-   * demoted.
-   */
+  /** `addLearner` on a voter only delivers the context. By default it demotes the voter. */
   readonly mustKeepVotes?: boolean;
-  /** Refuse the change if one whom it names is no member: a removal may have come before it. */
+  /** Reject the change if it names a non-member, for example after a concurrent removal. */
   readonly mustBeMembers?: boolean;
   /**
-   * Refuse the change if one whom it gives a vote has it already: a replacement would then leave a
-   * voter less.
+   * Reject the change if it promotes an existing voter, since a replacement would then lose a
+   * voter.
    */
   readonly mustGainVotes?: boolean;
 }
 
-/** What became of the snapshot that a follower was sent. */
+/** The result of sending a snapshot to a follower. */
 export interface SnapshotReport {
   readonly peer: NodeId;
-  /**
-   * False: it could not be delivered, or the follower could not take it; the leader tries again.
-   */
+  /** False if delivery failed or the follower rejected it. The leader then retries. */
   readonly delivered: boolean;
 }
 
-/** A read that wants an index from which it is linearizable. */
+/** A request for the index at which a read is linearizable. */
 export interface ReadRequest {
-  /** The caller's own, and never used before by any process of this node. */
+  /** Chosen by the caller. Must be unique for this node, also across restarts. */
   readonly id: number;
-  /** A valid lease will do; without one it is confirmed by a quorum all the same. */
+  /** Use the leader's lease if it is valid. Otherwise a quorum confirms the read. */
   readonly lease: boolean;
 }
 
 /**
- * Everything that happened to a replica since the last step. The core takes the parts in the order
- * of the fields, so a turn's outcome does not depend on the order in which its events came in. A
- * field that is `undefined` is one that is left out.
+ * Everything that happened to a node since the last step. The core processes the fields in
+ * declaration order, so the result does not depend on the arrival order of events. `undefined` is
+ * the same as an omitted field.
  */
 export interface RaftInput {
   /**
-   * Time on this node's monotonic clock, in ticks, fractions included. Only leases depend on it: in
-   * a step without it, nothing is read by lease, and no lease begins.
+   * This node's monotonic clock in fractional ticks. Only leases use it: a step without it neither
+   * starts a lease nor serves a lease read.
    */
   readonly now?: number | undefined;
   /** The highest `LogWrite.sequence` that is now on stable storage, all earlier ones included. */
   readonly durableSequence?: number | undefined;
   readonly applied?: Applied | undefined;
   /**
-   * The state machine has finished a batch of a range that it is still at, or taken a chunk of a
-   * snapshot: it works, however long that takes.
+   * The state machine made progress: it finished part of a range or consumed a snapshot chunk.
+   * Resets stall detection.
    */
   readonly isApplying?: boolean | undefined;
   /**
-   * The state machine holds the snapshot of this index, which a {@link LogWrite} carried. What was
-   * applied comes from before it.
+   * The state machine has restored the snapshot with this index from a {@link LogWrite}. Any
+   * `applied` in the same input predates it.
    */
   readonly restoredIndex?: Index | undefined;
   /**
-   * A snapshot of our own is safe in storage, and followers may be sent it. Its index was applied,
-   * and is durable in the log.
+   * A local snapshot is stored and may be sent to followers. Its index is applied and durable in
+   * the log.
    */
   readonly snapshot?: SnapshotMetadata | undefined;
   /**
-   * Forget entries up to here; storage may drop them after this step. At or below the index of
+   * Discard entries up to here; storage may drop them after this step. At most the index of
    * `snapshot`.
    */
   readonly compactTo?: Index | undefined;
   readonly fetched?: readonly FetchedEntries[] | undefined;
   readonly messages?: readonly Message[] | undefined;
-  /** Ticks of the clock that have passed. */
+  /** The number of elapsed ticks. */
   readonly ticks?: number | undefined;
   /**
-   * Somebody waits for the group: it must not be quiescent. Proposals, reads, orders and
-   * unreachable peers say so by themselves.
+   * A caller is waiting, so the group must not be quiescent. Proposals, reads, control requests and
+   * unreachable peers imply this.
    */
   readonly wake?: boolean | undefined;
   /** Peers that the network failed to reach. */
   readonly unreachable?: readonly NodeId[] | undefined;
   readonly snapshotReports?: readonly SnapshotReport[] | undefined;
-  /** Campaign now, whatever the timers say; anew, if a campaign is under way. */
+  /** Campaign now regardless of the timers, restarting any running campaign. */
   readonly campaign?: boolean | undefined;
-  /** The same, except that a campaign which is under way goes on. */
+  /** Like `campaign`, but a running campaign continues. */
   readonly requestCampaign?: boolean | undefined;
-  /** Whether silence makes this node campaign, from now on. A new core does. */
+  /** Enables or disables campaigning on election timeout. Initially enabled. */
   readonly enableElection?: boolean | undefined;
   /**
-   * As a follower, forget who leads: the next election need not wait until the leader's shield has
-   * expired.
+   * Makes a follower forget its leader, so that it can vote without waiting for the lease to
+   * expire.
    */
   readonly forgetLeader?: boolean | undefined;
-  /** Hand leadership to this voter. */
+  /** Transfer leadership to this voter. */
   readonly transferTo?: NodeId | undefined;
   /** Commands to append, in order. Ownership passes to the log. */
   readonly proposals?: readonly Uint8Array[] | undefined;
   readonly change?: ChangeRequest | undefined;
-  /** Reads that nobody waits for any more. */
+  /** Ids of reads that no caller is waiting for any more. */
   readonly abandonedReads?: readonly number[] | undefined;
   readonly reads?: readonly ReadRequest[] | undefined;
 }
@@ -146,29 +138,28 @@ export interface LogWrite {
   readonly sequence: number;
   /** Present when it changed. */
   readonly hardState: HardState | null;
-  /** Takes the place of the whole log; `entries` follow it. Its data is in storage already. */
+  /** Replaces the whole log; `entries` follow it. Its data is already stored. */
   readonly snapshot: SnapshotMetadata | null;
   readonly entries: readonly Entry[];
   /**
-   * Nothing needs a flush: the hard state holds just a new commit index, or messages only wait for
-   * earlier writes.
+   * Needs no fsync: only the commit index changed, or messages are only waiting for earlier writes.
    */
   readonly lazy: boolean;
   /**
-   * Something follows as soon as this is durable, so the report is worth a step of its own.
-   * Otherwise it may go with the next input, whenever there is one.
+   * The core has work to do once this write is durable, so report it in a step of its own.
+   * Otherwise the report may wait for the next input.
    */
   readonly awaited: boolean;
   /**
-   * The messages that depend on this write, for whoever wants to watch. The core sends them itself,
-   * in the output of the step that reports the write durable; a driver has nothing to do with them.
+   * The messages waiting for this write, for information only. The core outputs them in the step
+   * that reports the write durable.
    */
   readonly releases: readonly Message[];
 }
 
 /**
- * What became of the input's proposals: the first `count` are at
- * `[firstIndex, firstIndex + count)`, the rest were refused.
+ * The first `count` proposals were appended at `[firstIndex, firstIndex + count)`. The rest were
+ * rejected.
  */
 export interface ProposalResult {
   readonly count: number;
@@ -178,9 +169,9 @@ export interface ProposalResult {
 }
 
 /**
- * Why a change was not proposed. `changePending`: an earlier one is not applied yet. `waking`: who
- * works is not known yet, right after an election or a quiescence; ask again after a tick. The last
- * three: see {@link ChangeRequest}.
+ * Why a change was not proposed. `changePending`: an earlier change is not applied yet. `waking`:
+ * just after an election or quiescence it is unknown which voters are active; retry after a tick.
+ * For the last three see {@link ChangeRequest}.
  */
 export type ChangeRejection =
   | ProposalRejection
@@ -192,8 +183,8 @@ export type ChangeRejection =
   | "alreadyVoter";
 
 /**
- * What became of the input's change. Accepted means appended; it takes effect when it is applied,
- * unless another leader's entry replaces it.
+ * The result of the input's change. Accepted means appended: it takes effect when applied, unless
+ * another leader overwrites it.
  */
 export type ChangeResult =
   | { readonly accepted: true; readonly index: Index; readonly term: Term }
@@ -204,9 +195,9 @@ export type ChangeResult =
 export interface ApplyRange {
   readonly from: Index;
   readonly to: Index;
-  /** The entries, or null when they are only on disk: the driver reads them. */
+  /** The entries, or null if the driver must read them from storage. */
   readonly entries: readonly Entry[] | null;
-  /** The next range comes as soon as this one was reported. */
+  /** Another range follows as soon as this one is reported applied. */
   readonly hasNext: boolean;
 }
 
@@ -218,14 +209,14 @@ export interface FetchRequest {
   readonly maxBytes: number;
 }
 
-/** A read may be served once `index` is applied, unless it was refused. */
+/** Unless rejected, the read may be served once `index` is applied. */
 export type ReadReady =
   | { readonly id: number; readonly index: Index; readonly rejection: null }
   | { readonly id: number; readonly index: null; readonly rejection: ReadRejection };
 
 /**
- * All that a step wants done. Messages that depend on a write are not in here: they appear in a
- * later output, when `durableSequence` has reported that write. So a driver cannot promise what is
+ * The work resulting from a step. Messages that depend on a write appear only in a later output,
+ * once `durableSequence` reports that write. A driver therefore cannot acknowledge anything that is
  * not durable.
  */
 export interface RaftOutput {
@@ -241,13 +232,13 @@ export interface RaftOutput {
   readonly changed: ChangeResult | null;
   readonly reads: readonly ReadReady[];
   /**
-   * A new commit index waits for the next step, to go with its entries: let there be one soon, in
-   * the next turn of the event loop.
+   * A new commit index is waiting to be sent with the next step's entries. Step again in the next
+   * event loop turn.
    */
   readonly commitBroadcastPending: boolean;
 }
 
-/** A replica's own view of its group. Cheap to make; nothing in it changes later. */
+/** An immutable view of a node's state. Cheap to create. */
 export interface RaftStatus {
   readonly id: NodeId;
   readonly role: Role;
@@ -261,20 +252,20 @@ export interface RaftStatus {
   readonly durableIndex: Index;
   readonly commitIndex: Index;
   readonly appliedIndex: Index;
-  /** The newest snapshot that followers can be sent; 0 for none. */
+  /** The index of the newest snapshot available to followers; 0 for none. */
   readonly snapshotIndex: Index;
-  /** What is in effect here. */
+  /** The configuration in effect on this node. */
   readonly configuration: Configuration;
   /**
-   * The index of the entry, or snapshot, that it comes from; 0 for the founders' until their entry
-   * is applied.
+   * The index of the entry or snapshot that set `configuration`; 0 until the bootstrap entry is
+   * applied.
    */
   readonly configurationIndex: Index;
-  /** Whom a leader is handing over to; 0 for nobody. */
+  /** The target of a leadership transfer in progress; 0 for none. */
   readonly transferTarget: NodeId;
-  /** Its clocks stand still: see `quiesceTicks`. */
+  /** The node's timers are stopped; see `quiesceTicks`. */
   readonly isQuiescent: boolean;
-  /** On the leader: what it knows of each member, itself included; otherwise empty. */
+  /** On the leader, the progress of each member including itself. Otherwise empty. */
   readonly progress: readonly PeerProgress[];
 }
 
@@ -285,24 +276,26 @@ export interface RaftStatus {
  */
 export type ReplicationState = "probe" | "replicate" | "snapshot";
 
-/** What a leader knows of one member. */
+/** The leader's view of one member. */
 export interface PeerProgress {
   readonly id: NodeId;
   readonly isLearner: boolean;
   readonly matchIndex: Index;
   readonly nextIndex: Index;
   readonly state: ReplicationState;
-  /** It answered since the last check of the quorum. */
+  /** The member has responded since the last quorum check. */
   readonly recentlyActive: boolean;
-  /** Nothing is sent until it answers, or its snapshot has arrived or failed. */
+  /** Replication is paused until the member responds or its snapshot arrives or fails. */
   readonly paused: boolean;
-  /** The snapshot that is on its way to it; 0 for none. */
+  /** The index of the snapshot being sent; 0 for none. */
   readonly pendingSnapshot: Index;
-  /** Appends with entries that it has not answered. */
+  /** The number of unacknowledged non-empty appends. */
   readonly inflight: number;
   readonly isInflightFull: boolean;
-  /** Of a learner: how far its state machine is, by its last answer to a heartbeat. */
+  /** Learners only: the state machine progress in the last heartbeat response. */
   readonly applyProgress?: ApplyProgress;
-  /** With `work`: how many heartbeats of this leader it has answered. */
+  /**
+   * Present with `applyProgress`: the number of heartbeat responses that this leader has received.
+   */
   readonly heartbeats?: number;
 }

@@ -1,10 +1,14 @@
-/** Rounds that are kept until they are confirmed. They lie so far apart that one which is forgotten could not extend the lease any more. */
+/**
+ * The maximum number of unconfirmed rounds kept. They are spaced so that an evicted round could no
+ * longer extend the lease.
+ */
 const maxRounds = 64;
 
 /**
- * A leader's lease: while it lasts, no rival can have been elected, because a quorum that heard from us refuses to vote. It begins when a
- * heartbeat round was *sent*, and is shorter than the shield by a tick, whose phase we don't know, and by what clocks may differ.
- * Source: Raft dissertation §6.4.1; times are in ticks of our own clock.
+ * A leader's read lease. While it lasts no other leader can be elected, because a quorum ignores
+ * vote requests. It starts when a heartbeat round is *sent*. It is shorter than the election
+ * timeout by one tick, whose phase is unknown, and by the allowed clock drift. Times are in local
+ * ticks. Source: thesis §6.4.1.
  */
 export class Lease {
   readonly #lengthTicks: number;
@@ -17,7 +21,8 @@ export class Lease {
   }
 
   sent(round: number, now: number): void {
-    // Reads may begin thousands of rounds within one round trip. The one before says almost as much, and is confirmed by the same answers.
+    // Reads may start thousands of rounds per round trip. The previous round gives almost the same
+    // lease and is confirmed by the same responses.
     const last = this.#sentAt[this.#sentAt.length - 1];
     if (last !== undefined && now - last < this.#lengthTicks / maxRounds) return;
     if (this.#rounds.length === maxRounds) {
@@ -28,7 +33,7 @@ export class Lease {
     this.#sentAt.push(now);
   }
 
-  /** A quorum has answered `round`, and so all before it. */
+  /** A quorum has confirmed `round`, and therefore all earlier rounds. */
   confirmed(round: number): void {
     let count = 0;
     while (count < this.#rounds.length && (this.#rounds[count] as number) <= round) count++;

@@ -21,10 +21,10 @@ import { broadcastAppend, broadcastEntries } from "./sending.js";
 import { abortTransfer } from "./transfer.js";
 
 /**
- * Whether a committed change is not in effect here yet. Such a node could win an election by a
- * quorum that counts no more, so it waits. What a restart brought counts as a change until it is
- * applied: nobody has looked inside. Source: RULE 6 of the design.
- * @param upTo - where the entries end that are taken for committed.
+ * Whether a committed change is not yet in effect here. Such a node must not campaign, because it
+ * could win with an obsolete quorum. Entries loaded at startup have not been inspected, so they
+ * count as changes until applied (invariant: membership takes effect when applied).
+ * @param upTo - treat the entries up to this index as committed.
  */
 export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committedIndex): boolean {
   const { appliedIndex } = raft.log;
@@ -33,8 +33,8 @@ export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committ
 }
 
 /**
- * What is to stand in the log for a request. Who votes is known only now: when it was made, a
- * promotion may still have been under way.
+ * Returns the change to append for a request. `mustKeepVotes` is resolved only now because a
+ * promotion may have been pending when the request was made.
  */
 export function changeFor(
   { configuration }: Replica,
@@ -51,7 +51,7 @@ export function changeFor(
   };
 }
 
-/** Why a change cannot be carried out, or should not be; null for nothing. Changes nothing. */
+/** Returns the reason to reject a change, or null. Has no side effects. */
 export function judgeChange(
   raft: Replica,
   request: ChangeRequest,
@@ -61,12 +61,18 @@ export function judgeChange(
       ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId))
       : undefined;
   if (stranger !== undefined)
-    return { rejection: "notMember", reason: `node ${stranger.nodeId} is no member; add it first` };
+    return {
+      rejection: "notMember",
+      reason: `Node ${stranger.nodeId} is not a member; add it first`,
+    };
   const voter = request.change.changes.find(
     ({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId),
   );
   if (request.mustGainVotes === true && voter !== undefined)
-    return { rejection: "alreadyVoter", reason: `node ${voter.nodeId} has got a vote meanwhile` };
+    return {
+      rejection: "alreadyVoter",
+      reason: `Node ${voter.nodeId} has become a voter in the meantime`,
+    };
   const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, request.change),
   );
@@ -83,11 +89,10 @@ export function judgeChange(
   if (isEnough((id) => isWorking(raft, id) || raft.progressOf(id)?.isUntried === true))
     return {
       rejection: "waking",
-      reason:
-        "not enough voters have answered since the election, or since the group was quiescent",
+      reason: "Too few voters have responded since the election or the end of quiescence",
     };
   const silent = voters.filter((id) => !isWorking(raft, id));
-  const reason = `it would leave voters ${voters.join(", ")}, of whom ${silent.join(", ")} have not been heard of lately, or store nothing, and so no quorum`;
+  const reason = `Voters ${voters.join(", ")} would have no quorum, because nodes ${silent.join(", ")} have not responded recently or are not storing entries`;
   return { rejection: "wouldLoseQuorum", reason };
 }
 
@@ -110,7 +115,7 @@ function outcomeOf(
   return restored.accepted ? operation(restored.membership, lastIndex) : restored;
 }
 
-/** Takes the configurations of applied entries into effect, in order. */
+/** Puts the configurations of applied entries into effect, in order. */
 export function applyConfigurations(raft: Replica, entries: readonly Entry[]): void {
   for (const entry of entries) {
     if (entry.kind === "bootstrap") found(raft, entry);
@@ -118,7 +123,7 @@ export function applyConfigurations(raft: Replica, entries: readonly Entry[]): v
   }
 }
 
-/** Entries up to here are applied: changes among them are not ahead any more. */
+/** Removes applied entries from `unappliedChangeIndexes`. */
 export function forgetAppliedChanges(raft: Replica): void {
   const { appliedIndex } = raft.log;
   if (raft.changesAhead.length > 0)
@@ -130,7 +135,7 @@ function found(raft: Replica, { index, data }: Entry): void {
   if (!decoded.accepted)
     return raft.trace({ type: "changeIgnored", index, reason: decoded.rejection.message });
   const outcome = restoreMembership(decoded.value, raft.log.lastIndex);
-  // The founders know of each other already: what the leader has learned of them stands.
+  // The initial members are already known, so keep their progress.
   const added = outcome.accepted ? outcome.added.filter((id) => !raft.isMember(id)) : [];
   takeEffect(raft, index, outcome.accepted ? { ...outcome, added } : outcome);
 }
@@ -145,10 +150,7 @@ function change(raft: Replica, { index, data }: Entry): void {
   takeEffect(raft, index, outcome);
 }
 
-/**
- * All replicas judge a committed change alike, so one that cannot be carried out has no effect on
- * any.
- */
+/** Every node validates a committed change identically, so all of them ignore an invalid one. */
 function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): void {
   if (!outcome.accepted)
     return raft.trace({ type: "changeIgnored", index, reason: outcome.rejection.message });
@@ -156,8 +158,8 @@ function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): vo
 }
 
 /**
- * Source of what a leader does with a new configuration: etcd's practice, thesis §4.2.2 for
- * stepping down.
+ * Switches to a new configuration. The leader's handling follows etcd; stepping down follows thesis
+ * §4.2.2.
  */
 export function switchTo(
   raft: Replica,
@@ -172,11 +174,11 @@ export function switchTo(
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.currentTerm, 0);
     return;
   }
-  // A smaller quorum may have reached further; otherwise the new members need not wait for the next
-  // heartbeat.
+  // A smaller quorum may commit more. Otherwise start replicating to new members without waiting
+  // for a heartbeat.
   if (advanceCommit(raft, raft.log.lastIndex)) broadcastAppend(raft);
   else broadcastEntries(raft);
-  // So may its reads: whoever it still needed an answer from may be gone.
+  // Pending reads may have been waiting only for a removed member.
   confirmReads(raft);
   const isTargetVoter =
     configuration.voters.includes(raft.transferTarget) ||
@@ -185,8 +187,7 @@ export function switchTo(
 }
 
 /**
- * Leaves a joint configuration that wants to be left, as soon as it is applied. Tried again with
- * every applied batch.
+ * Leaves an `autoLeave` joint configuration once it is applied. Retried after every applied batch.
  */
 export function leaveJointIfDue(raft: Replica): void {
   const { configuration, role, pendingChangeIndex, log } = raft;

@@ -2,23 +2,31 @@ import type { Index } from "../types.js";
 import type { Replica } from "./replica.js";
 
 /**
- * Whoever joins with an empty disk may have been a voter before, under the same id. The log that it replays says so, though it has forgotten all that
- * it voted for and acknowledged then. Two such nodes could elect each other by a configuration of old. So it has no vote until it has come to where it
- * was added this time. No leader sends it anything before that change is in effect, hence the change lies within what the first one says is committed.
+ * A node that joins with empty storage may have been a voter under the same id before. The log that
+ * it replays lists it as a voter, although it has lost its votes and acknowledgements. Two such
+ * nodes could elect each other under an old configuration.
+ *
+ * A joining node therefore does not vote until it reaches the change that added it this time.
+ * Leaders send it nothing before that change is in effect, so the change is covered by the first
+ * commit index that it receives.
  */
 
-/** No leader has spoken to this newcomer yet. */
+/** The value of `nonVotingUntilIndex` until a leader has contacted the joining node. */
 export const untold: Index = Number.MAX_SAFE_INTEGER;
 
-/** A leader has told how far the log is committed. It is on disk before anything is acknowledged, and so before anybody gives this node a vote. */
+/**
+ * Records the first commit index received. It is persisted before any acknowledgement, and
+ * therefore before this node can be promoted.
+ */
 export function heedCommit(raft: Replica, leaderCommit: Index): void {
   if (raft.nonVotingUntilIndex === untold) raft.nonVotingUntilIndex = leaderCommit;
 }
 
 /**
- * Whether a candidate must not be given this node's vote.
- * @param toldCommit - how far the candidate knows the log to be committed. Where that is far enough, it asks by a configuration in which this node was
- * added again, be it that this one has yet to learn of that: without its vote there might be no leader any more who could tell.
+ * Whether a joining node must withhold its vote.
+ * @param candidateCommit - the candidate's commit index. If it is high enough, the candidate uses a
+ *   configuration in which this node was added again. This node may then vote even before it has
+ *   caught up, since otherwise no leader might ever be elected.
  */
 export function mustAbstain({ nonVotingUntilIndex, log }: Replica, toldCommit: Index = 0): boolean {
   return Math.max(log.committedIndex, toldCommit) < nonVotingUntilIndex;

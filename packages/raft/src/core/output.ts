@@ -11,14 +11,13 @@ import type { Replica } from "./replica.js";
 const nothing: readonly never[] = [];
 
 /**
- * Entries given to the state machine at once, however small they are: a synchronous one holds up
- * everything else meanwhile, heartbeats too. At 10 µs a command it does so for 10 ms. An
- * asynchronous one passes for one that hangs if a batch takes longer than `stallTimeouts`. From a
- * few hundred on, larger batches are no faster.
+ * The maximum number of entries per apply batch. A synchronous state machine blocks the event loop,
+ * including heartbeats: 10 ms per batch at 10 µs per command. An asynchronous one counts as stalled
+ * if a batch exceeds `stallTimeouts`. Batches larger than a few hundred entries are no faster.
  */
 const maxApplyEntries = 1_024;
 
-/** Gathers what a step wants done. @param last - the hard state of the newest write so far. */
+/** Collects the output of a step. @param last - the hard state of the latest write. */
 export function takeOutput(
   raft: Replica,
   last: HardState,
@@ -26,7 +25,7 @@ export function takeOutput(
   changed: ChangeResult | null,
 ): RaftOutput {
   const { messages, fetches, readyReads } = raft;
-  // Most steps have little to say, and there are many: what is empty stays for the next.
+  // Most steps output little, so reuse the empty arrays.
   if (messages.length > 0) raft.messages = [];
   if (fetches.length > 0) raft.fetches = [];
   if (readyReads.length > 0) raft.readyReads = [];
@@ -84,8 +83,7 @@ function hardStateOf({
 function takeApplicable(raft: Replica): ApplyRange | null {
   const { log, config } = raft;
   const { applicableIndex } = log;
-  // One batch at a time: while the state machine works, the next batch gathers. A snapshot comes
-  // before everything that follows it.
+  // Apply one batch at a time while the next accumulates. A pending restore comes first.
   if (
     log.restoringIndex !== 0 ||
     log.applyingIndex !== log.appliedIndex ||

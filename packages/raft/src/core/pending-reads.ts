@@ -12,17 +12,20 @@ export interface PendingRead {
 }
 
 /**
- * Reads that wait: on the leader for its quorum, on a follower for the leader's answer. Reads of one step share a round, so one
- * heartbeat confirms them all. Source: thesis §6.4.
+ * Pending reads. On the leader they wait for a quorum, and on a follower for the leader's response.
+ * Reads of one step share a round, so one heartbeat confirms them all. Source: thesis §6.4.
  */
 export class PendingReads {
   readonly #max: number;
   readonly lease: Lease;
   #confirming: PendingRead[] = [];
-  /** Reads that came before this leader committed an entry of its own term: it may not know the latest commit index yet. */
+  /**
+   * Reads received before this leader committed an entry of its term, while its commit index may be
+   * stale.
+   */
   #early: { from: NodeId; id: number }[] = [];
   readonly #forwarded = new Set<number>();
-  /** Counts the rounds of this leader; heartbeats carry it. */
+  /** This leader's round counter, sent in heartbeats. */
   round = 0;
 
   constructor(max: number, lease: Lease) {
@@ -38,7 +41,7 @@ export class PendingReads {
     return this.size >= this.#max;
   }
 
-  /** On the leader. The caller begins the round after the step's last read. */
+  /** Leader only. The caller starts the round after the step's last read. */
   addConfirming(from: NodeId, id: number, index: Index): void {
     this.#confirming.push({ from, id, index, round: this.round + 1 });
   }
@@ -57,7 +60,7 @@ export class PendingReads {
     this.#forwarded.add(id);
   }
 
-  /** @returns whether `id` was waiting for the leader's answer. */
+  /** @returns whether `id` was waiting for the leader's response. */
   takeForwarded(id: number): boolean {
     return this.#forwarded.delete(id);
   }
@@ -68,7 +71,7 @@ export class PendingReads {
     return length > 0 && (this.#confirming[length - 1] as PendingRead).round > this.round;
   }
 
-  /** Removes and gives the reads whose round a quorum has confirmed. */
+  /** Removes and returns the reads confirmed up to `round`. */
   takeConfirmed(round: number): PendingRead[] {
     let count = 0;
     while (
@@ -79,7 +82,10 @@ export class PendingReads {
     return count === 0 ? [] : this.#confirming.splice(0, count);
   }
 
-  /** The role or the leader changed: own reads are refused at once, those of others run into their own leader's change. */
+  /**
+   * Rejects local reads after a role or leader change. Reads from followers are dropped, since
+   * followers reject them when they see the change.
+   */
   refuseAll(ready: ReadReady[]): void {
     this.lease.end();
     for (const id of this.#forwarded) ready.push({ id, index: null, rejection: "noLeader" });

@@ -4,20 +4,21 @@ import type { Index } from "../types.js";
 
 interface PendingWrite {
   readonly sequence: number;
-  /** Entries up to here are durable when the write is, as far as later writes have not replaced them. */
+  /** The write makes entries up to here durable. Lowered when later writes replace them. */
   lastIndex: Index;
   readonly promises: readonly Message[];
-  /** It needs no flush of its own. */
+  /** The write needs no fsync. */
   readonly lazy: boolean;
 }
 
 /**
- * So many writes may wait before those that need no flush are told by the one before them, and the answers that they hold back are lost, as in a
- * network: each heartbeat brings one, and a disk may hang for a day.
+ * Beyond this many pending writes, a lazy write reuses the previous sequence number and its
+ * messages are dropped, as a network might. Every heartbeat can add a write, and a disk may hang
+ * for a day.
  */
 const maxGathering = 1_000;
 
-/** Writes that storage has not reported durable, oldest first, and the promises that each of them holds back. */
+/** Writes not yet reported durable, oldest first, with the messages waiting for each. */
 export class PendingWrites {
   #writes: PendingWrite[] = [];
   #lastSequence = 0;
@@ -34,21 +35,23 @@ export class PendingWrites {
   }
 
   /**
-   * Entries from `index` on are about to be replaced: writes in flight say nothing about them any more. Without this, the
-   * completion of a first write of some index could pass for that of a third, after a second had replaced it (A→B→A).
+   * Stops in-flight writes from covering entries from `index` on, which are about to be replaced.
+   * Otherwise completing the first write of an index could be mistaken for completing the third
+   * (the ABA problem).
    */
   voidFrom(index: Index): void {
     for (const write of this.#writes) if (write.lastIndex >= index) write.lastIndex = index - 1;
   }
 
-  /** A snapshot replaced the log: no write in flight says anything about it. */
+  /** A snapshot replaced the log, so no in-flight write covers any entry. */
   voidAll(): void {
     for (const write of this.#writes) write.lastIndex = 0;
   }
 
   /**
-   * Everything up to `sequence` is durable. @returns the index up to which the log is, the promises set free, in order, and whether there was
-   * anything to flush.
+   * Completes all writes up to `sequence`.
+   * @returns the durable index, the released messages in order, and whether any write needed an
+   *   fsync.
    */
   complete(sequence: number): {
     lastIndex: Index;
@@ -56,7 +59,7 @@ export class PendingWrites {
     isFlushed: boolean;
   } {
     if (sequence > this.#lastSequence)
-      broken(`storage reported write ${sequence}, the last one was ${this.#lastSequence}`);
+      broken(`storage reported write ${sequence}, but the last write was ${this.#lastSequence}`);
     let lastIndex = 0;
     let count = 0;
     let isFlushed = false;
@@ -66,7 +69,8 @@ export class PendingWrites {
       isFlushed ||= !write.lazy;
       count++;
     }
-    // Most often there is one write, and its list will do. After a disk has hung there may be thousands.
+    // Usually there is one write, whose list can be reused. After a disk hang there may be
+    // thousands.
     if (count === 1)
       return { lastIndex, promises: (this.#writes.shift() as PendingWrite).promises, isFlushed };
     return {

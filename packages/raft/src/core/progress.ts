@@ -5,63 +5,58 @@ import { Inflights } from "./inflights.js";
 import type { PeerProgress, ReplicationState } from "./input-output.js";
 
 /**
- * What is due to a follower at the end of the step: nothing, whatever entries it lacks, these or a
- * new commit index, which may linger until the next step, or a message even without entries.
+ * What to send a follower at the end of the step. `entries`: any missing entries. `commit`: those,
+ * or else a new commit index, which may wait one step. `always`: a message even without entries.
  */
 export type SendDue = "nothing" | "entries" | "commit" | "always";
 
-/** What the leader knows of one follower. Source: Raft §5.3, with flow control. */
+/** The leader's replication and flow-control state for one follower. Source: Raft §5.3. */
 export class Progress {
   readonly id: NodeId;
   readonly inflights: Inflights;
   isLearner: boolean;
   state: ReplicationState = "probe";
-  /** The highest index known to be durable on the follower and equal to ours. */
+  /** The highest index known to be durable on the follower and to match the leader's log. */
   matchIndex: Index;
   /** The next index to send. */
   nextIndex: Index;
   /**
-   * It answered since the last check of the quorum, or was added since: a newcomer has until the
-   * next one to answer.
+   * It responded or was added since the last quorum check. A new member has until the next check to
+   * respond.
    */
   recentlyActive = false;
-  /** All that is known of it is from before the group was quiescent, however long ago that is. */
+  /** Its activity was last observed before the group became quiescent. */
   isPresumed = false;
-  /** This leader is too new to have missed it. */
+  /** This leader was elected too recently to know whether the follower is active. */
   isUntried = false;
-  /** It was heard of since the last check. */
+  /** It was in contact since the last quorum check. */
   #heard = false;
-  /** It was heard of between the last check and the one before. */
+  /** It was in contact in the period before the last quorum check. */
   #heardBefore = false;
-  /**
-   * It stored nothing from one check to the next, though it lacked entries all the while: its disk
-   * may hang.
-   */
+  /** It was behind for a whole check period and stored nothing, so its disk may be hanging. */
   #hangs = false;
-  /** How far it held the log at the last check, and how far the log reached then. */
+  /** The follower's match index and the leader's last index at the last check. */
   #heldAtCheck: Index = 0;
   #wantedAtCheck: Index;
   /**
-   * In `probe`: the one message is out. In `replicate`: the window is full. Lifted by a response or
-   * a heartbeat's.
+   * In `probe`, the probe is in flight. In `replicate`, the window is full. Cleared by an append or
+   * heartbeat response.
    */
   flowPaused = false;
-  /** The tick in which a heartbeat's answer last had us send again. */
+  /** The tick in which a heartbeat response last resumed replication. */
   resumedInTick = -1;
-  /** In `snapshot`: what it was sent; otherwise 0. */
+  /** In `snapshot`, the index of the snapshot sent. Otherwise 0. */
   pendingSnapshot: Index = 0;
   /** See {@link PeerProgress}. */
   applyProgress: ApplyProgress | undefined;
   heartbeats = 0;
-  /** The highest commit index that a message in this state has told it. */
+  /** The highest commit index sent in the current state. */
   sentCommit: Index = 0;
   /** The tick in which a heartbeat last lowered `sentCommit`. */
   commitDoubtedInTick = -1;
-  /**
-   * Entries for it are being read from storage; 0 for none, otherwise the first index asked for.
-   */
+  /** The first index being read from storage for this follower; 0 for none. */
   awaitingReadFrom: Index = 0;
-  /** In which tick that is given up, and asked for again. */
+  /** The tick in which that read times out and is retried. */
   #readLostInTick = 0;
   #readPatienceTicks = 0;
   /** The latest read round that it confirmed. */
@@ -85,8 +80,8 @@ export class Progress {
   }
 
   /**
-   * Storage is asked for entries from `index` on. One read that never returns must not shut the
-   * follower out; each is given twice the time of the one before, so that few of them hang at once.
+   * Records a storage read starting at `index`. A hung read must not block the follower, so it
+   * times out. The timeout doubles on each retry to limit the number of hung reads.
    */
   beginRead(index: Index, tick: number, electionTicks: number): void {
     this.awaitingReadFrom = index;
@@ -103,12 +98,14 @@ export class Progress {
     return this.awaitingReadFrom !== 0 && tick < this.#readLostInTick;
   }
 
-  /** Nothing may be sent now. */
+  /** Whether replication to this follower is paused. */
   get paused(): boolean {
     return this.state === "snapshot" || this.flowPaused;
   }
 
-  /** The quorum was checked: activity counts anew. @param lastIndex - of the leader's log. */
+  /**
+   * Starts a new activity period after a quorum check. @param lastIndex - the leader's last index.
+   */
   beginActivityPeriod(isOwn: boolean, lastIndex: Index): void {
     this.#hangs = this.matchIndex === this.#heldAtCheck && this.matchIndex < this.#wantedAtCheck;
     this.#heldAtCheck = this.matchIndex;
@@ -119,31 +116,28 @@ export class Progress {
     this.recentlyActive = isOwn;
   }
 
-  /** It answered. */
+  /** Records a response from the follower. */
   answered(): void {
     this.isPresumed = false;
     this.recentlyActive = true;
     this.#heard = true;
   }
 
-  /**
-   * It has just voted for us: a sign of life, though no answer to anything that we sent as a
-   * leader.
-   */
+  /** Records contact through a vote, which does not count as a response to this leader. */
   heardOf(): void {
     this.#heard = true;
   }
 
   /**
-   * It was heard of within the last election timeout, or a little before, and stores what it is
-   * sent: it can help to commit.
+   * It was in contact within the last one or two election timeouts and is storing entries, so it
+   * can help to commit.
    */
   get worksLately(): boolean {
     return (this.#heard || this.#heardBefore) && !this.#hangs;
   }
 
   becomeProbe(): void {
-    // After a snapshot, what it holds is known only if the snapshot arrived.
+    // The follower has the snapshot's entries only if the snapshot arrived.
     const nextIndex =
       this.state === "snapshot"
         ? Math.max(this.matchIndex, this.pendingSnapshot) + 1
@@ -171,7 +165,10 @@ export class Progress {
     this.inflights.reset();
   }
 
-  /** The follower holds everything up to `index`. @returns whether that is news. */
+  /**
+   * Records that the follower has everything up to `index`. @returns whether the match index
+   * advanced.
+   */
   matchedTo(index: Index): boolean {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;
@@ -182,36 +179,33 @@ export class Progress {
   }
 
   /**
-   * The follower refused an append after `rejectedIndex`. @returns false for a stale answer, which
-   * changes nothing.
-   * @param hint - where its log might match ours.
+   * Handles the rejection of an append that followed `rejectedIndex`.
+   * @param hint - the index at which the logs might match.
+   * @returns false for a stale rejection, which changes nothing.
    */
   steppedBack(rejectedIndex: Index, hint: Index): boolean {
-    // It is older than what the follower has acknowledged since. Or the follower has lost that, and
-    // nothing that we could send would help.
+    // Either the rejection predates an acknowledgement, or the follower lost acknowledged entries
+    // and resending would not help.
     if (rejectedIndex <= this.matchIndex) return false;
     if (this.state === "replicate") {
       this.nextIndex = this.matchIndex + 1;
     } else {
-      // While probing, only the answer to the latest probe counts.
+      // While probing, only the response to the latest probe counts.
       if (this.nextIndex - 1 !== rejectedIndex) return false;
       this.nextIndex = Math.max(Math.min(rejectedIndex, hint + 1), this.matchIndex + 1);
       this.flowPaused = false;
     }
-    // What we told it of commits it probably could not use.
+    // The follower probably could not use the commit index sent earlier.
     this.sentCommit = Math.min(this.sentCommit, this.nextIndex - 1);
     return true;
   }
 
-  /**
-   * Whether telling it of `commitIndex` could move its own: it has not been told of all that it can
-   * use.
-   */
+  /** Whether sending `commitIndex` could advance the follower's commit index. */
   canBumpCommit(commitIndex: Index): boolean {
     return commitIndex > this.sentCommit && this.sentCommit < this.nextIndex - 1;
   }
 
-  /** Entries up to `lastIndex`, and `commitIndex`, were sent. */
+  /** Records that entries up to `lastIndex` and `commitIndex` were sent. */
   sent(count: number, lastIndex: Index, bytes: number, commitIndex: Index): void {
     if (this.state === "replicate") {
       if (count > 0) {
@@ -225,7 +219,7 @@ export class Progress {
     this.sentCommit = commitIndex;
   }
 
-  /** Its state as plain data, for status and trace. */
+  /** Returns a plain copy for status and trace events. */
   view(): PeerProgress {
     const {
       id,

@@ -12,7 +12,7 @@ import type { Replica } from "./replica.js";
 import { appendOwn } from "./replication.js";
 import { broadcastEntries } from "./sending.js";
 
-/** Takes as many of the commands as limits allow, in order. */
+/** Appends as many of the commands as the limits allow, in order. */
 export function propose(raft: Replica, commands: readonly Uint8Array[]): ProposalResult {
   const firstIndex = raft.log.lastIndex + 1;
   let rejection = refusalOfAny(raft);
@@ -40,7 +40,7 @@ export function propose(raft: Replica, commands: readonly Uint8Array[]): Proposa
   return { count, firstIndex, term: raft.currentTerm, rejection };
 }
 
-/** Why nothing at all may be proposed here now. */
+/** Returns the reason why no proposal can be accepted now, or null. */
 function refusalOfAny(raft: Replica): ProposalRejection | null {
   if (raft.role !== "leader") return "notLeader";
   if (raft.isLeaving) return "transferring";
@@ -48,7 +48,7 @@ function refusalOfAny(raft: Replica): ProposalRejection | null {
   return raft.transferTarget === 0 ? null : "transferring";
 }
 
-/** @param bytesBefore - what the commands cost that are taken in the same step. */
+/** @param bytesBefore - the size of the commands already accepted in this step. */
 function refusalOfSize(
   raft: Replica,
   bytes: number,
@@ -56,15 +56,14 @@ function refusalOfSize(
 ): ProposalRejection | null {
   if (bytes > raft.config.maxEntryBytes) return "entryTooLarge";
   const unapplied = raft.unappliedBytes + bytesBefore;
-  // One entry is always taken, or a limit below its size would block for ever.
+  // Always accept one entry, or an entry larger than the limit would be blocked permanently.
   return unapplied > 0 && unapplied + bytes + entryMemoryBytes > raft.config.maxUncommittedBytes
     ? "tooManyUncommittedBytes"
     : null;
 }
 
 /**
- * Appends a change of the membership, if there is none under way and this one can be carried out.
- * Source: Raft §6, thesis §4.
+ * Appends a membership change if it is valid and no other is pending. Source: Raft §6, thesis §4.
  */
 export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResult {
   const dropped = refusalOfAny(raft);
@@ -90,16 +89,16 @@ export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResul
 }
 
 const refusalReasons: Readonly<Record<ProposalRejection, string>> = {
-  notLeader: "this node is not the leader",
-  removed: "this node was removed from the group",
-  transferring: "leadership is being handed over",
-  tooManyUncommittedBytes: "too many bytes wait for their commit",
-  entryTooLarge: "the change is larger than maxEntryBytes",
+  notLeader: "This node is not the leader",
+  removed: "This node was removed from the group",
+  transferring: "A leadership transfer is in progress",
+  tooManyUncommittedBytes: "maxUncommittedBytes is reached",
+  entryTooLarge: "The change is larger than maxEntryBytes",
 };
 
 /**
- * One change at a time: the next one must build on what this one leaves, when a joint configuration
- * has been left.
+ * Only one change may be pending: the next must wait until this one is applied and any automatic
+ * joint configuration is left.
  */
 function pendingChange(raft: Replica): { rejection: ChangeRejection; reason: string } | null {
   const { pendingChangeIndex, log, configuration } = raft;

@@ -5,11 +5,12 @@ import type { Replica } from "./replica.js";
 import { isResponse } from "./well-formed.js";
 
 /**
- * A group with nothing to do stops its clocks: no heartbeats, no elections. Safety never rests on ticks that pass, so this can cost time only. A follower
- * that misses the word asks for pre-votes when its timeout is over, which wakes all. Source: dragonboat's quiesce; CockroachDB's quiescent ranges.
+ * An idle group stops its heartbeats and election timers. Safety never depends on ticks, so this
+ * can only cost time. A follower that misses the `Quiesce` message starts a pre-vote after its
+ * timeout, which wakes the group. Source: dragonboat's quiesce; CockroachDB's quiescent ranges.
  */
 
-/** With each tick of a leader. @returns whether the group is quiescent from now on. */
+/** Called on every leader tick. @returns whether the group became quiescent. */
 export function quiesceIfIdle(raft: Replica): boolean {
   if (raft.config.quiesceTicks === 0) return false;
   raft.idleTicks = isIdle(raft) ? raft.idleTicks + 1 : 0;
@@ -22,7 +23,10 @@ export function quiesceIfIdle(raft: Replica): boolean {
   return true;
 }
 
-/** Every member is there and holds everything: one that is away could not be told, and might never ask. */
+/**
+ * Requires every member to be active and up to date. An absent member would miss `Quiesce` and
+ * might never wake the group.
+ */
 function isIdle({ id, log, reads, transferTarget, progress }: Replica): boolean {
   if (log.appliedIndex < log.lastIndex || reads.size > 0 || transferTarget !== 0) return false;
   return progress.every(
@@ -31,14 +35,17 @@ function isIdle({ id, log, reads, transferTarget, progress }: Replica): boolean 
 }
 
 export function handleQuiesce(raft: Replica, message: Quiesce): void {
-  // Entries may have overtaken it.
+  // Newer entries may have overtaken the message.
   if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex)
     return raft.drop(message, "unexpected");
   raft.commitTo(message.commitIndex);
   setQuiescent(raft, true);
 }
 
-/** Something is wanted of this node. A follower wakes the voters as well: if the leader is gone, their timeouts run beside its own. */
+/**
+ * Wakes this node if the input needs it. A follower also wakes the voters, so that their election
+ * timers run if the leader is gone.
+ */
 export function wakeForInput(raft: Replica, input: RaftInput): void {
   if (raft.config.quiesceTicks === 0 || !isDemanding(raft, input)) return;
   if (raft.isQuiescent && raft.role !== "leader") wakeVoters(raft);
@@ -60,7 +67,7 @@ function isDemanding(raft: Replica, input: RaftInput): boolean {
     isFilled(input.reads)
   )
     return true;
-  // A network that groups share tells each of them of everybody.
+  // A network shared by several groups reports every unreachable peer to each group.
   return input.unreachable?.some((id) => raft.isMember(id)) ?? false;
 }
 
@@ -73,11 +80,11 @@ export function handleWake(raft: Replica, message: Wake): void {
   else wake(raft);
 }
 
-/** Every other message wakes too, but for the answers to the last heartbeats. */
+/** Every message wakes the node, except responses to the last heartbeats. */
 export function wakeForMessage(raft: Replica, message: Message): void {
   if (raft.config.quiesceTicks === 0 || (isResponse(message) && message.term <= raft.currentTerm))
     return;
-  // Whoever has missed its removal asks for ever.
+  // A node that missed its own removal sends pre-votes indefinitely.
   if (
     message.type === "PreVote" &&
     !raft.isMember(message.from) &&
@@ -87,7 +94,10 @@ export function wakeForMessage(raft: Replica, message: Message): void {
   wake(raft);
 }
 
-/** With each tick of a follower that knows no leader: in the first after its start, and once per election timeout. The leader may be asleep. */
+/**
+ * Called on every tick of a leaderless follower. The leader may be quiescent, so this wakes the
+ * voters on the first tick and once per election timeout.
+ */
 export function callForLeader(raft: Replica): void {
   const { quiesceTicks, electionTicks } = raft.config;
   if (quiesceTicks > 0 && raft.tickCount % electionTicks === 1 && raft.isMember(raft.id))
@@ -104,7 +114,7 @@ function wake(raft: Replica): void {
   raft.idleTicks = 0;
   if (!raft.isQuiescent) return;
   setQuiescent(raft, false);
-  // Ticks of this step passed while it slept.
+  // This step's ticks elapsed during quiescence, so they must not count.
   raft.electionElapsedTicks = -raft.ticksToCount;
   if (raft.role !== "leader") return;
   for (const progress of raft.progress) progress.isPresumed = progress.id !== raft.id;

@@ -73,20 +73,19 @@ import { abortTransfer, continueTransfer, transferLeadership } from "./transfer.
 import { isResponse, isWellFormed } from "./well-formed.js";
 
 /**
- * No group holds so many elections while a member is away. Whoever claims it would have us use up
- * the numbers that terms can have.
+ * No real group advances this many terms while a member is away. Accepting larger jumps could
+ * exhaust the range of terms.
  */
 const maxTermJump = 2 ** 32;
 /**
- * How far the term of a node that we don't know may lie above any that a member has told of. It may
- * be a leader that we are yet to hear of; but whatever it says, and however often, must leave us
- * within the reach of the other members.
+ * How far a non-member's term may exceed the highest term seen from a member. The sender may be a
+ * leader added by a change that this node has missed, but repeated messages must not push this
+ * node's term out of the other members' reach.
  */
 const maxNonMemberTermJump = 2 ** 20;
 
 /**
- * What a {@link RaftCore} starts from: the whole persistent state, read back and verified by the
- * driver.
+ * The initial state of a {@link RaftCore}: the persistent state, loaded and verified by the driver.
  */
 export interface RaftCoreStart {
   readonly id: NodeId;
@@ -94,33 +93,27 @@ export interface RaftCoreStart {
   readonly hardState: HardState;
   /** As of the applied index of `log`; empty for a node that waits to be added. */
   readonly configuration: Configuration;
-  /**
-   * The newest snapshot in storage that followers can be sent; at or above the log's compacted
-   * index.
-   */
+  /** The newest stored snapshot, at or above the log's compacted index. */
   readonly snapshot?: SnapshotMetadata | null;
   readonly log: LogStart;
 }
 
 /**
- * Raft as a pure, synchronous state machine: one input, one output. It does no I/O, reads no clock,
- * and draws randomness only from the source given in, so the same inputs give the same outputs.
+ * Raft as a pure, synchronous state machine: each input produces one output. It does no I/O, reads
+ * no clock and uses only the injected random source, so the same inputs give the same outputs.
  *
- * It throws `InvariantError` when its own state is impossible, never because of what a peer sends.
+ * It throws `InvariantError` when its own state is inconsistent, never because of a peer's message.
  *
  * Source: Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (2014);
- * Ongaro's thesis for pre-vote, transfer, and reads.
+ * Ongaro's thesis for pre-vote, transfer and reads.
  */
 export class RaftCore {
   readonly #raft: Replica;
   #lastHardState: HardState;
-  /** The highest term of which our own disk or a member has told. */
+  /** The highest term seen in local storage or from a member. */
   #membersTerm: Term;
 
-  /**
-   * @throws RangeError that lists what is wrong with the options, or names what is wrong with the
-   *   configuration.
-   */
+  /** @throws RangeError if the options or the configuration are invalid. */
   constructor(
     start: RaftCoreStart,
     options: RaftCoreOptions,
@@ -129,7 +122,7 @@ export class RaftCore {
   ) {
     const config = resolveRaftCoreOptions(options);
     const problem = validateConfiguration(start.configuration);
-    if (problem !== null) throw new RangeError(`Raft configuration: ${problem.message}.`);
+    if (problem !== null) throw new RangeError(`Invalid Raft configuration. ${problem.message}.`);
     const log = new RaftLog(start.log, config.maxCacheBytes);
     this.#raft = new Replica(
       { ...start, snapshot: start.snapshot ?? null, log },
@@ -144,10 +137,7 @@ export class RaftCore {
     this.#raft.trace({ type: "restore", hardState, commitIndex, lastIndex, terms, configuration });
   }
 
-  /**
-   * Takes everything that happened since the last step and says everything that is to be done about
-   * it.
-   */
+  /** Processes everything that happened since the last step and returns the resulting work. */
   step(input: RaftInput): RaftOutput {
     const raft = this.#raft;
     raft.now = input.now ?? null;
@@ -183,10 +173,10 @@ export class RaftCore {
   }
 
   /**
-   * The short way for what most writes of a follower come to: all up to `sequence` is on stable
-   * storage, and nothing follows from it but the messages that waited for it.
-   * @returns those messages; null, with nothing changed, if more follows: then the next step has to
-   *   be told.
+   * Fast path for a follower's completed write: marks all writes up to `sequence` durable when the
+   * only consequence is to release messages.
+   * @returns the released messages, or null if more work follows. In that case nothing has changed,
+   *   and the next step must report `durableSequence`.
    */
   completeWrite(sequence: number): readonly Message[] | null {
     const raft = this.#raft;
@@ -205,22 +195,22 @@ export class RaftCore {
   }
 
   /**
-   * How far the state may be read: what was applied; 0 while a snapshot takes its place, for it may
-   * be half of one by then.
+   * The index up to which the state may be read: the applied index, or 0 during a restore, when the
+   * state may be partial.
    */
   get readableIndex(): Index {
     const { restoringIndex, appliedIndex } = this.#raft.log;
     return restoringIndex === 0 ? appliedIndex : 0;
   }
 
-  /** The snapshot that is to take the place of the state, or is taking it; 0 for none. */
+  /** The index of the snapshot that is waiting to be restored or being restored; 0 for none. */
   get restoringIndex(): Index {
     return this.#raft.log.restoringIndex;
   }
 
   /**
-   * While it is, ticks only tell whether the state machine hangs: a driver may stop its timer when
-   * that is idle.
+   * While quiescent, ticks are only used to detect stalls, so a driver may stop its timer when the
+   * state machine is idle.
    */
   get isQuiescent(): boolean {
     return this.#raft.isQuiescent;
@@ -230,18 +220,14 @@ export class RaftCore {
     return this.#raft.currentTerm;
   }
 
-  /**
-   * Whether all changes of the membership that the log holds are in effect, committed or not as far
-   * as we know.
-   */
+  /** Whether every membership change in the log, committed or not, is in effect. */
   get hasAppliedChanges(): boolean {
     return !hasUnappliedChange(this.#raft, this.#raft.log.lastIndex);
   }
 
   /**
-   * What a snapshot of the state machine would be called if it were taken now, after the last
-   * input's `applied`. Null if there is nothing to take: nothing was applied yet, or another
-   * snapshot is being restored.
+   * Returns the metadata of a snapshot taken at the current applied index. Returns null if nothing
+   * is applied yet or a restore is in progress.
    */
   describeSnapshot(): SnapshotMetadata | null {
     const { log, configuration } = this.#raft;
@@ -273,7 +259,7 @@ export class RaftCore {
     };
   }
 
-  /** What the disk and the state machine have done since the last step. */
+  /** Processes the progress of storage and the state machine. */
   #takeStorage(input: RaftInput): void {
     const raft = this.#raft;
     if (input.durableSequence !== undefined) this.#onDurable(input.durableSequence);
@@ -287,15 +273,15 @@ export class RaftCore {
       raft.unappliedTicks = 0;
     }
     if (input.snapshot !== undefined) this.#onSnapshot(input.snapshot);
-    // What a follower is slow to apply, it can read from its disk; a leader counts it, and refuses
-    // what would be too much.
+    // A slow follower can reread entries from disk. A leader keeps them cached and limits proposals
+    // instead.
     if (raft.role !== "leader") raft.log.shrinkCache(raft.log.durableIndex);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
     if (input.fetched !== undefined)
       for (const fetched of input.fetched) handleFetched(raft, fetched);
   }
 
-  /** What whoever runs this node has told it to do. */
+  /** Processes the application's control requests. */
   #takeOrders(input: RaftInput): void {
     const raft = this.#raft;
     if (input.requestCampaign === true) requestCampaign(raft);
@@ -323,7 +309,7 @@ export class RaftCore {
     // A snapshot has replaced all of this, its configuration included.
     if (raft.log.restoringIndex !== 0) return;
     if (configurations.length > 0) {
-      // Whoever is taken out gets to know that it is committed.
+      // Send the commit index first, so that removed members learn of their removal.
       sendAllDue(raft);
       const former = raft.configuration;
       applyConfigurations(raft, configurations);
@@ -348,7 +334,7 @@ export class RaftCore {
 
   #compact(index: Index): void {
     const raft = this.#raft;
-    // Between the wish and this step a snapshot may have come that goes further.
+    // A newer snapshot may have been installed since compaction was requested.
     if (index <= raft.log.compactedIndex) return;
     if (index > (raft.snapshot?.index ?? 0))
       broken(`compaction to ${index} goes beyond the newest snapshot`);
@@ -362,10 +348,11 @@ export class RaftCore {
       return raft.drop(message, "wrongRecipient");
     if (!isWellFormed(message) || !this.#isPlausible(message))
       return raft.drop(message, "malformed");
-    // Whoever is no member may ask, for we may not know of it yet; but we asked nothing of it.
+    // Requests may come from members that this node does not know yet, but it never sent them a
+    // request.
     if (isResponse(message) && message.from !== raft.id && !this.knows(message.from))
       return raft.drop(message, "unknownSender");
-    // These a stranger never sends, and by its term alone it would depose a leader.
+    // Non-members never send these types, and the higher term alone would depose a leader.
     if (message.term > raft.currentTerm && isAmongMembers(message) && !this.knows(message.from))
       return raft.drop(message, "unknownSender");
     raft.traceMessage("received", message);
@@ -376,13 +363,12 @@ export class RaftCore {
     this.#dispatch(message);
   }
 
-  /** Whether the group may have come to the term of this message. */
+  /** Whether the group could plausibly have reached the message's term. */
   #isPlausible({ term, from }: Message): boolean {
     if (term <= this.#membersTerm) return true;
-    // Our own votes tell of nothing but what others have told us, and are for the next term at
-    // most.
+    // A self-vote carries no new information about terms, and is for the next term at most.
     if (from === this.#raft.id) return term <= this.#raft.currentTerm + 1;
-    // Whoever waits to be added knows nobody, and has to begin with what it is told.
+    // A node that is waiting to be added knows no members, so it must trust the sender.
     const isMember = this.knows(from) || this.#raft.configuration.voters.length === 0;
     if (!isMember) return term - this.#membersTerm <= maxNonMemberTermJump;
     if (term - this.#raft.currentTerm > maxTermJump) return false;
@@ -391,8 +377,7 @@ export class RaftCore {
   }
 
   /**
-   * Whether a node is one that this one hears: of the group, as far as it knows, or as leader one
-   * that it replicates to.
+   * Whether `id` is a member in this node's view. On a leader, whether it has a progress record.
    */
   knows(id: NodeId): boolean {
     return this.#raft.role === "leader"
@@ -411,16 +396,16 @@ export class RaftCore {
       raft.drop(message, "leaderIsAlive");
       return false;
     }
-    // A pre-vote asks about a term that nobody is in yet, and its grant echoes it.
+    // A pre-vote and its grant carry a term that no node has entered yet.
     if (message.type === "PreVote" || (message.type === "PreVoteResponse" && message.granted))
       return true;
     raft.trace({ type: "higherTerm", message, ownTerm: raft.currentTerm });
-    // By a RequestVote that comes through, the leader itself gave it up.
+    // A RequestVote only gets here if the lease has expired or the leader revoked it.
     if (message.type !== "RequestVote") keepShield(raft);
     const { role, electionElapsedTicks } = raft;
     raft.becomeFollower(message.term, isFromLeader(message) ? message.from : 0);
-    // The election timer runs on unless the vote is granted: whoever asks in vain, again and again,
-    // must not keep those from standing who could win. Source: Raft figure 2, "followers".
+    // Reset the election timer only if the vote is granted. Otherwise an unelectable candidate
+    // could keep electable nodes from campaigning. Source: Raft figure 2, "followers".
     if (message.type === "RequestVote" && role !== "leader")
       raft.electionElapsedTicks = electionElapsedTicks;
     return true;
@@ -428,16 +413,16 @@ export class RaftCore {
 
   #answerFromThePast(message: Message): void {
     const raft = this.#raft;
-    // Our higher term deposes a leader that returns from a partition, and has a candidate catch up.
-    // Without an answer they might never learn of it: under pre-vote and check-quorum we don't
-    // campaign against them, nor ever where we don't know yet that they belong to the group.
+    // Responding with the higher term deposes a leader that returns from a partition and updates a
+    // stale candidate. They might never learn the term otherwise: this node does not campaign
+    // against them under pre-vote and check-quorum, or if it does not know that they are members.
     // Source: Raft §5.1; the liveness note in thesis §9.6.
     const isFromOldLeader = message.type === "AppendEntries" || message.type === "Heartbeat";
     if (isFromOldLeader) return acknowledge(raft, message.from, 0);
     if (message.type === "PreVote") return answerPreVote(raft, message, false);
     if (message.type === "RequestVote") return answerVote(raft, message, false);
-    // What is committed is so in every term. A voter that was taken out never campaigns, and no
-    // pre-vote raises its term: this is all that it says.
+    // A commit index is valid in any term. A removed voter never campaigns and pre-votes do not
+    // raise its term, so stale responses are all that it sends.
     if (message.type === "PreVoteResponse" || message.type === "RequestVoteResponse")
       learnCommit(raft, message);
     raft.drop(message, "staleTerm");
@@ -480,14 +465,14 @@ export class RaftCore {
       case "SnapshotResumeOffset":
       case "ForwardProposals":
       case "ForwardProposalsResponse":
-        // They are the driver's.
+        // The driver handles these.
         return raft.drop(message, "unexpected");
     }
   }
 
   /**
-   * A leader of our term speaks. @returns false if that cannot be: there is one leader per term,
-   * and it was another.
+   * Follows the sender as leader of the current term. @returns false if the term already has
+   * another leader.
    */
   #followSender(message: Message): boolean {
     const raft = this.#raft;
@@ -513,10 +498,10 @@ export class RaftCore {
     if (raft.role === "follower" && raft.leaderId === 0) callForLeader(raft);
     if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
     if (raft.leaderId !== 0) raft.silentLeader = raft.leaderId;
-    // If something keeps us from it, the time that we have waited stands: we try again, and shield
-    // no leader meanwhile.
+    // A skipped campaign leaves the timer expired, so the node retries on the next tick and is not
+    // in a lease.
     if (mayCampaign(raft)) campaign(raft, "timeout", !raft.isElectionEnabled);
-    // Whoever asks us must not be sent to a leader that is gone.
+    // Do not redirect callers to a leader that has timed out.
     if (raft.role === "follower" && raft.leaderId !== 0) {
       raft.reads.refuseAll(raft.readyReads);
       raft.follow(0);
@@ -530,8 +515,7 @@ export class RaftCore {
       return raft.becomeFollower(raft.currentTerm, 0);
     if (raft.electionElapsedTicks >= raft.config.electionTicks) {
       raft.electionElapsedTicks = 0;
-      // Counted in any case: whether a change would leave a quorum rests on who was heard of
-      // lately.
+      // Track activity even without checkQuorum, because validating a membership change needs it.
       const isHeard = this.#hasActiveQuorum();
       if (raft.config.checkQuorum && !isHeard) {
         raft.trace({ type: "quorumLost", term: raft.currentTerm });
@@ -540,13 +524,12 @@ export class RaftCore {
     }
     if (raft.transferTarget !== 0 && ++raft.transferElapsedTicks >= raft.config.electionTicks) {
       abortTransfer(raft);
-      // It may have waited for the transfer.
+      // Leaving may have been deferred by the transfer.
       leaveJointIfDue(raft);
     }
     if (quiesceIfIdle(raft)) return;
     if (raft.heartbeatElapsedTicks >= raft.config.heartbeatTicks) beat(raft);
-    // The word to campaign may be lost, or come before the target has applied the change that gave
-    // it its vote.
+    // Resend TimeoutNow: it may be lost, or arrive before the target has applied its own promotion.
     if (raft.transferTarget !== 0) continueTransfer(raft, raft.transferTarget);
   }
 
@@ -564,8 +547,8 @@ function isFromLeader({ type }: Message): boolean {
 }
 
 /**
- * What a member says to those that it knows to be members, and that know it: whoever is new has
- * been sent entries before.
+ * Message types that only pass between nodes that know each other as members. A new member receives
+ * entries first.
  */
 function isAmongMembers({ type }: Message): boolean {
   return (

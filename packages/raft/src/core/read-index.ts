@@ -5,12 +5,12 @@ import type { ReadRequest } from "./input-output.js";
 import type { Replica } from "./replica.js";
 import { broadcastHeartbeat } from "./sending.js";
 
-/** The `from` of reads that this very node asked for. */
+/** The `from` value of local reads. */
 const ourselves: NodeId = 0;
 
 /**
- * Wants a read index for one of our own reads: as leader by lease or by confirming a round, as
- * follower by asking the leader.
+ * Requests a read index for a local read. A leader uses its lease or a heartbeat round, and a
+ * follower queries the leader.
  */
 export function requestRead(raft: Replica, { id, lease }: ReadRequest): void {
   if (raft.reads.isFull) return refuse(raft, ourselves, id, "tooManyReads");
@@ -29,8 +29,7 @@ export function handleReadIndex(raft: Replica, { from, requestId, lease }: ReadI
 
 function readOnLeader(raft: Replica, from: NodeId, id: number, lease: boolean): void {
   const { log } = raft;
-  // Until an entry of our own term is committed we may not know all that earlier leaders have
-  // committed. Source: thesis §6.4.
+  // The commit index may be stale until an entry of this term is committed. Source: thesis §6.4.
   if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);
   else if (raft.isOnlyVoter || (lease && holdsLease(raft)))
     answer(raft, from, id, log.committedIndex);
@@ -38,8 +37,7 @@ function readOnLeader(raft: Replica, from: NodeId, id: number, lease: boolean): 
 }
 
 /**
- * Once somebody was told to campaign at once, voters may elect them in spite of us, now or later in
- * this term.
+ * After a TimeoutNow the target may be elected at any time in this term, so the lease is revoked.
  */
 function holdsLease(raft: Replica): boolean {
   return (
@@ -50,12 +48,12 @@ function holdsLease(raft: Replica): boolean {
   );
 }
 
-/** Our term's first commit arrived: reads that waited for it begin. */
+/** Starts the reads that were waiting for the first commit of this term. */
 export function releaseEarlyReads(raft: Replica): void {
   for (const { from, id } of raft.reads.takeEarly()) readOnLeader(raft, from, id, false);
 }
 
-/** At the end of a step: one heartbeat round confirms all reads that the step brought. */
+/** Ends a step by starting one heartbeat round for all of its reads. */
 export function confirmReadsOfStep(raft: Replica): void {
   if (!raft.reads.needsRound) return;
   beginRound(raft);
@@ -63,8 +61,7 @@ export function confirmReadsOfStep(raft: Replica): void {
 }
 
 /**
- * A leader's heartbeat is due. Where leases are in use it is a round as well, and extends the
- * lease.
+ * Sends the periodic heartbeat. With `leaseReads` it is also a read round and extends the lease.
  */
 export function beat(raft: Replica): void {
   if (raft.config.leaseReads || raft.reads.needsRound) beginRound(raft);
@@ -78,7 +75,7 @@ function beginRound(raft: Replica): void {
   if (own !== undefined) own.confirmedReadRound = round;
 }
 
-/** Answers the reads whose round a quorum has confirmed. */
+/** Completes the reads whose round a quorum has confirmed. */
 export function confirmReads(raft: Replica): void {
   const round = raft.quorumReadRound();
   if (raft.config.leaseReads) raft.reads.lease.confirmed(round);

@@ -13,7 +13,7 @@ import { PendingReads } from "./pending-reads.js";
 import { PendingWrites } from "./pending-writes.js";
 import { Progress, type SendDue } from "./progress.js";
 
-/** What a replica starts from, read back from storage by its driver. */
+/** The initial {@link RaftState}, loaded from storage by the driver. */
 export interface ReplicaStart {
   readonly id: NodeId;
   readonly group: GroupId;
@@ -24,9 +24,9 @@ export interface ReplicaStart {
 }
 
 /**
- * The state of one replica, and the moves that every part of the protocol shares: changing role,
- * sending, appending. Elections, replication, membership and reads are functions over it, each in
- * its own file.
+ * The mutable state of one Raft node, and the operations shared by the whole protocol: changing
+ * role, sending and appending. Elections, replication, membership and reads are functions over this
+ * state, each in its own file.
  */
 export class Replica {
   readonly id: NodeId;
@@ -39,7 +39,7 @@ export class Replica {
   readonly #trace: TraceSink | null;
 
   configuration: Configuration;
-  /** Where it comes from: of its entry, or of a snapshot. */
+  /** The index of the entry or snapshot that set `configuration`. */
   configurationIndex: Index;
   role: Role = "follower";
   currentTerm: Term;
@@ -47,112 +47,97 @@ export class Replica {
   /** See {@link HardState}. */
   nonVotingUntilIndex: Index;
   leaderId: NodeId = 0;
-  /** The newest snapshot that followers can be sent. */
+  /** The newest snapshot available to followers. */
   snapshot: SnapshotMetadata | null;
 
-  /** The step's clock, in ticks; null if its input tells no time. Only leases use it. */
+  /** The step's time in ticks; null if the input has none. Only leases use it. */
   now: number | null = null;
   /**
-   * Ticks since this process began: by it, a leader does some things to a follower once per tick,
-   * however many read rounds fit into one.
+   * Ticks since startup. Limits some per-follower actions to once per tick, regardless of the
+   * number of read rounds.
    */
   tickCount = 0;
   electionElapsedTicks = 0;
   heartbeatElapsedTicks = 0;
-  /** On a leader: ticks in which the group had nothing to do. */
+  /** Leader only: consecutive idle ticks. */
   idleTicks = 0;
-  /** Ticks count towards a stall, and nothing else. */
+  /** While set, ticks only count towards stall detection. */
   isQuiescent = false;
-  /** Ticks since storage last reported a write, while it had one to report. */
+  /** Ticks with a pending write since storage last completed one. */
   unstoredTicks = 0;
-  /** Ticks since the state machine last finished a batch, while it had one. */
+  /** Ticks with pending work since the state machine last made progress. */
   unappliedTicks = 0;
-  /** How often it has told that it is at work. */
+  /** The number of progress reports from the state machine. */
   workReports = 0;
-  /** Ticks of this step that are still to be counted: they passed before its messages were read. */
+  /** This step's ticks. They are counted after its messages but elapsed before them. */
   ticksToCount = 0;
-  /** What the election timeout varies by. */
+  /** The random part of the election timeout. */
   #chance = 0;
-  /** What storage took for the last two writes that needed a flush, in ticks. */
+  /** The duration of the last two synced writes, in ticks. */
   #writeTicks: [number, number] = [0, 0];
-  /**
-   * For so many ticks more, a lease may rest on a shield that this node gave before it was
-   * restarted, or in an earlier term.
-   */
+  /** Remaining ticks of a lease granted before a restart or in an earlier term. */
   olderShieldTicks: number;
-  /** Answers to the campaign under way. */
+  /** The vote responses of the current campaign. */
   readonly votes: Map<NodeId, boolean> = new Map();
 
-  /** On a leader: every member's progress, ascending by id, ours included. */
+  /** Leader only: the progress of every member including itself, ascending by id. */
   progress: Progress[] = [];
   readonly #progressById = new Map<NodeId, Progress>();
-  /** On a leader that is handing over: to whom; otherwise 0. */
+  /** Leader only: the target of a leadership transfer, or 0. */
   transferTarget: NodeId = 0;
   /**
-   * On a follower: its leader told it to campaign, and it will once it has applied a change. That
-   * leader may have been removed by the change, and not live to say so again. One that is heard of
-   * leads on, and repeats it if need be.
+   * Follower only: a TimeoutNow is deferred until a membership change is applied. The change may
+   * remove the leader, which then cannot resend it. A heartbeat clears this, since a live leader
+   * resends as needed.
    */
   isToldToCampaign = false;
   /**
-   * How long the transfer under way has taken. Of its own: whoever asks for transfers must not put
-   * off the check of the quorum.
+   * The duration of the current transfer. A separate counter, so that repeated transfers cannot
+   * delay the quorum check.
    */
   transferElapsedTicks = 0;
-  /**
-   * Off: the election timer starts no campaign. Whoever tells this node to campaign is obeyed all
-   * the same.
-   */
+  /** If false, the election timer starts no campaign. Forced campaigns still run. */
   isElectionEnabled = true;
   /**
-   * On a candidate: it was told to campaign. Its election timer did not begin it, and does not end
-   * it when it is switched off.
+   * Candidate only: the campaign was requested explicitly, so disabling elections does not abort
+   * it.
    */
   isCampaignOrdered = false;
-  /** How often it has been a candidate since it last knew of a leader. */
+  /** Elections started since this node last knew a leader. */
   vainCampaigns = 0;
-  /** Someone was told to campaign at once in this term: from then on voters need not shield us. */
+  /** A TimeoutNow was sent in this term, so voters may ignore this leader's lease. */
   shieldGivenUp = false;
   /**
-   * On a leader: what the entries after the applied index cost in memory, as far as the cache holds
-   * them. Entries stay in it until they are committed, durable here, and applied, so a slow
-   * follower, disk or state machine all count.
+   * Leader only: the memory used by cached entries after the applied index. Entries count until
+   * they are committed, durable and applied, so slow followers, a slow disk and a slow state
+   * machine all cause back-pressure.
    */
   unappliedBytes = 0;
-  /** On a leader: no change may be proposed until this index is applied. */
+  /** Leader only: no change may be proposed until this index is applied. */
   pendingChangeIndex: Index = 0;
-  /**
-   * On a leader: the entry by whose commit the voters of a new configuration can go on by
-   * themselves; 0 when none is awaited.
-   */
+  /** Leader only: the barrier entry whose commit confirms a configuration change, or 0. */
   settlingIndex: Index = 0;
-  /**
-   * Indexes of configuration entries that this process saw appended and that are not applied yet,
-   * ascending.
-   */
+  /** Ascending indexes of the unapplied configuration entries appended since startup. */
   changesAhead: Index[] = [];
-  /** The leader that this node has waited for in vain, until it hears of one again; otherwise 0. */
+  /** The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. */
   silentLeader: NodeId = 0;
-  /**
-   * The last term in which it was told that entries are missing which this node has acknowledged.
-   */
+  /** The last term in which `entriesLost` was emitted. */
   lossToldInTerm: Term = 0;
   /**
-   * Entries up to here came from a restart, and may hold changes that `changesAhead` does not list.
+   * The last index at startup. Entries up to here may contain changes that `unappliedChangeIndexes`
+   * does not list.
    */
   readonly unseenUpTo: Index;
 
-  /** Messages free to go in this step. */
+  /** Messages to send in this step. */
   messages: Message[] = [];
-  /** Messages that promise something which this step's write makes durable. */
+  /** Messages to send once this step's write is durable. */
   promises: Message[] = [];
-  /**
-   * A commit index is due to somebody that goes with the entries of the next step, or then alone.
-   */
+  /** A new commit index will be sent in the next step, with entries if there are any. */
   commitBroadcastPending = false;
   fetches: FetchRequest[] = [];
   readyReads: ReadReady[] = [];
-  /** A snapshot that this step's write carries. */
+  /** A snapshot to include in this step's write. */
   unwrittenSnapshot: SnapshotMetadata | null = null;
 
   readonly #matchIndexOf = (id: NodeId): Index => this.#progressById.get(id)?.matchIndex ?? 0;
@@ -180,20 +165,20 @@ export class Replica {
       new Lease(config.electionTicks, config.maxClockDrift),
     );
     this.unseenUpTo = start.log.lastIndex;
-    // In term 0 as well: the answer to a heartbeat does not wait until the term is on disk.
+    // Also in term 0, because a heartbeat response does not wait for the term to be persisted.
     this.olderShieldTicks = config.leaseReads ? config.electionTicks : 0;
     this.#random = random;
     this.#trace = trace;
     this.resetElectionTimer();
   }
 
-  /** Whether it has a vote, and may stand for election. */
+  /** Whether this node may vote and campaign. */
   get isVoter(): boolean {
     if (this.log.committedIndex < this.nonVotingUntilIndex) return false;
     return this.isConfiguredVoter(this.id);
   }
 
-  /** Whether this leader votes no more, and stays only until the others can do without it. */
+  /** Whether this leader is no longer a voter and only remains until the change is confirmed. */
   get isLeaving(): boolean {
     return this.settlingIndex !== 0 && !this.isVoter;
   }
@@ -247,15 +232,14 @@ export class Replica {
   }
 
   /**
-   * After so many ticks without a leader's word it is time to campaign. Where nobody leads, a
-   * candidate may be at work: its question leaves when its disk has it, and the answers when theirs
-   * do. On slow disks everybody would begin anew before that, or all at once; so the timeout, and
-   * what it varies by, grow with what a write takes here. One that took long by way of exception
-   * does not count.
+   * Ticks without leader contact after which this node campaigns. A vote request and its response
+   * each wait for a disk write, so on slow disks elections would time out or collide before they
+   * finish. While there is no leader, the timeout and its random range therefore grow with the
+   * local write latency. A single slow write is ignored.
    */
   get electionTimeoutTicks(): number {
     const { electionTicks, electionDelayTicks } = this.config;
-    // The shortest write may see a tick pass.
+    // Subtract one, because even the fastest write can span a tick boundary.
     const writeTicks =
       this.leaderId === 0
         ? Math.max(0, this.unstoredTicks - 1, Math.min(...this.#writeTicks) - 1)
@@ -268,7 +252,7 @@ export class Replica {
     );
   }
 
-  /** Storage has reported a write. @param isFlushed - it was one that had to reach the disk. */
+  /** Records a completed write. @param isSynced - the write needed an fsync. */
   stored(isFlushed: boolean): void {
     if (isFlushed) this.#writeTicks = [this.#writeTicks[1], this.unstoredTicks];
     this.unstoredTicks = 0;
@@ -282,7 +266,7 @@ export class Replica {
     this.#traceRole();
   }
 
-  /** As a follower: someone leads our term, or, by 0, nobody that we would wait for. */
+  /** Sets a follower's leader for the current term; 0 for none. */
   follow(leaderId: NodeId): void {
     this.leaderId = leaderId;
     if (leaderId !== 0) this.vainCampaigns = 0;
@@ -311,7 +295,7 @@ export class Replica {
     this.role = "leader";
     this.leaderId = this.id;
     this.vainCampaigns = 0;
-    // A change may stand unapplied in what earlier leaders have left.
+    // The entries of earlier leaders may contain an unapplied change.
     this.pendingChangeIndex = this.log.lastIndex;
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);
     this.#traceRole();
@@ -325,12 +309,12 @@ export class Replica {
     if (own === undefined) return;
     own.matchIndex = this.log.durableIndex;
     own.becomeReplicate();
-    // The first check of the quorum comes an election timeout from now: whoever is silent until
-    // then is gone.
+    // The first quorum check is one election timeout from now. Other members must respond before
+    // then.
     own.recentlyActive = true;
   }
 
-  /** Takes a configuration into effect. @param added - members whose progress begins anew. */
+  /** Puts a configuration into effect. @param added - members that get fresh progress. */
   configure(configuration: Configuration, index: Index, added: readonly NodeId[]): void {
     this.configuration = configuration;
     this.configurationIndex = index;
@@ -344,7 +328,8 @@ export class Replica {
       const isLearner = configuration.learners.includes(id);
       const progress = known.get(id);
       if (progress === undefined) {
-        // A check of the quorum that came before it could answer must not depose us.
+        // Count it as active, so that a quorum check before its first response does not depose the
+        // leader.
         this.#addProgress(id, isLearner, Math.max(this.log.lastIndex, 1)).recentlyActive = true;
       } else {
         progress.isLearner = isLearner;
@@ -354,7 +339,7 @@ export class Replica {
     }
   }
 
-  /** Appends to our own log; durable after the write of this step. */
+  /** Appends to the local log. The entries are durable after this step's write. */
   append(entries: readonly Entry[]): void {
     if (entries.length === 0) return;
     this.log.append(entries);
@@ -369,29 +354,31 @@ export class Replica {
     return true;
   }
 
-  /** A message that is free to go in this step. */
+  /** Sends a message in this step. */
   send(message: Message): void {
     this.traceMessage("sent", message);
     this.release(message);
   }
 
-  /** Lets a message go that was made before. */
+  /** Outputs a message that was already traced. */
   release(message: Message): void {
     this.messages = withItem(this.messages, message);
   }
 
-  /** A message that promises something which this step's write makes durable: it waits for that. */
+  /**
+   * Sends a message once this step's write is durable (invariant: persist before acknowledging).
+   */
   promise(message: Message): void {
     this.traceMessage("sent", message);
     this.promises = withItem(this.promises, message);
   }
 
-  /** Only with `traceSteps`: otherwise a message costs no event. */
+  /** Emits an event only with `traceSteps`. */
   traceMessage(way: "sent" | "received", message: Message): void {
     if (this.config.traceSteps) this.trace({ type: "message", way, message });
   }
 
-  /** A message is due to the follower when the step ends. */
+  /** Schedules a message to the follower for the end of the step. */
   wantSend(progress: Progress, due: SendDue): void {
     if (progress.due === "always" || (progress.due === "commit" && due === "entries")) return;
     progress.due = due === "commit" && this.config.eagerCommits ? "always" : due;

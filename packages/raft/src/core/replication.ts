@@ -18,8 +18,8 @@ import { continueTransfer } from "./transfer.js";
 const nothing = new Uint8Array(0);
 
 /**
- * A new leader appends a no-op, by which the entries of earlier terms get committed. The very first
- * entry of a group holds the founders' configuration instead. Source: Raft §5.4.2, §8.
+ * Appends a new leader's no-op, which commits the entries of earlier terms. The first entry of a
+ * group holds the initial configuration instead. Source: Raft §5.4.2, §8.
  */
 export function announceLeadership(raft: Replica): void {
   if (raft.log.lastIndex === 0)
@@ -39,7 +39,7 @@ export function appendOwn(raft: Replica, kind: EntryKind, datas: readonly Uint8A
   raft.append(entries);
 }
 
-/** Entries that an earlier step asked storage for. */
+/** Sends a follower the entries that an earlier step requested from storage. */
 export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
   const progress = raft.progressOf(fetched.peer);
   if (progress === undefined || progress.awaitingReadFrom !== fetched.from) return;
@@ -47,10 +47,9 @@ export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
   raft.wantSend(progress, "entries");
   if (fetched.entries.length === 0 || progress.nextIndex !== fetched.from || progress.paused)
     return;
-  // Compacted since, and with it the entry that these follow.
+  // The log was compacted meanwhile, so the previous entry's term is gone.
   if (fetched.from <= raft.log.compactedIndex) return;
-  // The read may be older than our log: it can outlive a leadership in which these very indexes
-  // were rewritten.
+  // The read may be stale: these indexes may have been overwritten since it started.
   if (!fetched.entries.every((entry) => raft.log.matches(entry.index, entry.term))) return;
   let bytes = 0;
   for (const entry of fetched.entries) bytes += entry.data.length + entryWireBytes;
@@ -67,7 +66,7 @@ export function handleAppendEntriesResponse(raft: Replica, message: AppendEntrie
   if (!isNews && !(progress.state === "probe" && progress.matchIndex === message.index)) return;
   resumeFlow(raft, progress, message.index);
   if (advanceCommit(raft, message.index)) broadcastCommit(raft);
-  // It may lack the latest commit index; a heartbeat would bring it later.
+  // Send the latest commit index now instead of waiting for a heartbeat.
   else if (progress.canBumpCommit(raft.log.committedIndex)) raft.wantSend(progress, "commit");
   // The window opened: fill it.
   raft.wantSend(progress, "entries");
@@ -77,7 +76,7 @@ export function handleAppendEntriesResponse(raft: Replica, message: AppendEntrie
 function resumeFlow(raft: Replica, progress: Progress, index: number): void {
   if (progress.state === "probe") return progress.becomeReplicate();
   if (progress.state === "replicate") return progress.inflights.freeThrough(index);
-  // However it got there, by our snapshot, another's, or the log: what it lacks now, the log has.
+  // Resume once the follower no longer needs compacted entries, however it caught up.
   if (progress.matchIndex < raft.log.compactedIndex) return;
   raft.traceProgress("snapshotCaughtUp", progress);
   progress.becomeReplicate();
@@ -86,8 +85,7 @@ function resumeFlow(raft: Replica, progress: Progress, index: number): void {
 function stepBack(raft: Replica, progress: Progress, message: AppendEntriesResponse): void {
   const { index, hintIndex, hintTerm } = message;
   raft.trace({ type: "appendRejected", peer: progress.id, index, hintIndex, hintTerm });
-  // The follower's hint lets us skip all of its terms that we have outgrown; our own log may let us
-  // skip further.
+  // Skip the follower's conflicting terms using its hint, and skip further using the local log.
   const probe = hintTerm > 0 ? raft.log.findConflict(hintIndex, hintTerm) : hintIndex;
   if (!progress.steppedBack(index, probe)) return;
   raft.traceProgress("steppedBack", progress);
@@ -102,8 +100,8 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   progress.applyProgress = message.applyProgress;
   progress.heartbeats++;
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
-  // Read rounds bring such answers by the thousand, and each would have us repeat what is still on
-  // its way.
+  // Resume at most once per tick. Read rounds cause thousands of responses, and each would resend
+  // entries still in flight.
   if (isBehind && progress.resumedInTick !== raft.tickCount) {
     progress.resumedInTick = raft.tickCount;
     askWhereItStands(raft, progress);
@@ -115,12 +113,12 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
 }
 
 /**
- * A follower is alive but behind, or all that we sent was lost: a message, empty if need be, finds
- * out.
+ * Probes a follower that is alive but behind, with an empty append if necessary. Earlier appends
+ * may have been lost.
  */
 function askWhereItStands(raft: Replica, progress: Progress): void {
-  // What it is probed with may still be on its way, and copies of that, one a tick, could fill a
-  // slow link. If it was lost, the answer to an empty message has it sent again.
+  // The last probe may still be in flight, and resending it every tick could saturate a slow link.
+  // If it was lost, the response to an empty append triggers a resend.
   const isProbed =
     progress.state === "probe" &&
     progress.flowPaused &&
@@ -130,7 +128,7 @@ function askWhereItStands(raft: Replica, progress: Progress): void {
   raft.wantSend(progress, "always");
 }
 
-/** Our own entries up to the durable index count towards the quorum now. */
+/** Counts the leader's own durable entries towards the quorum. */
 export function handleOwnDurability(raft: Replica): void {
   const own = raft.progressOf(raft.id);
   const { durableIndex } = raft.log;
@@ -139,9 +137,9 @@ export function handleOwnDurability(raft: Replica): void {
 }
 
 /**
- * Commits what a quorum holds, counting only entries of our own term. Source: Raft §5.4.2, figure
- * 8.
- * @param heldIndex - how far somebody was heard to hold the log: nothing beyond it is new.
+ * Commits the entries stored by a quorum, counting only entries of the current term. Source: Raft
+ * §5.4.2, figure 8.
+ * @param matchIndex - the match index that changed. The commit index cannot advance beyond it.
  */
 export function advanceCommit(raft: Replica, heldIndex: Index): boolean {
   if (heldIndex <= raft.log.committedIndex) return false;

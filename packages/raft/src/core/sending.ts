@@ -7,35 +7,27 @@ import type { Replica } from "./replica.js";
 const nothing: readonly Entry[] = [];
 
 /**
- * Every other member gets a message when the step ends: entries if it lacks some, otherwise the
- * commit index.
+ * Schedules an append to every follower, with entries if it lacks any and otherwise only the commit
+ * index.
  */
 export function broadcastAppend(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "always");
 }
 
-/**
- * There is a new commit index. Every other member gets to know when the step ends, or the next one.
- */
+/** Schedules the new commit index for every follower, in this step or the next. */
 export function broadcastCommit(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "commit");
 }
 
-/**
- * New entries are there. Every other member gets them when the step ends, unless they are to wait
- * for more.
- */
+/** Schedules the new entries for every follower, subject to batching. */
 export function broadcastEntries(raft: Replica): void {
   for (const progress of raft.progress)
     if (progress.id !== raft.id) raft.wantSend(progress, "entries");
 }
 
-/**
- * At the end of a step: one message, or as many as the window takes, to each follower that
- * something is due to.
- */
+/** Sends the scheduled appends at the end of a step, as far as each follower's window allows. */
 export function sendDue(raft: Replica): void {
   for (const progress of raft.progress) {
     const { due } = progress;
@@ -43,21 +35,21 @@ export function sendDue(raft: Replica): void {
     progress.due = "nothing";
     if (sendAppend(raft, progress, due === "always")) while (sendAppend(raft, progress, false));
     else if (due === "commit" && progress.canBumpCommit(raft.log.committedIndex)) {
-      // Under load the next step has entries for it, and one message does for two.
+      // Under load the next step has entries, and the commit index can go with them.
       progress.due = "commit";
       raft.commitBroadcastPending = true;
     }
   }
 }
 
-/** A commit index that has lingered goes with this step, or with what is sent now. */
+/** Forces a deferred commit index out with the next {@link sendDue}. */
 export function endLingering(raft: Replica): void {
   if (!raft.commitBroadcastPending) return;
   raft.commitBroadcastPending = false;
   for (const progress of raft.progress) if (progress.due === "commit") progress.due = "always";
 }
 
-/** All that is due goes now, whatever it might have waited for. */
+/** Sends everything scheduled, including a deferred commit index. */
 export function sendAllDue(raft: Replica): void {
   sendDue(raft);
   endLingering(raft);
@@ -65,14 +57,14 @@ export function sendAllDue(raft: Replica): void {
 }
 
 /**
- * Sends what the follower lacks, if the flow allows. @param evenIfEmpty - send a bare commit index
- * too.
+ * Sends the entries that the follower lacks, if flow control allows.
+ * @param evenIfEmpty - send the commit index even without entries.
  */
 function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.paused || progress.isReading(raft.tickCount)) return false;
   const { log, config } = raft;
   const from = progress.nextIndex;
-  // What it would continue from was compacted away.
+  // The entries that the follower needs were compacted.
   if (from <= log.compactedIndex) return sendSnapshot(raft, progress);
   const to = log.lastIndex;
   if (from > to || !isTimeForEntries(raft, progress)) {
@@ -94,7 +86,7 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
   return true;
 }
 
-/** With several messages in flight the next waits until it is full. */
+/** Once `maxEagerAppends` messages are in flight, the next one waits until it is full. */
 function isTimeForEntries(
   { log, config }: Replica,
   { nextIndex, state, inflights }: Progress,
@@ -106,10 +98,7 @@ function isTimeForEntries(
   );
 }
 
-/**
- * Sends `entries`, which begin at the follower's next index. @param bytes - what they come to on
- * the wire.
- */
+/** Sends `entries`, which start at the follower's next index. @param bytes - their wire size. */
 export function emitAppend(
   raft: Replica,
   progress: Progress,
@@ -135,10 +124,10 @@ export function emitAppend(
   progress.sent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
 }
 
-/** @returns false: whatever came of it, nothing more can be sent now. Source: Raft §7. */
+/** @returns false, because nothing more can be sent in either case. Source: Raft §7. */
 function sendSnapshot(raft: Replica, progress: Progress): false {
   const { snapshot, group, id: from, currentTerm: term } = raft;
-  // A snapshot is work for everybody; a member that may be dead gets it when it speaks.
+  // Snapshots are expensive, so wait until a member that may be dead responds.
   if (snapshot === null || !progress.recentlyActive) return false;
   raft.traceProgress("snapshotSent", progress);
   progress.becomeSnapshot(snapshot.index);
@@ -155,13 +144,13 @@ function sendSnapshot(raft: Replica, progress: Progress): false {
 }
 
 /**
- * What became of a snapshot that was sent. Either way the follower's own answer, or a heartbeat's,
- * lets the flow go on.
+ * Handles the result of a snapshot transfer. Replication resumes with the follower's next append or
+ * heartbeat response.
  */
 export function handleSnapshotReport(raft: Replica, id: NodeId, delivered: boolean): void {
   const progress = raft.progressOf(id);
   if (progress === undefined || progress.state !== "snapshot") return;
-  // In this order, or we would probe behind a snapshot that never arrived.
+  // Clear this before becomeProbe(), or probing would start after a snapshot that never arrived.
   if (!delivered) progress.pendingSnapshot = 0;
   progress.becomeProbe();
   raft.traceProgress(delivered ? "snapshotDelivered" : "snapshotFailed", progress);
@@ -174,8 +163,7 @@ export function broadcastHeartbeat(raft: Replica): void {
 }
 
 function sendHeartbeat(raft: Replica, progress: Progress): void {
-  // Never beyond what the follower is known to hold: it commits what it has, and its tail may still
-  // be another leader's.
+  // Never exceed the match index: the follower's tail may still be from another leader.
   const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
   raft.send({
@@ -187,18 +175,15 @@ function sendHeartbeat(raft: Replica, progress: Progress): void {
     commitIndex,
     readRound: raft.reads.round,
   });
-  // It may be less than an append has told, which may be lost: the next acknowledgement has us tell
-  // it again. Once per tick is enough: reads bring heartbeats by the thousand, and each
-  // acknowledgement among them would cost a message more.
+  // An append with a higher commit index may have been lost, so lower `sentCommit` to resend it
+  // after the next acknowledgement. Do so only once per tick, because reads cause thousands of
+  // heartbeats.
   if (progress.commitDoubtedInTick === raft.tickCount) return;
   progress.commitDoubtedInTick = raft.tickCount;
   progress.sentCommit = commitIndex;
 }
 
-/**
- * The network could not deliver: what was in flight is probably lost, so find out where the
- * follower stands.
- */
+/** Falls back to probing, since the messages in flight were probably lost. */
 export function handleUnreachable(raft: Replica, id: NodeId): void {
   const progress = raft.progressOf(id);
   if (progress === undefined || id === raft.id) return;

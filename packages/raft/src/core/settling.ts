@@ -6,22 +6,25 @@ import { broadcastAppend } from "./sending.js";
 import { sendTimeoutNow } from "./transfer.js";
 
 /**
- * A change takes effect when it is applied, and the leader that applies it may be the only one to
- * know that it is committed. If it were lost now, the others would still need a quorum of the
- * former voters, some of whom may have been switched off for good. So it has one entry more
- * committed: whoever stores that has stored the commit of the change with it, or before.
+ * A change takes effect when applied, and at that point only the leader may know that it is
+ * committed. If the leader failed then, the others would still need a quorum of the old voters,
+ * some of which may have been shut down. The leader therefore commits one more entry as a barrier.
+ * Any node that stores the barrier has also stored the commit index of the change.
  */
 
 const nothing = new Uint8Array(0);
 
-/** Changes have been applied. @param former - the configuration before them. */
+/**
+ * Appends a barrier if applied changes altered the voters. @param former - the configuration before
+ * them.
+ */
 export function beginSettling(raft: Replica, former: Configuration): void {
   const { configuration, configurationIndex: index, config, role } = raft;
   if (role !== "leader" || configuration === former) return;
-  // To leave a joint configuration takes an entry in any case.
+  // The entry that leaves the joint configuration follows anyway.
   if (configuration.autoLeave) return;
   if (!config.confirmChanges || haveSameVoters(former, configuration)) {
-    // What an earlier change still waits for settles this one too.
+    // A pending barrier also confirms this change.
     if (raft.settlingIndex === 0) raft.trace({ type: "changeConfirmed", index });
     return;
   }
@@ -30,7 +33,7 @@ export function beginSettling(raft: Replica, former: Configuration): void {
   broadcastAppend(raft);
 }
 
-/** At the end of a step: more may be committed. */
+/** Called at the end of a step. Confirms the change once its barrier is committed. */
 export function endSettling(raft: Replica): void {
   if (raft.settlingIndex === 0 || raft.log.committedIndex < raft.settlingIndex) return;
   raft.trace({ type: "changeConfirmed", index: raft.configurationIndex });
@@ -39,14 +42,14 @@ export function endSettling(raft: Replica): void {
 }
 
 /**
- * Nothing follows the last entry, since a leader that leaves takes no proposals. So whoever holds
- * that one can be elected at once.
+ * A leaving leader accepts no proposals, so any voter that has the last entry can be elected
+ * immediately.
  */
 function handOver(raft: Replica): void {
   const { log, currentTerm, configuration, transferTarget } = raft;
   const isReady = (id: NodeId): boolean =>
     raft.isConfiguredVoter(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
-  // Two that campaign at once would share the votes.
+  // Choose only one, or the candidates would split the vote.
   const successor = isReady(transferTarget) ? transferTarget : configuration.voters.find(isReady);
   if (successor !== undefined) sendTimeoutNow(raft, successor);
   raft.becomeFollower(currentTerm, 0);

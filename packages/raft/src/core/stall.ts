@@ -1,7 +1,10 @@
 import type { StallingPart } from "../trace.js";
 import type { Replica } from "./replica.js";
 
-/** Counts a tick in which storage, or the state machine, has work and has brought none of it to an end; tells of it once when that is too long. */
+/**
+ * Counts ticks in which storage or the state machine has work but completes none. Emits `stalled`
+ * once when the limit is reached.
+ */
 export function countStall(raft: Replica): void {
   const { log, writes } = raft;
   const wasStalled = stalledPart(raft) !== null;
@@ -16,8 +19,8 @@ export function countStall(raft: Replica): void {
 }
 
 /**
- * What of this node hangs; null if nothing does. Its heartbeats alone would keep it in office, and the group without a write: whoever can do no
- * work may neither lead nor stand for election.
+ * Returns the stalled component, or null. A stalled leader still sends heartbeats, so it would stay
+ * leader while no write completes. A stalled node must step down and must not campaign.
  */
 export function stalledPart({
   config,

@@ -3,8 +3,8 @@ import type { Replica } from "./replica.js";
 import { sendAllDue } from "./sending.js";
 
 /**
- * Begins to hand leadership to a voter; it ends with the target's election, or after an election
- * timeout without it. Source: thesis §3.10.
+ * Starts a leadership transfer. It ends when the target is elected, or after an election timeout.
+ * Source: thesis §3.10.
  */
 export function transferLeadership(raft: Replica, target: NodeId): void {
   if (raft.role !== "leader") return;
@@ -18,7 +18,6 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   if (raft.transferTarget !== 0)
     raft.trace({ type: "transfer", phase: "replaced", term, target: raft.transferTarget });
   raft.trace({ type: "transfer", phase: "started", term, target });
-  // It has an election timeout from now.
   raft.transferElapsedTicks = 0;
   raft.transferTarget = target;
   if (progress.matchIndex === raft.log.lastIndex) sendTimeoutNow(raft, target);
@@ -26,8 +25,8 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
 }
 
 /**
- * A transfer that took an election timeout, or whose target lost its vote, has failed; proposals
- * flow again.
+ * Aborts a transfer that timed out or whose target is no longer a voter. Proposals are accepted
+ * again.
  */
 export function abortTransfer(raft: Replica): void {
   if (raft.transferTarget === 0) return;
@@ -40,19 +39,18 @@ export function abortTransfer(raft: Replica): void {
   raft.transferTarget = 0;
 }
 
-/** The target may have caught up with what was appended before the transfer began. */
+/** Sends TimeoutNow if the transfer target has caught up. */
 export function continueTransfer(raft: Replica, target: NodeId): void {
   if (raft.transferTarget === target && raft.progressOf(target)?.matchIndex === raft.log.lastIndex)
     sendTimeoutNow(raft, target);
 }
 
 /**
- * Tells a caught-up follower to campaign at once. It may come to that at any time from now, so
- * nothing shields us any more.
+ * Makes a caught-up follower campaign immediately. It may do so at any later time, so this revokes
+ * the lease.
  */
 export function sendTimeoutNow(raft: Replica, to: NodeId): void {
-  // What else is due goes first, the commit index above all: in its own term it listens to us no
-  // more.
+  // Send the commit index first, because the target ignores this leader once it enters a new term.
   sendAllDue(raft);
   raft.shieldGivenUp = true;
   raft.trace({ type: "transfer", phase: "timeoutNow", term: raft.currentTerm, target: to });

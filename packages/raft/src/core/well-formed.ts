@@ -10,10 +10,7 @@ import {
 } from "../messages.js";
 import type { Entry, EntryKind, Index, SnapshotMetadata, Term } from "../types.js";
 
-/**
- * No log and no group comes to so many entries or terms. Whoever claims it would have us run out of
- * the integers that can be counted on.
- */
+/** No real group reaches this index or term. Accepting more could exhaust the safe integers. */
 const highest = 2 ** 52;
 
 const nodeLists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
@@ -24,9 +21,9 @@ const isPosition = (value: number): boolean =>
   Number.isSafeInteger(value) && value >= 0 && value <= highest;
 
 /**
- * Whether a message could come from an honest peer at all: nobody leads term 0, for one. What fails
- * here is dropped before it can touch any state. Types are not taken for granted: whoever brings a
- * network of their own may hand over anything.
+ * Whether a correct peer could have sent this message; for example, term 0 has no leader. Invalid
+ * messages are dropped before they affect any state. Field types are checked too, because a custom
+ * network may deliver anything.
  */
 export function isWellFormed(message: Message): boolean {
   if (!isPosition(message.term) || !Number.isSafeInteger(message.from) || message.from < 1)
@@ -99,7 +96,7 @@ export function isWellFormed(message: Message): boolean {
 
 const isOneOf = (known: readonly unknown[], value: unknown): boolean => known.includes(value);
 
-/** Whether a message answers one of ours. */
+/** Whether a message is a response to an append, a heartbeat or a vote request. */
 export function isResponse({ type }: Message): boolean {
   switch (type) {
     case "AppendEntriesResponse":
@@ -175,7 +172,7 @@ function isNodeList(list: readonly unknown[]): boolean {
   return isListOf(list, (id) => typeof id === "number");
 }
 
-/** Not by `every`, which passes over holes: a network that clones its messages keeps them. */
+/** Avoids `every`, which skips holes. A network that clones messages preserves them. */
 function isListOf(list: readonly unknown[], isItem: (item: unknown) => boolean): boolean {
   if (!Array.isArray(list)) return false;
   for (const item of list) if (!isItem(item)) return false;
@@ -184,14 +181,12 @@ function isListOf(list: readonly unknown[], isItem: (item: unknown) => boolean):
 
 const isObject = (value: unknown): boolean => typeof value === "object" && value !== null;
 
-/**
- * For what the types say cannot come: a new type, or kind, that has no case above does not compile.
- */
+/** Exhaustiveness check: a new type or kind without a case does not compile. */
 function unknown(_value: never): false {
   return false;
 }
 
-/** Compared one by one: looking them up in an object took a follower a twentieth of its time. */
+/** Uses a switch because an object lookup cost a follower 5% of its time. */
 function isEntryKind(kind: EntryKind): boolean {
   switch (kind) {
     case "command":
@@ -204,14 +199,17 @@ function isEntryKind(kind: EntryKind): boolean {
   }
 }
 
-/** Entries continue `prevLogIndex` without gaps, and terms never fall nor exceed the leader's. */
+/**
+ * Entries must follow `prevLogIndex` without gaps, and terms must not decrease or exceed the
+ * leader's.
+ */
 function entriesFollow(message: Message & { type: "AppendEntries" }): boolean {
   if (!Array.isArray(message.entries)) return false;
   let index = message.prevLogIndex;
   let term = message.prevLogTerm;
   for (const entry of message.entries as readonly Entry[]) {
     if (!isObject(entry) || entry.index !== ++index || !isPosition(entry.index)) return false;
-    // Types first: what is no number or string need not even let itself be compared.
+    // Check the type first, because comparing arbitrary values can throw.
     if (!Number.isSafeInteger(entry.term) || entry.term < term) return false;
     if (!(entry.data instanceof Uint8Array) || !isEntryKind(entry.kind)) return false;
     term = entry.term;

@@ -1,9 +1,15 @@
 import { type Entry, entryMemoryBytes, entryWireBytes, type Index } from "../types.js";
 
-/** Dropped batches leave holes at the front of the array; it is compacted when they are most of it. */
+/**
+ * Dropped batches leave holes at the front of the array. It is compacted when they exceed this
+ * count and half its length.
+ */
 const compactAt = 1024;
 
-/** A batch of fewer is small. So many small ones in a row become one: each would keep two objects alive for next to nothing. */
+/**
+ * Batches with fewer entries are small. This many consecutive small batches are merged, because
+ * each batch costs two objects.
+ */
 const smallBatch = 32;
 
 /** Entries that were appended together. */
@@ -11,28 +17,29 @@ interface Batch {
   readonly firstIndex: Index;
   readonly entries: readonly Entry[];
   readonly dataBytes: number;
-  /** Of all that was pushed before it: what lies between two places is a difference, however many batches that are. */
+  /** Data bytes of all earlier batches: a prefix sum for computing the size of any range. */
   readonly dataBytesBefore: number;
 }
 
 /**
- * The newest entries of the log, contiguous up to the last one. Older ones are read from storage when somebody needs them.
+ * The newest entries of the log, contiguous up to the last one. Older entries are read from storage
+ * on demand.
  *
- * They are kept in the batches in which they came, for that is how they go to the disk, to followers and to the state machine: what costs
- * something for each entry elsewhere costs it once for each batch here.
+ * Entries stay in their original batches because they go to disk, followers and the state machine
+ * in those batches. Most operations therefore cost per batch, not per entry.
  */
 export class EntryCache {
   #batches: (Batch | undefined)[] = [];
   #head = 0;
-  /** Of the next entry pushed. */
+  /** The index of the next entry pushed. */
   #nextIndex: Index;
-  /** Everything before it counts as forgotten, though a batch may still hold some of that. */
+  /** Earlier entries count as dropped, even if a batch still contains them. */
   #firstIndex: Index;
-  /** What the cached batches cost in memory. */
+  /** Memory used by the cached batches. */
   #bytes = 0;
-  /** The data of all that was ever pushed, and not truncated. */
+  /** Data bytes of all entries ever pushed and not truncated. */
   #dataBytes = 0;
-  /** How many of the newest batches in a row are small. */
+  /** The number of consecutive small batches at the end. */
   #smallCount = 0;
 
   /** @param firstIndex - the index of the next entry pushed. */
@@ -50,7 +57,7 @@ export class EntryCache {
     return this.#bytes;
   }
 
-  /** Adds entries, at least one, that follow the last one. The array is the cache's from now on: nobody changes it. */
+  /** Appends one or more entries. The cache takes ownership of the array. */
   push(entries: readonly Entry[]): void {
     this.#add(entries);
     this.#smallCount = entries.length < smallBatch ? this.#smallCount + 1 : 0;
@@ -84,7 +91,10 @@ export class EntryCache {
     this.#nextIndex += entries.length;
   }
 
-  /** Entries in `[from, to]`, all cached, oldest first; as many as fit in `maxBytes`, and at least one. Not to be changed. */
+  /**
+   * Returns the entries in `[from, to]` that fit in `maxBytes`, and at least one. The range must be
+   * cached. Do not modify the result.
+   */
   slice(from: Index, to: Index, maxBytes: number): readonly Entry[] {
     let at = this.#find(from);
     const { firstIndex, entries, dataBytes } = this.#batches[at] as Batch;
@@ -105,7 +115,7 @@ export class EntryCache {
     return taken;
   }
 
-  /** How many bytes of data the entries in `[from, to]` have, all of them cached; 0 if there are none. */
+  /** The data bytes of the entries in `[from, to]`, which must be cached; 0 for an empty range. */
   dataBytes(from: Index, to: Index): number {
     return to < from ? 0 : this.#dataBytesBefore(to + 1) - this.#dataBytesBefore(from);
   }
@@ -116,7 +126,7 @@ export class EntryCache {
     return dataBytesBefore + dataBytesOf(entries, index - firstIndex);
   }
 
-  /** Forgets `index` and everything after it. */
+  /** Drops `index` and everything after it. */
   truncate(index: Index): void {
     if (index <= this.#firstIndex) {
       this.reset(index);
@@ -127,7 +137,7 @@ export class EntryCache {
     if (cut.firstIndex < index) this.#add(cut.entries.slice(0, index - cut.firstIndex));
   }
 
-  /** Takes away the newest batches, back to the one that begins with `index`. */
+  /** Removes the batch that starts at `index` and all later ones. */
   #popFrom(index: Index): void {
     this.#smallCount = 0;
     while (this.#nextIndex > index) {
@@ -138,13 +148,16 @@ export class EntryCache {
     }
   }
 
-  /** Drops the oldest batches, none that reaches above `upTo`, until the cache holds at most `maxBytes`. */
+  /**
+   * Drops the oldest batches until the cache holds at most `maxBytes`, keeping entries above
+   * `upTo`.
+   */
   shrink(maxBytes: number, upTo: Index): void {
     while (this.#bytes > maxBytes && this.#dropFirst(upTo));
     this.#compact();
   }
 
-  /** Forgets the entries up to `index`. */
+  /** Drops the entries up to `index`. */
   dropThrough(index: Index): void {
     while (this.#dropFirst(index));
     this.#firstIndex = Math.max(this.#firstIndex, Math.min(index + 1, this.#nextIndex));
@@ -168,7 +181,7 @@ export class EntryCache {
     }
   }
 
-  /** Forgets everything; the next entry pushed has `nextIndex`. */
+  /** Drops everything. The next entry pushed has `nextIndex`. */
   reset(nextIndex: Index): void {
     this.#batches = [];
     this.#head = 0;
@@ -178,10 +191,10 @@ export class EntryCache {
     this.#nextIndex = nextIndex;
   }
 
-  /** Where the batch is that holds `index`, which must be cached. */
+  /** Returns the position of the batch containing `index`, which must be cached. */
   #find(index: Index): number {
     let high = this.#batches.length - 1;
-    // The newest batch answers nearly every question.
+    // Nearly every lookup hits the newest batch.
     if (index >= (this.#batches[high] as Batch).firstIndex) return high;
     let low = this.#head;
     while (low < high) {
@@ -196,7 +209,7 @@ export class EntryCache {
 const memoryOf = ({ entries, dataBytes }: Batch): number =>
   dataBytes + entries.length * entryMemoryBytes;
 
-/** Of the first `count` entries. */
+/** Sums the data bytes of the first `count` entries. */
 function dataBytesOf(entries: readonly Entry[], count: number): number {
   let bytes = 0;
   for (let position = 0; position < count; position++)

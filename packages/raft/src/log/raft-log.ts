@@ -13,7 +13,7 @@ import { TermRuns } from "./term-runs.js";
 
 const nothing: readonly Entry[] = [];
 
-/** What a restart knows of the log before anything new happens. */
+/** The state of the log at startup. */
 export interface LogStart {
   /** The index before the first entry: 0, or the last compacted one. */
   readonly compactedIndex: Index;
@@ -41,21 +41,21 @@ export class RaftLog {
   #terms: TermRuns;
   readonly #cache: EntryCache;
   readonly #maxCacheBytes: number;
-  /** The index before the first entry; its term is known all the same. */
+  /** The index before the first entry. Its term is still known. */
   compactedIndex: Index;
   /** Index of the last entry, on disk or not. */
   lastIndex: Index;
-  /** Everything up to here was given to storage in some write. */
+  /** Entries up to here were included in a write to storage. */
   handedOverIndex: Index;
-  /** Everything up to here is on stable storage, as the log now reads. */
+  /** The current entries up to here are on stable storage. */
   durableIndex: Index;
   committedIndex: Index;
-  /** Everything up to here was given to the state machine. */
+  /** Entries up to here were passed to the state machine. */
   applyingIndex: Index;
   appliedIndex: Index;
   /**
-   * A snapshot took the place of the log and the state machine does not hold it yet: nothing is
-   * applied meanwhile.
+   * The index of a snapshot that replaced the log but is not restored yet, or 0. Nothing is applied
+   * meanwhile.
    */
   restoringIndex: Index = 0;
 
@@ -90,23 +90,22 @@ export class RaftLog {
     return this.termAt(index) === term;
   }
 
-  /** Whether a log that ends so is at least as complete as this one. Source: Raft §5.4.1. */
+  /**
+   * Whether a log with this last entry is at least as up to date as this one. Source: Raft §5.4.1.
+   */
   isUpToDate(lastIndex: Index, lastTerm: Term): boolean {
     return lastTerm > this.lastTerm || (lastTerm === this.lastTerm && lastIndex >= this.lastIndex);
   }
 
   /**
-   * The largest index at or below `index` where this log's term is not above `term`: the logs
-   * cannot match any later.
+   * The largest index at or below `index` whose term is at most `term`. The logs cannot match after
+   * it.
    */
   findConflict(index: Index, term: Term): Index {
     return this.#terms.lastIndexNotAbove(term, Math.min(index, this.lastIndex));
   }
 
-  /**
-   * Adds entries, contiguous and at least one, at the end. The array is the log's from now on:
-   * nobody changes it.
-   */
+  /** Appends one or more contiguous entries. The log takes ownership of the array. */
   append(entries: readonly Entry[]): void {
     const first = entries[0] as Entry;
     const last = entries[entries.length - 1] as Entry;
@@ -114,7 +113,7 @@ export class RaftLog {
       broken(`entry ${first.index} appended after ${this.lastIndex}`);
     if (last.index !== this.lastIndex + entries.length)
       broken(`entries ${first.index} to ${last.index} have gaps`);
-    // Terms never fall, so between two equal ones there is no other.
+    // Terms never decrease, so equal first and last terms mean a single term.
     if (first.term === last.term) this.#terms.extend(first.index, first.term);
     else for (const { index, term } of entries) this.#terms.extend(index, term);
     this.#cache.push(entries);
@@ -127,7 +126,7 @@ export class RaftLog {
    */
   truncate(index: Index): void {
     if (index <= this.committedIndex)
-      broken(`entry ${index} removed though ${this.committedIndex} is committed`);
+      broken(`cannot truncate at ${index}: the commit index is ${this.committedIndex}`);
     this.#terms.truncate(index);
     this.#cache.truncate(index);
     this.lastIndex = index - 1;
@@ -135,7 +134,7 @@ export class RaftLog {
     this.durableIndex = Math.min(this.durableIndex, index - 1);
   }
 
-  /** Moves the commit index forward; never back. */
+  /** Advances the commit index. @returns whether it changed. */
   commitTo(index: Index): boolean {
     if (index <= this.committedIndex) return false;
     if (index > this.lastIndex)
@@ -144,7 +143,7 @@ export class RaftLog {
     return true;
   }
 
-  /** Takes the entries that no write has carried yet. */
+  /** Returns the entries not yet included in a write, and marks them as submitted. */
   takeUnwritten(): readonly Entry[] {
     if (this.handedOverIndex === this.lastIndex) return nothing;
     const entries = this.#cache.slice(
@@ -160,7 +159,7 @@ export class RaftLog {
     if (index > this.durableIndex) this.durableIndex = index;
   }
 
-  /** Forgets all entries up to `index`, which keeps its term. */
+  /** Discards the entries up to `index` but keeps the term of `index`. */
   compact(index: Index): void {
     if (index > Math.min(this.appliedIndex, this.durableIndex))
       broken(`entry ${index} compacted before it was applied and durable`);
@@ -170,7 +169,7 @@ export class RaftLog {
     this.compactedIndex = index;
   }
 
-  /** The snapshot takes the place of everything: the log is empty after it. */
+  /** Replaces the whole log with a snapshot. */
   restore({ index, term }: SnapshotMetadata): void {
     if (index <= this.committedIndex)
       broken(`snapshot ${index} is not beyond the commit index ${this.committedIndex}`);
@@ -184,9 +183,9 @@ export class RaftLog {
     this.restoringIndex = index;
   }
 
-  /** The state machine holds the snapshot. */
+  /** Records that the state machine has restored the snapshot. */
   markRestored(index: Index): void {
-    // A newer snapshot may have come meanwhile; its own report follows.
+    // A newer snapshot may have arrived meanwhile. It is reported separately.
     if (index !== this.restoringIndex) return;
     this.restoringIndex = 0;
     this.applyingIndex = index;
@@ -194,26 +193,26 @@ export class RaftLog {
   }
 
   /**
-   * How far the state machine may go: committed, and on our own disk, so that a restart never finds
-   * state ahead of its log.
+   * The highest index that may be applied: committed and locally durable, so that after a restart
+   * the state is never ahead of the log.
    */
   get applicableIndex(): Index {
     return Math.min(this.committedIndex, this.durableIndex);
   }
 
   markApplied(index: Index): void {
-    // What was applied before a snapshot replaced it does not count any more.
+    // A snapshot has replaced these entries.
     if (this.restoringIndex !== 0) return;
     if (index > this.applyingIndex)
-      broken(`applied ${index} before it was given out (${this.applyingIndex})`);
+      broken(`applied index ${index} is beyond the applying index ${this.applyingIndex}`);
     if (index < this.appliedIndex) broken(`applied ${index} after ${this.appliedIndex}`);
     this.appliedIndex = index;
     this.shrinkCache(Math.min(this.appliedIndex, this.durableIndex));
   }
 
   /**
-   * Lets go of the oldest data in memory, none above `upTo`, until the cache is as small as it
-   * should be. What is not durable must stay.
+   * Evicts the oldest entries, at most up to `upTo`, until the cache fits its limit. Entries that
+   * are not durable must stay.
    */
   shrinkCache(upTo: Index): void {
     this.#cache.shrink(this.#maxCacheBytes, upTo);
@@ -228,19 +227,20 @@ export class RaftLog {
     return index >= this.#cache.firstIndex && index <= this.lastIndex;
   }
 
-  /** What the entries in `[from, to]` that are cached cost in memory. */
+  /** The memory used by the cached entries in `[from, to]`. */
   memoryBytes(from: Index, to: Index): number {
     const first = Math.max(from, this.#cache.firstIndex);
     return this.#cache.dataBytes(first, to) + Math.max(0, to - first + 1) * entryMemoryBytes;
   }
 
-  /** What the entries in `[from, to]`, all of them cached, come to in a message. */
+  /** The wire size of the entries in `[from, to]`, which must be cached. */
   wireBytes(from: Index, to: Index): number {
     return this.#cache.dataBytes(from, to) + (to - from + 1) * entryWireBytes;
   }
 
   /**
-   * Whether the entries from `from` on fill a message of `bytes`; what only the disk has is a lot.
+   * Whether the entries from `from` on fill a message of `bytes`. Assumed true if some are only on
+   * disk.
    */
   wireBytesReach(from: Index, bytes: number): boolean {
     if (from > this.lastIndex) return false;
@@ -248,8 +248,8 @@ export class RaftLog {
   }
 
   /**
-   * Cached entries in `[from, to]`; as many as fit in `maxBytes`, and at least one. Not to be
-   * changed.
+   * Returns the cached entries in `[from, to]` that fit in `maxBytes`, and at least one. Do not
+   * modify the result.
    */
   cached(from: Index, to: Index, maxBytes: number): readonly Entry[] {
     return this.#cache.slice(from, to, maxBytes);

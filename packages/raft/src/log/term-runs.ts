@@ -2,24 +2,24 @@ import { broken } from "../assert.js";
 import type { Index, Term, TermRun } from "../types.js";
 
 /**
- * The term of every entry, as runs: a log has few terms and many entries, so this stays small while `termAt` needs no disk,
- * however far back a follower is.
+ * The term of every entry, run-length encoded. A log has few terms, so this stays small and
+ * `termAt` never needs the disk.
  */
 export class TermRuns {
   readonly #firsts: Index[] = [];
   readonly #terms: Term[] = [];
 
-  /** @param runs - oldest first, as storage keeps them; the first begins at the index before the log's first entry. */
+  /** @param runs - oldest first. The first run starts at the index before the log's first entry. */
   constructor(runs: readonly TermRun[]) {
     for (const run of runs) this.extend(run.firstIndex, run.term);
   }
 
-  /** The term at `index`, which the owner has checked to lie within the log. */
+  /** The term at `index`, which must be within the log. */
   termAt(index: Index): Term {
     return this.#terms[this.#find(index)] as Term;
   }
 
-  /** Notes that the entry at `index`, next after all known ones, has `term`. */
+  /** Records the term of the next entry. */
   extend(index: Index, term: Term): void {
     const last = this.#terms.length - 1;
     if (last >= 0) {
@@ -32,7 +32,7 @@ export class TermRuns {
     this.#terms.push(term);
   }
 
-  /** Forgets everything before `index`, which lies within the log. */
+  /** Drops everything before `index`, which must be within the log. */
   compact(index: Index): void {
     const run = this.#find(index);
     this.#firsts.splice(0, run);
@@ -40,7 +40,7 @@ export class TermRuns {
     this.#firsts[0] = index;
   }
 
-  /** Forgets `index` and everything after it. */
+  /** Drops `index` and everything after it. */
   truncate(index: Index): void {
     while (this.#firsts.length > 0 && (this.#firsts[this.#firsts.length - 1] as Index) >= index) {
       this.#firsts.pop();
@@ -48,7 +48,10 @@ export class TermRuns {
     }
   }
 
-  /** The largest index at or below `index` whose term is at or below `term`; if no term that we know is, the index before all of them. */
+  /**
+   * The largest index at or below `index` whose term is at most `term`. If there is none, the index
+   * before the first run.
+   */
   lastIndexNotAbove(term: Term, index: Index): Index {
     let run = this.#find(index);
     let candidate = index;
@@ -62,7 +65,7 @@ export class TermRuns {
   #find(index: Index): number {
     let low = 0;
     let high = this.#firsts.length - 1;
-    // The newest run answers nearly every question, so look there first.
+    // Nearly every lookup hits the newest run.
     if (index >= (this.#firsts[high] as Index)) return high;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;

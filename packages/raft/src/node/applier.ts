@@ -2,32 +2,36 @@ import type { ApplyRange } from "../core/input-output.js";
 import type { LogStorage, StateMachine } from "../ports.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 
-/** Receives what the state machine made of each entry. */
+/** Callbacks of the {@link Applier}. */
 export interface ApplierEvents<Result> {
   /**
-   * Changes of the membership are about to be applied: resolves when it is on stable storage that they are committed. Whoever restarts would
-   * otherwise be back in a configuration whose members may have been switched off since. @returns nothing if it is already.
+   * Persists the commit index before membership changes are applied. Otherwise a restart could
+   * revert to a configuration whose members have been shut down.
+   * @returns `undefined` if it is already durable.
    */
   secureCommit(): Promise<void> | undefined;
   /** @param results - one for each of the commands among `entries`, in order. */
   applied(entries: readonly Entry[], results: readonly Result[]): void;
-  /** A part of a long range, or of a snapshot, is done. */
+  /** Part of a long range or a restore is done. */
   progressed(): void;
-  /** All of a range is done. @param configurations - those of its entries that change the membership. */
+  /** A whole range is applied. @param configurations - its membership entries. */
   finished(range: ApplyRange, configurations: readonly Entry[]): void;
-  /** The state machine holds the snapshot. */
+  /** The state machine has restored the snapshot. */
   restored(snapshot: SnapshotMetadata): void;
   failed(error: unknown): void;
 }
 
-/** Feeds committed entries to the state machine, a batch at a time, reading from storage those that memory no longer has. */
+/**
+ * Passes committed entries to the state machine one batch at a time, reading uncached entries from
+ * storage.
+ */
 export class Applier<Result> {
   readonly #stateMachine: StateMachine<Result>;
   readonly #storage: LogStorage;
   readonly #group: GroupId;
   readonly #maxBatchBytes: number;
   readonly #events: ApplierEvents<Result>;
-  /** What the state machine is busy with; the next thing waits for it. */
+  /** The current task. The next one waits for it. */
   #running: Promise<void> = Promise.resolve();
   #isBusy = false;
   #appliedIndex: Index = 0;
@@ -48,17 +52,20 @@ export class Applier<Result> {
     this.#events = events;
   }
 
-  /** Nothing is being applied or restored: the state is that of the last index that was told. */
+  /** No apply or restore is running, so the state matches the last reported index. */
   get isIdle(): boolean {
     return !this.#isBusy;
   }
 
-  /** The last entry, or snapshot, that the state machine has taken in; 0 for none. In the midst of a long range it is ahead of what the core knows. */
+  /**
+   * The index of the last applied entry or restored snapshot; 0 for none. During a long range it is
+   * ahead of the core's.
+   */
   get appliedIndex(): Index {
     return this.#appliedIndex;
   }
 
-  /** Applies `range`; the core gives the next one only after this has finished. */
+  /** Applies `range`. The core outputs the next range only after this one has finished. */
   start(range: ApplyRange): void {
     const { entries } = range;
     const configurations: Entry[] = [];
@@ -75,7 +82,7 @@ export class Applier<Result> {
     } else this.#applyAtOnce(range, entries, configurations);
   }
 
-  /** Most state machines are synchronous: their batches cost no promise. */
+  /** Avoids allocating a promise for synchronous state machines. */
   #applyAtOnce(range: ApplyRange, entries: readonly Entry[], configurations: Entry[]): void {
     if (this.#stopped) return;
     let pending: void | Promise<void>;
@@ -95,18 +102,20 @@ export class Applier<Result> {
     if (!this.#stopped) this.#events.finished(range, configurations);
   }
 
-  /** A snapshot is about to take the place of the log: what is still to be read from it may be gone, and need not be applied any more. */
+  /** Stops reading the current range, because a snapshot is about to replace the log. */
   supersede(): void {
     this.#superseded = true;
   }
 
-  /** Puts a snapshot in the place of the state, once what is being applied now has come to its end. */
+  /** Restores a snapshot after the current task has finished. */
   restore(snapshot: SnapshotMetadata, chunks: AsyncIterable<Uint8Array>): void {
     this.#run(async () => {
       this.#superseded = false;
       if (this.#stopped) return;
       if (this.#stateMachine.restore === undefined)
-        throw new Error("The leader sent a snapshot, but this state machine has no restore.");
+        throw new Error(
+          "Cannot install the leader's snapshot: the state machine has no restore() method.",
+        );
       await this.#stateMachine.restore(this.#reported(chunks));
       this.#appliedIndex = snapshot.index;
       if (!this.#stopped) this.#events.restored(snapshot);
@@ -120,7 +129,7 @@ export class Applier<Result> {
     }
   }
 
-  /** Resolves when no command is being applied any more. */
+  /** Stops applying. Resolves when the current task has finished. */
   async stop(): Promise<void> {
     this.#stopped = true;
     await this.#running;
@@ -145,7 +154,9 @@ export class Applier<Result> {
       const entries = await this.#storage.read(this.#group, from, range.to, this.#maxBatchBytes);
       if (this.#stopped || this.#superseded) return false;
       if (entries[0]?.index !== from)
-        throw new Error(`Storage gave no entry ${from}, though the log reaches ${range.to}.`);
+        throw new Error(
+          `Storage did not return entry ${from}, although the log extends to ${range.to}.`,
+        );
       await this.#apply(entries, configurations);
       from += entries.length;
       this.#events.progressed();
@@ -153,7 +164,7 @@ export class Applier<Result> {
     return true;
   }
 
-  /** A synchronous state machine costs no promise per batch. */
+  /** Returns a promise only if there is something to wait for. */
   #apply(entries: readonly Entry[], configurations: Entry[]): void | Promise<void> {
     if (entries.every(isCommand)) return this.#applyTo(entries, entries);
     for (const entry of entries) if (changesMembership(entry)) configurations.push(entry);
@@ -165,7 +176,7 @@ export class Applier<Result> {
   }
 
   #applyTo(entries: readonly Entry[], commands: readonly Entry[]): void | Promise<void> {
-    // A list of its own: what it does with it must not reach the log, whose entries these are.
+    // Pass a copy, because the array belongs to the log.
     const pending = commands.length === 0 ? [] : this.#stateMachine.apply(commands.slice());
     if (!isPromise(pending)) return this.#applied(entries, commands, pending);
     return pending.then((results) => this.#applied(entries, commands, results));
@@ -179,7 +190,7 @@ export class Applier<Result> {
     if (results?.length !== commands.length) {
       const given = Array.isArray(results) ? `${results.length} results` : String(results);
       throw new Error(
-        `The state machine's apply gave ${given} for ${commands.length} commands; it must give an array with one result for each.`,
+        `apply() must return an array with one result per command, but it returned ${given} for ${commands.length} commands.`,
       );
     }
     if (commands.length < entries.length && entries.some(changesMembership))

@@ -25,7 +25,8 @@ import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 
 /**
- * The parts of a running node, wired to each other and to the ports, from its start until it stops.
+ * Wires the components of a running node to each other and to its dependencies, and owns their
+ * lifecycle.
  */
 export class Assembly<Result> {
   readonly core: RaftCore;
@@ -44,7 +45,7 @@ export class Assembly<Result> {
   readonly #detach: () => void;
   readonly snapshotCalls: SnapshotCalls;
   #tickTimer: Timer | null = null;
-  /** Null at the beginning of each turn. */
+  /** Reset to null at the start of each turn. */
   #defaultDeadline: number | null = null;
   #stopped = false;
   stoppedBy: unknown = null;
@@ -90,7 +91,7 @@ export class Assembly<Result> {
 
   status(): RaftStatus {
     const status = this.core.status();
-    // What the state machine has just done goes to the core with its next step.
+    // The core learns the latest applied index only in its next step.
     const { appliedIndex } = this.#applier;
     return appliedIndex > status.appliedIndex ? { ...status, appliedIndex } : status;
   }
@@ -98,12 +99,12 @@ export class Assembly<Result> {
   async close(): Promise<void> {
     const wasRunning = !this.#stopped;
     this.#stop(null);
-    // Now or never: whoever stops waiting may open the node again, and a later write would take its
-    // next vote back.
+    // Write now or not at all. A caller that stops waiting may reopen the node, and a late write
+    // could overwrite its next vote.
     const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch(
       (error: unknown) => {
-        // It would have spared the next start some waiting, no more.
-        this.ports.logger?.warn({ error }, "The commit index could not be stored.");
+        // Not fatal: the commit index only speeds up the next start.
+        this.ports.logger?.warn({ error }, "Failed to persist the commit index on close");
       },
     );
     await this.#applier.stop();
@@ -111,7 +112,7 @@ export class Assembly<Result> {
     await stored;
   }
 
-  /** Null if the call was rejected already. */
+  /** Creates a waiter for a call, or rejects the call and returns null. */
   waiter<Value>(
     options: WaitOptions,
     resolve: (value: Value) => void,
@@ -126,8 +127,8 @@ export class Assembly<Result> {
   }
 
   /**
-   * Who sets none gets that of the first such call of the turn: thousands may come in one, and
-   * asking the clock each time is felt.
+   * Calls without a timeout share one deadline per turn, because reading the clock for thousands of
+   * calls is measurably slow.
    */
   #deadlineOf({ timeoutMs }: WaitOptions): number {
     if (timeoutMs !== undefined) return this.ports.clock.now() + timeoutMs;
@@ -154,7 +155,7 @@ export class Assembly<Result> {
     return new Callers<Result>(host, config, newProcessId(this.ports));
   }
 
-  /** In ticks, for leases alone. */
+  /** The time in ticks. Only leases need it. */
   #now(): number | undefined {
     return this.coreConfig.leaseReads ? this.ports.clock.now() / this.config.tickMs : undefined;
   }
@@ -178,7 +179,7 @@ export class Assembly<Result> {
         if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
         if (callers.catchUp.count > 0)
           callers.catchUp.check(this.core.status(), this.ports.clock.now());
-        // One with each turn.
+        // The core accepts one change per turn.
         if (callers.changes.hasNext) this.driver.wake();
       },
       failed: (error) => this.fail(error),
@@ -215,7 +216,7 @@ export class Assembly<Result> {
       restored: (snapshot) => {
         this.inbox.restoredIndex = snapshot.index;
         this.callers.restored(snapshot.index);
-        // What it has replaced can go.
+        // Remove the snapshots that it replaced.
         this.inbox.compactTo ??= 0;
         this.#tell({ type: "restored", snapshot });
         this.driver.wake();
@@ -229,7 +230,7 @@ export class Assembly<Result> {
     if (storage === undefined && stateMachine.snapshot !== undefined)
       logger?.warn(
         {},
-        "The state machine can take snapshots, but there is no port `snapshots` to keep them: the log is never compacted.",
+        "Log compaction is disabled: the state machine supports snapshots, but no snapshot storage was provided",
       );
     if (storage === undefined) return null;
     return new Snapshots(
@@ -239,13 +240,13 @@ export class Assembly<Result> {
       {
         taken: (snapshot, compactTo) => {
           this.inbox.snapshot = snapshot;
-          // Older snapshots can go, even where no entries can.
+          // Older snapshots can be removed even if no entries can.
           this.inbox.compactTo = compactTo;
           this.driver.wake();
         },
         reported: (report) => {
           this.inbox.snapshotReports.push(report);
-          // It may have been kept for this follower alone.
+          // An old snapshot may have been kept only for this follower.
           if (report.delivered) this.inbox.compactTo ??= 0;
           this.driver.wake();
         },
@@ -286,7 +287,7 @@ export class Assembly<Result> {
       this.snapshotCalls.expire(now);
       this.#metrics?.sample(this.status());
       this.#tickTimer = null;
-      // The next turn, whatever brings it, sets the timer again.
+      // Stop ticking while idle. The next turn restarts the timer.
       if (
         this.core.isQuiescent &&
         this.#applier.isIdle &&
@@ -310,7 +311,8 @@ export class Assembly<Result> {
   }
 
   #traced(event: TraceEvent): void {
-    // First: a call that is made on hearing of the event is not for that event to end.
+    // Update pending calls first, so that this event does not settle a call made by its own
+    // listener.
     this.callers.observe(event);
     this.#tell(event);
     this.#snapshots?.observe(event);
@@ -319,10 +321,7 @@ export class Assembly<Result> {
 
   fail(error: unknown): void {
     if (this.#stopped) return;
-    this.ports.logger?.error(
-      { error },
-      "The node stops: what it holds can no longer be trusted to grow.",
-    );
+    this.ports.logger?.error({ error }, "Raft node stopped after a fatal error");
     this.#stop(error);
     this.#tell({ type: "stopped", error });
   }
@@ -334,7 +333,7 @@ export class Assembly<Result> {
     this.driver.stop();
     this.#detach();
     this.#tickTimer?.cancel();
-    // Its gauges outlive it, and must not show a second leader.
+    // The gauges outlive the node and must not show a second leader.
     this.#metrics?.sample({ ...this.status(), role: "follower", leaderId: 0, progress: [] });
     void this.#snapshots?.stop();
     void this.#applier.stop();

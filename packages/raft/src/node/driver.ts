@@ -26,37 +26,34 @@ import type { Snapshots } from "./snapshots/snapshots.js";
 import { maxHoldMs, takingTurns } from "./taking-turns.js";
 import { WriteQueue } from "./write-queue.js";
 
-/**
- * How often the core is stepped again within a turn for what was done at once; then others get
- * theirs.
- */
+/** The maximum number of extra steps per turn for work that completed synchronously. */
 const maxStepsPerTurn = 16;
-/** So many entries may take a while to apply: the messages of the turn go before. */
+/** Applying this many entries may take a while, so the turn's messages are sent first. */
 const longApply = 256;
 const nothing: readonly never[] = [];
 
-/** What the driver asks of, and tells, the node that it drives. */
+/** The driver's callbacks into its node. */
 export interface DriverHost {
-  /** The input of the next turn. */
+  /** Builds the input of the next turn. */
   takeInput(): RaftInput;
   proposed(result: ProposalResult): void;
   changed(result: ChangeResult): void;
   read(ready: ReadReady): void;
-  /** @returns why it was not taken; null where it was, or was answered. */
+  /** @returns the reason for dropping the message; null if it was accepted or responded to. */
   takeForwarded(message: ForwardProposals): DropReason | null;
   forwardAnswered(message: ForwardProposalsResponse): void;
-  /** What was applied so far has taken effect, and nothing more is being applied at this moment. */
+  /** Everything applied so far is in effect and the state machine is idle. */
   atRest(): void;
-  /** A turn is over. */
+  /** A turn has ended. */
   turned(): void;
-  /** Nothing may be promised from here on. */
+  /** A fatal error occurred. The node must not acknowledge anything more. */
   failed(error: unknown): void;
 }
 
 /**
- * Steps the core, once per turn of the event loop, and carries out what it asks for: one write to
- * storage, one batch per peer to the network, one range to the state machine. The only caller of
- * the core, so nobody reads a term across an `await`.
+ * Steps the core once per event loop turn and performs its output: one write to storage, one batch
+ * per peer and one range for the state machine. It is the only code that steps the core, so no term
+ * is held across an `await` (invariant: single writer).
  */
 export class Driver<Result> {
   readonly #core: RaftCore;
@@ -71,16 +68,16 @@ export class Driver<Result> {
   readonly #outbox = new Outbox();
   readonly #sendBatch: (peer: NodeId, messages: readonly Message[]) => void;
   #turnPending = false;
-  /** One for all turns. */
+  /** Shared by all turns to avoid an allocation. */
   readonly #onTurn = (): void => {
     this.#turnPending = false;
     if (!this.#stopped) this.#turn();
   };
   #inTurn = false;
-  /** What was done within this turn is worth another step in it. */
+  /** Work completed in this turn requires another step. */
   #goesOn = false;
   #stopped = false;
-  /** Resolves when no compaction is on its way. */
+  /** Resolves when no compaction is running. */
   #compacted: Promise<unknown> = Promise.resolve();
 
   constructor(parts: {
@@ -114,15 +111,15 @@ export class Driver<Result> {
   }
 
   /**
-   * Something that this node does itself is done. Within a turn, the turn goes on with it if
-   * something is known to follow; otherwise that it is done goes with the next turn's input.
+   * Reports that a write or an apply has completed. Outside a turn this schedules one. Inside a
+   * turn it adds a step if `somethingFollows`; otherwise the completion waits for the next input.
    */
   completed(somethingFollows: boolean): void {
     if (!this.#inTurn) this.wake();
     else if (somethingFollows) this.#goesOn = true;
   }
 
-  /** Makes sure that a turn comes. */
+  /** Schedules a turn unless one is pending. */
   wake(): void {
     if (this.#turnPending || this.#stopped) return;
     this.#turnPending = true;
@@ -130,8 +127,8 @@ export class Driver<Result> {
   }
 
   /**
-   * Takes messages that came in. @param dropped - told of those that have no effect here, and of
-   * what is no message at all.
+   * Accepts incoming messages. @param dropped - called for each dropped message, with null for a
+   * value that is not a message.
    */
   receive(
     from: NodeId,
@@ -149,7 +146,9 @@ export class Driver<Result> {
     this.wake();
   }
 
-  /** @returns why it had no effect; null if it had one, or the core is to judge it. */
+  /**
+   * @returns the reason for dropping the message; null if it was handled or queued for the core.
+   */
   #take(message: Message): DropReason | null {
     switch (message.type) {
       case "ForwardProposals":
@@ -166,7 +165,7 @@ export class Driver<Result> {
         return misfit;
       }
       case "InstallSnapshot":
-        // The data of a snapshot comes by another way, and its message with it.
+        // This message is only valid through receiveSnapshot(), together with its data.
         return "unexpected";
       default:
         if (message.type === "Heartbeat") this.#reportKept(message);
@@ -184,7 +183,7 @@ export class Driver<Result> {
     return isWellFormed(message) ? null : "malformed";
   }
 
-  /** A snapshot comes in: its data is stored first, and then the core gets to know. */
+  /** Stores an incoming snapshot's data, then passes its message to the core. */
   async receiveSnapshot(
     from: NodeId,
     message: InstallSnapshot,
@@ -196,40 +195,42 @@ export class Driver<Result> {
       message.from === from &&
       this.#misfitOf(message) === null;
     if (!isOurs || message.term < currentTerm || this.#stopped)
-      throw new Error("The snapshot is not for this node, or out of date.");
-    // What we hold already needs no data; the core answers with how far we are.
+      throw new Error(
+        "Snapshot rejected: it is invalid, stale or addressed to another node, or this node has stopped.",
+      );
+    // An already committed snapshot needs no data. The core responds with its commit index.
     if (message.snapshot.index > commitIndex) {
-      // Noticed later, it would have replaced a log that is sound.
+      // Check now, before the snapshot replaces a valid log.
       if (this.#snapshots === null || this.#ports.stateMachine.restore === undefined) {
         throw new Error(
-          "This node has nowhere to keep snapshots, or a state machine that cannot restore one.",
+          "Snapshot rejected: this node has no snapshot storage, or its state machine has no restore() method.",
         );
       }
       await this.#snapshots.receptions.receive(message, chunks);
     }
     if (this.#stopped || !this.#inbox.add(message))
-      throw new Error("The node cannot take the snapshot now.");
+      throw new Error("Snapshot rejected: this node has stopped or its inbox is full.");
     this.wake();
   }
 
-  /** Stops at once. What storage has begun is its own to finish. */
+  /** Stops stepping immediately. Writes already submitted to storage continue. */
   stop(): void {
     this.#stopped = true;
   }
 
-  /** Stores what no write has carried yet, and waits for all that storage is at. */
+  /** Writes the pending commit index and waits for all storage operations. */
   async settle(): Promise<void> {
     await Promise.all([this.#writes.settle(), this.#compacted]);
   }
 
-  /** Writes nothing any more, and waits for all that storage is at. */
+  /** Waits for running storage operations without starting new ones. */
   async atRest(): Promise<void> {
     await Promise.all([this.#writes.atRest(), this.#compacted]);
   }
 
   /**
-   * Resolves when all that the core wanted written so far is on stable storage. @returns nothing if
-   * it is already.
+   * Resolves when all writes so far are on stable storage. @returns `undefined` if they already
+   * are.
    */
   flush(): Promise<void> | undefined {
     return this.#writes.flush();
@@ -239,8 +240,8 @@ export class Driver<Result> {
     this.#inTurn = true;
     try {
       this.#step(this.#host.takeInput());
-      // A write that needs no flush, and a synchronous state machine, are done at once: what
-      // follows from that goes with the same turn.
+      // Lazy writes and synchronous state machines complete immediately, so continue in the same
+      // turn.
       const { clock } = this.#ports;
       const giveWayAt = this.#goesOn ? clock.now() + maxHoldMs : 0;
       for (let again = 0; again < maxStepsPerTurn && this.#goesOn && !this.#stopped; again++) {
@@ -260,12 +261,12 @@ export class Driver<Result> {
 
   #step(input: RaftInput): void {
     const output = this.#core.step(input);
-    // Closed by an event of this very step: as if the process had ended just before it. A write
-    // would come after the last that is waited for.
+    // An event listener closed the node during this step. Discard the output, as a crash would,
+    // because close() would not wait for its write.
     if (this.#stopped) return;
-    // The write first, so that the disk works while the messages are on the network.
+    // Start the write first so that disk and network work in parallel.
     if (output.write !== null) this.#write(output.write);
-    // Most of this is empty most of the time: asking is cheaper than an iterator.
+    // These arrays are usually empty, and a length check is cheaper than an iterator.
     if (output.messages.length > 0) for (const message of output.messages) this.#gather(message);
     if (output.proposed !== null) this.#host.proposed(output.proposed);
     if (output.changed !== null) this.#host.changed(output.changed);
@@ -281,7 +282,7 @@ export class Driver<Result> {
     if (output.write !== null) this.#stored(output.write);
   }
 
-  /** A write that was done at once: most often it needs no step of its own. */
+  /** Handles a write that completed synchronously, usually without another step. */
   #stored({ awaited, sequence }: LogWrite): void {
     if (!awaited || this.#goesOn || this.#inbox.durableSequence !== sequence) return;
     const released = this.#core.completeWrite(sequence);
@@ -297,7 +298,7 @@ export class Driver<Result> {
     this.#writes.push(write);
   }
 
-  /** A message of the driver's own; it goes with those of the turn. */
+  /** Queues a message from the driver, to be sent with the turn's other messages. */
   post(message: Message): void {
     this.#gather(message);
   }
@@ -329,8 +330,8 @@ export class Driver<Result> {
   #compact(index: Index): void {
     const failed = (error: unknown): void => this.#host.failed(error);
     const { compactedIndex, snapshotIndex, appliedIndex } = this.#core.status();
-    // The leader's snapshot is being installed. If a crash takes that back, the log is as it was,
-    // and needs the snapshots that it had.
+    // A snapshot is being installed. A crash could revert to the old log, which needs the old
+    // snapshots.
     if (appliedIndex < compactedIndex) return;
     if (index > 0) {
       const compacting = this.#ports.storage.compact(this.#group, compactedIndex).catch(failed);

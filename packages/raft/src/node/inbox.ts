@@ -11,13 +11,13 @@ import type { Message } from "../messages.js";
 import { withItem } from "../short-list.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
 
-/** Everything that happened since the last turn, ready to become one input of the core. */
+/** Collects everything that happened since the last turn into one input for the core. */
 export class Inbox {
   readonly #maxMessages: number;
   durableSequence: number | undefined;
   restoredIndex: Index | undefined;
   snapshot: SnapshotMetadata | undefined;
-  /** 0 where no entries may go, but older snapshots. */
+  /** 0 removes older snapshots without compacting entries. */
   compactTo: Index | undefined;
   transferTo: NodeId | undefined;
   change: ChangeRequest | undefined;
@@ -37,7 +37,7 @@ export class Inbox {
     this.#maxMessages = maxMessages;
   }
 
-  /** @returns false if too much waits already; the message is lost then, as Raft allows. */
+  /** @returns false if the inbox is full. The message is then lost, which Raft tolerates. */
   add(message: Message): boolean {
     if (this.#messages.length >= this.#maxMessages) return false;
     this.#messages = withItem(this.#messages, message);
@@ -53,14 +53,17 @@ export class Inbox {
     };
   }
 
-  /** Takes it all. @param now - the clock, in ticks; undefined within a turn. */
+  /**
+   * Returns the input and clears the inbox. @param now - the time in ticks; undefined for extra
+   * steps within a turn.
+   */
   take(
     now: number | undefined,
     proposals: readonly Uint8Array[],
     reads: readonly ReadRequest[],
     abandonedReads: readonly number[],
   ): RaftInput {
-    // Always the same shape, and no spreads: this is made once per turn, and turns are many.
+    // This is a hot path, so keep a constant object shape and avoid spreads.
     const input: RaftInput = {
       now,
       durableSequence: this.durableSequence,

@@ -2,11 +2,11 @@ import type { Logger } from "@octopii/interfaces";
 import { describeConfiguration } from "../configuration/index.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 
-/** Renders what an operator wants to know of a replica; what happens all the time is left out. */
+/** Returns a sink that logs the events relevant to operators and omits routine ones. */
 export function createEventLog(logger: Logger): TraceSink {
   let misfitTerm = 0;
   return (event) => {
-    // A leader sends again with each heartbeat what this node can never take.
+    // The leader resends the entry after every heartbeat, so log it once per term.
     if (event.type === "drop" && event.reason === "unknownFormat") {
       if (misfitTerm === event.message.term) return;
       misfitTerm = event.message.term;
@@ -20,39 +20,39 @@ function logEvent(logger: Logger, event: TraceEvent): void {
     case "role":
       return logger.info(
         { role: event.role, term: event.term, leaderId: event.leaderId },
-        "The role changed.",
+        "Role changed",
       );
     case "leader":
       return logger.info(
         { term: event.term, leaderId: event.leaderId },
-        event.leaderId === 0 ? "The leader was forgotten." : "A leader was heard of.",
+        event.leaderId === 0 ? "Leader lost" : "Leader discovered",
       );
     case "quorumLost":
       return logger.warn(
         { term: event.term },
-        "The leader has not heard from a quorum for an election timeout, and steps down.",
+        "Leader stepping down: no contact with a quorum for an election timeout",
       );
     case "stalled":
       return logger.error(
         { term: event.term, part: event.part },
         event.part === "storage"
-          ? "Storage has finished no write for too long: this node cannot lead. Look at the disk; it takes part again when writes go on."
-          : "The state machine has made no progress for too long: this node cannot lead. It takes part again when apply or restore returns.",
+          ? "Storage stalled: this node cannot lead until a write completes; check the disk"
+          : "State machine stalled: this node cannot lead until apply() or restore() returns",
       );
     case "transfer":
       return logger.info(
         { phase: event.phase, target: event.target, term: event.term },
-        "Leadership is being handed over.",
+        "Leadership transfer",
       );
     case "configuration":
       return logger.info(
-        { index: event.index },
-        `The membership is now: ${describeConfiguration(event.configuration)}.`,
+        { index: event.index, configuration: describeConfiguration(event.configuration) },
+        "Membership changed",
       );
     case "changeIgnored":
       return logger.warn(
         { index: event.index, reason: event.reason },
-        "A committed change of the membership has no effect.",
+        "Ignored an invalid committed membership change",
       );
     case "entriesLost":
       return logger.error(
@@ -61,24 +61,24 @@ function logEvent(logger: Logger, event: TraceEvent): void {
           acknowledgedIndex: event.acknowledgedIndex,
           lastIndex: event.lastIndex,
         },
-        "Entries that this node has acknowledged are not on its disk any more. It cannot come back under its id: replace it by a new member.",
+        "Acknowledged entries are missing from disk; replace this node with a new member under a new id",
       );
     case "snapshot":
       return logger.info(
         { phase: event.phase, index: event.snapshot.index, term: event.snapshot.term },
-        "A snapshot.",
+        "Snapshot status changed",
       );
     case "compact":
-      return logger.info({ index: event.index }, "The log was compacted.");
+      return logger.info({ index: event.index }, "Log compacted");
     case "drop":
       if (event.reason === "unknownFormat")
         return logger.error(
           { from: event.message.from },
-          "The leader sent a change of the membership in a newer format: update this node.",
+          "Received a membership change in a newer format; upgrade this node",
         );
       return logger.debug(
         { message: event.message.type, from: event.message.from, reason: event.reason },
-        "A message was dropped.",
+        "Message dropped",
       );
     default:
       return;

@@ -1,12 +1,15 @@
 import type { LogStorage } from "../ports.js";
 import { type Entry, entryMemoryBytes, type GroupId, type HardState } from "../types.js";
 
-/** Enough to keep a disk busy. Storage that flushes for each has so many flushes ahead of a new entry, and no more. */
+/**
+ * Enough to keep a disk busy. If storage syncs each append, at most this many fsyncs precede a new
+ * entry.
+ */
 const maxInFlight = 4;
-/** An append of this size is worth a flush of its own. */
+/** A merged append of this size is submitted immediately. */
 const maxMergedBytes = 1024 * 1024;
 
-/** Appends that wait, as one. */
+/** Waiting appends, merged into one. */
 class Merged {
   hardState: HardState | null = null;
   readonly entries: Entry[] = [];
@@ -27,13 +30,19 @@ class Merged {
   }
 }
 
-/** Group commit for any storage: while it is at several appends, further ones gather into one. Otherwise each turn would cost it a flush. */
+/**
+ * Group commit for any storage. While several appends are in flight, further ones are merged, so
+ * that not every turn costs an fsync.
+ */
 export class MergedAppends {
   readonly #storage: LogStorage;
   readonly #group: GroupId;
   #inFlight = 0;
   #waiting: Merged | null = null;
-  /** Rejected with what storage threw at a merged append; null if it never did. Its callers hear of that later, and nothing may be written meanwhile. */
+  /**
+   * The rejected promise of a merged append that threw, or null. Its callers see the rejection
+   * later, and nothing may be written meanwhile.
+   */
   failed: Promise<void> | null = null;
 
   constructor(storage: LogStorage, group: GroupId) {
@@ -41,7 +50,7 @@ export class MergedAppends {
     this.#group = group;
   }
 
-  /** As {@link LogStorage.append}. */
+  /** See {@link LogStorage.append}. */
   append(hardState: HardState | null, entries: readonly Entry[]): Promise<void> | undefined {
     if (this.failed !== null) return this.failed;
     if (this.#waiting === null && this.#inFlight < maxInFlight)
@@ -53,7 +62,7 @@ export class MergedAppends {
     return merged.stored;
   }
 
-  /** Hands to storage what waits, however busy that is. */
+  /** Submits the waiting append regardless of how many are in flight. */
   release(): void {
     const merged = this.#waiting;
     if (merged === null) return;
@@ -66,7 +75,7 @@ export class MergedAppends {
     }
   }
 
-  /** What waits is never written, and rejects with `error`. */
+  /** Rejects the waiting append with `error` without writing it. */
   readonly abandon = (error: unknown): void => {
     this.#waiting?.settle(Promise.reject(error));
     this.#waiting = null;

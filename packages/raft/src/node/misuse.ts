@@ -2,10 +2,7 @@ import { isNodeId } from "../configuration/validate.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
 import { notANodeId } from "./refusals.js";
 
-/**
- * What each port must have, so that a part which is missing is named at the start and not when it
- * is first needed.
- */
+/** The required methods of each dependency, checked at startup rather than on first use. */
 const methods = {
   storage: ["load", "append", "read", "compact", "install"],
   network: ["send", "sendSnapshot", "attach"],
@@ -15,8 +12,8 @@ const methods = {
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 
 /**
- * For those whom no type checker helps. @throws TypeError, RangeError for what no node can be
- * opened with, with the remedy.
+ * Validates the arguments of `openRaftNode`, for callers without a type checker.
+ * @throws TypeError or RangeError that names the problem and the remedy.
  */
 export function refuseMisuse<Result>(
   identity: RaftNodeIdentity,
@@ -25,21 +22,21 @@ export function refuseMisuse<Result>(
   const { id, group = 0, configuration } = identity;
   if (!isNodeId(id)) throw notANodeId(id);
   if (!Number.isSafeInteger(group) || group < 0)
-    throw new RangeError(`${String(group)} is no group id: ids are safe integers from 0 on.`);
+    throw new RangeError(`Invalid group id ${String(group)}: ids are non-negative safe integers.`);
   const isWhole =
     lists.every((name) => Array.isArray(configuration?.[name])) &&
     typeof configuration.autoLeave === "boolean";
   if (!isWhole) {
     const remedy =
-      "Give { ...emptyConfiguration, voters: [1, 2, 3] } with the founders' ids, or emptyConfiguration to a node that joins later.";
-    throw new TypeError(`The node's configuration is missing, or not whole. ${remedy}`);
+      "Pass { ...emptyConfiguration, voters: [1, 2, 3] } with the initial members' ids, or emptyConfiguration for a node that joins later.";
+    throw new TypeError(`The node's configuration is missing or incomplete. ${remedy}`);
   }
   for (const [name, needed] of Object.entries(methods))
     refusePort(name, ports?.[name as keyof typeof methods], needed);
   const { snapshot, restore } = ports.stateMachine;
   if (snapshot !== undefined && restore === undefined) {
     throw new TypeError(
-      "The state machine has a snapshot method and no restore: once its log is compacted it could never start again. Add it.",
+      "The state machine has snapshot() but no restore(), so it could not restart after log compaction. Add restore().",
     );
   }
 }
@@ -53,6 +50,6 @@ function refusePort(name: string, port: object | undefined, needed: readonly str
   if (missing.length === 0) return;
   const what = port == null ? "is missing" : `has no ${missing.join(", ")}`;
   throw new TypeError(
-    `The port ${name} ${what}. A node needs storage, network and stateMachine; @octopii/raft/conformance has them in memory.`,
+    `The dependency ${name} ${what}. A node needs storage, network and stateMachine; @octopii/raft/conformance provides in-memory implementations.`,
   );
 }

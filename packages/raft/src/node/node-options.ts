@@ -10,59 +10,78 @@ import {
 } from "@octopii/common";
 import type { RaftCoreOptions } from "../options.js";
 
-/** Settings of a {@link RaftNode}: those of the core, and the driver's own. */
+/** Options of a {@link RaftNode}: the core's and the driver's. */
 export interface RaftNodeOptions extends RaftCoreOptions {
-  /** Length of a tick. Default 100: with ten ticks an election follows a leader's death after 1 to 2 seconds. The same on every member with `leaseReads`. */
+  /**
+   * The length of a tick. Default 100, so with ten election ticks an election starts 1 to 2 seconds
+   * after the leader fails. Must be the same on every member with `leaseReads`.
+   */
   readonly tickMs?: number;
-  /** How long calls wait when the caller sets no deadline. Default 10,000: several elections long. */
+  /** The timeout of calls that set none. Default 10,000, which covers several elections. */
   readonly requestTimeoutMs?: number;
   /**
-   * Proposals that wait for the next turn or the leader's word; reads that wait for theirs; other calls. Of each, what is beyond it is refused
-   * with `BUSY`. Default 16,384.
+   * The limit on pending proposals. It applies separately to pending reads and to all other calls.
+   * Calls over it fail with `BUSY`. Default 16,384.
    */
   readonly maxQueuedProposals?: number;
-  /** Messages that wait for the next turn. Default 16,384; beyond it they are lost, as Raft allows. */
+  /**
+   * The limit on messages waiting for the next turn. Further ones are dropped, which Raft
+   * tolerates. Default 16,384.
+   */
   readonly maxInboxMessages?: number;
-  /** A follower passes proposals on to the leader. Default true; otherwise it refuses them with `NOT_LEADER`. */
+  /**
+   * Whether a follower forwards proposals to the leader instead of rejecting them with
+   * `NOT_LEADER`. Default true.
+   */
   readonly forwardProposals?: boolean;
-  /** Entries applied since the last snapshot after which the next is taken. Default 100,000; 0 for never. */
+  /** Take a snapshot after applying this many entries. Default 100,000; 0 disables it. */
   readonly snapshotThreshold?: number;
-  /** Bytes of entries applied since the last snapshot after which the next is taken. Default 256 MiB; 0 for never. */
+  /** Take a snapshot after applying this many bytes of entries. Default 256 MiB; 0 disables it. */
   readonly snapshotBytes?: number;
   /**
-   * Entries before a snapshot that the log keeps for followers which are not far behind. Default 10,000. Of large ones it keeps fewer: none before
-   * an earlier snapshot since which `snapshotBytes` were applied.
+   * How many entries before a snapshot to keep for slightly lagging followers. Default 10,000.
+   * Fewer are kept if they are large: none before an earlier snapshot since which `snapshotBytes`
+   * were applied.
    */
   readonly trailingEntries?: number;
-  /** Bytes per second at which a snapshot is written, and sent to each follower. Default 64 MiB: it must not starve the log; 0 for no limit. */
+  /**
+   * The rate limit for writing a snapshot and for sending it to each follower, so that it does not
+   * starve the log. Default 64 MiB; 0 for no limit.
+   */
   readonly snapshotBytesPerSecond?: number;
-  /** A snapshot that is taken, sent or received, and makes no progress for so long, is given up. Default 10,000. */
+  /**
+   * Abort taking, sending or receiving a snapshot after this long without progress. Default 10,000.
+   */
   readonly snapshotStallMs?: number;
   /**
-   * How long storage may take, here or on the follower that it is sent to, to bring a snapshot to stable storage when it has all of it. Default
-   * 600,000: many gigabytes on a slow disk. While it waits for this, a node takes no other snapshot.
+   * How long storage, local or on the receiving follower, may take to sync a fully written
+   * snapshot. The node accepts no other snapshot meanwhile. Default 600,000, enough for many
+   * gigabytes on a slow disk.
    */
   readonly snapshotSyncMs?: number;
   /**
-   * For how long leader and follower may lose each other, and still go on with a snapshot where it broke off. Both keep their part meanwhile, the
-   * leader the log behind it too, within `maxCatchUpBytes`. An election or a restart has it begin anew. Default 120,000: most outages are shorter; 0 for never.
+   * How long an interrupted snapshot transfer can be resumed. Meanwhile the follower keeps the
+   * partial data, and the leader keeps the snapshot and up to `maxCatchUpBytes` of log. An election
+   * or a restart starts the transfer over. Default 120,000, longer than most outages; 0 disables
+   * resuming.
    */
   readonly snapshotResumeMs?: number;
   /**
-   * Bytes of entries that the log keeps, beyond `trailingEntries`, for followers that are being sent a snapshot or catch up from one. Default 1 GiB.
-   * A follower for which that is not enough needs another snapshot: raise it where a snapshot takes long to deliver and much is written.
+   * How much log to keep, beyond `trailingEntries`, for followers that are receiving a snapshot or
+   * catching up from one. A follower that falls further behind needs another snapshot, so raise it
+   * if transfers are slow and the write rate is high. Default 1 GiB.
    */
   readonly maxCatchUpBytes?: number;
-  /** Rounds in which a new voter may catch up before it is given up. Default 10, as in the thesis §4.2.1. */
+  /** How many rounds a new voter gets to catch up. Default 10, as in thesis §4.2.1. */
   readonly catchUpRounds?: number;
 }
 
-/** {@link RaftNodeOptions} of the driver alone, with everything decided. */
+/** The driver's part of {@link RaftNodeOptions}, with defaults applied. */
 export type RaftNodeConfig = Required<Omit<RaftNodeOptions, keyof RaftCoreOptions>>;
 
 const mebibyte = 1024 * 1024;
 
-/** The defaults; the reasons stand with the options. */
+/** The driver's default options. {@link RaftNodeOptions} explains them. */
 export const raftNodeDefaults: RaftNodeConfig = {
   tickMs: 100,
   requestTimeoutMs: 10_000,

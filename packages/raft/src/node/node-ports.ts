@@ -5,25 +5,28 @@ import type { LogStorage, PeerNetwork, SnapshotStorage, StateMachine } from "../
 import type { TraceEvent } from "../trace.js";
 import type { Entry, GroupId, SnapshotMetadata } from "../types.js";
 
-/** The world around a {@link RaftNode}. */
+/** The dependencies of a {@link RaftNode}. */
 export interface RaftNodeDependencies<Result> {
   readonly storage: LogStorage;
-  /** Where snapshots are kept. Without it the log is never compacted, and no follower can be sent a snapshot. */
+  /** Snapshot storage. Without it the log is never compacted and no snapshots are sent. */
   readonly snapshots?: SnapshotStorage;
   readonly network: PeerNetwork;
   readonly stateMachine: StateMachine<Result>;
-  /** Default: the system's, like that of `scheduler` and `random`. Tests and simulations bring their own, all three together. */
+  /**
+   * Defaults to the system's, as do `scheduler` and `random`. Tests and simulations should inject
+   * all three.
+   */
   readonly clock?: Clock;
   readonly scheduler?: Scheduler;
-  /** Election timeouts, and names for calls that cross the network. Nothing that must be secret. */
+  /** Used for election timeouts and request ids. Need not be cryptographically secure. */
   readonly random?: Random;
-  /** Default: silence. */
+  /** Default: no logging. */
   readonly logger?: Logger;
-  /** Where the node keeps its figures, labelled with `node` and `group`. Default: nowhere. */
+  /** Receives the node's metrics, labelled with `node` and `group`. Default: none. */
   readonly metrics?: Metrics;
 }
 
-/** {@link RaftNodeDependencies} with the system's in place of what was left out. */
+/** {@link RaftNodeDependencies} with the defaults filled in. */
 export type CompletePorts<Result> = RaftNodeDependencies<Result> &
   Required<Pick<RaftNodeDependencies<Result>, "clock" | "scheduler" | "random">>;
 
@@ -32,29 +35,33 @@ export function completePorts<Result>(ports: RaftNodeDependencies<Result>): Comp
   return { ...ports, clock, scheduler, random };
 }
 
-/** Who a {@link RaftNode} is. */
+/** Identifies a {@link RaftNode} and its group. */
 export interface RaftNodeIdentity {
   readonly id: NodeId;
   /** Default 0. */
   readonly group?: GroupId;
   /**
-   * The members at the time the group was founded; all founders must be given the same. Empty for a node that is added later: it learns the
-   * members from the log or from a snapshot. What storage holds goes before this. A node that begins so, with empty storage, has no vote before it has
-   * caught up with what was committed when a leader first spoke to it: it may have been a voter under the same id before, and have forgotten what it
-   * promised. So have it learn first, as `addVoter` does: were it given a vote unheard, and the leader lost, it could not help to elect another.
+   * The initial members, identical on each of them. Pass an empty configuration to a node that
+   * joins later; it learns the members from the log or a snapshot. A stored configuration takes
+   * precedence.
+   *
+   * A node that joins with empty storage does not vote until it reaches the first commit index that
+   * a leader sends it, because it may have been a voter under the same id and lost its votes. Add
+   * it as a learner first, as `addVoter` does. If it were promoted before any contact and the
+   * leader failed, it could not help to elect a new one.
    */
   readonly configuration: Configuration;
 }
 
-/** What a node tells its owner. Called synchronously; must not throw. */
+/** An event passed to `onEvent`, which is called synchronously and must not throw. */
 export type RaftNodeEvent =
   | TraceEvent
-  /** A peer's network handed over what is no message at all. */
+  /** The network delivered a value that is not a message. */
   | { readonly type: "invalidMessage"; readonly from: NodeId }
-  /** The state machine has applied these, in order. */
+  /** The state machine applied these entries, in order. */
   | { readonly type: "applied"; readonly entries: readonly Entry[] }
-  /** The state machine holds this snapshot in the place of what it held. */
+  /** The state machine restored this snapshot. */
   | { readonly type: "restored"; readonly snapshot: SnapshotMetadata }
-  /** A snapshot of the state machine could not be taken. The log grows until one can. */
+  /** Taking a snapshot failed. The log grows until one succeeds. */
   | { readonly type: "snapshotFailed"; readonly error: unknown }
   | { readonly type: "stopped"; readonly error: unknown };

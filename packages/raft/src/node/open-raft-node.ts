@@ -10,11 +10,11 @@ import { readStart } from "./open.js";
 import { RaftNode } from "./raft-node.js";
 
 /**
- * Reads the group back from storage and starts to take part in it.
- * @param options - `signal` ends the opening, with its reason. A `restore` that has begun gets no more chunks, and is waited for: nobody else may
- *   use the state machine until it is over.
- * @param onEvent - told of everything that the node does, synchronously; must not throw.
- * @throws {RaftError} `STORAGE_INCONSISTENT`, or what storage throws.
+ * Loads the group from storage and starts the node.
+ * @param options - `signal` aborts opening with its reason. A running `restore` gets no more chunks
+ *   and is awaited, so that the state machine is not in use afterwards.
+ * @param onEvent - called synchronously for every event; must not throw.
+ * @throws {RaftError} `STORAGE_INCONSISTENT`, or an error from storage.
  */
 export async function openRaftNode<Result>(
   identity: RaftNodeIdentity,

@@ -7,7 +7,7 @@ import { refuseMisuse } from "./misuse.js";
 import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
 import { orAborted, untilAborted } from "./or-aborted.js";
 
-/** What a node begins with, read back from storage. */
+/** A node's initial state, loaded from storage. */
 export interface NodeStart {
   readonly group: GroupId;
   readonly hardState: HardState;
@@ -19,10 +19,9 @@ export interface NodeStart {
 const nothingYet: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
 /**
- * Reads the log back, chooses the newest snapshot that belongs to it, and brings the state machine
- * to where that snapshot is.
- * @throws TypeError, RangeError for what no node can be opened with.
- * @throws {RaftError} `STORAGE_INCONSISTENT` if something that was once acknowledged is missing.
+ * Loads the log and restores the state machine from the newest snapshot that matches it.
+ * @throws TypeError or RangeError for invalid arguments.
+ * @throws {RaftError} `STORAGE_INCONSISTENT` if acknowledged data is missing.
  */
 export async function readStart<Result>(
   identity: RaftNodeIdentity,
@@ -47,18 +46,21 @@ export async function readStart<Result>(
   }
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
   if (lastTerm > hardState.currentTerm) {
-    const message = `The log ends with an entry of term ${lastTerm}, but the newest term recorded is ${hardState.currentTerm}: this node's vote is missing from this disk; replace this node by a new one.`;
+    const message = `The log ends with an entry of term ${lastTerm}, but the stored term is ${hardState.currentTerm}: this node's vote is missing from this disk. Replace this node with a new one.`;
     throw inconsistent(message, { lastTerm, currentTerm: hardState.currentTerm });
   }
   if (compactedIndex > 0 && snapshot === null) {
-    const message = `The log begins after entry ${compactedIndex}, and no snapshot that holds what was before is there: ${ports.snapshots === undefined ? "give the port snapshots" : "restore it"}, or replace this node by a new one.`;
+    const message = `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries: ${ports.snapshots === undefined ? "provide the snapshots dependency" : "restore the snapshot"}, or replace this node with a new one.`;
     throw inconsistent(message, { compactedIndex });
   }
   if (snapshot !== null && ports.snapshots !== undefined) {
     if (ports.stateMachine.restore === undefined)
-      throw inconsistent("There is a snapshot, but this state machine has no restore.", {
-        index: snapshot.index,
-      });
+      throw inconsistent(
+        "Cannot load the stored snapshot: the state machine has no restore() method.",
+        {
+          index: snapshot.index,
+        },
+      );
     await ports.stateMachine.restore(
       untilAborted(ports.snapshots.read(group, snapshot.index), signal),
     );
@@ -77,8 +79,8 @@ export async function readStart<Result>(
 }
 
 /**
- * The newest snapshot that is part of this log. One beyond it came from a leader, and a crash kept
- * it from being installed; one whose term the log contradicts cannot be of this group.
+ * Returns the newest snapshot that matches the log. A snapshot beyond the log came from a leader
+ * and was not installed before a crash. One with a conflicting term cannot belong to this group.
  */
 export function newestOf(
   snapshots: readonly SnapshotMetadata[],
@@ -100,7 +102,7 @@ function termAt(terms: readonly TermRun[], index: number): number {
   return term;
 }
 
-/** The rejection of a disk. */
+/** Creates a `STORAGE_INCONSISTENT` error. */
 export function inconsistent(
   message: string,
   details: Readonly<Record<string, unknown>>,

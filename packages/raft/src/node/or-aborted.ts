@@ -1,15 +1,18 @@
-/** What `work` comes to, or a rejection with the signal's reason if that is aborted first. Then what becomes of `work` is nobody's business. */
+/**
+ * Settles like `work`, or rejects with the signal's reason if it is aborted first. Does not cancel
+ * `work`.
+ */
 export function orAborted<Value>(work: Promise<Value>, signal: AbortSignal): Promise<Value> {
   return new Promise((resolve, reject) => {
     const aborted = (): void => reject(signal.reason);
-    // Handled in any case: its rejection may come when nobody waits for it any more.
+    // Always attach a handler, because `work` may reject after the abort.
     work.then(resolve, reject).finally(() => signal.removeEventListener("abort", aborted));
     if (signal.aborted) aborted();
     else signal.addEventListener("abort", aborted, { once: true });
   });
 }
 
-/** The chunks of `source`. Ends with the signal's reason when that is aborted, even in the midst of a wait. */
+/** Yields the chunks of `source`. Throws the signal's reason on abort, even while waiting. */
 export async function* untilAborted(
   source: AsyncIterable<Uint8Array>,
   signal: AbortSignal,
@@ -24,7 +27,7 @@ export async function* untilAborted(
       yield next.value as Uint8Array;
     }
   } finally {
-    // Not awaited: a source that hangs in `next` would hang here as well.
+    // Not awaited, because a source that hangs in `next` would block here too.
     if (!isDone) iterator.return?.().catch(() => undefined);
   }
 }

@@ -9,7 +9,9 @@ interface Batch {
 
 /** The messages of a turn, by peer. */
 export class Outbox {
-  /** Of every peer that was ever written to. A group is small, and most turns write to all: to look through a list is faster than a map. */
+  /**
+   * One batch per peer ever addressed. Groups are small, so scanning a list is faster than a map.
+   */
   readonly #batches: Batch[] = [];
   #isEmpty = true;
 
@@ -24,7 +26,9 @@ export class Outbox {
     this.#batches.push({ peer: to, messages: [message] });
   }
 
-  /** Hands each peer's messages over, in the order in which they were added; the lists are the taker's. */
+  /**
+   * Passes each peer's messages to `send` in insertion order. `send` takes ownership of the arrays.
+   */
   sendAll(send: (peer: NodeId, messages: readonly Message[]) => void): void {
     if (this.#isEmpty) return;
     this.#isEmpty = true;

@@ -2,27 +2,27 @@ import type { NodeId } from "@octopii/interfaces";
 import type { ConfigurationChange, MemberChange } from "../configuration/index.js";
 import { RaftError } from "../errors.js";
 
-/** The errors with which a node refuses calls. */
+/** Errors with which a node rejects calls. */
 
 export function busy(what: string): RaftError {
-  return new RaftError("OCTOPII_RAFT_BUSY", `Too many ${what} are waiting; try again later.`, {
+  return new RaftError("OCTOPII_RAFT_BUSY", `Too many ${what} are pending; retry later.`, {
     outcome: "failed",
   });
 }
 
 export function entryTooLarge(bytes: number, limit: number): RaftError {
-  const message = `The command has ${bytes} bytes, more than the ${limit} of maxEntryBytes; split it, or raise the limit on every node.`;
+  const message = `The command has ${bytes} bytes, but maxEntryBytes is ${limit}. Split it, or raise the limit on every node.`;
   return new RaftError("OCTOPII_RAFT_ENTRY_TOO_LARGE", message, { outcome: "failed" });
 }
 
-/** For those whom no type checker helps. */
+/** For callers without a type checker. */
 export function notBytes(command: unknown): TypeError {
   return new TypeError(
-    `A command is a Uint8Array, not ${Array.isArray(command) ? "an array" : typeof command}; encode it first.`,
+    `A command must be a Uint8Array, not ${Array.isArray(command) ? "an array" : typeof command}; encode it first.`,
   );
 }
 
-/** Whether a change of the membership has the parts that one has; what they say is the core's to judge. */
+/** Checks the shape of a membership change. The core validates its values. */
 export function isChange(change: ConfigurationChange): boolean {
   const isStep = ({ type, nodeId, context }: MemberChange): boolean =>
     typeof type === "string" &&
@@ -38,32 +38,36 @@ export function isChange(change: ConfigurationChange): boolean {
 
 export function notAChange(): TypeError {
   return new TypeError(
-    "A change of the membership is { transition, changes: [{ type, nodeId, context? }] }; nodeId is a number, context bytes.",
+    "A membership change must be { transition, changes: [{ type, nodeId, context? }] }, where nodeId is a number and context a Uint8Array.",
   );
 }
 
 export function notANodeId(id: unknown): RangeError {
-  return new RangeError(`${String(id)} is no node id: ids are safe integers above 0.`);
+  return new RangeError(`Invalid node id ${String(id)}: ids are safe integers above 0.`);
 }
 
-/** What is wrong with a deadline; null if nothing is. One that never comes would have a call wait for ever. */
+/**
+ * Returns an error for an invalid timeout, or null. An infinite timeout is invalid because every
+ * call must end.
+ */
 export function misuseOf({ timeoutMs = 0 }: { readonly timeoutMs?: number }): RangeError | null {
   if (typeof timeoutMs === "number" && Number.isFinite(timeoutMs) && timeoutMs >= 0) return null;
   return new RangeError(
-    `timeoutMs must be a number of milliseconds, 0 or more and finite, not ${String(timeoutMs)}.`,
+    `timeoutMs must be a finite number of milliseconds, 0 or more, not ${String(timeoutMs)}.`,
   );
 }
 
 export function notLeader(leaderId: NodeId): RaftError {
-  const who = leaderId === 0 ? "nobody leads now" : `node ${leaderId} leads`;
-  const message = `This node is not the leader: ${who}; ask the leader.`;
+  const who = leaderId === 0 ? "no leader is known" : `the leader is node ${leaderId}`;
+  const message = `This node is not the leader: ${who}. Retry on the leader.`;
   return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
     outcome: "failed",
     details: { leaderId },
   });
 }
 
-export const removed = "This node was removed from the group; ask a member, or add it again.";
+export const removed =
+  "This node was removed from the group; use a current member, or add this node again.";
 
 export function notMember(): RaftError {
   return new RaftError("OCTOPII_RAFT_NOT_MEMBER", removed, {
@@ -73,7 +77,7 @@ export function notMember(): RaftError {
 }
 
 export function unconfirmedRead(leaderId: NodeId): RaftError {
-  const message = "No leader could confirm the read; try again when there is one.";
+  const message = "No leader could confirm the read; retry once a leader is elected.";
   return new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
     outcome: "failed",
     details: { leaderId },
@@ -82,7 +86,7 @@ export function unconfirmedRead(leaderId: NodeId): RaftError {
 
 /** @param why - a clause without a full stop. */
 export function snapshotFailed(why: string, cause?: unknown): RaftError {
-  return new RaftError("OCTOPII_RAFT_SNAPSHOT_FAILED", `The snapshot failed: ${why}.`, {
+  return new RaftError(`Snapshot failed: ${why}.`, `The snapshot failed: ${why}.`, {
     outcome: "failed",
     cause,
   });
@@ -92,48 +96,52 @@ export function stoppedError(cause: unknown, outcome: "failed" | "unknown"): Raf
   const why =
     cause === null
       ? "The node was closed."
-      : "The node has stopped because of an error; see the cause.";
+      : "The node stopped after a fatal error; see the cause.";
   return new RaftError("OCTOPII_RAFT_STOPPED", why, { outcome, cause: cause ?? undefined });
 }
 
-/** What had not happened when a call's time was up, and what may become of it. */
+/** The outcome and message of a timeout, by the stage that the call was waiting for. */
 const timeouts = {
   turn: {
     outcome: "failed",
-    message: "The deadline passed before the node had looked at the call.",
+    message: "Timed out before the node processed the call.",
   },
   changeTurn: {
     outcome: "failed",
     message:
-      "The deadline passed while an earlier change of the membership was not applied yet; nothing was changed. Try again.",
+      "Timed out waiting for an earlier membership change to be applied. Nothing was changed; retry.",
   },
   commit: {
     outcome: "unknown",
-    message: "It was not committed, or not yet applied here, by the deadline. It may still be.",
+    message:
+      "Timed out before the entry was committed and applied on this node. It may still take effect.",
   },
-  confirmation: { outcome: "failed", message: "No quorum confirmed the read before the deadline." },
+  confirmation: {
+    outcome: "failed",
+    message: "Timed out waiting for a quorum to confirm the read.",
+  },
   apply: {
     outcome: "failed",
-    message: "The state machine did not reach the read's index before the deadline.",
+    message: "Timed out waiting for the state machine to reach the read index.",
   },
-  leader: { outcome: "failed", message: "Nobody was heard to lead before the deadline." },
+  leader: { outcome: "failed", message: "Timed out waiting for a leader." },
   catchUp: {
     outcome: "failed",
     message:
-      "The learner had not caught up by the deadline, or stood still for too long; it stays a learner, and goes on. Call again.",
+      "Timed out waiting for the learner to catch up or make progress. It remains a learner and keeps replicating; retry.",
   },
   transfer: {
     outcome: "unknown",
-    message: "Leadership had not changed hands by the deadline. It may still.",
+    message: "Timed out waiting for the leadership transfer. It may still complete.",
   },
-  snapshotBegin: { outcome: "failed", message: "No snapshot could be begun before the deadline." },
+  snapshotBegin: { outcome: "failed", message: "Timed out before the snapshot could start." },
   snapshot: {
     outcome: "unknown",
-    message: "The snapshot was not finished by the deadline; the node goes on with it.",
+    message: "Timed out waiting for the snapshot. It continues in the background.",
   },
 } as const;
 
-/** @param missed - what the caller waited for in vain. */
+/** @param missed - the stage that the call was waiting for. */
 export function timeoutError(missed: keyof typeof timeouts): RaftError {
   const { outcome, message } = timeouts[missed];
   return new RaftError("OCTOPII_RAFT_TIMEOUT", message, { outcome });
@@ -141,18 +149,18 @@ export function timeoutError(missed: keyof typeof timeouts): RaftError {
 
 export function resultMissed(): RaftError {
   const message =
-    "The proposal may have been committed, but its result went by before this node could tell it apart.";
+    "The proposal may have been committed, but this node passed its index before it could match the result.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
 }
 
 export function leadershipLost(outcome: "failed" | "unknown"): RaftError {
   const message =
-    "Leadership was lost before the proposal was committed, and another leader's entry took its place.";
+    "Leadership was lost before the proposal was committed, and another leader's entry replaced it.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome });
 }
 
 export function unsettledChange(): RaftError {
   const message =
-    "The change of the membership is in effect here, but leadership changed hands before a quorum was known to hold it. Make it again, which changes nothing more, before you switch off whom it removed.";
+    "The membership change was applied on this node, but leadership was lost before a quorum confirmed it. Retry the change (it is idempotent) before shutting down any removed node.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
 }

@@ -1,11 +1,15 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 
-/** For how long a node keeps the thread before it lets the event loop turn, in milliseconds: a tenth of the default time between heartbeats. */
+/**
+ * How long a node may block the event loop before yielding: a tenth of the default heartbeat
+ * interval.
+ */
 export const maxHoldMs = 10;
 
 /**
- * The same chunks, with a turn of the event loop between them now and then. Where neither their maker nor their taker waits for anything real, they
- * would keep the thread from the first to the last, and a leader that took a snapshot would lose its office by it.
+ * Passes chunks through, yielding to the event loop periodically. If neither producer nor consumer
+ * does real I/O they would block it throughout, and a leader could lose leadership by taking a
+ * snapshot.
  */
 export async function* takingTurns(
   chunks: AsyncIterable<Uint8Array>,

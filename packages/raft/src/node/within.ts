@@ -2,8 +2,8 @@ import type { Scheduler } from "@octopii/interfaces";
 import { orAborted } from "./or-aborted.js";
 
 /**
- * Waits for `work`, which goes on whatever happens, until its deadline; then `late` is called, and the wait is over.
- * Rejects only with the reason of an aborted signal, or as `work` does.
+ * Waits for `work`, or calls `late` and resolves at the timeout. Never cancels `work`. Rejects only
+ * if `work` does or the signal is aborted.
  */
 export async function within(
   work: Promise<void>,

@@ -3,18 +3,18 @@ import type { LogStorage } from "../ports.js";
 import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
 import { MergedAppends } from "./merged-appends.js";
 
-/** What became of writes. */
+/** Callbacks of the {@link WriteQueue}. */
 export interface WriteEvents {
   /** Everything up to this sequence is on stable storage. */
   durable(sequence: number): void;
-  /** This snapshot has taken the place of the log on stable storage. */
+  /** This snapshot has durably replaced the log. */
   installed(snapshot: SnapshotMetadata): void;
   failed(error: unknown): void;
 }
 
-/** Something that storage is working on. */
+/** A write in flight. */
 interface PendingWrite {
-  /** Everything up to here is durable once this is the first that is not. */
+  /** The sequence that is durable once this is the oldest pending write. */
   readonly before: number;
   readonly snapshot: SnapshotMetadata | null;
   stored: Promise<void> | undefined;
@@ -22,15 +22,19 @@ interface PendingWrite {
 }
 
 /**
- * Hands the core's writes to storage, several at a time, and reports how far they are durable. Writes that need no flush of their
- * own (a moved commit index, a promise about what is durable already) ride along with the next one that does.
+ * Submits the core's writes to storage, several at a time, and reports how far they are durable.
+ * Lazy writes, such as a new commit index, need no fsync and are merged into the next write that
+ * does.
  */
 export class WriteQueue {
   readonly #storage: LogStorage;
   readonly #appends: MergedAppends;
   readonly #group: GroupId;
   readonly #events: WriteEvents;
-  /** Oldest first, from {@link #first} on: after a hang there may be a hundred thousand, and taking each off the front would move all others. */
+  /**
+   * Oldest first, starting at {@link #first}. After a hang there may be 100,000, so `shift()` would
+   * be too slow.
+   */
   readonly #inFlight: PendingWrite[] = [];
   #first = 0;
   #lastSequence = 0;
@@ -60,18 +64,24 @@ export class WriteQueue {
     this.#await(write.sequence - 1, write.snapshot, this.#store(write, hardState));
   }
 
-  /** Stores the carried commit index, so that a restart after a clean close need not wait for the leader to learn it, and all before it. */
+  /**
+   * Persists everything, including the deferred commit index, so that a restart need not relearn it
+   * from the leader.
+   */
   async settle(): Promise<void> {
     await this.flush();
   }
 
-  /** Resolves when nothing is on its way any more, whatever came of it. */
+  /** Drops unsubmitted appends and waits for the writes in flight to settle. */
   async atRest(): Promise<void> {
     this.#appends.abandon(new Error("The node has stopped."));
     await Promise.allSettled(this.#inFlight.map(({ stored }) => stored ?? Promise.resolve()));
   }
 
-  /** Resolves when all so far, the carried commit index included, is on stable storage. @returns nothing if it is already. */
+  /**
+   * Resolves when all writes, including the deferred commit index, are on stable storage. @returns
+   * `undefined` if they already are.
+   */
   flush(): Promise<void> | undefined {
     const carried = this.#carried;
     this.#carried = null;
@@ -90,7 +100,7 @@ export class WriteQueue {
     this.#appends.release();
     if (this.#appends.failed !== null) return this.#appends.failed;
     if (entries.length === 0) return this.#storage.install(this.#group, hardState, snapshot);
-    // A crash may come between the two: until the entries are there, nothing is committed beyond the snapshot.
+    // A crash may separate the two writes, so the first must not commit beyond the snapshot.
     const ofSnapshot =
       hardState === null
         ? null
@@ -102,7 +112,7 @@ export class WriteQueue {
       : Promise.all([installed, appended]).then(() => undefined);
   }
 
-  /** What was done at once, or out of turn, still comes after what is on its way. */
+  /** Tracks a write so that completions are reported in order, even synchronous or early ones. */
   #await(
     before: number,
     snapshot: SnapshotMetadata | null,
@@ -131,14 +141,14 @@ export class WriteQueue {
       if (done.snapshot !== null) this.#events.installed(done.snapshot);
     }
     this.#forgetDone();
-    // Lazy writes behind these are as good as done: nothing of theirs has to reach the disk.
+    // Lazy writes that follow the completed ones are complete too.
     this.#events.durable(this.#oldest?.before ?? this.#lastSequence);
   }
 
-  /** Those that are left are moved only when as many are done, and so once or so each. */
+  /** Compacts the array only when half of it is done, which takes amortized constant time. */
   #forgetDone(): void {
     if (this.#first * 2 < this.#inFlight.length) return;
-    // Mostly there was one, and its place serves the next.
+    // Usually there is one write, and pop() keeps its slot allocated.
     if (this.#inFlight.length === 1) this.#inFlight.pop();
     else this.#inFlight.splice(0, this.#first);
     this.#first = 0;

@@ -16,8 +16,8 @@ type Gauges<Value extends string> = Readonly<Record<Value, Gauge>>;
 type ByBallot<Value extends string> = Readonly<Record<Ballot, Counters<Value>>>;
 
 /**
- * Makes the instruments of one replica. All of them at once: recording then allocates nothing, and
- * a scrape shows what never happened as 0.
+ * The metrics of one node. All are created up front, so recording allocates nothing and unused ones
+ * are scraped as 0.
  */
 export class Instruments {
   readonly role: Gauges<Role>;

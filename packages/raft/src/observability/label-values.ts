@@ -11,15 +11,15 @@ import type {
 import type { EntryKind, Role } from "../types.js";
 
 /**
- * Every value that a label can have. The compiler refuses a list that lacks one, so no label grows
- * without bound, and none is forgotten.
+ * All values of a label. The compiler rejects an incomplete list, so cardinality is bounded and no
+ * value is missed.
  */
 export type Values<Value extends string> = Readonly<Record<Value, true>>;
 
 export type TransferPhase = (TraceEvent & { type: "transfer" })["phase"];
-/** `failed`: one of its own could not be taken. */
+/** `failed`: taking a local snapshot failed. */
 export type SnapshotPhase = (TraceEvent & { type: "snapshot" })["phase"] | "failed";
-/** How far a change of the membership came. */
+/** The stage that a membership change reached. */
 export type ChangeStep =
   | "proposed"
   | "rejected"
@@ -27,7 +27,7 @@ export type ChangeStep =
   | "applied"
   | "leftJoint"
   | "confirmed";
-/** The parts of a configuration. */
+/** The member lists of a configuration. */
 export type MemberPart = "voter" | "outgoingVoter" | "learner" | "nextLearner";
 
 export const roles: Values<Role> = {
@@ -153,7 +153,7 @@ export const dropReasons: Values<DropReason> = {
   secondLeader: true,
 };
 
-/** `unknown` stands for what a peer made up. */
+/** `unknown` covers invalid types sent by a peer. */
 export const messageTypes: Values<MessageType | "unknown"> = {
   AppendEntries: true,
   AppendEntriesResponse: true,

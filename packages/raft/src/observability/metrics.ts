@@ -8,24 +8,24 @@ import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
 import { messageTypes } from "./label-values.js";
 
-/** Turns what a replica tells of itself into metrics. */
+/** Turns a node's events into metrics. */
 export interface RaftMetrics {
   /**
-   * Takes one event; give it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates
+   * Records one event. Pass it to `openRaftNode`, or to a `RaftCore` as its trace sink. Allocates
    * nothing.
    */
   readonly observe: (event: RaftNodeEvent) => void;
   /**
-   * Sets all gauges from a status: once after the node was opened, since what it started from is no
-   * event, and at each scrape for what no event tells of, such as how far followers are behind.
+   * Sets all gauges from a status. Call it once after opening the node, and at each scrape for
+   * values that have no event, such as follower lag.
    */
   readonly sample: (status: RaftStatus) => void;
 }
 
 /**
- * Metrics of one replica. Their names begin with `octopii_raft_`; every label has a fixed list of
- * values, whatever peers send.
- * @param labels - for all of them, such as the node and the group.
+ * Creates the metrics of one node. Names start with `octopii_raft_`, and every label has a fixed
+ * set of values regardless of what peers send.
+ * @param labels - added to every metric, for example the node and the group.
  */
 export function createRaftMetrics(metrics: Metrics, labels: MetricLabels = {}): RaftMetrics {
   const recorder = new Recorder(new Instruments(metrics, labels));
@@ -83,7 +83,7 @@ class Recorder {
       case "message":
       case "durable":
       case "stepped":
-        // What comes of them is counted.
+        // Their effects are counted by other events.
         return;
       case "invalidMessage":
         this.#to.drops.malformed.add(1);
@@ -125,7 +125,7 @@ class Recorder {
       case "transfer":
         return to.transfers[event.phase].add(1);
       case "voteRequested":
-        // A campaign says it already.
+        // Already counted as a campaign.
         return;
       default:
         return this.#replicated(event);
@@ -179,8 +179,7 @@ class Recorder {
 
   #restored({ hardState, lastIndex, terms }: TraceEvent & { type: "restore" }): void {
     const to = this.#to;
-    // The instruments may be those of a node that was closed in this process, and was anything
-    // then.
+    // The instruments may still hold the role of an earlier node in this process.
     for (const role of Object.values(to.role)) role.set(0);
     this.#setRole("follower", hardState.currentTerm);
     to.lastIndex.set(lastIndex);
@@ -201,7 +200,7 @@ class Recorder {
 
   #setLeader(leaderId: NodeId): void {
     this.#to.leaderId.set(leaderId);
-    // Nobody in between two leaders is no change of its own.
+    // A leaderless interval does not count as a change.
     if (leaderId === 0 || leaderId === this.#leaderId) return;
     this.#leaderId = leaderId;
     this.#to.leaderChanges.add(1);
@@ -258,7 +257,7 @@ class Recorder {
   }
 }
 
-/** Events that are handled before the rest. */
+/** Events handled before the replication events. */
 type ElectionLike = Extract<
   TraceEvent,
   {
@@ -280,7 +279,7 @@ type ElectionLike = Extract<
   }
 >;
 
-/** A dropped message may be of any type at all. */
+/** A dropped message may have an arbitrary type. */
 function typeOf(type: MessageType): MessageType | "unknown" {
   return typeof type === "string" && Object.hasOwn(messageTypes, type) ? type : "unknown";
 }

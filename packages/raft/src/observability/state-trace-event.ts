@@ -3,7 +3,7 @@ import type { ConfigurationChange, MemberChange } from "../configuration/index.j
 import type { Message } from "../messages.js";
 import type { Role } from "../types.js";
 
-/** What a line of the trace tells of. */
+/** The event names of the TLA+ trace. */
 export type StateTraceEventName =
   | "InitState"
   | "BecomeFollower"
@@ -23,7 +23,7 @@ export type StateTraceEventName =
   | "SendRequestVoteResponse"
   | "ReceiveRequestVoteResponse";
 
-/** A message as the trace tells it; ids are decimal strings. */
+/** A message in the trace. Ids are decimal strings. */
 export interface TracedMessage {
   readonly type:
     | "MsgApp"
@@ -36,7 +36,7 @@ export interface TracedMessage {
   readonly term: number;
   readonly from: string;
   readonly to: string;
-  /** How many entries; of a snapshot, how many it stands for. */
+  /** The number of entries sent, or covered by a snapshot. */
   readonly entries: number;
   readonly logTerm: number;
   readonly index: number;
@@ -46,7 +46,7 @@ export interface TracedMessage {
   readonly rejectHint: number;
 }
 
-/** A change that is proposed, or the voters that have taken effect. */
+/** A proposed change, or the voters that took effect. */
 export interface TracedChange {
   readonly changes?: readonly {
     readonly nid: string;
@@ -55,7 +55,7 @@ export interface TracedChange {
   readonly newconf?: readonly string[];
 }
 
-/** One line: what happened, and what the replica was like then. */
+/** One line of the trace: an event and the node's state at that time. */
 export interface StateTraceEvent {
   readonly name: StateTraceEventName;
   readonly nid: string;
@@ -76,9 +76,7 @@ export const roleNames: Readonly<Record<Role, string>> = {
   leader: "StateLeader",
 };
 
-/**
- * Which line tells of a message on its way; null for those that the specification does not know.
- */
+/** Returns the event name for a message; null if the specification does not model it. */
 export function messageEventName(
   way: "Send" | "Receive",
   { type }: Message,
@@ -100,7 +98,7 @@ export function messageEventName(
   }
 }
 
-/** Null for messages that the specification does not know. */
+/** Converts a message; null if the specification does not model it. */
 export function tracedMessage(message: Message): TracedMessage | null {
   const { from, to, term } = message;
   const blank = {
@@ -151,8 +149,8 @@ const actions: Readonly<
 };
 
 /**
- * The steps that change who belongs to the group; a change that has none, such as one that leaves a
- * joint configuration, gets no line.
+ * Returns the steps that change membership. A change without any, such as leaving a joint
+ * configuration, is not traced.
  */
 export function tracedChanges({
   changes,

@@ -14,20 +14,24 @@ import {
 } from "./state-trace-event.js";
 
 /**
- * Writes a line of JSON for every transition, in the schema that etcd-io/raft's `Traceetcdraft.tla` reads; the lines of all replicas belong into
- * one file, in the order in which things happened. Each line is `{"tag":"trace","event":{…}}`: the event's name, the replica (`nid`), its hard
- * state, role, last index and voters after the event (before it, for a message that is received and a change that takes effect), and the message
- * or change that it is about.
+ * Writes one JSON line per transition, in the schema of etcd-io/raft's `Traceetcdraft.tla`. Write
+ * the lines of all nodes to one file, in order of occurrence. Each line is
+ * `{"tag":"trace","event":{…}}` with the event name, the node (`nid`), its hard state, role, last
+ * index and voters, and the message or change concerned. The state is the one after the event,
+ * except for received messages and applied changes.
  *
- * The specification knows no pre-vote, reads, transfers, and no changes of several members at once: turn pre-vote off for a trace that it is to
- * judge. It takes a write for done when it is handed over, so it cannot judge a crash that loses writes. Heartbeats, snapshots and the first
- * entry of a group stand for what the specification has in their place.
+ * The specification does not model pre-vote, reads, transfers or multi-member changes, so disable
+ * pre-vote for traces that you want to check. It treats a write as durable when submitted, so it
+ * cannot check crashes that lose writes. Heartbeats, snapshots and the bootstrap entry are mapped
+ * to their nearest equivalents.
  *
- * Our tests hold traces against rules taken from the specification; TLC itself has not been run on one.
+ * The tests check traces against rules taken from the specification. TLC itself has not been run on
+ * one.
  *
- * @param id - of the replica, which must run with `traceSteps`: without, no message is told of.
- * @param write - takes each line, without a line break.
- * @returns what is to be given every event from the first: a node's `onEvent`, or a core's trace sink.
+ * @param id - the node's id. The node must run with `traceSteps`, or messages are not traced.
+ * @param write - receives each line, without a line break.
+ * @returns a listener that must receive every event from the start: use it as a node's `onEvent` or
+ *   a core's trace sink.
  */
 export function createStateTrace(
   id: NodeId,
@@ -40,16 +44,19 @@ export function createStateTrace(
 class StateTracer {
   readonly #id: NodeId;
   readonly #write: (line: string) => void;
-  /** The replica, as its events tell. */
+  /** The node's state, reconstructed from its events. */
   #role: Role = "follower";
   #term = 0;
   #votedFor: NodeId = 0;
   #commitIndex = 0;
   #lastIndex = 0;
   #configuration: Configuration = emptyConfiguration;
-  /** What this replica has acknowledged to itself as leader. */
+  /** The index that the leader has acknowledged to itself. */
   #ownMatch = 0;
-  /** What it is about to acknowledge so, each with the write that it waits for: infinite until the step has ended. */
+  /**
+   * Pending self-acknowledgements with the write that each waits for, which is infinite until the
+   * step ends.
+   */
   #toSelf: { sequence: number; readonly message: AppendEntriesResponse }[] = [];
   #hasSent = false;
 
@@ -96,7 +103,7 @@ class StateTracer {
     this.#hasSent = false;
   }
 
-  /** What waited for the writes up to `sequence` reaches this replica itself. */
+  /** Delivers the self-acknowledgements that waited for writes up to `sequence`. */
   #receiveOwn(sequence: number): void {
     const arrived = this.#toSelf.filter((own) => own.sequence <= sequence);
     this.#toSelf = this.#toSelf.filter((own) => own.sequence > sequence);
@@ -150,7 +157,7 @@ class StateTracer {
       this.#lastIndex += entries.length;
       return;
     }
-    // A change has a line of its own, which the event after this one brings.
+    // A change is traced by the event that follows this one.
     if (entries[0]?.kind === "configuration") return;
     for (const _entry of entries) {
       this.#line("Replicate");
@@ -165,7 +172,7 @@ class StateTracer {
     this.#acknowledgeOwn();
   }
 
-  /** A leader's own log counts when it is on the disk: the specification has it send itself an answer. */
+  /** The specification models the leader's own durable write as a response to itself. */
   #acknowledgeOwn(): void {
     const answer = { rejected: false, index: this.#lastIndex, hintIndex: 0, hintTerm: 0 };
     const own: AppendEntriesResponse = {
@@ -181,7 +188,7 @@ class StateTracer {
   }
 
   #configured(index: number, configuration: Configuration): void {
-    // The founders knew it from the start.
+    // The bootstrap entry changes nothing for the initial members.
     const isKnown =
       index === 1 && configuration.voters.join() === this.#configuration.voters.join();
     if (!isKnown)

@@ -9,8 +9,8 @@ import {
 } from "./majority.js";
 
 /**
- * The highest index that both halves of a joint configuration hold, each by a majority of its own. With an empty
- * `votersOutgoing`, which is the ordinary case, this is the majority's index of `voters`. Source: Raft §6, thesis §4.3.
+ * The highest index stored by a majority of each half of a joint configuration. `votersOutgoing` is
+ * normally empty, and then only `voters` counts. Source: Raft §6, thesis §4.3.
  */
 export function jointCommittedIndex(
   voters: readonly NodeId[],
@@ -23,7 +23,10 @@ export function jointCommittedIndex(
   return Math.min(incoming, outgoing);
 }
 
-/** How a vote stands when both halves must grant it: one lost half loses it. Source: Raft §6, thesis §4.3. */
+/**
+ * The result of a vote that both halves must grant. Losing either half loses it. Source: Raft §6,
+ * thesis §4.3.
+ */
 export function jointVoteResult(
   voters: readonly NodeId[],
   votersOutgoing: readonly NodeId[],

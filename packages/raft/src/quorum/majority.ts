@@ -1,33 +1,41 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "../types.js";
 
-/** How a vote stands: `won` and `lost` are final, `pending` needs more answers. */
+/** The state of a vote. `won` and `lost` are final; `pending` needs more responses. */
 export type VoteResult = "won" | "lost" | "pending";
 
 /**
- * The highest index that a voter is known to hold; 0 if nothing is known. Any counter that only grows will do: a leader also
- * finds the read round that a quorum has confirmed this way. Must not itself ask for a committed index.
+ * Returns a voter's match index, or 0 if unknown. Any monotonic counter works: the leader also
+ * computes the confirmed read round this way. Must not itself compute a committed index.
  */
 export type MatchIndexOf = (voter: NodeId) => Index;
 
-/** A voter's answer: true for a granted vote, false for a rejection, undefined while there is none. */
+/**
+ * Returns true for a granted vote, false for a rejection, or undefined if there is no response yet.
+ */
 export type VoteOf = (voter: NodeId) => boolean | undefined;
 
-/** What no voters at all have committed: everything. It stands aside when the lower of two halves is taken. */
+/**
+ * The committed index of an empty voter set. It is neutral when taking the minimum of two halves.
+ */
 export const unboundedIndex: Index = Number.MAX_SAFE_INTEGER;
 
-/** Reused by every call, so that an acknowledgement allocates nothing. It grows once if somebody has more voters. */
+/**
+ * Scratch space, reused so that acknowledgements allocate nothing. It grows if there are more
+ * voters.
+ */
 const ascending: Index[] = Array.from({ length: 16 }, () => 0);
 
-/** How many of `count` voters make a majority. */
 function majorityOf(count: number): number {
   return (count >> 1) + 1;
 }
 
 /**
- * The highest index that a majority of `voters` holds; {@link unboundedIndex} if there are no voters.
+ * The highest index that a majority of `voters` holds; {@link unboundedIndex} if there are no
+ * voters.
  *
- * Called for each acknowledgement: allocates nothing, and sorts by insertion because voters are few.
+ * Called for each acknowledgement: allocates nothing, and sorts by insertion because voters are
+ * few.
  * @param voters - each id once, in any order.
  */
 export function majorityCommittedIndex(
@@ -43,11 +51,14 @@ export function majorityCommittedIndex(
       ascending[at] = ascending[at - 1] as Index;
     ascending[at] = index;
   }
-  // Whoever stands at or above this place is a majority.
+  // The voters at or above this position form a majority.
   return ascending[count - majorityOf(count)] as Index;
 }
 
-/** How a vote among `voters` stands; no voters have won every vote. @param voters - each id once, in any order. */
+/**
+ * The result of a vote among `voters`. An empty set always wins.
+ * @param voters - each id once, in any order.
+ */
 export function majorityVoteResult(voters: readonly NodeId[], voteOf: VoteOf): VoteResult {
   if (voters.length === 0) return "won";
   let granted = 0;

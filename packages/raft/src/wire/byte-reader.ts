@@ -1,6 +1,6 @@
 const twoTo32 = 2 ** 32;
 
-/** Thrown, and caught, inside this folder: the bytes are not what they should be. */
+/** Signals invalid input. Thrown and caught only inside this folder. */
 export class MalformedBytes extends Error {}
 
 /** Reads the fields that `ByteWriter` wrote; every length is checked before it is used. */
@@ -29,7 +29,7 @@ export class ByteReader {
     const at = this.#take(8);
     const high = this.#u32At(at + 4);
     if (high >= 2 ** 21) throw new MalformedBytes("a number exceeds 2^53 - 1");
-    // A product would be a float to V8, and so would be every index and term that comes of it.
+    // V8 would represent the product as a float, and with it every index and term derived from it.
     return high === 0 ? this.#u32At(at) : high * twoTo32 + this.#u32At(at);
   }
 
@@ -39,7 +39,7 @@ export class ByteReader {
     return this.#bytes.subarray(at, at + length);
   }
 
-  /** Without a `DataView`, which costs more to make than a short frame to read. */
+  /** Avoids a `DataView`, which takes longer to create than a short frame takes to read. */
   #u32At(at: number): number {
     const bytes = this.#bytes;
     return (
@@ -53,7 +53,7 @@ export class ByteReader {
 
   #take(length: number): number {
     if (length > this.remaining)
-      throw new MalformedBytes(`${length} bytes are announced, ${this.remaining} are left`);
+      throw new MalformedBytes(`expected ${length} bytes, but only ${this.remaining} remain`);
     const at = this.#position;
     this.#position += length;
     return at;

@@ -1,15 +1,19 @@
-/** Data at least this large is not copied into the frame but handed on as a chunk of its own. */
+/** Data of at least this size is referenced as a separate chunk instead of being copied. */
 const minChunkBytes = 16 * 1024;
 
 const twoTo32 = 2 ** 32;
 
-/** Where every frame begins. Most are a few dozen bytes, which are copied out for far less than a buffer and a view of their own cost. */
+/**
+ * The initial buffer of every frame. Most frames are a few dozen bytes, so copying them out is much
+ * cheaper than allocating a buffer and a view.
+ */
 const scratch = new Uint8Array(16 * 1024);
 const scratchView = new DataView(scratch.buffer);
 
 /**
- * Builds a frame as a few chunks: fixed-width little-endian fields and small data copied together, large data by reference. Writers share their
- * first buffer: finish one before the next is made.
+ * Builds a frame as a few chunks. Fixed-width little-endian fields and small data are copied
+ * together, and large data is referenced. Writers share their initial buffer, so finish one before
+ * creating the next.
  */
 export class ByteWriter {
   #buffer: Uint8Array = scratch;
@@ -33,7 +37,7 @@ export class ByteWriter {
     this.#position += 4;
   }
 
-  /** @param value - a safe integer from 0. */
+  /** @param value - a non-negative safe integer. */
   u64(value: number): void {
     this.#reserve(8);
     this.#view.setUint32(this.#position, value >>> 0, true);
@@ -53,7 +57,7 @@ export class ByteWriter {
     this.#position += data.length;
   }
 
-  /** The chunks in order; the writer is used up. */
+  /** Returns the chunks in order. Do not use the writer afterwards. */
   finish(): Uint8Array[] {
     this.#flush();
     return this.#chunks;

@@ -12,10 +12,10 @@ import type { Entry, EntryKind, SnapshotMetadata } from "../types.js";
 import { ByteReader, MalformedBytes } from "./byte-reader.js";
 import { ByteWriter } from "./byte-writer.js";
 
-/** The version of everything in this file; a receiver refuses others. */
+/** The version of the wire format. Receivers reject any other version. */
 export const messageFormatVersion = 1;
 
-/** Position in the list is the number on the wire: append only. */
+/** The wire code is the list position, so only append to this list. */
 const messageTypes: readonly MessageType[] = [
   "AppendEntries",
   "AppendEntriesResponse",
@@ -36,26 +36,23 @@ const messageTypes: readonly MessageType[] = [
   "SnapshotResumeOffset",
 ];
 /**
- * Added to that of an `InstallSnapshot` which is followed by `omitted`, and of a
- * `HeartbeatResponse` which is followed by `work`.
+ * Set in the type byte when an optional field follows: `omitted` in `InstallSnapshot`, or
+ * `applyProgress` in `HeartbeatResponse`.
  */
 const sequelFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
-/**
- * The least bytes that a message, and an entry, take: a count of them can be checked against what
- * is there.
- */
+/** Minimum encoded sizes, for checking a count against the remaining bytes before allocating. */
 const minMessageBytes = 33;
 const minEntryBytes = 13;
 const minCommandBytes = 4;
 
 /**
- * Encodes the messages of one turn for one peer as one frame: `version u8, count u32, messages`.
- * Numbers are little-endian. Several turns in one frame may exceed the 65,536 forwarded commands
- * that a receiver takes.
- * @returns the frame in chunks, in order. Large entry data is referenced, not copied: nobody may
- *   change it.
+ * Encodes one turn's messages for one peer as a frame: `version u8, count u32, messages`. Numbers
+ * are little-endian. Combining several turns in one frame may exceed the receiver's limit of 65,536
+ * forwarded commands.
+ * @returns the frame as ordered chunks. Large entry data is referenced, not copied, and must not be
+ *   modified.
  */
 export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
   const writer = new ByteWriter();
@@ -66,16 +63,16 @@ export function encodeMessages(messages: readonly Message[]): Uint8Array[] {
 }
 
 /**
- * Decodes a frame of {@link encodeMessages}. Entry data are views of `frame`, which must not be
+ * Decodes a frame from {@link encodeMessages}. Entry data are views of `frame`, which must not be
  * reused.
- * @returns the messages, or a sentence that says what is wrong with the bytes. Never throws.
+ * @returns the messages, or an error message if the frame is invalid. Never throws.
  */
 export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
   try {
     const reader = new ByteReader(frame);
     const version = reader.u8();
     if (version !== messageFormatVersion)
-      return `Raft messages of format ${version} are unknown; this node speaks format ${messageFormatVersion}.`;
+      return `Unsupported Raft message format ${version}; this node supports format ${messageFormatVersion}.`;
     const count = reader.u32();
     if (count * minMessageBytes > reader.remaining)
       return `${count} messages cannot fit in ${reader.remaining} bytes.`;
@@ -83,10 +80,10 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
     let commands = 0;
     for (let i = 0; i < count; i++) {
       const message = readMessage(reader);
-      if (!isWellFormed(message)) return `A ${message.type} holds impossible values.`;
+      if (!isWellFormed(message)) return `The ${message.type} message contains invalid values.`;
       if (message.type === "ForwardProposals") commands += message.commands.length;
       if (commands > maxForwardedCommands)
-        return `The frame holds more than ${maxForwardedCommands} commands.`;
+        return `The frame contains more than ${maxForwardedCommands} commands.`;
       messages.push(message);
     }
     return reader.remaining === 0
@@ -199,21 +196,23 @@ function readMessage(reader: ByteReader): Message {
   const message = readOfType(reader, messageTypes[number - flags]);
   if (flags === 0) return message;
   if (message.type === "HeartbeatResponse")
-    return Object.assign(message, { work: { appliedIndex: reader.u64(), steps: reader.u64() } });
+    return Object.assign(message, {
+      applyProgress: { appliedIndex: reader.u64(), steps: reader.u64() },
+    });
   if (message.type === "InstallSnapshot") return { ...message, omitted: readPrefix(reader) };
-  throw new MalformedBytes("a message is of an unknown type");
+  throw new MalformedBytes("unknown message type");
 }
 
 function readOfType(reader: ByteReader, type: MessageType | undefined): Message {
-  if (type === undefined) throw new MalformedBytes("a message is of an unknown type");
+  if (type === undefined) throw new MalformedBytes("unknown message type");
   const envelope = {
     group: reader.u64(),
     from: reader.u64(),
     to: reader.u64(),
     term: reader.u64(),
   };
-  // The messages of writes and reads name these one by one: V8 adds each field behind a spread by a
-  // call into its runtime.
+  // Hot-path messages list these fields explicitly, because V8 calls into its runtime for each
+  // field after a spread.
   const { group, from, to, term } = envelope;
   switch (type) {
     case "AppendEntries": {
@@ -337,7 +336,7 @@ function readEntries(reader: ByteReader, prevLogIndex: number): Entry[] {
   for (let i = 1; i <= count; i++) {
     const term = reader.u64();
     const kind = entryKinds[reader.u8()];
-    if (kind === undefined) throw new MalformedBytes("an entry is of an unknown kind");
+    if (kind === undefined) throw new MalformedBytes("unknown entry kind");
     entries.push({ index: prevLogIndex + i, term, kind, data: reader.bytes(reader.u32()) });
   }
   return entries;
@@ -356,13 +355,13 @@ function readCommands(reader: ByteReader): Uint8Array[] {
   if (count * minCommandBytes > reader.remaining)
     throw new MalformedBytes(`${count} commands cannot fit in ${reader.remaining} bytes`);
   if (count > maxForwardedCommands)
-    throw new MalformedBytes(`it holds more than ${maxForwardedCommands} commands`);
+    throw new MalformedBytes(`it contains more than ${maxForwardedCommands} commands`);
   const commands: Uint8Array[] = [];
   for (let i = 0; i < count; i++) commands.push(reader.bytes(reader.u32()));
   return commands;
 }
 
-/** None is 0. */
+/** Code 0 means no rejection. */
 function writeRefusal<Refusal>(
   writer: ByteWriter,
   rejection: Refusal | null,
@@ -375,7 +374,7 @@ function readRefusal<Refusal>(reader: ByteReader, known: readonly Refusal[]): Re
   const number = reader.u8();
   if (number === 0) return null;
   const rejection = known[number - 1];
-  if (rejection === undefined) throw new MalformedBytes("a rejection is of an unknown kind");
+  if (rejection === undefined) throw new MalformedBytes("unknown rejection code");
   return rejection;
 }
 
@@ -393,7 +392,7 @@ function readSnapshot(reader: ByteReader): SnapshotMetadata {
   const decoded = decodeConfiguration(reader.bytes(reader.u32()));
   if (!decoded.accepted)
     throw new MalformedBytes(
-      `a snapshot's configuration cannot be read: ${decoded.rejection.message}`,
+      `cannot decode the snapshot's configuration: ${decoded.rejection.message}`,
     );
   return { index, term, configuration: decoded.value };
 }
@@ -409,6 +408,6 @@ function readPrefix(reader: ByteReader): SnapshotPrefix {
 
 function flag(reader: ByteReader): boolean {
   const value = reader.u8();
-  if (value > 1) throw new MalformedBytes(`a flag is ${value}`);
+  if (value > 1) throw new MalformedBytes(`invalid boolean value ${value}`);
   return value === 1;
 }

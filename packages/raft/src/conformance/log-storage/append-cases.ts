@@ -47,8 +47,8 @@ async function hardStateAlone(lab: LogLab): Promise<void> {
   const operations = [
     append([], hardStateOf(4, 3, 0)),
     append(sampleEntries(1, 3, 4)),
-    // Of a change of the membership the commit must be durable before it takes effect, though
-    // neither term nor vote is new.
+    // The commit of a membership change must be durable before it takes effect, even if term and
+    // vote are unchanged.
     append([], hardStateOf(4, 3, 2)),
     append([], hardStateOf(4, 3, 3)),
     append([], hardStateOf(2 ** 50, 2 ** 51, 3)),
@@ -128,7 +128,7 @@ async function groups(lab: LogLab): Promise<void> {
     [append(sampleEntries(1, 9, 2), hardStateOf(2, 2, 4)), append(sampleEntries(3, 4, 3))],
     [append(sampleEntries(1, 2, 7), hardStateOf(7, 3, 1))],
   ] as const;
-  // As a 32-bit number it would be group 7, and as one of 48 bits, too.
+  // Truncated to 32 or 48 bits, this would be group 7.
   const far = 2 ** 52 + 7;
   const bench = await lab.open([0, 1, 7, far]);
   await Promise.all([bench.perform(first, 0), bench.perform(second, 7), bench.perform(third, far)]);
@@ -150,16 +150,16 @@ async function reopened(lab: LogLab): Promise<void> {
   assert.deepEqual(await bench.contents(), modelContents(modelOf([first])));
 }
 
-/** What one append stores, and that it is there whatever happens. */
+/** Appends and their durability. */
 export const appendCases: CaseTable<LogLab> = {
-  "a storage to which nothing was written is empty": empty,
-  "what was acknowledged is there after a crash": kept,
-  "every single acknowledgement holds through a crash": keptOneByOne,
-  "a hard state alone is stored, and entries alone leave it as it is": hardStateAlone,
-  "terms and indexes may be large": largeNumbers,
-  "data may be large, or none": largeData,
-  "entries replace everything from the first one's index on": replaced,
-  "entries replace what follows even if they are the same": replacedByEqual,
-  "groups know nothing of each other": groups,
-  "crashes and loads alone change nothing": reopened,
+  "starts empty": empty,
+  "keeps acknowledged writes after a crash": kept,
+  "keeps each acknowledged write when crashing after every append": keptOneByOne,
+  "stores a hard state alone, and keeps it when only entries are appended": hardStateAlone,
+  "supports large terms and indexes": largeNumbers,
+  "supports large and empty data": largeData,
+  "replaces everything from the first appended index on": replaced,
+  "truncates later entries even if the appended ones are identical": replacedByEqual,
+  "isolates groups from each other": groups,
+  "changes nothing on repeated crashes and loads": reopened,
 };

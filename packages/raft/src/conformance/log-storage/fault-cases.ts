@@ -4,7 +4,7 @@ import { hardStateOf, sampleEntries } from "../samples.js";
 import type { LogBench, LogLab } from "./lab.js";
 import { append } from "./model.js";
 
-/** The outcome of an append that may throw, reject, or give nothing. */
+/** Returns the outcome of an append, which may throw, reject or complete synchronously. */
 async function outcomeOf(bench: LogBench, from: number): Promise<"acknowledged" | "rejected"> {
   try {
     await bench.append(sampleEntries(from, from, 2));
@@ -20,15 +20,15 @@ async function finalFailure(lab: LogLab): Promise<void> {
   await bench.perform(before);
   assert.ok(
     bench.fixture.failWrites !== undefined,
-    "the suite was told that the fixture has failWrites",
+    "options.faults includes failWrites, but the fixture does not implement it",
   );
   bench.fixture.failWrites();
-  assert.equal(await outcomeOf(bench, 6), "rejected", "a write that failed is not acknowledged");
+  assert.equal(await outcomeOf(bench, 6), "rejected", "a failed write must not be acknowledged");
   for (let again = 0; again < 3; again++) {
     assert.equal(
       await outcomeOf(bench, 7),
       "rejected",
-      "nothing is acknowledged after a write that failed, until it is opened anew",
+      "no write may be acknowledged after a failure until the storage is reopened",
     );
   }
   await bench.crash();
@@ -39,7 +39,7 @@ async function finalFailure(lab: LogLab): Promise<void> {
   assert.equal(
     await outcomeOf(bench, stored === before.length ? 6 : 7),
     "acknowledged",
-    "once it is opened anew, it goes on",
+    "writes must succeed after reopening",
   );
 }
 
@@ -55,7 +55,7 @@ async function failureAmongWrites(lab: LogLab): Promise<void> {
   const { acknowledged, all } = bench.begin(during);
   assert.ok(
     bench.fixture.failWrites !== undefined,
-    "the suite was told that the fixture has failWrites",
+    "options.faults includes failWrites, but the fixture does not implement it",
   );
   bench.fixture.failWrites();
   await all.catch(() => undefined);
@@ -63,7 +63,7 @@ async function failureAmongWrites(lab: LogLab): Promise<void> {
   assert.deepEqual(
     [...acknowledged].sort(),
     [...Array(acknowledged.size).keys()],
-    "what was acknowledged came before everything that was not",
+    "the acknowledged writes must be a prefix of all writes",
   );
   await bench.crash();
   await bench.expectPrefix([...before, ...during], before.length + acknowledged.size);
@@ -75,7 +75,10 @@ async function damaged(lab: LogLab): Promise<void> {
     append(sampleEntries(1, 40, 1), hardStateOf(1, 1, 20)),
     append(sampleEntries(41, 80, 1)),
   ]);
-  assert.ok(bench.fixture.corrupt !== undefined, "the suite was told that the fixture has damage");
+  assert.ok(
+    bench.fixture.corrupt !== undefined,
+    "options.faults includes corrupt, but the fixture does not implement it",
+  );
   await bench.fixture.corrupt();
   const opened = async (): Promise<unknown> => {
     await bench.crash();
@@ -84,17 +87,17 @@ async function damaged(lab: LogLab): Promise<void> {
   await assert.rejects(
     opened(),
     (error: unknown) => !(error instanceof assert.AssertionError),
-    "what was acknowledged is not left out silently",
+    "load must not silently omit acknowledged records",
   );
 }
 
-/** When the disk fails. */
+/** Write failures. */
 export const failWritesCases: CaseTable<LogLab> = {
-  "a write that failed is final": finalFailure,
-  "writes behind one that failed are not acknowledged": failureAmongWrites,
+  "rejects all writes after a failed one": finalFailure,
+  "does not acknowledge writes queued behind a failed one": failureAmongWrites,
 };
 
-/** When the disk rots. */
+/** Corruption. */
 export const damageCases: CaseTable<LogLab> = {
-  "load rejects rather than leave out what was acknowledged": damaged,
+  "rejects load rather than omit acknowledged records": damaged,
 };

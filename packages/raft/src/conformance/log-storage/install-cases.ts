@@ -17,7 +17,7 @@ async function readLimits(lab: LogLab): Promise<void> {
   await bench.append(entriesOf(100, 1, 50));
   for (const maxBytes of [1, 99, 100, 101, 250, 1_000, 4_999]) {
     const read = await bench.storage.read(0, 4, 50, maxBytes);
-    assert.ok(read.length >= 1, "at least one entry, however small maxBytes is");
+    assert.ok(read.length >= 1, "read must return at least one entry, however small maxBytes is");
     assert.ok(
       (read.length - 1) * 100 <= maxBytes,
       `${read.length} entries of 100 bytes are more than about ${maxBytes} bytes`,
@@ -27,7 +27,10 @@ async function readLimits(lab: LogLab): Promise<void> {
   const whole = await bench.readAll(1, 50);
   assert.equal(whole.length, 50);
   const two = await bench.storage.read(0, 8, 9, 1_000_000);
-  assert.ok(two.length >= 1 && two.every(({ index }) => index <= 9), "nothing beyond `to`");
+  assert.ok(
+    two.length >= 1 && two.every(({ index }) => index <= 9),
+    "read must not return entries beyond `to`",
+  );
 }
 
 async function compacted(lab: LogLab): Promise<void> {
@@ -39,7 +42,7 @@ async function compacted(lab: LogLab): Promise<void> {
     assert.deepEqual(
       await bench.storage.read(0, index, 20, 1_000),
       [],
-      "entries that were compacted away are not given",
+      "read must not return compacted entries",
     );
     assertEntries(
       await bench.readAll(index + 1, 20),
@@ -50,7 +53,7 @@ async function compacted(lab: LogLab): Promise<void> {
       { compactedIndex, lastIndex, hardState },
       { compactedIndex: index, lastIndex: 20, hardState: hardStateOf(1, 1, 9) },
     );
-    assert.equal(terms[0], index <= 10 ? 1 : 4, "the term of the compacted index is kept");
+    assert.equal(terms[0], index <= 10 ? 1 : 4, "the term of the compacted index must be kept");
   }
   await bench.append(sampleEntries(21, 22, 4));
   assertEntries(await bench.readAll(21, 22), sampleEntries(21, 22, 4));
@@ -65,7 +68,7 @@ async function compactedTwice(lab: LogLab): Promise<void> {
   assertEntries(await bench.readAll(7, 10), sampleEntries(7, 10, 1));
 }
 
-/** The log after a crash: as it was, or compacted up to at most `index`. */
+/** Checks that a crash during compaction leaves the log compacted up to `index` at most. */
 async function expectCompactedAtMost(
   lab: LogLab,
   operations: readonly Operation[],
@@ -89,7 +92,11 @@ async function expectCompactedAtMost(
     [found.lastIndex, found.terms.length],
     [model.lastIndex, model.lastIndex - found.compactedIndex + 1],
   );
-  assert.equal(found.terms[0], model.terms[0]?.term, "the term of the compacted index is kept");
+  assert.equal(
+    found.terms[0],
+    model.terms[0]?.term,
+    "the term of the compacted index must be kept",
+  );
   assert.deepEqual(found.hardState, model.hardState);
   const left = model.read(found.compactedIndex + 1, model.lastIndex, Number.POSITIVE_INFINITY);
   assertEntries(await bench.readAll(found.compactedIndex + 1, found.lastIndex), left);
@@ -134,7 +141,7 @@ async function installed(lab: LogLab): Promise<void> {
       append(sampleEntries(1, 9, 1), hardStateOf(1, 1, 2)),
       install(sampleSnapshot(40, 3), hardStateOf(3, 0, 40)),
     ],
-    // Below the last entry: what is beyond the snapshot goes as well.
+    // A snapshot below the last entry also discards the entries after it.
     [append(sampleEntries(1, 9, 1), hardStateOf(1, 1, 2)), install(sampleSnapshot(5, 2))],
     [append(sampleEntries(1, 9, 1)), install(sampleSnapshot(9, 1))],
     [
@@ -172,14 +179,14 @@ async function compactedAfterInstall(lab: LogLab): Promise<void> {
   assert.deepEqual([compactedIndex, lastIndex, terms[0]], [25, 30, 3]);
 }
 
-/** What the log no longer has. */
+/** Reading, compaction and snapshot installation. */
 export const installCases: CaseTable<LogLab> = {
-  "read gives what was appended, oldest first": reads,
-  "read gives at least one entry, and no more than about maxBytes, nor beyond `to`": readLimits,
-  "compact forgets the entries up to an index, but not the term of that one": compacted,
-  "to compact once more changes nothing": compactedTwice,
-  "a compaction may come back in a crash, but nothing else": compactionCrash,
-  "compact may be called while appends are on their way": compactionAmongAppends,
-  "install forgets all entries, and the log begins after the snapshot": installed,
-  "a log that began with a snapshot can be compacted further": compactedAfterInstall,
+  "reads appended entries oldest first": reads,
+  "reads at least one entry, within about maxBytes and not beyond `to`": readLimits,
+  "compacts up to an index and keeps its term": compacted,
+  "ignores a repeated compaction": compactedTwice,
+  "loses at most the compaction in a crash during compact": compactionCrash,
+  "compacts while appends are in flight": compactionAmongAppends,
+  "discards all entries on install and continues after the snapshot": installed,
+  "compacts a log that starts with a snapshot": compactedAfterInstall,
 };

@@ -13,7 +13,7 @@ import {
 } from "./model.js";
 import type { LogStorageFactory, LogStorageFixture } from "./options.js";
 
-/** Data bytes asked for at once when a log is read in full. */
+/** The `maxBytes` of each read when reading a whole log. */
 const readBytes = 200;
 
 /** One storage under test. */
@@ -28,14 +28,14 @@ export class LogBench {
     this.storage = fixture.storage;
   }
 
-  /** @param groups - those that the case has to do with. */
+  /** @param groups - the groups that the case uses. */
   static async start(fixture: LogStorageFixture, groups: readonly GroupId[]): Promise<LogBench> {
     const bench = new LogBench(fixture, groups);
     await bench.#load();
     return bench;
   }
 
-  /** As nodes do, before anything else: storage may wait for that to open its files. */
+  /** Loads first, as nodes do, because storage may open its files only then. */
   async #load(): Promise<void> {
     for (const group of this.#groups) await this.storage.load(group);
   }
@@ -48,12 +48,16 @@ export class LogBench {
     await this.storage.append(group, hardState, entries);
   }
 
-  /** One after the other, each awaited. */
+  /** Performs the operations sequentially. */
   async perform(operations: readonly Operation[], group = 0): Promise<void> {
     for (const operation of operations) await perform(this.storage, group, operation);
   }
 
-  /** Begins all at once. @returns which are acknowledged, at any moment, in the order in which they resolved; and a promise for all. */
+  /**
+   * Starts all operations at once.
+   * @returns the live set of acknowledged operations, their resolution order, and a promise for all
+   *   of them.
+   */
   begin(
     operations: readonly Operation[],
     group = 0,
@@ -62,7 +66,7 @@ export class LogBench {
     const resolved: number[] = [];
     const pending = operations.map(async (operation, at) => {
       const result = perform(this.storage, group, operation);
-      // Durable already, although its turn to be told of comes later.
+      // Already durable, although it resolves later.
       if (result === undefined) acknowledged.add(at);
       return Promise.resolve(result).then(() => {
         acknowledged.add(at);
@@ -70,7 +74,7 @@ export class LogBench {
       });
     });
     const all = Promise.all(pending);
-    // A crash may have them reject when nobody waits any more.
+    // After a crash they may reject with no handler attached.
     for (const one of pending) one.catch(() => undefined);
     all.catch(() => undefined);
     return { acknowledged, resolved, all };
@@ -85,19 +89,19 @@ export class LogBench {
     return this.fixture.step?.() ?? Promise.resolve();
   }
 
-  /** Everything that is stored, as a node finds it when it starts. */
+  /** Returns everything stored, as a starting node would load it. */
   async contents(group = 0): Promise<LogContents> {
     const log = await this.storage.load(group);
     assert.equal(
       log.terms[0]?.firstIndex,
       log.compactedIndex,
-      "the first run of terms begins at compactedIndex",
+      "the first term run must start at compactedIndex",
     );
     for (const [at, { firstIndex, term }] of log.terms.entries()) {
       const before = log.terms[at - 1];
       assert.ok(
         before === undefined || (before.firstIndex < firstIndex && before.term < term),
-        "runs of terms ascend, each with its own term",
+        "term runs must ascend strictly by index and term",
       );
     }
     return contentsOf(log, await this.readAll(log.compactedIndex + 1, log.lastIndex, group));
@@ -107,26 +111,29 @@ export class LogBench {
     const entries: Entry[] = [];
     for (let next = from; next <= to; ) {
       const read = await this.storage.read(group, next, to, readBytes);
-      assert.ok(read.length > 0, `read gives at least one entry of [${next}, ${to}]`);
+      assert.ok(read.length > 0, `read must return at least one entry of [${next}, ${to}]`);
       entries.push(...read);
       next += read.length;
     }
     return entries;
   }
 
-  /** The log is as `operations` make it. */
+  /** Asserts that the log is the result of `operations`. */
   async expect(operations: readonly Operation[], group = 0): Promise<void> {
     assert.deepEqual(await this.contents(group), modelContents(modelOf(operations)));
   }
 
-  /** The log is as the first so many of `operations` make it: at least `least` of them. */
+  /**
+   * Asserts that the log is the result of a prefix of at least `least` operations. @returns its
+   * length.
+   */
   async expectPrefix(operations: readonly Operation[], least: number, group = 0): Promise<number> {
     const found = await this.contents(group);
     for (let count = operations.length; count >= least; count--) {
       if (isDeepStrictEqual(found, modelContents(modelOf(operations.slice(0, count)))))
         return count;
     }
-    const expected = `what the first ${least} to ${operations.length} of the writes make, each of them whole or not at all`;
+    const expected = `the result of the first ${least} to ${operations.length} writes, each applied atomically`;
     throw new assert.AssertionError({
       message: `after a crash the log is not ${expected}`,
       actual: found,
@@ -135,7 +142,7 @@ export class LogBench {
   }
 }
 
-/** Makes storages for one case. */
+/** Creates storages for one case. */
 export class LogLab implements Disposable {
   readonly crashPoints: number;
   readonly #factory: LogStorageFactory;
@@ -153,8 +160,9 @@ export class LogLab implements Disposable {
   }
 
   /**
-   * Performs `before`, begins `operations` all at once, crashes in the midst, and checks that each is stored whole or not at all, in order, and
-   * at least those that were acknowledged. Again and again, each time a step later.
+   * Performs `before`, starts all `operations` and crashes. Checks that they are stored atomically
+   * and in order, including at least the acknowledged ones. Repeats with the crash one step later
+   * each time.
    */
   async crashDuring(before: readonly Operation[], operations: readonly Operation[]): Promise<void> {
     for (let steps = 0; steps < this.crashPoints; steps++) {
@@ -165,7 +173,7 @@ export class LogLab implements Disposable {
       const least = before.length + 1 + Math.max(-1, ...acknowledged);
       await bench.crash();
       const stored = await bench.expectPrefix([...before, ...operations], least);
-      // What is left is a log that goes on.
+      // The recovered log must accept further appends.
       const { lastIndex } = modelOf([...before, ...operations].slice(0, stored));
       await bench.append([
         { index: lastIndex + 1, term: 99, kind: "command", data: Uint8Array.of(steps) },

@@ -34,7 +34,7 @@ export const install = (
   snapshot,
 });
 
-/** @returns what the storage gives, undefined included. */
+/** @returns the storage's return value, which may be undefined. */
 export function perform(
   storage: LogStorage,
   group: number,
@@ -45,7 +45,7 @@ export function perform(
   return storage.install(group, hardState, operation.snapshot);
 }
 
-/** What a log should be after `operations`. */
+/** Returns the expected log after `operations`. */
 export function modelOf(operations: readonly Operation[]): LogImage {
   const image = new LogImage();
   for (const operation of operations) {
@@ -56,12 +56,12 @@ export function modelOf(operations: readonly Operation[]): LogImage {
   return image;
 }
 
-/** A log in a form that is easy to compare, and to read where it differs. */
+/** A log in a form that is easy to compare and diff. */
 export interface LogContents {
   readonly hardState: HardState | null;
   readonly compactedIndex: number;
   readonly lastIndex: number;
-  /** Of every index from `compactedIndex` on. */
+  /** The term of every index from `compactedIndex` on. */
   readonly terms: readonly number[];
   readonly entries: readonly string[];
 }
@@ -96,7 +96,7 @@ function termAt(runs: StoredLog["terms"], index: number): number {
 const print = ({ index, term, kind, data }: Entry): string =>
   `${index}/${term} ${kind} ${Buffer.from(data.buffer, data.byteOffset, data.length).toString("hex")}`;
 
-/** Compares entries by what they say, whichever kind of byte array they came in. */
+/** Compares entries by content, regardless of the byte array's class. */
 export function assertEntries(actual: readonly Entry[], expected: readonly Entry[]): void {
   assert.deepEqual(actual.map(print), expected.map(print));
 }

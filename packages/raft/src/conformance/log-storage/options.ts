@@ -1,32 +1,32 @@
 import type { LogStorage } from "../../ports.js";
 
-/** An empty {@link LogStorage}, made afresh for every case, and what may befall it. */
+/** An empty {@link LogStorage} with fault injection, created for each case. */
 export interface LogStorageFixture {
   readonly storage: LogStorage;
   /**
-   * The power fails, and storage is opened on what is left. What is under way may be stored or lost, and its promises may reject, or never
-   * settle; what was acknowledged must be there. A test on real files that cannot lose power ends the process that holds them, or drops the
-   * object without closing it.
-   * @returns the storage that a restart opens; the one before is not used again.
+   * Simulates a power failure and reopens the storage. Acknowledged writes must survive. Writes in
+   * flight may be lost, and their promises may reject or never settle. With real files, kill the
+   * process that holds them or drop the object without closing it.
+   * @returns the reopened storage. The previous one is not used again.
    */
   crash(): Promise<LogStorage>;
-  /** Lets a little of what is under way happen; the cases crash after 0, 1, 2… of these. Default: a turn of the promise queue. */
+  /** Advances pending work slightly. Cases crash after 0, 1, 2… steps. Default: one microtask. */
   step?(): Promise<void>;
-  /** The next write fails as if the disk did. See {@link LogStorageSuiteOptions.faults}. */
+  /** Makes the next write fail with a disk error. See {@link LogStorageSuiteOptions.faults}. */
   failWrites?(): void;
-  /** Spoils a record of group 0 that was acknowledged and that others follow. */
+  /** Corrupts an acknowledged record of group 0 that is followed by other records. */
   corrupt?(): Promise<void>;
-  /** Runs after the case, whatever came of it: removes what it left. */
+  /** Cleans up after the case, whether it passed or failed. */
   dispose?(): Promise<void>;
 }
 
-/** Makes the fixture of one case. */
+/** Creates the fixture of one case. */
 export type LogStorageFactory = () => LogStorageFixture | Promise<LogStorageFixture>;
 
 /** Options of {@link testLogStorage}. */
 export interface LogStorageSuiteOptions {
-  /** At how many points each case that crashes does so. Default 12. */
+  /** The number of crash points in each crash case. Default 12. */
   readonly crashPoints?: number;
-  /** Which faults the fixture can bring about; the cases of the others are left out. Default: none. */
+  /** The faults that the fixture can inject. Cases for other faults are skipped. Default: none. */
   readonly faults?: readonly ("failWrites" | "corrupt")[];
 }

@@ -4,7 +4,7 @@ import { entriesOf, hardStateOf, sampleEntries, sampleSnapshot } from "../sample
 import type { LogLab } from "./lab.js";
 import { append, install, type Operation } from "./model.js";
 
-/** The same indexes three times over, and the log cut short in between. */
+/** Writes the same indexes three times, truncating the log in between. */
 const overwrites: readonly Operation[] = [
   append(sampleEntries(1, 6, 1), hardStateOf(1, 1, 0)),
   append(sampleEntries(7, 8, 1)),
@@ -31,7 +31,7 @@ async function inOrder(lab: LogLab): Promise<void> {
     assert.deepEqual(
       resolved,
       [...operations.keys()],
-      "calls resolve in the order in which they were made",
+      "calls must resolve in the order in which they were made",
     );
     await bench.expect(operations);
     await bench.crash();
@@ -81,15 +81,14 @@ async function interleavedGroups(lab: LogLab): Promise<void> {
   }
 }
 
-/** Calls that overlap, and crashes in the midst of them. */
+/** Overlapping calls, and crashes during them. */
 export const orderCases: CaseTable<LogLab> = {
-  "calls that overlap take effect, and resolve, in order": inOrder,
-  "a crash leaves each of many appends whole or not at all, in order": appendsCrash,
-  "a crash leaves the entries and hard state of a replacing append together, or neither":
-    replacingCrash,
-  "a crash leaves thousands of entries of one append together, or none": manyCrash,
-  "a crash leaves a megabyte of one append together, or nothing": bulkyCrash,
-  "a crash leaves the log before an install or the one after it": installCrash,
-  "a crash leaves appends and installs in order": mixedCrash,
-  "a crash in the midst of two groups' writes leaves both in order": interleavedGroups,
+  "applies and resolves overlapping calls in order": inOrder,
+  "keeps many appends atomic and ordered in a crash": appendsCrash,
+  "keeps the entries and hard state of an overwrite atomic in a crash": replacingCrash,
+  "keeps an append of thousands of entries atomic in a crash": manyCrash,
+  "keeps a one-megabyte append atomic in a crash": bulkyCrash,
+  "keeps an install atomic in a crash": installCrash,
+  "keeps appends and installs ordered in a crash": mixedCrash,
+  "keeps the interleaved writes of two groups ordered in a crash": interleavedGroups,
 };

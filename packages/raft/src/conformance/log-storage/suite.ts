@@ -7,10 +7,10 @@ import type { LogStorageFactory, LogStorageSuiteOptions } from "./options.js";
 import { orderCases } from "./order-cases.js";
 
 /**
- * What every `LogStorage` must do, one case for each sentence of its contract:
- * `for (const { name, run } of testLogStorage(…)) test(name, run);`.
- * @param name - stands before the name of each case.
- * @param factory - makes empty storages; a case that crashes takes many.
+ * Returns the conformance cases for a `LogStorage`. Run them with `for (const { name, run } of
+ * testLogStorage(…)) test(name, run);`.
+ * @param name - the prefix of each case's name.
+ * @param factory - creates empty storages. Crash cases call it many times.
  */
 export function testLogStorage(
   name: string,

@@ -1,6 +1,6 @@
 import type { Entry, HardState, Index, SnapshotMetadata, Term, TermRun } from "../../types.js";
 
-/** One group's log, as plain data. Refuses what no driver that is right would ask for. */
+/** One group's log as plain data. Throws on operations that a correct driver never requests. */
 export class LogImage {
   hardState: HardState | null = null;
   compactedIndex: Index = 0;
@@ -32,7 +32,7 @@ export class LogImage {
     if (hardState !== null) this.hardState = hardState;
   }
 
-  /** Forgets entries up to `index`; does nothing if they are forgotten already. */
+  /** Discards entries up to `index`. Does nothing if they are already discarded. */
   compact(index: Index): void {
     if (index <= this.compactedIndex) return;
     const last = this.#entries[index - this.compactedIndex - 1];

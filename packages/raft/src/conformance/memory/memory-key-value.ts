@@ -1,10 +1,10 @@
 import type { StateMachine } from "../../ports.js";
 import type { Entry } from "../../types.js";
 
-/** What {@link createMemoryKeyValue} takes: `value` null removes the key. */
+/** A command for {@link createMemoryKeyValue}. A null `value` removes the key. */
 export interface KeyValueCommand {
   readonly key: string;
-  /** Left out: nothing is changed, and the result tells what stands there. */
+  /** Omit it to read the current value without changing it. */
   readonly value?: string | null;
 }
 
@@ -12,12 +12,15 @@ const encoder = new TextEncoder();
 /** Lines in one chunk of a snapshot. */
 const linesPerChunk = 1_000;
 
-/** A command as bytes, for `propose`. */
+/** Encodes a command for `propose`. */
 export function encodeKeyValueCommand({ key, value }: KeyValueCommand): Uint8Array {
   return encoder.encode(JSON.stringify(value === undefined ? [key] : [key, value]));
 }
 
-/** Keys and values in memory, as an example of a state machine. Each command's result is what stood under its key before; null for nothing. */
+/**
+ * An example in-memory key-value state machine. Each command returns the key's previous value, or
+ * null.
+ */
 export interface MemoryKeyValue extends StateMachine<string | null> {
   get(key: string): string | null;
   apply(commands: readonly Entry[]): readonly (string | null)[];
@@ -44,12 +47,12 @@ class KeyValue implements MemoryKeyValue {
     });
   }
 
-  /** The copy is made now, before anything else can be applied; a generator's own body would not begin until somebody reads. */
+  /** Copies the state now. A generator's body would not run until the first read. */
   snapshot(): AsyncIterable<Uint8Array> {
     return linesOf([...this.#values]);
   }
 
-  /** A line may be cut anywhere, within a character too. */
+  /** Chunks may split a line anywhere, even within a character. */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const values = new Map<string, string>();
     const decoder = new TextDecoder("utf-8", { fatal: true });
@@ -60,11 +63,12 @@ class KeyValue implements MemoryKeyValue {
       for (const line of lines) {
         const [key, value] = parse(line) ?? [""];
         if (typeof value !== "string")
-          throw new Error("The snapshot does not hold keys and values.");
+          throw new Error("Invalid snapshot: a line is not a key-value pair.");
         values.set(key, value);
       }
     }
-    if (rest + decoder.decode() !== "") throw new Error("The snapshot ends within a line.");
+    if (rest + decoder.decode() !== "")
+      throw new Error("Invalid snapshot: the last line is truncated.");
     this.#values = values;
   }
 }
@@ -78,7 +82,9 @@ async function* linesOf(
   }
 }
 
-/** Null for what was not made by {@link encodeKeyValueCommand}: anybody may propose anything, and no command may stop the nodes. */
+/**
+ * Returns null for an invalid command. Any bytes can be proposed, and they must not stop the nodes.
+ */
 function parse(text: string): [key: string, value?: string | null] | null {
   try {
     const [key, value] = JSON.parse(text) as unknown[];
@@ -93,7 +99,7 @@ function parse(text: string): [key: string, value?: string | null] | null {
   }
 }
 
-/** Makes an empty state machine. */
+/** Creates an empty key-value state machine. */
 export function createMemoryKeyValue(): MemoryKeyValue {
   return new KeyValue();
 }

@@ -5,26 +5,33 @@ import { LogImage } from "./log-image.js";
 
 /** Options of {@link createMemoryLogStorage}. */
 export interface MemoryLogStorageOptions {
-  /** With it, each write takes {@link writeMs}, one after the other. Without it, whatever is written is durable at once. */
+  /**
+   * If set, writes run sequentially and take {@link writeMs} each. Otherwise they are durable
+   * immediately.
+   */
   readonly scheduler?: Scheduler;
   /** How long a write takes. Default 1 ms. */
   readonly writeMs?: number;
 }
 
-/** A {@link LogStorage} in memory. It can lose power, fail, and rot. */
+/** An in-memory {@link LogStorage} that can simulate power loss, write failures and corruption. */
 export interface MemoryLogStorage extends LogStorage {
   /**
-   * The power fails: what is under way is lost, and never settles; what was compacted comes back.
-   * @returns a storage over what a restart finds. This one must not be used any more.
+   * Simulates a power failure. Writes in flight are lost and never settle, and recent compactions
+   * are undone.
+   * @returns the reopened storage. This one must not be used again.
    */
   crash(): MemoryLogStorage;
-  /** Every write from now on rejects with `error`, what is under way included; nothing of it is stored. */
+  /** Rejects all pending and future writes with `error`, storing none of them. */
   fail(error: unknown): void;
-  /** Spoils something that was acknowledged: {@link LogStorage.load} refuses the group from now on, also after a crash. */
+  /**
+   * Corrupts acknowledged data, so that {@link LogStorage.load} rejects for the group, also after a
+   * crash.
+   */
   corrupt(group: GroupId): void;
 }
 
-/** What a crash leaves. */
+/** The state that survives a crash. */
 interface Disk {
   readonly images: Map<GroupId, LogImage>;
   readonly damaged: Set<GroupId>;
@@ -54,7 +61,7 @@ class MemoryLog implements MemoryLogStorage {
   async load(group: GroupId): Promise<StoredLog> {
     if (this.#disk.damaged.has(group))
       throw new Error(
-        `An entry of group ${group} is damaged; restore the log, or replace the node.`,
+        `An entry of group ${group} is corrupt; restore the log, or replace the node.`,
       );
     this.#compactForGood(group);
     const { hardState, compactedIndex, lastIndex, terms } = this.#image(group);
@@ -99,7 +106,7 @@ class MemoryLog implements MemoryLogStorage {
     this.#disk.damaged.add(group);
   }
 
-  /** In the order of the calls, each all or nothing. */
+  /** Applies writes atomically and in call order. */
   #write(group: GroupId, change: () => void): Promise<void> | undefined {
     if (this.#failed) return Promise.reject(this.#failure);
     if (this.#crashed) return new Promise(() => undefined);
@@ -133,7 +140,7 @@ class MemoryLog implements MemoryLogStorage {
     });
   }
 
-  /** A compaction rides along with the next write. */
+  /** A compaction becomes durable with the next write. */
   #compactForGood(group: GroupId): void {
     const index = this.#compacted.get(group);
     if (index === undefined) return;
@@ -151,7 +158,7 @@ class MemoryLog implements MemoryLogStorage {
   }
 }
 
-/** Makes an empty log in memory: for tests, and for groups whose members need not outlive their processes. */
+/** Creates an empty in-memory log, for tests and for groups that need not survive a restart. */
 export function createMemoryLogStorage(options: MemoryLogStorageOptions = {}): MemoryLogStorage {
   return new MemoryLog({ images: new Map(), damaged: new Set() }, options);
 }

@@ -9,23 +9,29 @@ import type { GroupId } from "../../types.js";
 export interface MemoryNetworkOptions {
   /** Default: the system's. */
   readonly scheduler?: Scheduler;
-  /** How long a message is on its way. Default 0: it arrives with the next turn. */
+  /** The message delay in milliseconds. Default 0: messages arrive in the next turn. */
   readonly latencyMs?: number;
 }
 
-/** Connects replicas of one process. Links can be cut; in between, messages arrive in order, none lost or repeated. */
+/**
+ * Connects nodes within one process. Unless a link is cut, messages arrive exactly once and in
+ * order.
+ */
 export interface MemoryNetwork {
-  /** The network as node `id` sees it. */
+  /** Returns the network of node `id`. */
   connect(id: NodeId): PeerNetwork;
-  /** Nothing passes between the two until {@link heal}: messages are lost, and snapshots on their way break. */
+  /**
+   * Cuts the link between two nodes until {@link heal}. Messages are lost and snapshot transfers
+   * fail.
+   */
   cut(a: NodeId, b: NodeId): void;
-  /** Nothing passes between the node and anybody until {@link heal}. */
+  /** Cuts all links of a node until {@link heal}. */
   isolate(id: NodeId): void;
-  /** All links work again. What was lost stays so. */
+  /** Restores all links. Lost messages are not redelivered. */
   heal(): void;
 }
 
-/** A snapshot on its way. */
+/** A snapshot transfer in progress. */
 interface SnapshotStream {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -73,7 +79,7 @@ class Hub implements MemoryNetwork {
     const groups = this.#receivers.get(id) ?? new Map<GroupId, PeerReceiver>();
     this.#receivers.set(id, groups.set(group, receiver));
     return () => {
-      // Unless its successor has taken the place.
+      // A newer receiver may have replaced this one.
       if (groups.get(group) === receiver) groups.delete(group);
     };
   }
@@ -103,8 +109,8 @@ class Hub implements MemoryNetwork {
       await orAborted(this.#delay(), stream.broken.signal);
       const receiver = this.#receivers.get(to)?.get(message.group);
       if (receiver === undefined || !this.#isUp(from, to))
-        throw new Error(`Node ${to} cannot be reached now.`);
-      // The receiver pulls, so the sender is held back by it.
+        throw new Error(`Node ${to} is unreachable.`);
+      // The receiver pulls the chunks, which gives back-pressure.
       const received = receiver.receiveSnapshot(
         from,
         message,
@@ -113,8 +119,8 @@ class Hub implements MemoryNetwork {
       await orAborted(received, stream.broken.signal);
     } finally {
       this.#streams.delete(stream);
-      // A source that hangs is let go, whoever gave up.
-      stream.broken.abort(new Error("The transfer is over."));
+      // Release a hung source, whichever side aborted.
+      stream.broken.abort(new Error("The transfer has ended."));
       signal.removeEventListener("abort", abort);
     }
   }
@@ -139,7 +145,7 @@ class Hub implements MemoryNetwork {
 
 const linkOf = (a: NodeId, b: NodeId): string => `${Math.min(a, b)}-${Math.max(a, b)}`;
 
-/** Makes a network within one process. */
+/** Creates an in-process network. */
 export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {
   return new Hub(options);
 }

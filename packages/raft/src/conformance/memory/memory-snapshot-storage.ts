@@ -1,11 +1,14 @@
 import type { SnapshotStorage, SnapshotWriter } from "../../ports.js";
 import type { GroupId, Index, SnapshotMetadata } from "../../types.js";
 
-/** A {@link SnapshotStorage} in memory. It can lose power, and rot. */
+/** An in-memory {@link SnapshotStorage} that can simulate power loss and corruption. */
 export interface MemorySnapshotStorage extends SnapshotStorage {
-  /** The power fails: what was not committed is lost. @returns a storage over what a restart finds; this one commits nothing any more. */
+  /**
+   * Simulates a power failure, losing uncommitted snapshots.
+   * @returns the reopened storage. This one can no longer commit.
+   */
   crash(): MemorySnapshotStorage;
-  /** Spoils a complete snapshot: reading it fails from now on. */
+  /** Corrupts a complete snapshot so that reading it fails. */
   corrupt(group: GroupId, index: Index): void;
 }
 
@@ -15,7 +18,7 @@ interface StoredSnapshot {
   isDamaged: boolean;
 }
 
-/** Complete snapshots by group and index: what a crash leaves. */
+/** Complete snapshots by group and index. They survive a crash. */
 type Disk = Map<GroupId, Map<Index, StoredSnapshot>>;
 
 class MemorySnapshots implements MemorySnapshotStorage {
@@ -36,12 +39,12 @@ class MemorySnapshots implements MemorySnapshotStorage {
     let isOver = false;
     return {
       write: async (chunk) => {
-        // The chunk is the caller's again as soon as this resolves.
+        // Copy the chunk, because the caller may reuse it once this resolves.
         if (!isOver) chunks.push(new Uint8Array(chunk));
       },
       commit: async () => {
         if (isOver || this.#crashed)
-          throw new Error(`The snapshot of index ${metadata.index} was given up.`);
+          throw new Error(`The snapshot at index ${metadata.index} was aborted.`);
         isOver = true;
         this.#ofGroup(group).set(metadata.index, { metadata, chunks, isDamaged: false });
       },
@@ -52,16 +55,15 @@ class MemorySnapshots implements MemorySnapshotStorage {
   }
 
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
-    // Held from here on, whatever becomes of it in the books.
+    // This reference keeps the snapshot readable if it is removed or replaced.
     const stored = this.#ofGroup(group).get(index);
-    if (stored === undefined)
-      throw new Error(`There is no snapshot of index ${index} of group ${group}.`);
+    if (stored === undefined) throw new Error(`Group ${group} has no snapshot at index ${index}.`);
     for (const chunk of stored.chunks) {
       if (stored.isDamaged) break;
       yield new Uint8Array(chunk);
     }
     if (stored.isDamaged)
-      throw new Error(`The snapshot of index ${index} of group ${group} is damaged.`);
+      throw new Error(`The snapshot at index ${index} of group ${group} is corrupt.`);
   }
 
   async removeBelow(group: GroupId, index: Index): Promise<void> {
@@ -89,7 +91,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
   }
 }
 
-/** Makes a place for snapshots in memory. */
+/** Creates an empty in-memory snapshot storage. */
 export function createMemorySnapshotStorage(): MemorySnapshotStorage {
   return new MemorySnapshots(new Map());
 }

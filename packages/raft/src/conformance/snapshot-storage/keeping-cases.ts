@@ -30,7 +30,7 @@ async function groups(lab: SnapshotLab): Promise<void> {
   await bench.expectData(6, dataOf(6, 1), 1);
   await bench.expectData(5, dataOf(5, 2), 2 ** 32);
   await bench.crash();
-  // What was removed may be back.
+  // A removed snapshot may reappear after a crash.
   assert.deepEqual(
     [await bench.list(0), (await bench.list(1)).includes(6), await bench.list(2 ** 32)],
     [[], true, [5]],
@@ -64,11 +64,7 @@ async function replacingCrash(lab: SnapshotLab): Promise<void> {
     committed.catch(() => undefined);
     for (let step = 0; step < steps; step++) await bench.step();
     await bench.crash();
-    assert.deepEqual(
-      await bench.list(),
-      [5],
-      "of the earlier and the later one, one is always there",
-    );
+    assert.deepEqual(await bench.list(), [5], "either the old or the new snapshot must survive");
     const [first] = await bench.read(5);
     await bench.expectData(5, first === dataOf(5, 1)[0] ? dataOf(5, 1) : dataOf(5, 2));
   }
@@ -78,7 +74,7 @@ async function removed(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
   for (const index of [3, 5, 8]) await bench.store(index);
   await bench.storage.removeBelow(0, 3);
-  assert.deepEqual(await bench.list(), [3, 5, 8], "only what is below the index goes");
+  assert.deepEqual(await bench.list(), [3, 5, 8], "only snapshots below the index may be removed");
   await bench.storage.removeBelow(0, 6);
   assert.deepEqual(await bench.list(), [8]);
   await bench.expectNone(3);
@@ -89,7 +85,7 @@ async function removed(lab: SnapshotLab): Promise<void> {
   await bench.expectData(8);
 }
 
-/** Begins to read, does something, and reads on. */
+/** Runs `what` in the middle of reading a snapshot, and checks the data read. */
 async function readAround(
   bench: SnapshotBench,
   index: number,
@@ -100,7 +96,7 @@ async function readAround(
   const first = await iterator.next();
   const begun = first.done === true ? [] : [new Uint8Array(first.value)];
   await what();
-  assertBytes(await collect(iterator, begun), data, `snapshot ${index}, read while it went`);
+  assertBytes(await collect(iterator, begun), data, `snapshot ${index}, read concurrently`);
 }
 
 async function readWhileRemoved(lab: SnapshotLab): Promise<void> {
@@ -134,7 +130,7 @@ async function readerGivesUp(lab: SnapshotLab): Promise<void> {
     assert.ok(chunk.length > 0);
     break;
   }
-  // Never begun: nothing is held for it.
+  // An iterator that is never started must hold no resources.
   bench.storage.read(0, 3);
   await bench.storage.removeBelow(0, 8);
   await bench.expectNone(3);
@@ -158,30 +154,29 @@ async function writersSideBySide(lab: SnapshotLab): Promise<void> {
 async function damaged(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
   await bench.store(5);
-  assert.ok(bench.fixture.corrupt !== undefined, "the suite was told that the fixture has damage");
-  await bench.fixture.corrupt(0, 5);
-  await assert.rejects(
-    bench.read(5),
-    notAssertion,
-    "damaged data is not given as if it were sound",
+  assert.ok(
+    bench.fixture.corrupt !== undefined,
+    "options.faults includes corrupt, but the fixture does not implement it",
   );
+  await bench.fixture.corrupt(0, 5);
+  await assert.rejects(bench.read(5), notAssertion, "reading corrupt data must fail");
 }
 
-/** What becomes of snapshots that are there. */
+/** Listing, replacing, removing and reading snapshots. */
 export const keepingCases: CaseTable<SnapshotLab> = {
-  "the list is ascending, whatever the order of writing": oldestFirst,
-  "groups know nothing of each other": groups,
-  "one of the same index replaces the earlier one when it is committed, not before": replaced,
-  "a crash while one is replaced leaves one of the two": replacingCrash,
-  "removeBelow removes what is below": removed,
-  "one that is removed stays readable to the end": readWhileRemoved,
-  "one that is replaced stays readable to the end": readWhileReplaced,
-  "many may read at once": manyReaders,
-  "a reader may stop early": readerGivesUp,
-  "several may be written at once": writersSideBySide,
+  "lists snapshots in ascending order regardless of write order": oldestFirst,
+  "isolates groups from each other": groups,
+  "replaces a snapshot with the same index only on commit": replaced,
+  "keeps the old or the new snapshot in a crash during replacement": replacingCrash,
+  "removes the snapshots below an index": removed,
+  "keeps a removed snapshot readable to the end": readWhileRemoved,
+  "keeps a replaced snapshot readable to the end": readWhileReplaced,
+  "supports concurrent readers": manyReaders,
+  "lets a reader stop early": readerGivesUp,
+  "supports concurrent writers": writersSideBySide,
 };
 
-/** When the disk rots. */
+/** Corruption. */
 export const damageCases: CaseTable<SnapshotLab> = {
-  "data is checked as it is read": damaged,
+  "verifies data while reading": damaged,
 };

@@ -4,7 +4,10 @@ import type { Disposable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
 import type { SnapshotStorageFactory, SnapshotStorageFixture } from "./options.js";
 
-/** What is written for an index. Of each index and `version` it is another, and not of a length that a chunk would have. */
+/**
+ * Returns data that is unique to `index` and `version`, with a length that is not a round chunk
+ * size.
+ */
 export const dataOf = (index: number, version = 0): Uint8Array =>
   sampleBytes(3_000 + index * 7, index + 1_000 * version);
 
@@ -18,7 +21,7 @@ export class SnapshotBench {
     this.storage = fixture.storage;
   }
 
-  /** Begins a snapshot, and writes `data` to it in chunks. */
+  /** Starts a snapshot and writes `data` in chunks, without committing. */
   async write(
     index: number,
     data: Uint8Array = dataOf(index),
@@ -37,7 +40,7 @@ export class SnapshotBench {
     await writer.commit();
   }
 
-  /** The indexes that are listed. */
+  /** Returns the listed indexes. */
   async list(group = 0): Promise<number[]> {
     return (await this.storage.list(group)).map(({ index }) => index);
   }
@@ -50,10 +53,10 @@ export class SnapshotBench {
     assertBytes(await this.read(index, group), data, `the data of snapshot ${index}`);
   }
 
-  /** It is not there: neither in the list, nor for readers. */
+  /** Asserts that the snapshot is neither listed nor readable. */
   async expectNone(index: number, group = 0): Promise<void> {
     assert.ok(!(await this.list(group)).includes(index), `snapshot ${index} must not be listed`);
-    // `read` itself throws nothing: that comes from the iteration.
+    // The error must come from the iteration, not from `read` itself.
     const iterator = this.storage.read(group, index)[Symbol.asyncIterator]();
     await assert.rejects(collect(iterator), notAssertion, `snapshot ${index} must not be readable`);
   }
@@ -69,7 +72,7 @@ export class SnapshotBench {
 
 export const notAssertion = (error: unknown): boolean => !(error instanceof assert.AssertionError);
 
-/** What is left of an iteration. */
+/** Concatenates `before` and the remaining chunks of `iterator`. */
 export async function collect(
   iterator: AsyncIterator<Uint8Array>,
   before: readonly Uint8Array[] = [],
@@ -93,7 +96,7 @@ export function assertBytes(actual: Uint8Array, expected: Uint8Array, what: stri
   assert.equal(actual.length, expected.length, `${what}: the length is wrong`);
 }
 
-/** Makes storages for one case. */
+/** Creates storages for one case. */
 export class SnapshotLab implements Disposable {
   readonly crashPoints: number;
   readonly largeBytes: number;

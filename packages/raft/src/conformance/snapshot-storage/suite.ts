@@ -5,9 +5,9 @@ import type { SnapshotStorageFactory, SnapshotStorageSuiteOptions } from "./opti
 import { writingCases } from "./writing-cases.js";
 
 /**
- * What every `SnapshotStorage` must do, one case for each sentence of its contract; see {@link testLogStorage}.
- * @param name - stands before the name of each case.
- * @param factory - makes empty storages; a case that crashes takes many.
+ * Returns the conformance cases for a `SnapshotStorage`; see {@link testLogStorage} for usage.
+ * @param name - the prefix of each case's name.
+ * @param factory - creates empty storages. Crash cases call it many times.
  */
 export function testSnapshotStorage(
   name: string,

@@ -71,7 +71,7 @@ async function sizes(lab: SnapshotLab): Promise<void> {
 async function reusedBuffer(lab: SnapshotLab): Promise<void> {
   const bench = await lab.open();
   const data = dataOf(4);
-  // A Buffer, as files and sockets give: its `slice` makes no copy.
+  // Use a Buffer, as files and sockets do, because its `slice` does not copy.
   const buffer = Buffer.alloc(500);
   const writer = await bench.storage.create(0, sampleSnapshot(4, 1));
   for (let at = 0; at < data.length; at += buffer.length) {
@@ -117,7 +117,11 @@ async function aborted(lab: SnapshotLab): Promise<void> {
   await writer.abort();
   await bench.expectNone(7);
   await bench.expectNone(8);
-  await assert.rejects(writer.commit(), notAssertion, "what was given up cannot be committed");
+  await assert.rejects(
+    writer.commit(),
+    notAssertion,
+    "an aborted snapshot must not be committable",
+  );
   await bench.expectNone(8);
   await bench.crash();
   assert.deepEqual(await bench.list(), [3]);
@@ -155,7 +159,7 @@ async function commitCrash(lab: SnapshotLab): Promise<void> {
     assert.deepEqual(
       listed,
       acknowledged || listed.includes(8) ? [3, 8] : [3],
-      "a snapshot that was committed is there",
+      "a committed snapshot must survive a crash",
     );
     await bench.expectData(3);
     if (listed.includes(8)) await bench.expectData(8);
@@ -163,17 +167,17 @@ async function commitCrash(lab: SnapshotLab): Promise<void> {
   }
 }
 
-/** How a snapshot comes to be. */
+/** Writing, committing and aborting snapshots. */
 export const writingCases: CaseTable<SnapshotLab> = {
-  "a storage to which nothing was written is empty": empty,
-  "what was committed is there after a crash": kept,
-  "the metadata comes back as it was, oldest first": metadata,
-  "data may come in chunks of any size, none included": chunks,
-  "a snapshot may be large, or empty": sizes,
-  "a chunk is the writer's own again when `write` has resolved": reusedBuffer,
-  "nobody sees a snapshot before it is committed": invisible,
-  "one that a crash left unfinished is as if it had never been begun": unfinished,
-  "one that was aborted is as if it had never been begun": aborted,
-  "abort does nothing after commit": abortAfterCommit,
-  "a crash during commit leaves the whole snapshot or none": commitCrash,
+  "starts empty": empty,
+  "keeps a committed snapshot after a crash": kept,
+  "lists metadata unchanged, oldest first": metadata,
+  "accepts chunks of any size, including empty ones": chunks,
+  "supports large and empty snapshots": sizes,
+  "lets the caller reuse a chunk after write resolves": reusedBuffer,
+  "hides a snapshot until it is committed": invisible,
+  "discards a snapshot that a crash left unfinished": unfinished,
+  "discards an aborted snapshot": aborted,
+  "ignores abort after commit": abortAfterCommit,
+  "keeps commit atomic in a crash": commitCrash,
 };

@@ -11,7 +11,7 @@ async function deterministic(lab: MachineLab<unknown>): Promise<void> {
   assert.deepEqual(
     await second.applyTo(length),
     await first.applyTo(length),
-    "two replicas give the same results",
+    "two instances must return the same results",
   );
 }
 
@@ -20,11 +20,7 @@ async function batches(lab: MachineLab<unknown>): Promise<void> {
     const machine = await lab.create();
     const results = await machine.applyTo(lab.commands.length, batch);
     const whole = await (await lab.create()).applyTo(lab.commands.length);
-    assert.deepEqual(
-      results,
-      whole,
-      `the results do not depend on how commands are batched; here ${batch} at once`,
-    );
+    assert.deepEqual(results, whole, `results must not depend on batching (batch size ${batch})`);
   }
 }
 
@@ -34,12 +30,12 @@ async function untouched(lab: MachineLab<unknown>): Promise<void> {
     (data, at): Entry => ({ index: at + 1, term: 1, kind: "command", data: new Uint8Array(data) }),
   );
   const results = await stateMachine.apply(entries);
-  assert.equal(results.length, entries.length, "apply gives one result for each command");
+  assert.equal(results.length, entries.length, "apply must return one result per command");
   for (const [at, { data }] of entries.entries()) {
     assert.deepEqual(
       Array.from(data),
       Array.from(lab.commands[at] ?? []),
-      "the bytes of an entry belong to the log: nobody changes them",
+      "apply must not modify an entry's data",
     );
   }
 }
@@ -51,14 +47,14 @@ async function views(lab: MachineLab<unknown>): Promise<void> {
   );
   const expected = await (await lab.create()).applyTo(lab.commands.length);
   const why =
-    "on followers `data` is a view of a network frame: mind `byteOffset` and `byteLength` wherever you use `data.buffer`";
+    "on followers `data` is a view of a network frame: respect `byteOffset` and `byteLength` when using `data.buffer`";
   assert.deepEqual([...(await stateMachine.apply(entries))], expected, why);
 }
 
-/** What commands do. */
+/** Applying commands. */
 export const applyCases: CaseTable<MachineLab<unknown>> = {
-  "the same commands give the same results": deterministic,
-  "it does not matter how commands are batched": batches,
-  "commands are left as they are": untouched,
-  "a command may be a part of a larger buffer": views,
+  "returns the same results for the same commands": deterministic,
+  "returns the same results for any batch size": batches,
+  "does not modify commands": untouched,
+  "accepts commands that are views of a larger buffer": views,
 };

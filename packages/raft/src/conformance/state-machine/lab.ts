@@ -6,11 +6,11 @@ import type { Disposable } from "../case.js";
 import { inLargerBuffer } from "../samples.js";
 import type { StateMachineFixture, StateMachineSuiteOptions } from "./options.js";
 
-/** A state machine, and how far it has come. */
+/** A state machine under test and its position in the command list. */
 export class Replayed<Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly #commands: readonly Uint8Array[];
-  /** How many of the commands it has applied. */
+  /** The number of commands applied. */
   #applied = 0;
 
   constructor(stateMachine: StateMachine<Result>, commands: readonly Uint8Array[]) {
@@ -33,42 +33,42 @@ export class Replayed<Result> {
         }),
       );
       const given = await this.stateMachine.apply(entries);
-      assert.equal(given.length, entries.length, "apply gives one result for each command");
+      assert.equal(given.length, entries.length, "apply must return one result per command");
       results.push(...given);
       this.#applied += entries.length;
     }
     return results;
   }
 
-  /** Begun at once, as a node does. */
+  /** Starts a snapshot immediately, as a node does. */
   snapshot(): BegunIterator {
     const snapshot = this.stateMachine.snapshot?.();
     assert.ok(
       snapshot !== undefined,
-      "the state machine has a method `snapshot`; otherwise set `snapshots: false`",
+      "the state machine has no snapshot() method; add it or set `snapshots: false`",
     );
     return begun(snapshot);
   }
 
-  /** Becomes what a snapshot holds that was taken after `count` commands. */
+  /** Restores a snapshot that was taken after `count` commands. */
   async restore(chunks: AsyncIterable<Uint8Array>, count: number): Promise<void> {
     assert.ok(
       this.stateMachine.restore !== undefined,
-      "the state machine has a method `restore`; otherwise set `snapshots: false`",
+      "the state machine has no restore() method; add it or set `snapshots: false`",
     );
     await this.stateMachine.restore(chunks);
     this.#applied = count;
   }
 }
 
-/** Reads a snapshot to its end, into one piece. */
+/** Reads a whole snapshot into one array. */
 export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
   const bytes: number[] = [];
   for await (const chunk of chunks) for (const byte of chunk) bytes.push(byte);
   return Uint8Array.from(bytes);
 }
 
-/** The same bytes, cut otherwise. */
+/** Splits `bytes` into chunks of `chunkBytes`. */
 export async function* inChunks(
   bytes: Uint8Array,
   chunkBytes: number,
@@ -77,7 +77,7 @@ export async function* inChunks(
     yield inLargerBuffer(bytes.subarray(at, at + chunkBytes));
 }
 
-/** Makes state machines for one case. */
+/** Creates state machines for one case. */
 export class MachineLab<Result> implements Disposable {
   readonly commands: readonly Uint8Array[];
   readonly #options: StateMachineSuiteOptions<Result>;
@@ -95,7 +95,7 @@ export class MachineLab<Result> implements Disposable {
     return new Replayed(fixture.stateMachine, this.commands);
   }
 
-  /** Moments in the history: its ends, and what lies between, but not more than a few. */
+  /** A few command counts at which to snapshot, from the start, middle and end of the list. */
   get cuts(): number[] {
     const { length } = this.commands;
     return [...new Set([0, 1, 2, Math.floor(length / 3), Math.floor(length / 2), length - 1])].sort(
@@ -103,21 +103,24 @@ export class MachineLab<Result> implements Disposable {
     );
   }
 
-  /** A snapshot of a fresh state machine after `count` commands, in one piece. */
+  /** Returns the snapshot of a fresh state machine after `count` commands. */
   async snapshotAt(count: number): Promise<Uint8Array> {
     const machine = await this.create();
     await machine.applyTo(count);
     return readAll(machine.snapshot());
   }
 
-  /** Goes on from the `count`th command, which `machine` is to have applied, and compares with a machine that has seen it all. */
+  /**
+   * Applies the commands after the first `count` and compares the results with those of a machine
+   * that applied them all.
+   */
   async expectAt(machine: Replayed<Result>, count: number, what: string): Promise<void> {
     this.#expected ??= await (await this.create()).applyTo(this.commands.length);
     const results = await machine.applyTo(this.commands.length);
     assert.deepEqual(
       results,
       this.#expected.slice(count),
-      `${what}: later commands give other results than they should`,
+      `${what}: later commands returned wrong results`,
     );
   }
 

@@ -1,19 +1,19 @@
 import type { StateMachine } from "../../ports.js";
 
-/** A {@link StateMachine} to which nothing was applied, made afresh again and again within each case. */
+/** An empty {@link StateMachine}. Each case creates several. */
 export interface StateMachineFixture<Result> {
   readonly stateMachine: StateMachine<Result>;
-  /** Runs after the case, whatever came of it: removes what it left. */
+  /** Cleans up after the case, whether it passed or failed. */
   dispose?(): Promise<void>;
 }
 
-/** What {@link testStateMachine} needs. */
+/** Options of {@link testStateMachine}. */
 export interface StateMachineSuiteOptions<Result> {
-  /** Makes state machines that have nothing in common. */
+  /** Creates state machines that share no state. */
   readonly create: () => StateMachineFixture<Result> | Promise<StateMachineFixture<Result>>;
   /**
-   * Commands that make use of everything, refusals included. The state is judged by what later commands give as results: so let them ask for
-   * what earlier ones have done. At least four.
+   * At least four commands that exercise every feature, including rejections. State is only
+   * observed through results, so later commands should depend on earlier ones.
    */
   readonly commands: readonly Uint8Array[];
   /** False for a state machine without `snapshot` and `restore`. Default true. */

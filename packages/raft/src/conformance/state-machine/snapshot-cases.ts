@@ -15,7 +15,7 @@ async function momentOfCall(lab: MachineLab<unknown>): Promise<void> {
     const source = await lab.create();
     await source.applyTo(cut);
     const snapshot = source.snapshot();
-    // Nobody reads on.
+    // Apply the remaining commands before reading the snapshot.
     await source.applyTo(lab.commands.length, 1);
     const machine = await lab.create();
     await machine.restore(inChunks(await readAll(snapshot), 1_000), cut);
@@ -43,9 +43,9 @@ async function readInBetween(lab: MachineLab<unknown>): Promise<void> {
     await lab.expectAt(
       machine,
       cut,
-      `restored from a snapshot of ${cut} commands, between whose chunks others were applied`,
+      `restored from a snapshot of ${cut} commands that was read while others were applied`,
     );
-    await lab.expectAt(source, applied, "a state machine of which a snapshot was taken");
+    await lab.expectAt(source, applied, "the source of a snapshot");
   }
 }
 
@@ -66,7 +66,7 @@ async function otherChunks(lab: MachineLab<unknown>): Promise<void> {
   };
   const machine = await lab.create();
   await machine.restore(gaps(), cut);
-  await lab.expectAt(machine, cut, "restored from chunks of which some are empty");
+  await lab.expectAt(machine, cut, "restored from chunks that include empty ones");
 }
 
 async function overExisting(lab: MachineLab<unknown>): Promise<void> {
@@ -92,10 +92,10 @@ async function again(lab: MachineLab<unknown>): Promise<void> {
     await lab.expectAt(
       copy,
       cut,
-      `a snapshot of what was restored from a snapshot of ${cut} commands`,
+      `restored from a snapshot of a state that was itself restored at ${cut} commands`,
     );
   }
-  await lab.expectAt(machine, lab.cuts[0] ?? 0, "restored many times over");
+  await lab.expectAt(machine, lab.cuts[0] ?? 0, "restored repeatedly");
 }
 
 async function snapshotOutlivesRestore(lab: MachineLab<unknown>): Promise<void> {
@@ -113,7 +113,7 @@ async function snapshotOutlivesRestore(lab: MachineLab<unknown>): Promise<void> 
 async function brokenOff(lab: MachineLab<unknown>): Promise<void> {
   const cut = lab.commands.length - 1;
   const bytes = await lab.snapshotAt(cut);
-  const broken = new Error("the snapshot could not be read any further");
+  const broken = new Error("failed to read the rest of the snapshot");
   const breaking = async function* (after: number): AsyncGenerator<Uint8Array, void, void> {
     yield bytes.slice(0, after);
     throw broken;
@@ -123,11 +123,11 @@ async function brokenOff(lab: MachineLab<unknown>): Promise<void> {
     await assert.rejects(
       machine.restore(breaking(after), cut),
       (error) => !(error instanceof assert.AssertionError),
-      "restore rejects when its data does",
+      "restore must reject when reading its chunks fails",
     );
   }
   await machine.restore(inChunks(bytes, 1_000), cut);
-  await lab.expectAt(machine, cut, "restored in the second attempt, after data that broke off");
+  await lab.expectAt(machine, cut, "restored successfully after failed attempts");
 }
 
 async function givenUp(lab: MachineLab<unknown>): Promise<void> {
@@ -138,19 +138,19 @@ async function givenUp(lab: MachineLab<unknown>): Promise<void> {
   await source.snapshot().return();
   const machine = await lab.create();
   await machine.restore(inChunks(await readAll(source.snapshot()), 1_000), cut);
-  await lab.expectAt(machine, cut, "restored from the snapshot after one that was given up");
-  await lab.expectAt(source, cut, "a state machine whose snapshots were given up");
+  await lab.expectAt(machine, cut, "restored from a snapshot taken after cancelled ones");
+  await lab.expectAt(source, cut, "a state machine whose snapshots were cancelled");
 }
 
-/** Snapshots, and what becomes of them. */
+/** Taking and restoring snapshots. */
 export const snapshotCases: CaseTable<MachineLab<unknown>> = {
-  "a snapshot holds the whole state": restored,
-  "a snapshot is of the moment of the call, not of the first read": momentOfCall,
-  "commands may be applied while a snapshot is read": readInBetween,
-  "a snapshot is restored from chunks of any size": otherChunks,
-  "restore replaces what was there before": overExisting,
-  "a restored state can be snapshotted, and restored over, again": again,
-  "a snapshot outlives a restore over the state that it is of": snapshotOutlivesRestore,
-  "restore rejects when its data breaks off, and can be repeated": brokenOff,
-  "whoever reads a snapshot may give up": givenUp,
+  "captures the whole state in a snapshot": restored,
+  "captures the state at the call, not at the first read": momentOfCall,
+  "applies commands while a snapshot is read": readInBetween,
+  "restores from chunks of any size": otherChunks,
+  "replaces the existing state on restore": overExisting,
+  "snapshots and restores a restored state again": again,
+  "keeps a snapshot valid while its source is restored": snapshotOutlivesRestore,
+  "rejects restore when its data fails, and allows a retry": brokenOff,
+  "lets a snapshot reader stop early": givenUp,
 };

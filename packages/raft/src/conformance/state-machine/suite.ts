@@ -5,9 +5,9 @@ import type { StateMachineSuiteOptions } from "./options.js";
 import { snapshotCases } from "./snapshot-cases.js";
 
 /**
- * What every `StateMachine` must do, one case for each sentence of its contract; see {@link testLogStorage}.
- * @param name - stands before the name of each case.
- * @throws RangeError if there are too few commands to tell anything.
+ * Returns the conformance cases for a `StateMachine`; see {@link testLogStorage} for usage.
+ * @param name - the prefix of each case's name.
+ * @throws RangeError if there are fewer than four commands.
  */
 export function testStateMachine<Result>(
   name: string,
@@ -15,7 +15,7 @@ export function testStateMachine<Result>(
 ): readonly ConformanceCase[] {
   if (options.commands.length < 4)
     throw new RangeError(
-      "testStateMachine needs at least four commands, of which the later ask for what the earlier did.",
+      "testStateMachine needs at least four commands, and later ones should depend on earlier ones.",
     );
   const tables = options.snapshots === false ? [applyCases] : [applyCases, snapshotCases];
   return casesOf<MachineLab<unknown>>(name, tables, () => new MachineLab<unknown>(options));

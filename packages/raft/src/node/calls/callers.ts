@@ -32,24 +32,27 @@ import { idsPerProcess } from "./taken-requests.js";
 import { Transfers } from "./transfers.js";
 import type { Waiter } from "./waiter.js";
 
-/** What the callers' side asks of its node. */
+/** What {@link PendingCalls} needs from its node. */
 export interface CallersHost {
   readonly id: NodeId;
   readonly group: GroupId;
-  /** Who was of the group when this process began. */
+  /** The members at startup. */
   readonly firstMembers: readonly NodeId[];
   leaderId(): NodeId;
   currentTerm(): number;
   restoringIndex(): Index;
-  /** No change of the membership in this node's log is yet to be applied, so that an old one cannot pass for the newest. */
+  /**
+   * Whether every membership change in the log is applied, so that the configuration is the newest
+   * known.
+   */
   hasAppliedChanges(): boolean;
-  /** Whether a node is of the group, as far as this one knows. */
+  /** Whether `id` is a member in this node's view. */
   knows(id: NodeId): boolean;
   send(message: Message): void;
   trace(event: TraceEvent): void;
 }
 
-/** Everybody who waits for something of this replica, from the call to its outcome. */
+/** Tracks every pending call on this node, from submission to outcome. */
 export class Callers<Result> {
   readonly proposals: Proposals<Result> = new Proposals<Result>();
   readonly forwarding: Forwarding<Result>;
@@ -61,17 +64,20 @@ export class Callers<Result> {
   readonly #forwarded: ForwardedBatches;
   readonly #shares: FairShares;
   readonly #mayForward: boolean;
-  /** Of commands on their way to the leader: more would only overflow the network's queue, and be lost there, nobody knows how far. */
+  /**
+   * Limit on unacknowledged forwarded bytes. More would overflow the network's queue and be lost
+   * with an unknown outcome.
+   */
   readonly #maxUnansweredBytes: number;
-  /** Of commands in one message to the leader; a larger one goes alone. */
+  /** Limit on command bytes per forwarded message. A larger command is sent alone. */
   readonly #maxForwardBytes: number;
   readonly #host: CallersHost;
-  /** Everybody who has been a member since this process began. */
+  /** Every node that has been a member since startup. */
   readonly #everMembers: Set<NodeId>;
   /** The first term that this process led. */
   #ledSince: Term = Number.POSITIVE_INFINITY;
 
-  /** @param processId - differs from process to process of one node. */
+  /** @param processId - differs between restarts of a node. */
   constructor(host: CallersHost, config: RaftNodeConfig & RaftCoreConfig, processId: number) {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
     this.#host = host;
@@ -88,7 +94,7 @@ export class Callers<Result> {
       config.maxEntryBytes,
       this.#shares,
     );
-    // What a learner has applied is heard with the next heartbeat.
+    // A learner reports its applied index only in its next heartbeat response.
     this.catchUp = new CatchUp(
       electionTimeoutMs + config.heartbeatTicks * config.tickMs,
       config.catchUpRounds,
@@ -96,14 +102,14 @@ export class Callers<Result> {
     this.transfers = new Transfers(electionTimeoutMs);
   }
 
-  /** How many wait for something that is neither proposed as a command nor read. */
+  /** The number of pending calls other than proposals, reads and snapshots. */
   get controlCount(): number {
     return this.changes.count + this.catchUp.count + this.transfers.count + this.leaderWaits.count;
   }
 
   /**
-   * Proposals that wait, as far as nothing else limits them. On a leader that is until they are in its log, which is limited in bytes; elsewhere
-   * until they are applied here, however slow that is.
+   * The number of proposals that count towards `maxQueuedProposals`. On a leader they count until
+   * appended, where a byte limit takes over. On other nodes they count until applied.
    */
   get proposalCount(): number {
     const { queuedCount, placedCount } = this.proposals;
@@ -114,14 +120,14 @@ export class Callers<Result> {
     );
   }
 
-  /** Nobody waits for anything. */
+  /** No call is pending. */
   get isIdle(): boolean {
     return (
       this.proposals.isEmpty && this.forwarding.count + this.reads.count + this.controlCount === 0
     );
   }
 
-  /** The input of the next turn. @param now - in ticks. */
+  /** Builds the input of the next turn. @param now - in ticks. */
   takeInput(inbox: Inbox, now: number | undefined): RaftInput {
     const leaderId = this.#host.leaderId();
     const isForwarding = this.#mayForward && leaderId !== 0 && leaderId !== this.#host.id;
@@ -134,7 +140,7 @@ export class Callers<Result> {
     return inbox.take(now, proposals, this.reads.takeQueued(), this.reads.takeAbandoned());
   }
 
-  /** What finds no room stays queued until there are answers. */
+  /** Forwards queued proposals. Those over the limit stay queued until responses arrive. */
   #forward(leaderId: NodeId): void {
     if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxUnansweredBytes)
       return;
@@ -177,7 +183,7 @@ export class Callers<Result> {
     );
   }
 
-  /** Refuses a proposal before it is queued. */
+  /** Rejects a proposal before it is queued. */
   refuse(waiter: Waiter<Result>, rejection: ForwardRejection, error: RaftError): void {
     waiter.reject(error);
     this.#dropped(rejection, 1);
@@ -193,7 +199,7 @@ export class Callers<Result> {
       });
   }
 
-  /** Whoever has heard of its own removal waits for a leader in vain. */
+  /** Whether this node has applied its own removal, after which no leader will contact it. */
   get #isRemoved(): boolean {
     return (
       !this.#host.knows(this.#host.id) &&
@@ -219,17 +225,21 @@ export class Callers<Result> {
     );
   }
 
-  /** Commands that another member passed on to us. @returns why they were dropped; null if they were taken, refused, or known already. */
+  /**
+   * Handles commands forwarded by another member.
+   * @returns the reason for dropping the message; null if it was accepted, rejected or a duplicate.
+   */
   takeForwarded(message: ForwardProposals): DropReason | null {
     const { from, requestId, term } = message;
     const dropped = this.#host.knows(from) ? null : "unknownSender";
-    // Whoever never was a member has no say here, and gets no answer.
+    // Do not respond to nodes that were never members.
     if (dropped !== null && !this.#everMembers.has(from)) return dropped;
-    // It was sent to an earlier process of this node, which may have taken it: nobody can tell any more. Or no sound node has sent it.
+    // Either it was sent to an earlier process of this node, which may have appended it, or its
+    // term is invalid.
     if (term < this.#ledSince || term > this.#host.currentTerm()) return "staleTerm";
-    // What is refused here is remembered as well: no copy of it may be taken later, when its sender has become a member again.
+    // Record rejected requests too, so that a duplicate is not accepted after its sender rejoins.
     if (this.#forwarded.isRepeated(message)) return dropped;
-    // Whom a leader of old misses, a later one may have added again.
+    // Only the current leader can report notMember: a later leader may have added the sender again.
     const exclusion = this.#host.leaderId() === this.#host.id ? "notMember" : "notLeader";
     const before = this.#forwarded.count;
     const rejection = dropped === null ? this.#forwarded.add(message) : exclusion;
@@ -250,21 +260,24 @@ export class Callers<Result> {
     this.proposals.applied(entries, results);
   }
 
-  /** All up to `index` is applied. @param configurations - what it holds of them takes effect with the next turn. */
+  /**
+   * Everything up to `index` is applied. @param configurations - the membership entries, which take
+   * effect in the next turn.
+   */
   finished(index: Index, configurations: readonly Entry[]): void {
     this.#shares.appliedTo(index);
     this.changes.applied(index, configurations);
     this.#releaseReads(index);
   }
 
-  /** A snapshot took the place of everything up to `index`. */
+  /** A snapshot replaced everything up to `index`. */
   restored(index: Index): void {
     this.proposals.skippedTo(index);
     this.changes.skippedTo(index);
     this.#releaseReads(index);
   }
 
-  /** Not if a restore is about to begin: the readers would find half a state. */
+  /** Holds reads back if a restore is about to start, since they would see a partial state. */
   #releaseReads(index: Index): void {
     if (this.#host.restoringIndex() <= index) this.reads.appliedTo(index);
   }
@@ -287,7 +300,7 @@ export class Callers<Result> {
     this.leaderWaits.observe(event);
   }
 
-  /** Once a tick: rejects what is past its deadline. */
+  /** Rejects calls that are past their deadline. Called once per tick. */
   expire(now: number): void {
     this.#shares.tick();
     this.proposals.expire(now);
@@ -302,7 +315,7 @@ export class Callers<Result> {
     if (this.leaderWaits.count > 0 && this.#isRemoved) this.leaderWaits.rejectAll(notMember());
   }
 
-  /** No turn will come any more. */
+  /** Rejects every pending call when the node stops. */
   rejectAll(error: (outcome: "failed" | "unknown") => RaftError): void {
     this.proposals.rejectAll(error);
     this.forwarding.rejectAll(error);
@@ -335,7 +348,7 @@ export class Callers<Result> {
   };
 }
 
-/** Where a batch from `from` on ends that is no larger than `maxBytes`, or holds one command. */
+/** Returns the end of the batch starting at `from` that fits in `maxBytes` or has one command. */
 function endOfBatch(commands: readonly Uint8Array[], from: number, maxBytes: number): number {
   let bytes = 0;
   let end = from;

@@ -10,32 +10,41 @@ interface Learner {
   readonly waiter: Waiter<void>;
   round: number;
   roundStartedAt: number;
-  /** The round is over when the learner holds everything up to here. */
+  /** The round ends when the learner has stored everything up to here. */
   roundTarget: Index;
-  /** And has applied what the leader had when the round began: no more can be asked where all state machines have a backlog. */
+  /**
+   * The learner must also reach the leader's applied index at the start of the round. Requiring
+   * more would fail when all state machines have a backlog.
+   */
   applyTarget?: Index;
-  /** How long it may stand still; null where the caller has set a deadline for all of it. */
+  /** How long the learner may make no progress; null if the caller set an overall deadline. */
   readonly patienceMs: number | null;
   deadline: number;
   matchIndex: Index;
-  /** The snapshot that is on its way to it; 0 for none. */
+  /** The index of the snapshot being sent; 0 for none. */
   pendingSnapshot: Index;
-  /** How many heartbeats it had answered when the call began: what is known from then may be of one that has died since. */
+  /**
+   * The heartbeat response count when the call started. Older progress reports may be from a
+   * process that has since died.
+   */
   heartbeatsBefore?: number;
   appliedIndex: Index;
   workSteps: number;
-  /** The most that it has ever told of each, and how often it has told of less than the time before: it restarts, or answers overtake each other. */
+  /**
+   * The highest values reported, and how often they decreased because of a restart or reordered
+   * responses.
+   */
   readonly best: { appliedIndex: Index; workSteps: number; relapses: number };
   failedSnapshots: number;
-  /** Snapshots that have reached it, or of which a part has in vain. */
+  /** Snapshots that were delivered, or whose partial transfer was lost. */
   spentSnapshots: number;
 }
 
 /**
- * Waits until learners are close enough to the leader to be given a vote: until a round, in which a learner comes to where the leader's log and state
- * machine were when the round began, takes no more than an election timeout and a heartbeat.
- * A voter that lags by more could leave the group unable to commit.
- * Source: thesis §4.2.1.
+ * Waits until learners are close enough to the leader to be promoted, since a lagging voter could
+ * block commits. In each round the learner must reach the leader's log and applied index as of the
+ * start of the round. It has caught up when a round takes at most an election timeout plus a
+ * heartbeat interval. Source: thesis §4.2.1.
  */
 export class CatchUp {
   readonly #maxRoundMs: number;
@@ -52,8 +61,9 @@ export class CatchUp {
   }
 
   /**
-   * @param lastIndex - of the leader's log, now.
-   * @param patienceMs - how long it may stand still, however long all of it takes; null for the waiter's deadline.
+   * @param lastIndex - the leader's current last index.
+   * @param idleTimeoutMs - how long the learner may make no progress; null to use the waiter's
+   *   deadline.
    */
   add(
     id: NodeId,
@@ -75,17 +85,17 @@ export class CatchUp {
     this.#learners.push({ id, waiter, ...round, patienceMs, deadline: waiter.deadline, ...seen });
   }
 
-  /** The snapshots that failed so far were not in vain. */
+  /** Resets the failure count, because the interrupted snapshot transfers made progress. */
   advanced(id: NodeId): void {
     for (const learner of this.#learners) if (learner.id === id) learner.failedSnapshots = 0;
   }
 
-  /** They were, after all. */
+  /** Records that the learner lost a partially transferred snapshot. */
   setBack(id: NodeId): void {
     for (const learner of this.#learners) if (learner.id === id) learner.spentSnapshots++;
   }
 
-  /** Called with every turn in which acknowledgements may have come. */
+  /** Checks every learner. Called in each turn that may have brought acknowledgements. */
   check(status: RaftStatus, now: number): void {
     for (const learner of this.#learners) this.#checkOne(learner, status, now);
     this.#learners = this.#learners.filter(({ waiter }) => !waiter.settled);
@@ -99,7 +109,7 @@ export class CatchUp {
     const { id, waiter } = learner;
     if (role !== "leader") {
       const message =
-        "Leadership was lost while the learner caught up; it stays a learner: ask the new leader.";
+        "Leadership was lost while the learner was catching up. It remains a learner; retry on the new leader.";
       return waiter.reject(
         new RaftError("OCTOPII_RAFT_NOT_LEADER", message, {
           outcome: "failed",
@@ -108,28 +118,28 @@ export class CatchUp {
       );
     }
     const own = progress.find((peer) => peer.id === id);
-    if (own === undefined) return waiter.reject(catchUpFailed(`Node ${id} is no member any more.`));
+    if (own === undefined) return waiter.reject(catchUpFailed(`Node ${id} is no longer a member.`));
     this.#observe(learner, own, now);
     if (learner.failedSnapshots >= this.#maxRounds) {
-      const what = `No snapshot could be delivered to node ${id} in ${learner.failedSnapshots} attempts; it stays a learner.`;
+      const what = `Failed to deliver a snapshot to node ${id} in ${learner.failedSnapshots} attempts. It remains a learner.`;
       return waiter.reject(
-        catchUpFailed(`${what} The warnings in the log say why; call again when that is mended.`),
+        catchUpFailed(`${what} See the logged warnings for the cause, fix it and retry.`),
       );
     }
     if (learner.spentSnapshots > this.#maxRounds) {
-      const what = `Node ${id} was sent ${learner.spentSnapshots} snapshots, and could go on from none; it stays a learner.`;
+      const what = `Node ${id} was sent ${learner.spentSnapshots} snapshots but could not catch up from any of them. It remains a learner.`;
       return waiter.reject(
-        catchUpFailed(`${what} Raise maxCatchUpBytes, or call again when there is less load.`),
+        catchUpFailed(`${what} Raise maxCatchUpBytes, or retry under less load.`),
       );
     }
     learner.applyTarget ??= appliedIndex;
     if (!hasEndedRound(learner, own, learner.applyTarget)) return;
     if (now - learner.roundStartedAt <= this.#maxRoundMs) return waiter.resolve();
     if (learner.round >= this.#maxRounds) {
-      const what = `Node ${id} did not catch up with the leader in ${learner.round} rounds; it stays a learner.`;
+      const what = `Node ${id} did not catch up with the leader in ${learner.round} rounds. It remains a learner.`;
       return waiter.reject(
         catchUpFailed(
-          `${what} Try again when there is less load, or see to its disk, network and state machine.`,
+          `${what} Retry under less load, or check its disk, network and state machine.`,
         ),
       );
     }
@@ -144,7 +154,7 @@ export class CatchUp {
     { matchIndex, nextIndex, pendingSnapshot, applyProgress: work, heartbeats = 0 }: PeerProgress,
     now: number,
   ): void {
-    // It was to go on from behind the snapshot.
+    // After a successful transfer, nextIndex is beyond the snapshot.
     if (pendingSnapshot === 0 && nextIndex <= learner.pendingSnapshot) learner.failedSnapshots++;
     else if (learner.pendingSnapshot > 0 && pendingSnapshot !== learner.pendingSnapshot)
       learner.spentSnapshots++;
@@ -152,17 +162,18 @@ export class CatchUp {
     learner.heartbeatsBefore ??= heartbeats;
     const { best } = learner;
     if (appliedIndex < learner.appliedIndex || steps < learner.workSteps) best.relapses++;
-    // One that crashes at the same place again and again works all the time, and gets nowhere.
+    // A learner in a crash loop keeps reporting progress, so after too many regressions compare
+    // with its best values.
     const before = best.relapses < this.#maxRounds ? learner : best;
     const hasWorked = appliedIndex > before.appliedIndex || steps > before.workSteps;
     best.appliedIndex = Math.max(best.appliedIndex, appliedIndex);
     best.workSteps = Math.max(best.workSteps, steps);
-    // More entries are no progress of one that lacks only their applying.
+    // Receiving more entries is not progress once only applying remains.
     const hasReceived = matchIndex > learner.matchIndex && learner.matchIndex < learner.roundTarget;
-    // After a restart it has less than before.
+    // These values decrease after a restart.
     learner.appliedIndex = appliedIndex;
     learner.workSteps = steps;
-    // A transfer that stands still is given up by whoever sends it.
+    // A snapshot transfer counts as progress because it has its own stall timeout.
     const hasMoved = hasWorked || hasReceived || pendingSnapshot > 0;
     if (hasMoved && learner.patienceMs !== null) learner.deadline = now + learner.patienceMs;
     learner.matchIndex = matchIndex;
@@ -181,7 +192,10 @@ export class CatchUp {
   }
 }
 
-/** To hold the log is not enough: until it has applied it, it cannot lead, and nobody knows whether it ever will. */
+/**
+ * Storing the log is not enough. The learner cannot lead until it has applied the log, which might
+ * never happen.
+ */
 function hasEndedRound(
   learner: Learner,
   { matchIndex, isLearner, heartbeats = 0 }: PeerProgress,

@@ -26,9 +26,9 @@ interface Change {
 interface AppendedChange extends Change {
   readonly index: Index;
   readonly term: Term;
-  /** Its entry was applied: it waits for the joint configuration to be left. */
+  /** Its entry is applied, but a joint configuration may still have to be left. */
   isApplied: boolean;
-  /** What came of it is in effect, and waits until the voters can do without whom it left out. */
+  /** The resulting configuration, once it is in effect and only awaits confirmation. */
   configuration: Configuration | null;
 }
 
@@ -38,7 +38,11 @@ const codes: Partial<Record<ChangeRejection, RaftErrorCode>> = {
   transferring: "OCTOPII_RAFT_TRANSFERRING",
 };
 
-/** The change that does one thing to one node. @throws RangeError for what is no node: id 0 would have it change nothing, and succeed. */
+/**
+ * Creates a change with a single step.
+ * @throws RangeError for an invalid node id. Id 0 would otherwise succeed without changing
+ *   anything.
+ */
 export function changeOf(
   type: MemberChangeType,
   nodeId: NodeId,
@@ -52,16 +56,16 @@ export function changeOf(
 }
 
 /**
- * Callers that wait for a change of the membership: for its turn, for it to be applied, for a joint configuration to be left, and until the
- * voters can do without whom it left out.
+ * Pending membership changes. Each waits to be proposed, to be applied, for any joint configuration
+ * to be left, and finally for a quorum to confirm it.
  */
 export class Changes {
   #queued: Change[] = [];
   #judging: Change | null = null;
   #appended: AppendedChange[] = [];
-  /** An earlier change, ours or an earlier leader's, is not applied yet: until more is applied, no other can be proposed. */
+  /** An earlier change is not applied yet, so no other can be proposed. */
   #isBlocked = false;
-  /** It is blocked until the next tick only: voters have yet to answer. */
+  /** Blocked only until the next tick, while waiting for voters to respond. */
   #isWaking = false;
 
   enqueue(request: ChangeRequest, waiter: Waiter<Configuration>): void {
@@ -72,17 +76,17 @@ export class Changes {
     return this.#queued.length + this.#appended.length;
   }
 
-  /** Whether the core may take one now. */
+  /** Whether a change can be submitted now. */
   get hasNext(): boolean {
     return this.#queued.length > 0 && !this.#isBlocked;
   }
 
-  /** More was applied, or somebody else leads: what was in the way may be gone. */
+  /** Allows another attempt after entries were applied or the leader changed. */
   unblock(): void {
     this.#isBlocked = false;
   }
 
-  /** The next change for the core, which takes one at a time. {@link judged} must follow. */
+  /** Returns the next change for the core. {@link handleResult} must follow. */
   submit(): ChangeRequest | undefined {
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
     this.#judging = this.#queued.shift() ?? null;
@@ -105,14 +109,14 @@ export class Changes {
     }
     const { rejection, reason } = result;
     if (rejection === "changePending" || rejection === "waking") {
-      // Its turn has not come yet.
+      // Retry later.
       this.#isBlocked = true;
       this.#isWaking = rejection === "waking";
       this.#queued.unshift(change);
       return;
     }
     const code = codes[rejection] ?? "OCTOPII_RAFT_CHANGE_REJECTED";
-    const message = `The membership was not changed: ${reason}.`;
+    const message = `Membership change rejected. ${reason}.`;
     change.waiter.reject(
       new RaftError(code, message, {
         outcome: "failed",
@@ -121,7 +125,10 @@ export class Changes {
     );
   }
 
-  /** Everything up to `index` was applied, among it these configuration entries, before they take effect. */
+  /**
+   * Everything up to `index` is applied. `entries` are the configuration entries, not yet in
+   * effect.
+   */
   applied(index: Index, entries: readonly Entry[]): void {
     this.unblock();
     if (this.#appended.length === 0) return;
@@ -129,20 +136,23 @@ export class Changes {
       if (entries.some((entry) => entry.index === change.index && entry.term === change.term))
         change.isApplied = true;
     }
-    // Another leader's entry took the place, of whatever kind.
+    // Another leader's entry replaced the change.
     this.#reject(
       (change) => !change.isApplied && change.index <= index,
       () => leadershipLost("failed"),
     );
   }
 
-  /** A snapshot took the place of everything up to `index`: what became of changes among it, this node cannot tell. */
+  /**
+   * A snapshot replaced everything up to `index`, so the outcome of changes in that range is
+   * unknown.
+   */
   skippedTo(index: Index): void {
     this.unblock();
     this.#reject((change) => !change.isApplied && change.index <= index, resultMissed);
   }
 
-  /** `configuration` has taken effect, by the entry or snapshot of `index`. */
+  /** `configuration` took effect through the entry or snapshot at `index`. */
   configured(configuration: Configuration, index: Index): void {
     for (const change of this.#appended) {
       const isDone =
@@ -151,23 +161,23 @@ export class Changes {
         !(isJoint(configuration) && change.request.change.transition !== "explicit");
       if (isDone) change.configuration ??= configuration;
     }
-    // One that was forced may have left voters of whom no quorum answers.
+    // A forced change may leave no reachable quorum, so it does not wait for confirmation.
     this.#resolve(({ request }) => !request.mustKeepQuorum);
   }
 
-  /** A quorum of the voters holds on disk that what took effect so far is committed. */
+  /** A quorum of voters has persisted the commit of every change in effect. */
   settled(): void {
     this.#resolve(() => true);
   }
 
-  /** This node does not lead, and so does not learn what the others hold. */
+  /** This node is not the leader, so it cannot confirm changes. */
   deposed(): void {
     this.#reject(({ configuration }) => configuration !== null, unsettledChange);
   }
 
-  /** A committed change at `index` could not be carried out: an earlier one, unapplied when it was proposed, contradicts it. */
+  /** The committed change at `index` was ignored because it conflicts with an earlier change. */
   voided(index: Index, reason: string): void {
-    const message = `The membership was not changed: ${reason}.`;
+    const message = `Membership change rejected. ${reason}.`;
     const refused = (): RaftError =>
       new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
         outcome: "failed",
@@ -199,7 +209,7 @@ export class Changes {
     );
   }
 
-  /** Ends the calls whose change is in effect. */
+  /** Resolves the matching calls whose change is in effect. */
   #resolve(isMeant: (change: AppendedChange) => boolean): void {
     const appended = this.#appended;
     this.#appended = appended.filter((change) => change.configuration === null || !isMeant(change));

@@ -1,42 +1,46 @@
 import type { NodeId } from "@octopii/interfaces";
 import { entryMemoryBytes, type Index } from "../../types.js";
 
-/** What of the room is divided. The rest stays free for whoever comes next. */
+/** The fraction of the capacity that is divided. The rest is reserved for new proposers. */
 const divided = 0.9;
-/** For so long after a rejection a member counts as one that wants more: one whole tick at least. */
+/** Ticks for which a member counts as backlogged after a rejection. Two guarantee one full tick. */
 const wantingTicks = 2;
 
-/** What one member's commands take of the leader's room. */
+/** One member's use of the leader's capacity. */
 interface Share {
-  /** Its batches that are in the log and not applied, oldest first. */
+  /** Its appended but unapplied batches, oldest first. */
   readonly batches: { readonly lastIndex: Index; readonly bytes: number }[];
-  /** Of those, and of what was admitted and not judged yet. */
+  /** The size of those batches plus admitted commands that await the core's result. */
   bytes: number;
-  /** The tick from which on it counts as content. */
+  /** The tick at which it stops counting as backlogged. */
   wantsUntil: number;
 }
 
 /**
- * Divides `maxUncommittedBytes` among the members that propose, while it is not enough for all. Otherwise the leader's own callers would take
- * all of it: they are the first to hear when there is room again. While nobody is refused, nothing is counted.
+ * Divides `maxUncommittedBytes` among proposing members under overload. Otherwise the leader's own
+ * callers would take all of it, because they are the first to see free capacity. Nothing is tracked
+ * until a proposal is rejected.
  *
- * Those that want more than they get have equal parts of what the others leave: max-min fairness.
+ * Backlogged members get equal parts of what the others leave (max-min fairness).
  */
 export class FairShares {
   readonly #maxBytes: number;
   readonly #memoryTicks: number;
   readonly #shares = new Map<NodeId, Share>();
-  /** For so long the room counts as scarce. */
+  /** Remaining ticks of overload mode. */
   #scarceTicks = 0;
   #ticks = 0;
 
-  /** @param memoryTicks - for how long a rejection is remembered. */
+  /** @param memoryTicks - how long a rejection keeps overload mode on. */
   constructor(maxBytes: number, memoryTicks: number) {
     this.#maxBytes = maxBytes;
     this.#memoryTicks = memoryTicks;
   }
 
-  /** The first of a member's commands, as many as its share has room for; one at least if it is empty. {@link judged} must follow. */
+  /**
+   * Returns the leading commands that fit in the member's share, and at least one if it is unused.
+   * {@link handleResult} must follow.
+   */
   admit(member: NodeId, commands: readonly Uint8Array[]): readonly Uint8Array[] {
     if (this.#scarceTicks === 0 || commands.length === 0) return commands;
     const share = this.#shares.get(member) ?? { batches: [], bytes: 0, wantsUntil: 0 };
@@ -63,7 +67,7 @@ export class FairShares {
     return room / parts;
   }
 
-  /** Of what was `admitted`, the first `count` stand in the log from `firstIndex` on. */
+  /** The first `count` of the `admitted` commands were appended from `firstIndex` on. */
   judged(member: NodeId, admitted: readonly Uint8Array[], count: number, firstIndex: Index): void {
     const share = this.#scarceTicks === 0 ? undefined : this.#shares.get(member);
     if (share === undefined) return;
@@ -72,10 +76,11 @@ export class FairShares {
       share.batches.push({ lastIndex: firstIndex + count - 1, bytes: bytesOf(admitted, 0, count) });
   }
 
-  /** A member was refused for lack of room. */
+  /** Records that a member's proposal was rejected for lack of capacity. */
   ranShort(member: NodeId): void {
     const share = this.#shares.get(member);
-    // One that has got nothing at all has a command larger than what is free: its part is kept until it tries again.
+    // A member with nothing admitted has a command larger than the free capacity. Reserve its share
+    // until it retries.
     if (share !== undefined)
       share.wantsUntil = this.#ticks + (share.bytes === 0 ? this.#memoryTicks : wantingTicks);
     this.#scarceTicks = this.#memoryTicks;
@@ -94,7 +99,7 @@ export class FairShares {
     if (this.#scarceTicks > 0 && --this.#scarceTicks === 0) this.clear();
   }
 
-  /** There is room for all, or it is another leader's to divide. */
+  /** Resets the shares when the overload ends or the leader changes. */
   clear(): void {
     this.#scarceTicks = 0;
     this.#shares.clear();

@@ -10,17 +10,17 @@ interface Forwarded<Result> {
   readonly leaderId: NodeId;
   readonly term: Term;
   readonly waiters: readonly Waiter<Result>[];
-  /** What the commands take on the way to the leader; 0 when they are taken for lost. */
+  /** The size of the commands in flight; 0 once they are presumed lost. */
   bytes: number;
-  /** Since when there has been no answer, as far as somebody has looked. */
+  /** The time of the first tick after sending; null before it. */
   sentAt: number | null;
-  /** When to give up an answer that has not come; null while that leader leads. */
+  /** When to stop waiting for the response; null while that leader is current. */
   answerBy: number | null;
 }
 
 /**
- * Proposals that this follower passed on to the leader and that have no place in the log yet, as far as it knows. Once the leader says where
- * they stand, they wait for this node's own state machine like any others.
+ * Proposals forwarded to the leader whose log position is not known yet. Once the leader responds,
+ * they wait for the local state machine like any other proposal.
  */
 export class Forwarding<Result> {
   readonly #proposals: Proposals<Result>;
@@ -31,29 +31,32 @@ export class Forwarding<Result> {
   #nextRequestId: number;
   #count = 0;
   #bytes = 0;
-  /** The latest request that was answered. */
+  /** The highest request id with a response. */
   #answeredId = -1;
-  /** When it was, as far as somebody has looked; null: since then. */
+  /** The time of the first tick after the last response; null before that tick. */
   #answeredAt: number | null = 0;
 
-  /** @param firstRequestId - elsewhere in each process, or a late answer to an earlier process could pass for one to this. */
+  /**
+   * @param firstRequestId - must differ between restarts, or a late response could match a new
+   *   request.
+   */
   constructor(proposals: Proposals<Result>, electionTimeoutMs: number, firstRequestId: number) {
     this.#proposals = proposals;
     this.#electionTimeoutMs = electionTimeoutMs;
     this.#nextRequestId = firstRequestId;
   }
 
-  /** How many callers wait. */
+  /** The number of waiting callers. */
   get count(): number {
     return this.#count;
   }
 
-  /** What the commands take that are on their way. */
+  /** The size of the commands in flight. */
   get bytes(): number {
     return this.#bytes;
   }
 
-  /** Notes a batch on its way to the leader of `term`. @returns the id that its answer will carry. */
+  /** Records a batch sent to the leader of `term`. @returns its request id. */
   add(leaderId: NodeId, term: Term, { commands, waiters }: Batch<Result>): number {
     const requestId = this.#nextRequestId++;
     let bytes = 0;
@@ -71,14 +74,14 @@ export class Forwarding<Result> {
     this.#answeredId = Math.max(this.#answeredId, message.requestId);
     this.#answeredAt = null;
     const { count, firstIndex, entryTerm: term, rejection } = message;
-    // Whoever refuses because it does not lead is not whom to ask.
+    // Do not redirect callers to a node that reported it is not the leader.
     const leaderId = rejection === "notLeader" || rejection === "removed" ? 0 : message.from;
     this.#proposals.place(forwarded.waiters, { count, firstIndex, term, rejection }, leaderId);
   }
 
   /**
-   * This one leads now. What was sent to others, or to it when it led an earlier term, is given up an election timeout later: whoever led then
-   * may live, and can still tell what became of it.
+   * Records the current leader. Requests to other leaders or in earlier terms are abandoned only
+   * after an election timeout, because the old leader may still respond.
    */
   follow(leaderId: NodeId, term: Term): void {
     this.#leaderId = leaderId;
@@ -104,7 +107,8 @@ export class Forwarding<Result> {
   }
 
   /**
-   * Whether the leader has probably not had a request, or its answer has not come back. On a slow way each takes its time: so what was sent before one that was answered is lost, or everything when there has been no answer at all.
+   * Whether a request or its response was probably lost. A slow link delays every request, so age
+   * is not enough: a later request must have a response, or responses must have stopped altogether.
    */
   #isLost(requestId: number, sentAt: number, now: number): boolean {
     const patienceMs = 2 * this.#electionTimeoutMs;
@@ -114,7 +118,10 @@ export class Forwarding<Result> {
     );
   }
 
-  /** What was lost is not on the way any more. Its callers wait on: it may be committed all the same. */
+  /**
+   * Stops counting a request as in flight. Its callers keep waiting, since it may still be
+   * committed.
+   */
   #makeRoom(forwarded: Forwarded<Result>): void {
     this.#bytes -= forwarded.bytes;
     forwarded.bytes = 0;
@@ -133,7 +140,7 @@ export class Forwarding<Result> {
       if (!isLost(forwarded)) continue;
       this.#remove(requestId, forwarded);
       const message =
-        "The leader that the proposal was passed on to cannot be heard any more; it may still be committed.";
+        "Lost contact with the leader after forwarding the proposal. It may still be committed.";
       const error = new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });
       for (const waiter of forwarded.waiters) waiter.reject(error);
     }

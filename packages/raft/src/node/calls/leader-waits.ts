@@ -4,7 +4,7 @@ import type { TraceEvent } from "../../trace.js";
 import { timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
-/** Callers that wait until somebody leads. */
+/** Pending `waitForLeader` calls. */
 export class LeaderWaits {
   #waiters: Waiter<NodeId>[] = [];
 

@@ -18,11 +18,11 @@ const refusals: Record<ForwardRejection, { code: RaftErrorCode; message: string 
   },
   notMember: { code: "OCTOPII_RAFT_NOT_MEMBER", message: removed },
   transferring: {
-    code: "OCTOPII_RAFT_TRANSFERRING",
+    code: "A leadership transfer is in progress; retry shortly.",
     message: "Leadership is being handed over; propose again in a moment.",
   },
   tooManyUncommittedBytes: {
-    code: "OCTOPII_RAFT_BUSY",
+    code: "The leader has reached maxUncommittedBytes; retry later.",
     message: "Too many bytes wait for their commit; propose again later.",
   },
   entryTooLarge: {
@@ -30,18 +30,21 @@ const refusals: Record<ForwardRejection, { code: RaftErrorCode; message: string 
     message: "The command is larger than maxEntryBytes; split it or raise the limit.",
   },
   busy: {
-    code: "OCTOPII_RAFT_BUSY",
+    code: "Too many proposals are queued on the leader; retry later.",
     message: "Too many proposals wait at the leader; propose again later.",
   },
 };
 
-/** A batch of proposals on its way to whoever judges it. */
+/** A batch of proposals for the core or the leader. */
 export interface Batch<Result> {
   readonly commands: readonly Uint8Array[];
   readonly waiters: readonly Waiter<Result>[];
 }
 
-/** What became of a batch: the first `count` stand in the log from `firstIndex` on, and the rest were refused. */
+/**
+ * The first `count` proposals of a batch were appended from `firstIndex` on. The rest were
+ * rejected.
+ */
 interface Judgement {
   readonly count: number;
   readonly firstIndex: Index;
@@ -49,16 +52,25 @@ interface Judgement {
   readonly rejection: ForwardRejection | null;
 }
 
-/** Proposals on their way: queued for the next turn, then in somebody's log and waiting to be applied here. */
+/**
+ * Pending proposals: first queued for the next turn, then appended and waiting to be applied
+ * locally.
+ */
 export class Proposals<Result> {
   #commands: Uint8Array[] = [];
   #queued: Waiter<Result>[] = [];
-  /** The batch that the core is judging. */
+  /** The batch awaiting the core's result. */
   #submitted: readonly Waiter<Result>[] = [];
   readonly #entries = new WaitingEntries<Result>();
-  /** Whose entries were cut from this log. They hear what became of them when it has come as far again, and take no room meanwhile. */
+  /**
+   * Proposals whose entries were truncated. They settle when their index is applied, and do not
+   * count towards the limit meanwhile.
+   */
   readonly #cut = new WaitingEntries<Result>();
-  /** The last entry that was applied here, so that an answer from the leader which comes after it is not waited for. */
+  /**
+   * The last applied entry, for detecting a leader's response that arrives after the entry was
+   * applied.
+   */
   #appliedIndex: Index = 0;
   #appliedTerm: Term = 0;
 
@@ -66,7 +78,7 @@ export class Proposals<Result> {
     return this.#queued.length;
   }
 
-  /** Those whose place in the log is known, and that are not applied here yet. */
+  /** The number of proposals with a known log position that are not applied yet. */
   get placedCount(): number {
     return this.#entries.count;
   }
@@ -80,7 +92,7 @@ export class Proposals<Result> {
     this.#queued = withItem(this.#queued, waiter);
   }
 
-  /** Takes the queue. Callers that gave up before the turn came are left out: they are spared the log entry. */
+  /** Takes the queue, omitting proposals that were already aborted or timed out. */
   takeQueued(): Batch<Result> {
     let commands = this.#commands;
     let waiters = this.#queued;
@@ -93,27 +105,27 @@ export class Proposals<Result> {
     return { commands, waiters };
   }
 
-  /** Puts back what was taken from the queue in this turn. The lists belong to the queue from now on. */
+  /** Returns proposals taken in this turn to the queue, which takes ownership of the arrays. */
   putBack(commands: Uint8Array[], waiters: Waiter<Result>[]): void {
     this.#commands = commands;
     this.#queued = waiters;
   }
 
-  /** Takes the queue for the core; {@link judged} must follow. */
+  /** Takes the queue for the core. {@link handleResult} must follow. */
   submit(): readonly Uint8Array[] {
     const { commands, waiters } = this.takeQueued();
     this.#submitted = waiters;
     return commands;
   }
 
-  /** The core has judged what was submitted. */
+  /** Handles the core's result for the submitted batch. */
   judged(result: Judgement, leaderId: NodeId): void {
     const submitted = this.#submitted;
     this.#submitted = [];
     this.place(submitted, result, leaderId);
   }
 
-  /** Whoever's log it is, the first `count` of the waiters have entries in it. */
+  /** Assigns log positions to the first `count` waiters and rejects the rest. */
   place(
     waiters: readonly Waiter<Result>[],
     { count, firstIndex, term, rejection }: Judgement,
@@ -133,13 +145,13 @@ export class Proposals<Result> {
 
   #place(index: Index, term: Term, waiter: Waiter<Result>): void {
     waiter.term = term;
-    // The answer came after the entry: its result has gone by, and whether that entry was ours nobody can tell any more.
+    // The entry was applied before the response arrived, so its result and its origin are unknown.
     if (index <= this.#appliedIndex) return waiter.reject(resultMissed());
     let replaced = this.#entries.place(index, waiter);
-    // An earlier leader's word may come after a later one's.
+    // An older leader's response may arrive after a newer leader's.
     if (replaced !== undefined && replaced.term > term)
       replaced = this.#entries.place(index, replaced);
-    // The later leader cut the other's entry from a log; that of the next one may hold it all the same.
+    // The newer leader overwrote that entry, but a future leader may still have it.
     replaced?.reject(leadershipLost("unknown"));
     this.#cut.take(index)?.reject(leadershipLost("unknown"));
   }
@@ -151,7 +163,10 @@ export class Proposals<Result> {
     );
   }
 
-  /** The state machine applied `entries`: whoever proposed one gets its result. Another's in its place means it never will be. */
+  /**
+   * Resolves the proposals of the applied `entries`. A proposal whose index holds a different entry
+   * has failed.
+   */
   applied(entries: readonly Entry[], results: readonly Result[]): void {
     this.#appliedIndex = entries[entries.length - 1]?.index ?? this.#appliedIndex;
     for (const waiting of [this.#entries, this.#cut]) settleApplied(waiting, entries, results);
@@ -159,7 +174,10 @@ export class Proposals<Result> {
     if (term > this.#appliedTerm) this.#outdate(term);
   }
 
-  /** Terms only grow along the log: whoever waits further on for an entry of an earlier one does so in vain. */
+  /**
+   * Fails proposals from earlier terms. Terms never decrease along the log, so they can no longer
+   * commit.
+   */
   #outdate(term: Term): void {
     this.#appliedTerm = term;
     this.#sweep((waiter) => {
@@ -168,14 +186,17 @@ export class Proposals<Result> {
     });
   }
 
-  /** A snapshot took the place of entries up to `index`: what became of proposals among them, this node cannot tell. */
+  /**
+   * A snapshot replaced the entries up to `index`, so the outcome of proposals in that range is
+   * unknown.
+   */
   skippedTo(index: Index): void {
     for (const waiting of [this.#entries, this.#cut])
       waiting.dropThrough(index, (waiter) => waiter.reject(resultMissed()));
     this.#appliedIndex = Math.max(this.#appliedIndex, index);
   }
 
-  /** Rejects what is past its deadline, and forgets what has settled otherwise. */
+  /** Rejects proposals that are past their deadline and drops settled ones. */
   expire(now: number): void {
     this.#sweep((waiter) => {
       if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
@@ -187,7 +208,7 @@ export class Proposals<Result> {
 
   rejectAll(error: (outcome: "failed" | "unknown") => RaftError): void {
     for (const waiter of this.#queued) waiter.reject(error("failed"));
-    // The core threw while it judged these: nobody knows how far it came.
+    // The core threw while processing these, so they may have been appended.
     for (const waiter of this.#submitted) waiter.reject(error("unknown"));
     this.#sweep((waiter) => {
       waiter.reject(error("unknown"));

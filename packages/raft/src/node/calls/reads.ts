@@ -4,21 +4,30 @@ import type { Index } from "../../types.js";
 import { busy, timeoutError } from "../refusals.js";
 import type { Waiter } from "./waiter.js";
 
-/** One question for a read index, for all reads of a turn that want it confirmed in the same way. */
+/** One read index request, shared by all reads of a turn with the same `lease` setting. */
 interface Question extends ReadRequest {
   waiters: Waiter<Index>[];
   askedAt: number;
-  /** The next turn asks it, whoever still waits by then: the core forgets no question that it has not had. */
+  /**
+   * The next turn submits it even without waiters, because the core can only abandon requests it
+   * has seen.
+   */
   isQueued: boolean;
 }
 
-/** Linearizable reads on their way: first for their read index, then for the state machine to reach it. */
+/**
+ * Pending linearizable reads. Each waits for its read index, then for the state machine to reach
+ * it.
+ */
 export class Reads {
   readonly #retryMs: number;
   #nextId: number;
-  /** What the next turn asks. */
+  /** The requests for the next turn. */
   #queued: Question[] = [];
-  /** The questions that reads may still join: those that nobody has been asked yet. An answer to an earlier one may be older than the read. */
+  /**
+   * Requests that new reads may join. They must be unsent, or the read index could predate the
+   * read.
+   */
   #open: { byQuorum: Question | null; byLease: Question | null } = {
     byQuorum: null,
     byLease: null,
@@ -29,8 +38,8 @@ export class Reads {
   #awaitingApply: { waiter: Waiter<Index>; index: Index }[] = [];
 
   /**
-   * @param retryMs - a question or its answer can be lost: ask again after this.
-   * @param firstId - where ids begin: elsewhere in each process, or a late answer to an earlier process could pass for one to this.
+   * @param retryMs - when to resend a request, since it or its response may be lost.
+   * @param firstId - must differ between restarts, or a late response could match a new request.
    */
   constructor(retryMs: number, firstId: number) {
     this.#retryMs = retryMs;
@@ -61,7 +70,7 @@ export class Reads {
     this.#queued.push(question);
   }
 
-  /** Reads that the core may forget. */
+  /** Takes the ids of requests that the core may drop. */
   takeAbandoned(): number[] {
     const abandoned = this.#abandoned;
     if (abandoned.length > 0) this.#abandoned = [];
@@ -77,7 +86,10 @@ export class Reads {
     return queued;
   }
 
-  /** @param readableIndex - the state can be read up to here, now. @param noLeader - what to say where nobody could confirm it. */
+  /**
+   * @param readableIndex - the state is currently readable up to here.
+   * @param noLeader - creates the error for a read that no leader could confirm.
+   */
   ready(read: ReadReady, readableIndex: Index, noLeader: () => RaftError): void {
     const question = this.#forget(read.id);
     if (question === undefined) return;
@@ -107,7 +119,7 @@ export class Reads {
     }
   }
 
-  /** Rejects what is past its deadline, and asks again what has had no answer for long. */
+  /** Rejects reads that are past their deadline and resends overdue requests. */
   expire(now: number): void {
     for (const question of this.#asked.values()) {
       const { id, waiters } = question;

@@ -5,11 +5,11 @@ import type { Index, Term } from "../../types.js";
 import type { FairShares } from "./fair-shares.js";
 import { TakenRequests } from "./taken-requests.js";
 
-/** Whose share this node's own callers take. */
+/** The share key of this node's own callers. */
 const ourselves: NodeId = 0;
 const nothing: readonly never[] = [];
 
-/** What a judge says of one part of a submission. */
+/** The core's result for one member's part of a submission. */
 export interface PartResult {
   readonly count: number;
   readonly firstIndex: Index;
@@ -17,13 +17,15 @@ export interface PartResult {
   readonly rejection: ForwardRejection | null;
 }
 
-/** What of a member's batch the core is to judge. */
+/** The part of a forwarded batch that will be submitted to the core. */
 interface WaitingBatch extends Pick<ForwardProposals, "from" | "requestId" | "commands"> {
-  /** A command that is too large followed, and whatever stood behind it. */
+  /** The batch was cut off at an oversized command. */
   readonly isCut: boolean;
 }
 
-/** Commands that other members forwarded to this node, until the core has judged them together with our own. */
+/**
+ * Holds commands forwarded by other members and submits them to the core together with local ones.
+ */
 export class ForwardedBatches {
   readonly #maxCommands: number;
   readonly #maxBytes: number;
@@ -37,7 +39,7 @@ export class ForwardedBatches {
     readonly batch: WaitingBatch;
     readonly admitted: readonly Uint8Array[];
   }[] = nothing;
-  /** What was admitted of our own {@link #ownCount} commands. */
+  /** The admitted part of the {@link #ownCount} local commands. */
   #own: readonly Uint8Array[] = nothing;
   #ownCount = 0;
 
@@ -48,19 +50,23 @@ export class ForwardedBatches {
     this.#maxEntryBytes = maxEntryBytes;
   }
 
-  /** How many commands wait. */
+  /** The number of waiting commands. */
   get count(): number {
     return this.#count;
   }
 
-  /** Whether it was taken, or refused, before: the network may repeat a message, and what it asks for must not happen twice. */
+  /**
+   * Whether the request was seen before. The network may duplicate messages, and commands must not
+   * be appended twice.
+   */
   isRepeated({ from, requestId }: ForwardProposals): boolean {
     return this.#taken.isRepeated(from, requestId);
   }
 
   /**
-   * Takes the commands of a batch, up to the first that is too large: given to the core, that one would take all behind it down, other members'
-   * too. @returns why nothing of it was taken; null if something was.
+   * Accepts a batch up to its first oversized command, which would make the core reject all later
+   * commands, including those of other members.
+   * @returns the reason if the whole batch was rejected, otherwise null.
    */
   add({ from, requestId, commands: all }: ForwardProposals): ForwardRejection | null {
     const tooLarge = all.findIndex(({ length }) => length > this.#maxEntryBytes);
@@ -77,12 +83,12 @@ export class ForwardedBatches {
     return null;
   }
 
-  /** Whether there is a submission that {@link judged} has not followed yet, be it one of which nothing was admitted. */
+  /** Whether a submission awaits {@link handleResult}, even one with nothing admitted. */
   get isJudging(): boolean {
     return this.#ownCount > 0 || this.#submitted.length > 0;
   }
 
-  /** All commands that their members' shares admit, after our `own`. */
+  /** Returns the local commands followed by the forwarded ones, limited by each member's share. */
   submit(own: readonly Uint8Array[]): readonly Uint8Array[] {
     this.#ownCount = own.length;
     this.#own = this.#shares.admit(ourselves, own);
@@ -97,7 +103,7 @@ export class ForwardedBatches {
     return this.#own.concat(...this.#submitted.map(({ admitted }) => admitted));
   }
 
-  /** How many commands of the submission were not admitted, and never come to the core's ears. */
+  /** The number of commands in the submission that were not admitted and never reach the core. */
   get withheldCount(): number {
     let count = this.#ownCount - this.#own.length;
     for (const { batch, admitted } of this.#submitted)
@@ -105,7 +111,7 @@ export class ForwardedBatches {
     return count;
   }
 
-  /** Splits the result of a submission: an answer for each batch, and what is ours. */
+  /** Splits the core's result, responding to each forwarded batch and returning the local part. */
   judged(
     result: ProposalResult,
     answer: (to: NodeId, requestId: number, part: PartResult) => void,
@@ -127,7 +133,10 @@ export class ForwardedBatches {
     return own;
   }
 
-  /** What `result` says of a member's `wanted` commands, of which those `admitted` stood from position `offset` on. */
+  /**
+   * Extracts the result for a member's `wanted` commands, of which `admitted` were submitted at
+   * `offset`.
+   */
   #partOf(
     result: ProposalResult,
     offset: number,
@@ -144,7 +153,7 @@ export class ForwardedBatches {
   }
 }
 
-/** Nothing of it was taken. */
+/** The result for a batch that was rejected entirely. */
 export function refused(rejection: ForwardRejection): PartResult {
   return { count: 0, firstIndex: 0, term: 0, rejection };
 }

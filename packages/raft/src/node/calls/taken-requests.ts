@@ -1,17 +1,17 @@
 import type { Clock, NodeId, Random } from "@octopii/interfaces";
 
-/** Processes of one node whose requests are remembered; a message of an earlier one has long been lost. */
+/** How many of a peer's processes are remembered. Messages from older ones are long gone. */
 const maxProcesses = 8;
 /**
- * The distance between the places of 2^52 at which two processes may begin to count. Numbers that are closer are of the same process, which
- * never leaves out so many.
+ * The spacing of the starting ids of processes within 2^52. Closer ids belong to the same process,
+ * which never skips this many.
  */
 export const idsPerProcess: number = 2 ** 20;
 
-/** So many numbers that were passed over are remembered for each process: the network may bring their requests yet. */
+/** How many skipped ids are remembered per process, since their requests may still arrive. */
 const maxMissing = 1_024;
 
-/** Differs from process to process of one node, even where randomness comes from a seed and begins anew with each. */
+/** Returns an id that differs between restarts, even with a seeded random source. */
 export function newProcessId({
   clock,
   random,
@@ -23,19 +23,19 @@ export function newProcessId({
 }
 
 interface SeenProcess {
-  /** No number of its own is below this. */
+  /** The lowest possible id of this process. */
   readonly first: number;
   highest: number;
-  /** Below `highest`, and not seen, as far as they are remembered; ascending. */
+  /** The remembered ids below `highest` that were not seen, ascending. */
   readonly missing: Set<number>;
 }
 
-/** Which requests of each peer were seen. Their numbers ascend within each process of the peer. */
+/** Detects duplicate requests. Request ids ascend within each process of a peer. */
 export class TakenRequests {
   /** By peer; the newest process last. */
   readonly #seen = new Map<NodeId, SeenProcess[]>();
 
-  /** @returns whether `requestId` was seen before; from now on it was. */
+  /** Records `requestId`. @returns whether it was seen before. */
   isRepeated(peer: NodeId, requestId: number): boolean {
     const processes = this.#seen.get(peer) ?? [];
     const known = processes.find(

@@ -7,24 +7,24 @@ import type { Waiter } from "./waiter.js";
 interface PendingTransfer {
   readonly target: NodeId;
   readonly waiter: Waiter<void>;
-  /** Until when to wait for a leader; null while one is known. */
+  /** The deadline for a new leader to appear; null while one is known. */
   leaderBy: number | null;
   /**
-   * The core has heard of it. Until then, a transfer to the same target that runs out is an earlier
-   * one.
+   * The core has seen this request. Before that, an aborted transfer to the same target is an
+   * earlier one.
    */
   isBegun: boolean;
 }
 
-/** Callers that wait for leadership to pass to somebody. */
+/** Pending `transferLeadership` calls. */
 export class Transfers {
   readonly #electionTimeoutMs: number;
   #pending: PendingTransfer[] = [];
-  /** The leader stepped down, and nobody is known to lead. */
+  /** The leader stepped down and no new leader is known. */
   #isLeaderless = false;
   /**
-   * Who was told to campaign at once, and may be elected yet, whatever becomes of the transfer
-   * here; 0 for nobody.
+   * The node that was sent TimeoutNow and may be elected even if the transfer is aborted; 0 for
+   * none.
    */
   #toldTarget: NodeId = 0;
 
@@ -41,7 +41,7 @@ export class Transfers {
     this.#pending.push({ target, waiter, leaderBy: null, isBegun: false });
   }
 
-  /** Another target was asked for before the core knew of this one. */
+  /** Another target was requested before the core saw this one. */
   replaced(target: NodeId): void {
     this.#phase("replaced", target);
   }
@@ -54,7 +54,7 @@ export class Transfers {
     else if (event.type === "transfer") this.#phase(event.phase, event.target);
   }
 
-  /** Whoever leads now, all transfers have come to their end. */
+  /** Settles all transfers once a leader is known. */
   #follow(leaderId: NodeId): void {
     this.#isLeaderless = leaderId === 0;
     if (leaderId === 0) return;
@@ -74,9 +74,9 @@ export class Transfers {
       phase === "rejected"
         ? "the target is not a voter or is already the leader"
         : phase === "aborted"
-          ? "it was not elected within an election timeout, or is no voter any more"
+          ? "the target was not elected within an election timeout or is no longer a voter"
           : phase === "replaced"
-            ? "another transfer was asked for"
+            ? "another transfer was requested"
             : null;
     if (why === null) return;
     const outcome = phase !== "rejected" && target === this.#toldTarget ? "unknown" : "failed";
@@ -104,17 +104,15 @@ export class Transfers {
   }
 
   /**
-   * A leader that stepped down cannot hand anything over. Whether it had asked the target before,
-   * and it is elected yet, nobody here knows.
+   * Times out transfers after the leader stepped down. The outcome is unknown, because the target
+   * may still be elected.
    */
   #expireLeaderless(now: number): void {
     for (const pending of this.#pending) pending.leaderBy ??= now + this.#electionTimeoutMs;
     this.#settle(
       ({ leaderBy }) => leaderBy !== null && leaderBy <= now,
       ({ waiter }) =>
-        waiter.reject(
-          failed("the leader stepped down before, and nobody is known to lead", "unknown"),
-        ),
+        waiter.reject(failed("the leader stepped down and no new leader is known", "unknown")),
     );
   }
 
@@ -127,7 +125,7 @@ export class Transfers {
 }
 
 function failed(why: string, outcome: Outcome = "failed"): RaftError {
-  return new RaftError("OCTOPII_RAFT_TRANSFER_FAILED", `Leadership was not handed over: ${why}.`, {
+  return new RaftError("OCTOPII_RAFT_TRANSFER_FAILED", `Leadership transfer failed: ${why}.`, {
     outcome,
   });
 }

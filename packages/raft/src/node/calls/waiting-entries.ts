@@ -1,32 +1,40 @@
 import type { Index } from "../../types.js";
 import type { Waiter } from "./waiter.js";
 
-/** Taken slots leave holes at the front of the array; it is compacted when they are most of it. */
+/**
+ * Taken slots leave holes at the front of the array. It is compacted when they exceed this count
+ * and half its length.
+ */
 const compactAt = 1024;
 
-/** How many slots there may be: more than a leader's uncommitted entries. Who waits for an entry further off is kept apart. */
+/** More than a leader can have uncommitted. Waiters beyond this range go into a map. */
 const maxSlots = 1 << 20;
 
-/** Who waits for which entry to be applied: an array by index, since a leader's entries come and go in order. */
+/**
+ * Waiters by log index. Uses an array, because a leader's entries are added and removed in order.
+ */
 export class WaitingEntries<Value> {
   #slots: (Waiter<Value> | undefined)[] = [];
   #head = 0;
-  /** The index that the slot at `#head` stands for. */
+  /** The log index of the slot at `#head`. */
   #firstIndex: Index = 0;
   #count = 0;
-  /** Those whom another leader's answer sent far from the rest: a peer's word must not decide how much memory this takes. */
+  /**
+   * Waiters with distant indexes. The index comes from a peer, which must not control the array's
+   * size.
+   */
   readonly #far = new Map<Index, Waiter<Value>>();
 
   get count(): number {
     return this.#count + this.#far.size;
   }
 
-  /** How many slots are held, whether somebody waits in them or not. */
+  /** The number of allocated slots, including empty ones. */
   get slots(): number {
     return this.#slots.length;
   }
 
-  /** @returns who stood there before. */
+  /** @returns the previous waiter at `index`, if any. */
   place(index: Index, waiter: Waiter<Value>): Waiter<Value> | undefined {
     const far = this.#takeFar(index);
     if (this.#count === 0) this.#clear(index);
@@ -43,7 +51,7 @@ export class WaitingEntries<Value> {
     return before ?? far;
   }
 
-  /** Removes and gives who waits for `index`. */
+  /** Removes and returns the waiter at `index`. */
   take(index: Index): Waiter<Value> | undefined {
     const far = this.#takeFar(index);
     if (far !== undefined) return far;
@@ -54,12 +62,15 @@ export class WaitingEntries<Value> {
       this.#slots[slot] = undefined;
       this.#count--;
     }
-    // Whoever gave up at the head has left a hole that nobody will take.
+    // Skip holes left by waiters that were aborted or timed out.
     if (this.#slots[this.#head] === undefined) this.#advance();
     return waiter;
   }
 
-  /** Visits everybody, ascending by index but for those far off; `visit` says whether to remove them. */
+  /**
+   * Visits every waiter in index order, distant ones last. Removes those for which `visit` returns
+   * true.
+   */
   sweep(visit: (waiter: Waiter<Value>) => boolean): void {
     for (let slot = this.#head; slot < this.#slots.length; slot++) {
       const waiter = this.#slots[slot];
@@ -70,7 +81,7 @@ export class WaitingEntries<Value> {
     for (const [index, waiter] of this.#far) if (visit(waiter)) this.#far.delete(index);
   }
 
-  /** Hands over everybody who waits for an entry from `index` on. */
+  /** Removes the waiters from `index` on and passes them to `taker`. */
   takeFrom(index: Index, taker: (index: Index, waiter: Waiter<Value>) => void): void {
     for (
       let slot = Math.max(this.#head, this.#head + index - this.#firstIndex);
@@ -90,7 +101,7 @@ export class WaitingEntries<Value> {
     }
   }
 
-  /** Removes everybody who waits for an entry up to `index`, however many entries that are. */
+  /** Removes the waiters up to `index`, which may be arbitrarily far ahead. */
   dropThrough(index: Index, drop: (waiter: Waiter<Value>) => void): void {
     const end = Math.min(this.#slots.length, this.#head + index - this.#firstIndex + 1);
     for (let slot = this.#head; slot < end; slot++) {
@@ -126,7 +137,7 @@ export class WaitingEntries<Value> {
     }
   }
 
-  /** Another leader cut the log below what we had placed. */
+  /** Extends the array downwards after another leader truncated the log. */
   #makeRoomBefore(index: Index): void {
     const room = this.#firstIndex - index;
     if (room + this.#slots.length - this.#head > maxSlots) return;

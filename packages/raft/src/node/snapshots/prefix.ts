@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { SnapshotPrefix } from "../../messages.js";
 
-/** Counts and hashes the beginning of a snapshot. */
+/** Counts and hashes a prefix of a snapshot. */
 export class PrefixHash {
   readonly #hash = createHash("sha256");
   bytes = 0;
@@ -21,16 +21,16 @@ export class PrefixHash {
 }
 
 /**
- * Reads `source` as far as `prefix` reaches. Whoever calls this ends `source`.
- * @param watch - what the chunks pass through meanwhile.
- * @returns all that follows; null if it begins with other bytes.
+ * Reads and verifies `prefix` from `source`. The caller must close `source`.
+ * @param watch - wraps the chunks while the prefix is read.
+ * @returns the remaining chunks, or null if `source` does not start with `prefix`.
  */
 export async function behindPrefix(
   source: AsyncIterator<Uint8Array>,
   prefix: SnapshotPrefix,
   watch: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>,
 ): Promise<AsyncIterable<Uint8Array> | null> {
-  // Without `return`: to leave the loop must not end it.
+  // Omit `return`, so that leaving the loop does not close the source.
   const chunks = { [Symbol.asyncIterator]: () => ({ next: () => source.next() }) };
   const hash = new PrefixHash();
   for await (const chunk of watch(chunks)) {

@@ -1,21 +1,22 @@
 import type { Clock, Logger, NodeId } from "@octopii/interfaces";
 import type { Index } from "../../types.js";
 
-/** What a follower goes on from. */
+/** The log position retained for one follower. */
 interface Held {
   index: Index;
-  /** It has the snapshot, and catches up from the log now. */
+  /** The follower has the snapshot and is catching up from the log. */
   isDelivered: boolean;
-  /** When it was last seen to have come further. */
+  /** When it last made progress. */
   movedAt: number;
-  /** Its snapshot broke off, and may go on until then. */
+  /** The deadline for resuming an interrupted transfer. */
   resumableUntil?: number;
 }
 
 /**
- * The log behind the snapshots that are being sent: a follower that has received one goes on from there. Compacted meanwhile, the log would
- * have it need the next snapshot, and so on for as long as there is load. Kept until the follower has caught up or stands still, and no more
- * than `maxBytes` of it, so that nobody who is dead or too slow can fill the disk.
+ * Retains the entries after snapshots that are being sent. If they were compacted, the follower
+ * would need another snapshot, and under load it would never catch up. Entries are retained until
+ * the follower catches up or stalls, and only up to `maxBytes`, so that a dead or slow follower
+ * cannot fill the disk.
  */
 export class RetainedLog {
   readonly #clock: Clock;
@@ -23,12 +24,12 @@ export class RetainedLog {
   readonly #maxBytes: number;
   readonly #stallMs: number;
   readonly #held = new Map<NodeId, Held>();
-  /** Of all that was applied here. */
+  /** Total bytes applied. */
   #bytes = 0;
-  /** How many bytes were applied at which snapshots, oldest first. */
+  /** The total bytes applied at each snapshot, oldest first. */
   #marks: { readonly index: Index; readonly bytes: number }[];
 
-  /** @param snapshotIndex - of the newest snapshot; 0 for none. */
+  /** @param snapshotIndex - the index of the newest snapshot; 0 for none. */
   constructor(
     clock: Clock,
     logger: Logger | undefined,
@@ -46,7 +47,7 @@ export class RetainedLog {
     this.#bytes += bytes;
   }
 
-  /** Everything up to `index`, and no more, is applied and about to be in a snapshot. */
+  /** Records a snapshot at `index`, which must be the current applied index. */
   snapshotAt(index: Index): void {
     if (index > (this.#marks.at(-1)?.index ?? -1)) this.#marks.push({ index, bytes: this.#bytes });
   }
@@ -56,23 +57,23 @@ export class RetainedLog {
     return this.#marks.findLast((mark) => this.#bytes - mark.bytes >= bytes)?.index ?? 0;
   }
 
-  /** `peer` is being sent the snapshot of `index`. */
+  /** Retains the log after the snapshot at `index`, which is being sent to `peer`. */
   hold(peer: NodeId, index: Index): void {
     this.#held.set(peer, { index, isDelivered: false, movedAt: 0 });
   }
 
-  /** Its snapshot broke off. For so long that one is kept for it, and the log behind. */
+  /** Keeps an interrupted transfer's snapshot and the following entries for `keepMs`. */
   interrupted(peer: NodeId, keepMs: number): void {
     const held = this.#held.get(peer);
     if (held !== undefined) held.resumableUntil = this.#clock.now() + keepMs;
   }
 
-  /** Whether `peer` could go on from the snapshot of `index`. */
+  /** Whether the log after `index` is retained for `peer`. */
   holds(peer: NodeId, index: Index): boolean {
     return this.#held.get(peer)?.index === index;
   }
 
-  /** The oldest snapshot that has yet to reach somebody; infinite for none. */
+  /** The index of the oldest undelivered snapshot; infinite for none. */
   get oldestUndelivered(): Index {
     return Math.min(
       ...[...this.#held.values()]
@@ -97,9 +98,9 @@ export class RetainedLog {
   }
 
   /**
-   * How far the log may be compacted behind the newest snapshot, of `snapshotIndex`.
-   * @param wanted - what the policy says.
-   * @param matchIndexOf - what a follower is known to hold.
+   * Returns the index up to which the log may be compacted after the snapshot at `snapshotIndex`.
+   * @param wanted - the index that the compaction policy allows.
+   * @param getMatchIndex - returns a follower's match index.
    */
   compactableTo(snapshotIndex: Index, wanted: Index, matchIndexOf: (peer: NodeId) => Index): Index {
     let compactTo = wanted;
@@ -109,7 +110,7 @@ export class RetainedLog {
         this.#held.delete(peer);
       else compactTo = Math.min(compactTo, held.index);
     }
-    // The newest mark at or below it tells what lies behind it.
+    // Keep the newest mark at or below `compactTo`, to measure the entries after it.
     const first = this.#marks.findLastIndex(({ index }) => index <= compactTo);
     if (first > 0) this.#marks = this.#marks.slice(first);
     return compactTo;
@@ -121,7 +122,7 @@ export class RetainedLog {
     held.movedAt = this.#clock.now();
   }
 
-  /** It has caught up, or stands still. */
+  /** Whether the follower has caught up or stalled. */
   #hasEnded({ isDelivered, index, movedAt, resumableUntil }: Held, snapshotIndex: Index): boolean {
     if (resumableUntil !== undefined) return this.#clock.now() >= resumableUntil;
     return isDelivered && (index >= snapshotIndex || this.#clock.now() - movedAt >= this.#stallMs);
@@ -133,12 +134,12 @@ export class RetainedLog {
     if (bytes <= this.#maxBytes) return false;
     this.#logger?.warn(
       { peer, bytes, maxCatchUpBytes: this.#maxBytes },
-      "The log is no longer kept for a follower that is too slow; raise maxCatchUpBytes, or see to its disk and network.",
+      "Stopped retaining the log for a slow follower; raise maxCatchUpBytes, or check its disk and network",
     );
     return true;
   }
 
-  /** Rather too many than too few. */
+  /** Returns an upper bound of the bytes applied after `index`. */
   #bytesBehind(index: Index): number {
     const mark = this.#marks.findLast((one) => one.index <= index);
     return this.#bytes - (mark?.bytes ?? 0);

@@ -4,14 +4,14 @@ import type { Waiter } from "../calls/waiter.js";
 import { snapshotFailed, timeoutError } from "../refusals.js";
 import type { Snapshots } from "./snapshots.js";
 
-/** Wishes for a snapshot: those of callers, and the policy's. */
+/** Pending snapshot requests, from callers and from the thresholds. */
 export class SnapshotCalls {
   readonly #snapshots: Snapshots | null;
   readonly #logger: Logger | undefined;
   readonly #onFailure: (error: unknown) => void;
-  /** Who waits for the next moment at which one can be begun. */
+  /** Callers waiting for a snapshot to start. */
   #waiting: Waiter<SnapshotMetadata>[] = [];
-  /** Whose snapshot is being taken. */
+  /** Callers whose snapshot is in progress. */
   #begun: Waiter<SnapshotMetadata>[] = [];
   #isDue = false;
 
@@ -31,18 +31,19 @@ export class SnapshotCalls {
 
   add(waiter: Waiter<SnapshotMetadata>): void {
     if (this.#snapshots === null)
-      waiter.reject(snapshotFailed("this node has no place to keep snapshots"));
+      waiter.reject(snapshotFailed("this node has no snapshot storage"));
     else this.#waiting.push(waiter);
   }
 
-  /** The policy wants one. */
+  /** Requests a snapshot that no caller waits for. */
   due(): void {
     this.#isDue = true;
   }
 
   /**
-   * Begins one if anybody wants it. Between two batches, where the state machine is at the index that the core knows.
-   * @param describe - what it would be called; null if there is nothing to take now.
+   * Starts a snapshot if one is requested. Call it between batches, when the state machine is at
+   * the core's applied index.
+   * @param describe - returns the snapshot's metadata, or null if none can be taken now.
    */
   beginIfWanted(describe: () => SnapshotMetadata | null): void {
     if (this.#snapshots === null || (this.#waiting.length === 0 && !this.#isDue)) return;
@@ -57,8 +58,8 @@ export class SnapshotCalls {
         for (const waiter of waiters) waiter.resolve(taken);
       },
       (error: unknown) => {
-        // The log goes on growing until the next one succeeds; nothing is lost.
-        this.#logger?.error({ error }, "A snapshot could not be taken.");
+        // Not fatal: the log grows until a later snapshot succeeds.
+        this.#logger?.error({ error }, "Failed to take a snapshot");
         this.#onFailure(error);
         for (const waiter of waiters) waiter.reject(error);
       },
@@ -66,7 +67,7 @@ export class SnapshotCalls {
   }
 
   #nothingToTake(): void {
-    // The policy's can wait until there is.
+    // An automatic snapshot waits until one can be taken.
     if (this.#isDue) return;
     const error = snapshotFailed(
       "nothing was applied yet, or the leader's snapshot is being restored",
@@ -75,7 +76,7 @@ export class SnapshotCalls {
     this.#waiting = [];
   }
 
-  /** Rejects what is past its deadline, and forgets what has settled. */
+  /** Rejects calls that are past their deadline and drops settled ones. */
   expire(now: number): void {
     this.#waiting = this.#waiting.filter(
       (waiter) => !waiter.expire(now, () => timeoutError("snapshotBegin")),

@@ -8,15 +8,16 @@ import { snapshotFailed } from "../refusals.js";
 import { PrefixHash } from "./prefix.js";
 import type { SnapshotWork } from "./snapshot-work.js";
 
-/** A snapshot as far as it has come. */
+/** A partially received snapshot. */
 interface Unfinished {
   readonly writer: SnapshotWriter;
   readonly hash: PrefixHash;
 }
 
 /**
- * Stores the snapshots that come in, one at a time. One that breaks off is kept while its sender is heard, who is told how far it came:
- * otherwise a link that breaks more often than a snapshot takes would never bring one.
+ * Stores incoming snapshots, one at a time. An interrupted snapshot is kept while its sender's
+ * heartbeats arrive, and the sender is sent the resume offset. Otherwise a link that fails more
+ * often than a transfer takes could never deliver one.
  */
 export class SnapshotReceptions {
   readonly #work: SnapshotWork;
@@ -31,15 +32,18 @@ export class SnapshotReceptions {
     this.#work = work;
   }
 
-  /** Resolves when it is safe. That of a later leader takes the place of one that is on its way. */
+  /**
+   * Resolves when the snapshot is on stable storage. A snapshot from a newer leader aborts the
+   * current one.
+   */
   async receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const before = this.#receiving;
     if (before !== null && before.term < message.term) {
-      before.given.abort(snapshotFailed("a later leader sends another one"));
+      before.given.abort(snapshotFailed("a newer leader is sending another snapshot"));
       await before.ended;
     }
     if (this.#work.stopping.aborted || this.#receiving !== null)
-      throw snapshotFailed("this node takes another one just now");
+      throw snapshotFailed("this node is stopping or already receiving a snapshot");
     const given = new AbortController();
     const received = this.#work.track(this.#receive(message, chunks, given.signal));
     this.#receiving = { term: message.term, given, ended: received.catch(() => undefined) };
@@ -50,7 +54,10 @@ export class SnapshotReceptions {
     }
   }
 
-  /** What goes ahead of the answer to a heartbeat, which has the leader send its snapshot again; null for nothing. */
+  /**
+   * Returns the resume offset, or null. It must be sent before the heartbeat response, which makes
+   * the leader resend.
+   */
   reportFor({ from, term }: Heartbeat): SnapshotResumeOffset | null {
     const kept = this.#kept;
     if (kept === null || kept.report.to !== from || kept.report.term !== term) return null;
@@ -59,7 +66,7 @@ export class SnapshotReceptions {
     return kept.report;
   }
 
-  /** Another leader has snapshots of its own; and whoever has caught up otherwise needs none. */
+  /** Discards the partial snapshot when the term changes or this node has caught up without it. */
   observe(event: TraceEvent): void {
     if (this.#kept === null) return;
     const { term, index } = this.#kept.report;
@@ -70,7 +77,7 @@ export class SnapshotReceptions {
       this.discard();
   }
 
-  /** Throws away what was kept. */
+  /** Discards the partial snapshot. */
   discard(): void {
     void this.#discard();
   }
@@ -126,7 +133,7 @@ export class SnapshotReceptions {
       kept.report.index !== snapshot.index ||
       !kept.hash.matches(omitted)
     ) {
-      throw snapshotFailed("this node has not kept the beginning that was left out");
+      throw snapshotFailed("cannot resume, because this node does not have the omitted prefix");
     }
     this.#takeKept();
     return kept;
@@ -138,7 +145,7 @@ export class SnapshotReceptions {
     chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): Promise<void> {
-    // Where storage failed, nobody knows what it holds.
+    // After a storage error the written data is unknown, so it cannot be resumed.
     let isStoring = false;
     try {
       for await (const chunk of chunks) {

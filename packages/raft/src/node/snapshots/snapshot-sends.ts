@@ -9,46 +9,43 @@ import { behindPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
 import type { SnapshotWork } from "./snapshot-work.js";
 
-/** What the sender of snapshots tells. */
+/** Callbacks of the {@link SnapshotSender}. */
 export interface SnapshotSendEvents {
   reported(report: SnapshotReport): void;
   advanced(peer: NodeId): void;
   setBack(peer: NodeId): void;
-  /** Our own snapshot of `index` is damaged, or gone. */
+  /** The local snapshot at `index` is corrupt or missing. */
   unreadable(index: Index): void;
 }
 
-/** The attempts to bring a follower a snapshot, until one has arrived. */
+/** The retry state of one follower, kept until a snapshot is delivered. */
 interface Tries {
-  /** In a row, without coming further. */
+  /** Consecutive failures without progress. */
   failures: number;
-  /** The one that was tried last. */
+  /** The snapshot of the last attempt. */
   snapshot: SnapshotMetadata;
   /**
-   * Until when it is tried again in the place of a newer one: the follower may notice a break much
-   * later than we. Null until it fails.
+   * Until when this snapshot is retried instead of a newer one, since the follower may notice the
+   * interruption much later. Null until it fails.
    */
   insistUntil: number | null;
-  /** What could be left out of it last. */
+  /** The bytes skipped in the last resumed attempt. */
   omittedBytes: number;
-  /** What the follower has of it, by its own word. */
+  /** The resume offset reported by the follower. */
   kept: SnapshotResumeOffset | null;
 }
 
-/**
- * How long a follower is not tried again after a snapshot that did not reach it: longer with each
- * failure.
- */
+/** The bounds of the exponential backoff after a failed delivery. */
 const retryAfterMs = { least: 100, most: 10_000 };
 
-/** Sends our snapshots to followers that need one: one at a time to each. */
+/** Sends snapshots to followers, one at a time per follower. */
 export class SnapshotSends {
   readonly #work: SnapshotWork;
   readonly #retained: RetainedLog;
   readonly #events: SnapshotSendEvents;
-  /** Snapshots of our own that are being read, until storage has let go of them. */
+  /** Reads of local snapshots that storage has not closed yet. */
   readonly #reading = new Set<Promise<void>>();
-  /** To whom, and what ends it. */
+  /** The abort controller of each follower's transfer. */
   readonly #sending = new Map<NodeId, AbortController>();
   readonly #tries = new Map<NodeId, Tries>();
 
@@ -58,14 +55,14 @@ export class SnapshotSends {
     this.#events = events;
   }
 
-  /** A follower needs `message.snapshot`. */
+  /** Sends `message.snapshot` and reports the result. */
   send(message: InstallSnapshot): void {
     const { to } = message;
     if (this.#sending.has(to)) return this.#events.reported({ peer: to, delivered: false });
     const given = new AbortController();
     this.#sending.set(to, given);
     const reported = this.#send(message, given.signal).then((delivered) => {
-      // Of one that was taken out, and may be a member again, nobody waits for it.
+      // The follower was removed, and perhaps added again, so this result is obsolete.
       if (this.#sending.get(to) !== given) return;
       this.#sending.delete(to);
       if (!this.#work.stopping.aborted) this.#events.reported({ peer: to, delivered });
@@ -73,18 +70,18 @@ export class SnapshotSends {
     void this.#work.track(reported);
   }
 
-  /** It counts for the next try. */
+  /** Records a follower's resume offset for the next attempt. */
   kept(message: SnapshotResumeOffset): void {
     const tries = this.#tries.get(message.from);
     if (tries !== undefined) tries.kept = message;
   }
 
-  /** Gives up those to nodes that are not members any more: one that is added again begins anew. */
+  /** Aborts transfers to removed nodes. A node that is added again starts from scratch. */
   keepOnly(members: ReadonlySet<NodeId>): void {
     for (const [to, given] of this.#sending) {
       if (members.has(to)) continue;
       this.#sending.delete(to);
-      given.abort(snapshotFailed(`node ${to} is no member any more`));
+      given.abort(snapshotFailed(`node ${to} is no longer a member`));
     }
     for (const peer of this.#tries.keys()) {
       if (members.has(peer)) continue;
@@ -93,7 +90,7 @@ export class SnapshotSends {
     }
   }
 
-  /** Gives up all of them. @param why - a clause without a full stop. */
+  /** Aborts all transfers. @param why - a clause without a full stop. */
   giveUp(why: string): void {
     for (const given of this.#sending.values()) given.abort(snapshotFailed(why));
     this.#tries.clear();
@@ -101,16 +98,16 @@ export class SnapshotSends {
   }
 
   /**
-   * A transfer that was given up does not wait for the read that it was in; whoever closes the node
-   * wants its files closed.
+   * Waits for reads that outlived their aborted transfers, so that closing the node closes its
+   * files.
    */
   async readsEnded(): Promise<void> {
     await this.#work.ended(Promise.all(this.#reading));
   }
 
   /**
-   * @returns whether it was delivered, or the older one that had broken off; if not, when it is
-   *   time to try again.
+   * @returns whether this snapshot, or an older interrupted one, was delivered. On failure it
+   *   resolves after the backoff.
    */
   async #send(message: InstallSnapshot, given: AbortSignal): Promise<boolean> {
     const { to, snapshot } = message;
@@ -140,10 +137,7 @@ export class SnapshotSends {
         retryAfterMs.least * 2 ** Math.min(10, failures - 1),
       );
       const details = { peer: to, index: tries.snapshot.index, failures, retryMs, error };
-      this.#work.ports.logger?.warn(
-        details,
-        "A snapshot could not be delivered; it is sent again.",
-      );
+      this.#work.ports.logger?.warn(details, "Failed to send a snapshot; retrying");
       await this.#pause(retryMs, given);
       return false;
     }
@@ -166,8 +160,8 @@ export class SnapshotSends {
   }
 
   /**
-   * Delivers what a follower lacks of it, if what it has kept are our very bytes, and we still have
-   * the log behind. @returns whether it is so.
+   * Resumes a transfer if the follower's prefix matches and the log after the snapshot is still
+   * retained. @returns whether it did.
    */
   async #resume(
     message: InstallSnapshot,
@@ -193,12 +187,12 @@ export class SnapshotSends {
       return true;
     } finally {
       watchdog.end();
-      // Not awaited: a read that hangs would hang here as well.
+      // Not awaited, because a hung read would block here too.
       source.return().catch(() => undefined);
     }
   }
 
-  /** Tries that bring a follower further are no failures. */
+  /** Resets the failure count if the follower made progress. */
   #reached(peer: NodeId, tries: Tries, bytes: number): void {
     if (bytes < tries.omittedBytes) this.#setBack(peer, tries);
     if (bytes === tries.omittedBytes) return;
@@ -237,8 +231,8 @@ export class SnapshotSends {
   }
 
   /**
-   * If it is damaged, everybody who needs it would wait for ever: whoever is told has a new one
-   * take its place.
+   * Reads a local snapshot. An unreadable one is reported so that it gets replaced; otherwise
+   * followers would wait indefinitely.
    */
   async *#readOwn(index: Index): AsyncGenerator<Uint8Array, void, void> {
     let over = (): void => undefined;
@@ -249,7 +243,7 @@ export class SnapshotSends {
     try {
       yield* this.#work.ports.storage.read(this.#work.ports.group, index);
     } catch (error) {
-      // Nobody can go on with this one.
+      // No transfer of this snapshot can be resumed.
       for (const [peer, { snapshot }] of this.#tries)
         if (snapshot.index === index) this.#retained.release(peer);
       this.#events.unreadable(index);
@@ -260,7 +254,7 @@ export class SnapshotSends {
     }
   }
 
-  /** Less if it is given up meanwhile. */
+  /** Sleeps for `delayMs`, or until aborted. */
   #pause(delayMs: number, given: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.#work.ports.scheduler.setTimer(delayMs, resolve);

@@ -7,7 +7,7 @@ import { snapshotFailed } from "../refusals.js";
 import { Throttle } from "./throttle.js";
 import { Watchdog } from "./watchdog.js";
 
-/** What snapshots are made with. */
+/** The dependencies of snapshot operations. */
 export interface SnapshotPorts {
   readonly group: GroupId;
   readonly storage: SnapshotStorage;
@@ -18,12 +18,12 @@ export interface SnapshotPorts {
   readonly logger: Logger | undefined;
 }
 
-/** What taking, sending and receiving have in common: their limits, and an end that comes with the node's. */
+/** State shared by taking, sending and receiving snapshots: their limits and their shutdown. */
 export class SnapshotWork {
   readonly ports: SnapshotPorts;
   readonly config: RaftNodeConfig;
   readonly #stopping = new AbortController();
-  /** What is under way, so that a close can wait for its end. */
+  /** Running operations, which `stop` waits for. */
   readonly #running = new Set<Promise<unknown>>();
 
   constructor(ports: SnapshotPorts, config: RaftNodeConfig) {
@@ -58,7 +58,10 @@ export class SnapshotWork {
     );
   }
 
-  /** A storage that hangs is given up like a stream that does; what it makes after that is thrown away, which a close waits for. */
+  /**
+   * Creates a writer unless `signal` aborts first. A writer that arrives late is aborted, and
+   * `stop` waits for that.
+   */
   async create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
     const created = this.ports.storage.create(this.ports.group, metadata);
     try {
@@ -69,7 +72,10 @@ export class SnapshotWork {
     }
   }
 
-  /** Waits for the end of what cannot be aborted, though not for ever: what hangs must not keep others, or a close, waiting. */
+  /**
+   * Waits for work that cannot be aborted, for at most `snapshotStallMs`, so that a hang does not
+   * block other work or closing.
+   */
   ended(work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
       const timer = this.ports.scheduler.setTimer(this.config.snapshotStallMs, resolve);
@@ -81,10 +87,10 @@ export class SnapshotWork {
     });
   }
 
-  /** Gives up what is under way; resolves when nothing is. */
+  /** Aborts all operations and waits for them to end. */
   async stop(): Promise<void> {
     this.#stopping.abort(snapshotFailed("the node was closed"));
-    // What is given up may leave something to tidy away.
+    // Aborting an operation may start cleanup work.
     while (this.#running.size > 0) await Promise.allSettled(this.#running);
   }
 }

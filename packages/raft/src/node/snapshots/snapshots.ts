@@ -14,25 +14,24 @@ import { SnapshotReceptions } from "./snapshot-receptions.js";
 import { SnapshotSends } from "./snapshot-sends.js";
 import { type SnapshotPorts, SnapshotWork } from "./snapshot-work.js";
 
-/** What the keeper of snapshots tells its node. */
+/** Callbacks of {@link Snapshots}. */
 export interface SnapshotEvents {
-  /** A snapshot of our own is safe; entries up to `compactTo` may go. */
+  /** A local snapshot is stored. Entries up to `compactTo` may be compacted. */
   taken(snapshot: SnapshotMetadata, compactTo: Index): void;
   reported(report: SnapshotReport): void;
-  /** A transfer that failed has brought a follower further all the same. */
+  /** A failed transfer still made progress. */
   advanced(peer: NodeId): void;
-  /** What a follower had of a snapshot is lost: to a newer one, or to its restart. */
+  /** A follower's partial snapshot was lost to a newer snapshot or a restart. */
   setBack(peer: NodeId): void;
-  /** A new snapshot is wanted, at the next moment at which one can be begun. */
+  /** A new snapshot should be taken as soon as possible. */
   wanted(): void;
-  /** How much of the log a follower is known to hold; 0 for nothing, or for none of ours. */
+  /** Returns a follower's match index; 0 if unknown or not a follower of this node. */
   matchIndexOf(peer: NodeId): Index;
 }
 
 /**
- * Takes snapshots when enough was applied, sends them to followers that need one, and stores those
- * that come in. All three are streams, held to a rate, and beside the log: none of them makes a
- * proposal wait.
+ * Takes snapshots when a threshold is reached, sends them to followers and stores incoming ones.
+ * All three are throttled streams that run in the background and never block proposals.
  */
 export class Snapshots {
   readonly receptions: SnapshotReceptions;
@@ -45,12 +44,11 @@ export class Snapshots {
   #entriesSince = 0;
   #bytesSince = 0;
   /**
-   * The newest of our own, if it could not be read when a follower needed it: another must take its
-   * place. 0 for none.
+   * The index of the newest local snapshot if it was unreadable and must be replaced; otherwise 0.
    */
   #unreadableIndex: Index = 0;
 
-  /** @param lastIndex - of the newest snapshot; 0 for none. */
+  /** @param lastIndex - the index of the newest snapshot; 0 for none. */
   constructor(
     ports: SnapshotPorts,
     config: RaftNodeConfig,
@@ -71,9 +69,7 @@ export class Snapshots {
     });
   }
 
-  /**
-   * Whether enough was applied for the next one. Called for every batch, with what is applied now.
-   */
+  /** Counts an applied batch. @returns whether a snapshot threshold is reached. */
   isDueAfter(entries: readonly Entry[]): boolean {
     this.#entriesSince += entries.length;
     let bytes = 0;
@@ -89,8 +85,8 @@ export class Snapshots {
   }
 
   /**
-   * Takes a snapshot of the state machine, which is idle at `metadata.index` at this very moment.
-   * One at a time: while one is being taken, its promise is given. Never throws.
+   * Takes a snapshot. The state machine must be idle at `metadata.index`. If a snapshot is in
+   * progress, returns its promise. Never throws synchronously.
    */
   take(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     if (this.#taking !== null) return this.#taking;
@@ -108,7 +104,7 @@ export class Snapshots {
     return taking;
   }
 
-  /** Asks the state machine, and has it begin, before the first `await`. */
+  /** Starts the state machine's snapshot before the first `await`. */
   async #takeNow(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
     const watchdog = this.#work.watchdog();
     try {
@@ -118,13 +114,13 @@ export class Snapshots {
       const { signal } = watchdog;
       const chunks = this.#work.throttle().limit(untilAborted(source, signal), signal);
       const writer = await this.#work.create(metadata, signal).catch(async (error: unknown) => {
-        // Nobody reads it, and it may hold something until somebody has.
+        // Close the unread iterator, which may hold resources.
         await this.#work.ended(source.return());
         throw error;
       });
       await this.#fill(writer, watchdog.watch(chunks), signal);
     } catch (error) {
-      throw snapshotFailed("it could not be taken", error);
+      throw snapshotFailed("the state could not be read or stored; see the cause", error);
     } finally {
       watchdog.end();
     }
@@ -133,7 +129,7 @@ export class Snapshots {
 
   #taken(metadata: SnapshotMetadata): SnapshotMetadata {
     if (metadata.index >= this.#unreadableIndex) this.#unreadableIndex = 0;
-    // One from the leader may have overtaken it.
+    // A newer snapshot may have arrived from the leader.
     if (this.#work.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
     const { trailingEntries, snapshotBytes } = this.#work.config;
@@ -148,36 +144,33 @@ export class Snapshots {
     return metadata;
   }
 
-  /** A snapshot that cannot be read is no use to anybody. */
+  /** Requests a replacement for an unreadable snapshot. */
   #replace(index: Index): void {
     if (index !== this.#lastIndex) return;
     this.#unreadableIndex = index;
     this.#events.wanted();
   }
 
-  /** A follower needs `message.snapshot`. */
+  /** Sends `message.snapshot` to a follower. */
   send(message: InstallSnapshot): void {
     this.#sends.send(message);
   }
 
-  /** A follower has kept the beginning of one that broke off. */
+  /** Records a follower's resume offset. */
   kept(message: SnapshotResumeOffset): void {
     this.#sends.kept(message);
   }
 
-  /**
-   * What followers need of one that leads no more is another's to send, and who was taken out needs
-   * nothing.
-   */
+  /** Aborts transfers when this node loses leadership or their receiver is removed. */
   observe(event: TraceEvent): void {
     this.receptions.observe(event);
     if (event.type === "role" && event.role !== "leader")
-      this.#sends.giveUp("this node does not lead any more");
+      this.#sends.giveUp("this node is no longer the leader");
     else if (event.type === "configuration")
       this.#sends.keepOnly(new Set(membersOf(event.configuration)));
   }
 
-  /** The leader's snapshot of `index` took the place of the log. */
+  /** Records that the leader's snapshot at `index` replaced the log. */
   installed(index: Index): void {
     this.#lastIndex = Math.max(this.#lastIndex, index);
     this.#entriesSince = 0;
@@ -185,7 +178,7 @@ export class Snapshots {
     this.#retained.snapshotAt(index);
   }
 
-  /** Drops what newer snapshots have replaced, but for those whose transfer may have to go on. */
+  /** Removes snapshots below `index`, except those whose transfer may be resumed. */
   async removeBelow(index: Index): Promise<void> {
     const below =
       this.#work.config.snapshotResumeMs === 0
@@ -196,7 +189,7 @@ export class Snapshots {
     return removed;
   }
 
-  /** Gives up what is under way; resolves when nothing is. */
+  /** Aborts all operations and waits for them to end. */
   async stop(): Promise<void> {
     this.#sends.giveUp("the node was closed");
     this.receptions.discard();

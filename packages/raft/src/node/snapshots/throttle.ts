@@ -1,19 +1,19 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import { takingTurns } from "../taking-turns.js";
 
-/** Bytes that may pass at once after a pause. */
+/** The burst allowed after a pause, in milliseconds of the rate. */
 const burstMs = 100;
 
 /**
- * Lets bytes pass at a steady rate: a token bucket. Reads ahead at most one chunk of what it throttles, and lets it pass in pieces, so that
- * something passes every {@link burstMs}, however slow the rate: whoever watches for a stall must see none.
+ * A token bucket. It reads at most one chunk ahead and splits chunks so that data flows every
+ * {@link burstMs} at any rate. Throttling therefore never looks like a stall.
  */
 export class Throttle {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
   readonly #bytesPerSecond: number;
   readonly #pieceBytes: number;
-  /** When the bytes that have passed so far are paid for. */
+  /** The time at which the rate covers all bytes emitted so far. */
   #paidAt = 0;
 
   /** @param bytesPerSecond - 0 for no limit. */
@@ -27,7 +27,7 @@ export class Throttle {
         : Math.max(1, Math.floor((bytesPerSecond * burstMs) / 1_000));
   }
 
-  /** The bytes of `source`, each when its turn has come. Ends with an error when `signal` is aborted. */
+  /** Yields the bytes of `source` at the configured rate. Throws when `signal` is aborted. */
   async *limit(
     source: AsyncIterable<Uint8Array>,
     signal: AbortSignal,

@@ -1,15 +1,18 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import { untilAborted } from "../or-aborted.js";
 
-/** How long a {@link Watchdog} waits. */
+/** The timeouts of a {@link Watchdog}. */
 export interface Patience {
-  /** For the next chunk, or until it is taken. */
+  /** For a chunk to be produced or consumed. */
   readonly stallMs: number;
-  /** After the last one, until all of it is safe: storage may flush only then, and nobody can see how far it is. */
+  /**
+   * From the last chunk until the snapshot is durable. Storage may fsync only then, without visible
+   * progress.
+   */
   readonly flushMs: number;
 }
 
-/** Ends a stream that makes no progress: its signal is aborted when nothing came, or was taken, for too long, or when `parent` is. */
+/** Aborts its signal when a stream makes no progress for too long, or when `parent` is aborted. */
 export class Watchdog {
   readonly #scheduler: Scheduler;
   readonly #patience: Patience;
@@ -32,7 +35,10 @@ export class Watchdog {
     return this.#controller.signal;
   }
 
-  /** The chunks of `source`; each of them is progress. Ends with the signal's reason if it is aborted, even in the midst of a wait. */
+  /**
+   * Yields the chunks of `source`, counting each as progress. Throws the signal's reason on abort,
+   * even while waiting.
+   */
   async *watch(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of untilAborted(source, this.signal)) {
       this.#stalls();
@@ -41,21 +47,21 @@ export class Watchdog {
     const { flushMs } = this.#patience;
     this.#rearm(
       flushMs,
-      `All of it was there, and ${flushMs} ms later it was still not on stable storage.`,
+      `The snapshot was not synced to stable storage within ${flushMs} ms of its last chunk.`,
     );
   }
 
-  /** The transfer is over, one way or the other: whatever still waits in it is let go of. */
+  /** Stops the timer and aborts anything still waiting on the transfer. */
   end(): void {
     this.#timer?.cancel();
     this.#timer = null;
     this.#parent.removeEventListener("abort", this.#parentAborted);
-    this.#controller.abort(new Error("The transfer is over."));
+    this.#controller.abort(new Error("The transfer has ended."));
   }
 
   #stalls(): void {
     const { stallMs } = this.#patience;
-    this.#rearm(stallMs, `Nothing moved for ${stallMs} ms.`);
+    this.#rearm(stallMs, `No progress for ${stallMs} ms.`);
   }
 
   #rearm(delayMs: number, message: string): void {
