@@ -33,7 +33,7 @@ export const workload: Workload<Wish, Found> = {
     await cluster.propose(Uint8Array.of(seat));
     return "free";
   },
-  outputOfRefusal() {
+  rejectionToOutput() {
     sometimes("came too late");
     return "taken";
   },

@@ -4,7 +4,7 @@ import { FaultySeats, Seats } from "../src/seats.js";
 import { workload } from "../src/workload.js";
 
 /** Many faults and snapshots, so that few seeds are enough. */
-const plan = { meanMsBetweenFaults: 200, tuning: { snapshotEntries: 3 } };
+const plan = { meanMsBetweenFaults: 200, tuning: { snapshotThreshold: 3 } };
 
 const run = (seed: number, Machine: typeof Seats): Promise<ClusterRunResult> =>
   simulate({ seed, nodes: 3, operations: 60, plan, stateMachine: () => new Machine(), workload });

@@ -4,27 +4,30 @@ import { shrink } from "./runner/shrink.js";
 import { type SimulateOptions, simulate } from "./simulate.js";
 import { renderPage } from "./viewer/page.js";
 
-/** So many runs are tried unless told otherwise: mostly well under a minute. */
-const attemptsDefault = 100;
+/** Usually takes well under a minute. */
+const defaultAttempts = 100;
 
-/** A failure, for people. */
+/** A shrunk failure and its trace viewer page. */
 export interface Explanation {
-  /** Of the smallest run that still breaks the same promise. Its `plan` repeats it. No failure: what was simulated does not depend on the seed alone. */
+  /**
+   * The smallest run found that fails the same check. Pass its `plan` to replay it. If `failure` is
+   * null, the state machine or workload is not deterministic.
+   */
   readonly result: ClusterRunResult;
-  /** One HTML page that needs nothing else, with a lane for each node. */
+  /** A self-contained HTML page with a timeline for each node. */
   readonly page: string;
 }
 
 /**
- * Makes a run that has failed smaller, with fewer faults, operations and nodes, and draws it.
- * @param options - what `simulate` was given.
- * @param failed - what it gave.
- * @param attempts - how many runs may be tried; 0 draws the run as it is. Default 100.
+ * Shrinks a failed run to fewer faults, operations and nodes, and renders it as an HTML page.
+ * @param options - the options that were passed to `simulate`.
+ * @param failed - the result of that call.
+ * @param attempts - maximum number of runs for shrinking; 0 renders the original run. Default: 100.
  */
 export async function explain<Input, Output>(
   options: SimulateOptions<Input, Output>,
   { plan, failure }: ClusterRunResult,
-  attempts: number = attemptsDefault,
+  attempts: number = defaultAttempts,
 ): Promise<Explanation> {
   const { onTrace: _trace, onHistory: _history, ...quiet } = options;
   const limits = { attempts, isOver: () => false };

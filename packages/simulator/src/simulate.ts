@@ -1,59 +1,77 @@
 import type { StateMachine } from "@octopii/core";
 import type { HistoryEvent } from "./linearizability/index.js";
-import { type ChangeKind, type FaultKind, isDamaging, touchesVoters } from "./plan/kinds.js";
+import {
+  type ChangeKind,
+  causesDataLoss,
+  type FaultKind,
+  isMembershipChange,
+} from "./plan/kinds.js";
 import type { ClusterPlan } from "./plan/plan.js";
-import { planOf, runService } from "./run/cluster-run.js";
-import type { RunRecord } from "./run/narrator.js";
+import { createPlan, runService } from "./run/cluster-run.js";
 import type { ClusterRunResult } from "./run/options.js";
-import { checkOptions } from "./service/check-options.js";
+import type { RunRecord } from "./run/tracer.js";
 import type { Workload } from "./service/service.js";
+import { validateOptions } from "./service/validate-options.js";
 
-/** A cluster of your own state machine, and what befalls it. */
+/** Options of {@link simulate}. */
 export interface SimulateOptions<Input, Output> {
-  /** Everything random follows from it: the same seed gives the same run. */
+  /** Determines every random choice. The same seed gives the same run. */
   readonly seed: number;
-  /** A fresh state machine, for each start of each node. It needs `snapshot` and `restore` if it is to be tested with them. */
+  /**
+   * Creates a state machine each time a node starts. Snapshots are tested only if it implements
+   * `snapshot` and `restore`.
+   */
   readonly stateMachine: () => StateMachine;
-  /** What clients ask for, and how their answers are judged. */
+  /** The clients' operations and the model that checks their results. */
   readonly workload: Workload<Input, Output>;
-  /** Founders: 1 to 9. Default: drawn from the seed. */
+  /** Number of initial members, 1 to 9. Default: chosen by the seed. */
   readonly nodes?: number;
-  /** Operations of all clients together. Default: 100 to 300, as the seed has it. */
+  /** Total number of client operations. Default: 100 to 300, chosen by the seed. */
   readonly operations?: number;
   /**
-   * The faults to draw from. Default: all; each seed leaves some out. With `[]` there are none, nor lost packets or drifting clocks. A seed that draws
-   * changes of the membership goes without those that cost a member its log, unless the list has no others.
+   * The kinds of faults to inject. Default: a subset of all kinds, chosen by the seed. `[]` also
+   * disables background packet loss and clock drift. Seeds with membership changes skip the faults
+   * that destroy a member's log, unless the list has no other kinds.
    */
   readonly faults?: readonly FaultKind[];
   /**
-   * What an operator asks for besides. Default: all kinds, of which each seed leaves some out. With changes of the membership, no fault is drawn
-   * that costs a member its log.
+   * The kinds of admin requests to send. Default: a subset of all kinds, chosen by the seed.
+   * Membership changes exclude the faults that destroy a member's log.
    */
   readonly changes?: readonly ChangeKind[];
-  /** A state as a text, the same for equal states. Asked after every command on every node. Default: only results are compared. */
+  /**
+   * Converts a state to a string that is equal for equal states. Called after every command on
+   * every node. Default: only the results of commands are compared.
+   */
   readonly digest?: (machine: StateMachine) => string;
-  /** Whether equal states give equal snapshots, to the byte, so that those of one entry can be compared. Default: false. */
+  /**
+   * Compares snapshots of the same index. Set it only if equal states give byte-identical
+   * snapshots. Default: false.
+   */
   readonly comparesSnapshots?: boolean;
   /**
-   * Takes the place of anything else that the seed draws, one by one: `{ tuning: { snapshotEntries: 3 } }` leaves the rest of the tuning as it was.
-   * What was drawn gives way where it contradicts this.
+   * Overrides individual values of the seed's plan. For example, `{ tuning: { preVote: false } }`
+   * keeps the rest of the tuning. Random values that conflict with an override are adjusted.
    */
   readonly plan?: Partial<ClusterPlan>;
-  /** Sees every record of the trace. */
+  /** Called with every trace record. */
   readonly onTrace?: (record: RunRecord) => void;
-  /** Given the clients' history at the end. */
+  /** Called with the client history when the run ends. */
   readonly onHistory?: (events: readonly HistoryEvent<Input, Output>[]) => void;
 }
 
 /**
- * Runs a cluster of `stateMachine` in one process, in virtual time, under the faults that the seed draws, with clients that do what `workload`
- * says; heals it, and checks that every promise of Raft, of the log and of linearizability was kept. For a test runner: one call per seed.
- * Never throws for what the cluster did: that is `failure` in the result. @throws {RangeError} for options that make no sense.
+ * Runs a cluster of `stateMachine` in one process and in virtual time, with clients that execute
+ * `workload` and faults chosen by the seed. Then heals the cluster and checks Raft's safety
+ * properties, durability, liveness and linearizability. Call it once per seed.
+ *
+ * A failed check is returned as `failure` in the result, never thrown.
+ * @throws {RangeError} if the options are invalid.
  */
 export async function simulate<Input, Output>(
   options: SimulateOptions<Input, Output>,
 ): Promise<ClusterRunResult> {
-  checkOptions(options);
+  validateOptions(options);
   const {
     seed,
     stateMachine,
@@ -68,7 +86,7 @@ export async function simulate<Input, Output>(
     ...(onTrace !== undefined && { onTrace }),
     ...(onHistory !== undefined && { onHistory }),
   };
-  const plan = planOf({ seed, plan: { ...given(options), ...options.plan } });
+  const plan = createPlan({ seed, plan: { ...given(options), ...options.plan } });
   return runService(run, plan, {
     stateMachine,
     workload,
@@ -87,11 +105,12 @@ function given<Input, Output>({
   plan,
 }: SimulateOptions<Input, Output>): Partial<ClusterPlan> {
   const drawsMembership =
-    (plan?.changes ?? changes) === undefined && planOf({ seed }).changes.some(touchesVoters);
+    (plan?.changes ?? changes) === undefined &&
+    createPlan({ seed }).changes.some(isMembershipChange);
   const mild =
-    drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !isDamaging(kind)) : [];
+    drawsMembership && Array.isArray(faults) ? faults.filter((kind) => !causesDataLoss(kind)) : [];
   return {
-    // How many operations at once a model can judge, only its author knows.
+    // Bursts are opt-in, because the concurrency that a model can check depends on the model.
     maxBurst: 1,
     ...(nodes !== undefined && { nodes }),
     ...(operations !== undefined && { operations }),

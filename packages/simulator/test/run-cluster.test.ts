@@ -3,8 +3,8 @@ import { runCluster } from "../src/index.js";
 
 const plan = { operations: 60 };
 
-describe("a simulated cluster", () => {
-  it("gives the same run for the same seed, and another for another", {
+describe("runCluster", () => {
+  it("gives the same run for the same seed and a different one for another", {
     timeout: 60_000,
   }, async () => {
     const first = await runCluster({ seed: 7, plan });
@@ -14,7 +14,7 @@ describe("a simulated cluster", () => {
     expect((await runCluster({ seed: 8, plan })).hash).not.toBe(first.hash);
   });
 
-  it("meets a fault however short its workload is", { timeout: 60_000 }, async () => {
+  it("injects a fault even in a very short workload", { timeout: 60_000 }, async () => {
     for (let seed = 1; seed <= 5; seed++) {
       const { faults, failure } = await runCluster({
         seed,
@@ -25,13 +25,13 @@ describe("a simulated cluster", () => {
     }
   });
 
-  it("spends no operation before a node is up", { timeout: 60_000 }, async () => {
+  it("starts no operation before a node is up", { timeout: 60_000 }, async () => {
     const calm = {
       nodes: 1,
       learners: 0,
       remoteClients: 0,
       operations: 20,
-      flushMs: 10,
+      meanSyncMs: 10,
       faults: [],
       changes: [],
     };
@@ -39,7 +39,7 @@ describe("a simulated cluster", () => {
     expect(acknowledged).toBe(operations);
   });
 
-  it("does all operations, though the faults leave no time for them", {
+  it("finishes the remaining operations after the fault phase", {
     timeout: 60_000,
   }, async () => {
     const harsh = {
@@ -55,7 +55,7 @@ describe("a simulated cluster", () => {
     });
   });
 
-  it("has a core get along alone though the voters have changed, and calls only the smallest minimal", {
+  it("tests a core after membership changes and marks only minimal cores as minimal", {
     timeout: 120_000,
   }, async () => {
     const changing = {
@@ -72,14 +72,14 @@ describe("a simulated cluster", () => {
         seed,
         plan: { ...changing, faults: ["kill"], changes: ["replace"] },
       });
-      expect([failure, reached["a core converged"]]).toEqual([null, 1]);
-      minimal.add(reached["a minimal core converged"] ?? 0);
+      expect([failure, reached["core converged"]]).toEqual([null, 1]);
+      minimal.add(reached["minimal core converged"] ?? 0);
       changes += reached["joint configurations left"] ?? 0;
     }
     expect([minimal.size, changes > 0]).toEqual([2, true]);
   });
 
-  it("keeps its promises with three nodes that are crashed and cut off by the seed", {
+  it("passes all checks with three nodes under random faults", {
     timeout: 60_000,
   }, async () => {
     for (let seed = 100; seed < 110; seed++)
@@ -90,21 +90,21 @@ describe("a simulated cluster", () => {
   });
 });
 
-it("finds no fault with a transfer to who leads already (handovers, seed 1)", {
+it("accepts a transfer to the current leader (leader-transfer, seed 1)", {
   timeout: 60_000,
 }, async () => {
-  const { failure, changes } = await runCluster({ seed: 1, profile: "handovers" });
+  const { failure, changes } = await runCluster({ seed: 1, profile: "leader-transfer" });
   expect(failure).toBeNull();
   expect(changes["transfer done"]).toBeGreaterThan(0);
 });
 
-it("takes packets that wait to be sent again for no leak (nightly, seed 98750)", {
+it("does not report pending retransmissions as a leak (nightly, seed 98750)", {
   timeout: 60_000,
 }, async () => {
   expect((await runCluster({ seed: 98_750, profile: "nightly" })).failure).toBeNull();
 });
 
-it("comes to the end of its clients though leaders are deposed one after the other (swarm, seed 50983)", {
+it("finishes the workload despite constant leader changes (swarm, seed 50983)", {
   timeout: 60_000,
 }, async () => {
   expect((await runCluster({ seed: 50_983 })).failure).toBeNull();

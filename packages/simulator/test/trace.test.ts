@@ -1,16 +1,16 @@
 import { expect, it } from "vitest";
 import { type RunRecord, runCluster, simulate } from "../src/index.js";
-import { lanesOf } from "../src/viewer/lanes.js";
+import { buildLanes } from "../src/viewer/lanes.js";
 
 const calm = { nodes: 3, operations: 20, faults: [], changes: [] };
 
-it("gives another hash when clients are answered otherwise, be it by one byte among many", async () => {
+it("changes the hash when a single byte of a response changes", async () => {
   const hashWith = async (byte: number): Promise<string> => {
-    const answer = (): Uint8Array => new Uint8Array(5_000).fill(byte, 2_501, 2_502);
+    const respond = (): Uint8Array => new Uint8Array(5_000).fill(byte, 2_501, 2_502);
     const { hash } = await simulate({
       ...calm,
       seed: 1,
-      stateMachine: () => ({ apply: answer, query: answer }),
+      stateMachine: () => ({ apply: respond, query: respond }),
       workload: { next: () => 0, call: (cluster) => cluster.propose(new Uint8Array(1)) },
     });
     return hash;
@@ -21,7 +21,7 @@ it("gives another hash when clients are answered otherwise, be it by one byte am
 });
 
 it.each([1, 2, 3])(
-  "tells of messages and calls, and who answered, and changes nothing by it: seed %i",
+  "traces messages, calls and responding nodes without changing the run, seed %i",
   async (seed) => {
     const options = { seed, plan: { nodes: 3, operations: 60, clients: 3, remoteClients: 2 } };
     const records: RunRecord[] = [];
@@ -40,19 +40,19 @@ it.each([1, 2, 3])(
   },
 );
 
-it("tells of a node that stops by itself, and why, so that its lane shows it as down", async () => {
+it("traces why a node stopped and shows its lane as down", async () => {
   const records: RunRecord[] = [];
   const plan = { ...calm, operations: 60, faults: ["ioError" as const], meanMsBetweenFaults: 20 };
   await runCluster({ seed: 1, plan, onTrace: (record) => records.push(record) });
   const stop = records.find(({ kind }) => kind === "member:stopped");
   expect(stop?.detail).toContain("EIO");
-  const { nodes, spans } = lanesOf(records);
+  const { nodes, spans } = buildLanes(records);
   expect(spans.find(([lane, from]) => nodes[lane] === stop?.node && from === stop?.time)?.[3]).toBe(
     "down",
   );
 });
 
-it("does not count operations that were left out", async () => {
+it("does not count omitted operations", async () => {
   let events = 0;
   const plan = { ...calm, keep: { faults: null, changes: null, operations: [3] } };
   const { operations } = await runCluster({

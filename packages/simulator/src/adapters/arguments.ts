@@ -3,67 +3,68 @@ import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import type { ClusterPlan } from "../plan/plan.js";
-import { profileOf, profiles } from "../plan/profiles.js";
-import { planOf } from "../run/cluster-run.js";
+import { getProfile, profiles } from "../plan/profiles.js";
+import { createPlan } from "../run/cluster-run.js";
 
-/** By what name this program was called: `pnpm sim` and `octopii sim` start it too. */
+/** The command name to show in messages. `pnpm sim` and `octopii sim` set their own. */
 export const commandName: string = process.env.OCTOPII_COMMAND ?? "octopii-sim";
 
-/** What `--help` prints. */
-export const help: string = `Runs simulated clusters: whole nodes in one process, under the faults that each
-seed draws, and checks every promise.
+/** The text that `--help` prints. */
+export const help: string = `Runs whole clusters in one process, injects faults chosen by a seed, and checks
+safety and liveness.
 
 usage: ${commandName} [--seeds N] [--start S] [--profile P] [OPTIONS]
        ${commandName} --seed X [--profile P] [--plan JSON] [OPTIONS]
 
-  --seeds N        how many seeds to run; default 100
-  --start S        the first seed; default: fresh ones, from the clock
-  --profile P      what seeds draw from, as below; default swarm
-  --minutes M      begin no further seed after this long (default: a day)
-  --workers W      threads; default: one per core
-  --repeat K       run the first K seeds again in another process, and compare
-                   the hashes; default 3
-  --watchdog S     give up on a seed that takes longer than this by the clock on
-                   the wall: it has hung; default 120
-  --until-failure  begin no further seed once one has failed
-  --shrink S       spend up to S seconds on making each of the first failures
-                   smaller; default 60; 0: not at all
-  --json           print the verdict as JSON, in place of the last line
-  --json FILE      also write the verdict there, as JSON
-  --report DIR     write each failure there: its plan, its trace, a page to look
-                   at it, and the history
-  --help           print this
+  --seeds N        number of seeds to run; default 100
+  --start S        first seed; default: derived from the current time
+  --profile P      one of the profiles below; default swarm
+  --minutes M      start no new seed after M minutes; default one day
+  --workers W      number of threads; default one per core
+  --repeat K       rerun the first K seeds in another process and compare the
+                   hashes; default 3
+  --watchdog S     fail a seed that runs for more than S seconds of real time;
+                   default 120
+  --until-failure  start no new seed after the first failure
+  --shrink S       spend up to S seconds shrinking each of the first three
+                   failures; default 60; 0 disables shrinking
+  --json           print the summary as JSON instead of one line of text
+  --json FILE      also write the summary to FILE as JSON
+  --report DIR     write the plan, trace, HTML page and history of each failure
+                   to DIR
+  --help           print this help
 
-  --seed X         run one seed alone and print what it did, as JSON; in this
-                   thread and without a watchdog, for debuggers; a failure is
-                   made smaller if --shrink or --report is given
+  --seed X         run one seed and print its result as JSON; runs on the main
+                   thread without a watchdog, so a debugger can attach; shrinks
+                   a failure only if --shrink or --report is given
 
 only with --seed:
-  --plan JSON      takes the place of what the seed draws: what a shrunk run is
-                   repeated with
-  --trace FILE     write every event of that run, one JSON object per line
-  --view FILE      write one HTML page with what happened on each node
-  --edn FILE       write the clients' history as Jepsen's EDN
-  --history FILE   write it as JSON
+  --plan JSON      override values of the seed's plan, e.g. to replay a shrunk
+                   run
+  --trace FILE     write every event, one JSON object per line
+  --view FILE      write an HTML page with a timeline of each node
+  --edn FILE       write the client history in Jepsen's EDN format
+  --history FILE   write the client history as JSON
 
 profiles:
 ${Object.values(profiles)
-  .map(({ name, summary }) => `  ${name.padEnd(12)}${summary}`)
+  .map(({ name, summary }) => `  ${name.padEnd(18)}${summary}`)
   .join("\n")}
 
 examples:
   ${commandName} --seeds 500
   ${commandName} --seed 52 --view run.html
 
-The last line counts seeds, operations, faults by kind and failures, and gives a
-hash of the run. What a seed means holds for one version of this program.
+The last line of output counts seeds, operations, faults by kind and failures,
+and gives a hash of all runs. A seed reproduces a run only on the same version
+of the simulator.
 
-Exit code: 0 nothing failed, 1 something did, 2 bad input.`;
+Exit code: 0 no failures, 1 at least one failure, 2 invalid arguments.`;
 
-/** What `--json` stands for without a file. */
+/** The value of `--json` when no file is given. */
 export const standardOutput = "-";
 
-/** A command line, read. */
+/** The parsed command line. */
 export interface Arguments {
   readonly help: boolean;
   readonly seeds: number;
@@ -72,7 +73,7 @@ export interface Arguments {
   readonly minutes: number;
   readonly workers: number;
   readonly repeat: number;
-  /** So long may a seed take, in milliseconds of real time. */
+  /** Real-time limit for one seed. */
   readonly seedLimitMs: number;
   readonly untilFailure: boolean;
   readonly shrinkSeconds: number;
@@ -110,28 +111,28 @@ const options = {
   help: { type: "boolean", short: "h" },
 } as const;
 
-/** @throws what is wrong with the command line, as a sentence. */
+/** Parses `process.argv`. @throws if an argument is invalid or an output path is not writable. */
 export function readArguments(): Arguments {
   const { values } = parseArgs({ options, args: process.argv.slice(2).map(completeJson) });
   const number = (
     name: "seeds" | "start" | "minutes" | "workers" | "repeat" | "watchdog" | "shrink" | "seed",
     fallback: number,
-    least: number,
+    min: number,
   ): number => {
     const given = values[name];
     const value = given === undefined ? fallback : Number(given);
-    if (Number.isSafeInteger(value) && value >= least) return value;
-    throw new RangeError(`--${name} takes a whole number from ${least}, not ${String(given)}`);
+    if (Number.isSafeInteger(value) && value >= min) return value;
+    throw new RangeError(`--${name} must be an integer of at least ${min}, got ${String(given)}`);
   };
   const read: Arguments = {
     help: values.help ?? false,
     seeds: number("seeds", 100, 1),
     start: number("start", Date.now(), 0),
-    profile: profileOf(values.profile ?? "swarm").name,
+    profile: getProfile(values.profile ?? "swarm").name,
     minutes: number("minutes", 24 * 60, 1),
     workers: number("workers", availableParallelism(), 1),
     repeat: number("repeat", 3, 0),
-    // A longer timer would fire at once.
+    // setTimeout() fires immediately for longer delays.
     seedLimitMs: Math.min(2 ** 31 - 1, 1_000 * number("watchdog", 120, 1)),
     untilFailure: values["until-failure"] ?? false,
     shrinkSeconds: number(
@@ -148,7 +149,7 @@ export function readArguments(): Arguments {
     edn: values.edn ?? null,
     history: values.history ?? null,
   };
-  if (!read.help) check(read, Object.keys(values));
+  if (!read.help) validateArguments(read, Object.keys(values));
   return read;
 }
 
@@ -162,40 +163,43 @@ const forManySeeds: readonly string[] = [
   "until-failure",
 ];
 
-/** What is found out at the end of a long run costs that run. @param given - the names of the options on the command line. */
-function check(
+/**
+ * Validates the options up front, so that a long run is not lost to a mistake found at its end.
+ * @param given - the names of the options on the command line.
+ */
+function validateArguments(
   { seed, profile, plan, json, trace, view, edn, history, report, shrinkSeconds }: Arguments,
   given: readonly string[],
 ): void {
-  const idle = given.find((name) => (seed === null ? forOneSeed : forManySeeds).includes(name));
-  if (idle !== undefined)
+  const unused = given.find((name) => (seed === null ? forOneSeed : forManySeeds).includes(name));
+  if (unused !== undefined)
     throw new RangeError(
-      seed === null ? `--${idle} needs --seed` : `--${idle} does not go with --seed`,
+      seed === null ? `--${unused} requires --seed` : `--${unused} cannot be used with --seed`,
     );
   if (seed !== null && given.includes("watchdog") && report === null && shrinkSeconds === 0)
-    throw new RangeError("--watchdog goes with --seed only for --shrink or --report");
-  if (seed !== null) planOf({ seed, profile, plan });
+    throw new RangeError("--watchdog with --seed requires --shrink or --report");
+  if (seed !== null) createPlan({ seed, profile, plan });
   for (const path of [json === standardOutput ? null : json, trace, view, edn, history])
     if (path !== null) checkFile(path);
   if (report !== null) checkDirectory(resolve(report));
 }
 
-/** Leaves the file as it was, or was not. */
+/** Checks that the file is writable, without changing it or leaving a new file behind. */
 function checkFile(path: string): void {
   const wasThere = existsSync(path);
   closeSync(openSync(path, "a"));
   if (!wasThere) rmSync(path);
 }
 
-/** It is made when there is something to report. */
+/** Checks the nearest existing ancestor. The directory is created only if a seed fails. */
 function checkDirectory(path: string): void {
   if (!existsSync(path) && dirname(path) !== path) return checkDirectory(dirname(path));
   if (!statSync(path).isDirectory())
-    throw new RangeError(`--report takes a directory, and ${path} is none`);
+    throw new RangeError(`--report requires a directory, but ${path} is not one`);
   accessSync(path, constants.W_OK);
 }
 
-/** `parseArgs` knows no option whose value may be left out. */
+/** Gives a bare `--json` a value, because `parseArgs` does not support optional values. */
 function completeJson(word: string, at: number, words: readonly string[]): string {
   const next = words[at + 1];
   return word === "--json" && (next === undefined || /^-./.test(next))
@@ -207,5 +211,5 @@ function readPlan(json: string | undefined): Partial<ClusterPlan> {
   if (json === undefined) return {};
   const value: unknown = JSON.parse(json);
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
-  throw new RangeError("--plan takes a JSON object, as a failed run prints it");
+  throw new RangeError("--plan must be a JSON object, as printed by a failed run");
 }

@@ -1,48 +1,54 @@
-/** The real one, whatever fake timers a test puts in its place later. */
+/** Captured at load time, so that a test's fake timers do not replace it. */
 const { setImmediate } = globalThis;
 
-/** A run, as far as it is told of what comes through no port. */
-export interface RunEars {
-  /** A promise was rejected, and nobody has handled it. */
-  stray(reason: unknown): void;
+/** Receives the events of a run that bypass its injected dependencies. */
+export interface RunListener {
+  /** Called for an unhandled promise rejection. */
+  unhandledRejection(reason: unknown): void;
   sometimes(name: string): void;
 }
 
-/** Runs of one thread take turns, a macrotask each, and Node.js reports rejections at the end of each: whoever ran last is meant. */
-let current: RunEars | null = null;
-const running = new Set<RunEars>();
+/**
+ * The run that executed last. Runs on one thread alternate, one macrotask each, and Node.js reports
+ * unhandled rejections after each macrotask, so a rejection belongs to this run.
+ */
+let current: RunListener | null = null;
+const running = new Set<RunListener>();
 
 function report(reason: unknown): void {
-  for (const ears of current === null ? running : [current]) ears.stray(reason);
+  for (const listener of current === null ? running : [current])
+    listener.unhandledRejection(reason);
 }
 
-/** What happens from now on is this run's. */
-export function takeTurn(ears: RunEars): void {
-  current = ears;
+/** Attributes subsequent events to this run. */
+export function setCurrentRun(listener: RunListener): void {
+  current = listener;
 }
 
-/** Does a run, during which a rejection that nobody handles does not end the process. */
-export async function listening<Result>(
-  ears: RunEars,
+/**
+ * Executes `run`. Meanwhile, unhandled rejections go to `listener` instead of ending the process.
+ */
+export async function runWithListener<Result>(
+  listener: RunListener,
   run: () => Promise<Result>,
 ): Promise<Result> {
   if (running.size === 0) process.on("unhandledRejection", report);
-  running.add(ears);
-  takeTurn(ears);
+  running.add(listener);
+  setCurrentRun(listener);
   try {
     return await run();
   } finally {
-    // Those of the last events have not been reported yet.
+    // Let Node.js report the rejections of the last events.
     await new Promise((resolve) => setImmediate(resolve));
-    running.delete(ears);
-    if (current === ears) current = null;
+    running.delete(listener);
+    if (current === listener) current = null;
     if (running.size === 0) process.off("unhandledRejection", report);
   }
 }
 
 /**
- * Counts, in `reached` of the run's result, that a state machine or a workload got here: a mark that no seed hits is something that was not tested.
- * Does nothing outside of a run.
+ * Records that a state machine or workload reached this point, by incrementing `reached[name]` in
+ * the run's result. If no seed reaches a mark, that case is untested. Does nothing outside a run.
  */
 export function sometimes(name: string): void {
   current?.sometimes(name);

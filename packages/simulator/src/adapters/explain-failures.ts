@@ -1,30 +1,33 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterPlan } from "../plan/plan.js";
-import { planOf } from "../run/cluster-run.js";
+import { createPlan } from "../run/cluster-run.js";
+import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
-import { sizeOf } from "../run/size.js";
 import { type Attempt, differences, shrink } from "../runner/shrink.js";
 import type { SeedFailure } from "../runner/summary.js";
 import { type Arguments, commandName } from "./arguments.js";
-import { describeOrigin, originOf } from "./origin.js";
+import { describeCodeVersion, getCodeVersion } from "./code-version.js";
 import { SeedThread } from "./seed-thread.js";
 
-/** So many failures are made smaller; the others are only named. */
+/** Only the first failures are shrunk. */
 const maxShrunk = 3;
-/** So many runs are tried for each. */
+/** Maximum number of runs for shrinking one failure. */
 const maxAttempts = 1_000;
 
-/** One run that fails: what it says, and what repeats it. */
+/** A failing run and the command that replays it. */
 interface Case {
   readonly message: string;
   readonly replay: string;
-  /** What takes the place of what the seed draws. */
+  /** Overrides of the seed's plan. */
   readonly plan: Partial<ClusterPlan>;
   readonly configuration: ClusterPlan;
 }
 
-/** Says of each failure by which code and configuration it came about and how to repeat it, and makes the first ones smaller. */
+/**
+ * Prints the code version, configuration and replay command of each failure, shrinks the first
+ * ones, and writes the `--report` files.
+ */
 export async function explainFailures(
   failures: readonly SeedFailure[],
   options: Arguments,
@@ -32,40 +35,45 @@ export async function explainFailures(
 ): Promise<void> {
   if (failures.length === 0) return;
   const { profile, report } = options;
-  const origin = originOf(program);
+  const origin = getCodeVersion(program);
   let left = options.shrinkSeconds === 0 ? 0 : maxShrunk;
   for (const failure of failures) {
     const { seed, oracle, message } = failure;
-    const original = caseOf(seed, profile, options.plan, message);
-    // What the runner says of a run from outside, no single run says again.
+    const original = createCase(seed, profile, options.plan, message);
+    // The runner detects these failures from outside the run, so they cannot be shrunk.
     const isFromOutside = oracle === "watchdog" || oracle === "determinism";
-    say(`seed ${seed} failed: ${isFromOutside ? `${oracle}: ` : ""}${message}`);
-    say(`  code: ${describeOrigin(origin)}`);
-    say(`  configuration: ${JSON.stringify(original.configuration)}`);
-    say(`  replay: ${original.replay}`);
+    printLine(`seed ${seed} failed: ${isFromOutside ? `${oracle}: ` : ""}${message}`);
+    printLine(`  code: ${describeCodeVersion(origin)}`);
+    printLine(`  configuration: ${JSON.stringify(original.configuration)}`);
+    printLine(`  replay: ${original.replay}`);
     const shrunk =
       !isFromOutside && left-- > 0 ? await shrinkSeed(failure, original, options, program) : null;
     if (report === null) continue;
     mkdirSync(report, { recursive: true });
-    // A seed may fail in both ways.
+    // A seed can fail both inside and outside the run.
     const name = join(report, isFromOutside ? `seed-${seed}-${oracle}` : `seed-${seed}`);
     writeFileSync(
       `${name}.json`,
       `${JSON.stringify({ seed, profile, oracle, ...origin, ...original, shrunk }, null, 2)}\n`,
     );
-    say(`  report: ${name}.json`);
+    printLine(`  report: ${name}.json`);
     if (oracle !== "watchdog") await writeTrace(name, seed, shrunk ?? original, options, program);
   }
 }
 
-function say(line: string): void {
+function printLine(line: string): void {
   process.stderr.write(`${line}\n`);
 }
 
-function caseOf(seed: number, profile: string, plan: Partial<ClusterPlan>, message: string): Case {
+function createCase(
+  seed: number,
+  profile: string,
+  plan: Partial<ClusterPlan>,
+  message: string,
+): Case {
   const given = Object.keys(plan).length === 0 ? "" : ` --plan '${JSON.stringify(plan)}'`;
   const replay = `${commandName} --seed ${seed} --profile ${profile}${given}`;
-  return { message, replay, plan, configuration: planOf({ seed, profile, plan }) };
+  return { message, replay, plan, configuration: createPlan({ seed, profile, plan }) };
 }
 
 async function shrinkSeed(
@@ -95,17 +103,18 @@ async function shrinkSeed(
   );
   const result = shrunk === null ? undefined : results.get(shrunk.plan);
   if (shrunk === null || !result?.failure) return null;
-  // What was given stays, though the seed draws the same: left out, it might give way to the rest.
+  // Keep every value that the user gave, even if the seed draws the same one. Otherwise the other
+  // overrides could change it.
   const given = Object.entries(shrunk.plan).filter(([name]) => name in original.plan);
   const named = {
     ...Object.fromEntries(given),
-    ...differences(shrunk.plan, planOf({ seed, profile })),
+    ...differences(shrunk.plan, createPlan({ seed, profile })),
   };
   const plan = "tuning" in named ? { ...named, mixed: shrunk.plan.mixed } : named;
-  const smallest = caseOf(seed, profile, plan, result.failure.message);
-  say(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
-  say(`  it says: ${smallest.message.split("\n", 1)[0]}`);
-  say(`  replay: ${smallest.replay}`);
+  const smallest = createCase(seed, profile, plan, result.failure.message);
+  printLine(`  shrunk: ${describe(result)} (${shrunk.attempts} runs tried)`);
+  printLine(`  failure: ${smallest.message.split("\n", 1)[0]}`);
+  printLine(`  replay: ${smallest.replay}`);
   return smallest;
 }
 
@@ -113,7 +122,7 @@ function describe(result: ClusterRunResult): string {
   const what = Object.entries({ ...result.faults, ...result.changes }).map(
     ([kind, count]) => `${count} ${kind}`,
   );
-  return `${sizeOf(result)}, ${what.length === 0 ? "no faults" : what.join(", ")}, ${result.events} events`;
+  return `${describeSize(result)}, ${what.length === 0 ? "no faults" : what.join(", ")}, ${result.events} events`;
 }
 
 async function writeTrace(
@@ -132,6 +141,8 @@ async function writeTrace(
     view: `${name}.html`,
     edn: `${name}.edn`,
   });
-  say(typeof outcome === "string" ? `  no trace of it: ${outcome}` : `  page: ${name}.html`);
+  printLine(
+    typeof outcome === "string" ? `  no trace written: ${outcome}` : `  page: ${name}.html`,
+  );
   await thread.stop();
 }

@@ -2,17 +2,20 @@ import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { profileOf } from "../plan/profiles.js";
+import { getProfile } from "../plan/profiles.js";
 import type { ClusterRunResult } from "../run/options.js";
 import { type SimulationSummary, SummaryBuilder, summaryLine } from "../runner/summary.js";
 import { type Arguments, standardOutput } from "./arguments.js";
 import { explainFailures } from "./explain-failures.js";
 import { runPool } from "./seed-pool.js";
 
-/** A line of progress is printed so often at most, in milliseconds. */
+/** Minimum interval between progress lines. */
 const progressMs = 2_000;
 
-/** Runs a range of seeds, explains what failed, and prints the verdict. @returns whether nothing failed. */
+/**
+ * Runs a range of seeds, reports the failures and prints a summary.
+ * @returns true if all seeds passed and the required coverage was reached.
+ */
 export async function runMany(options: Arguments, program: URL): Promise<boolean> {
   const { start, seeds, profile, workers, untilFailure, seedLimitMs } = options;
   const builder = new SummaryBuilder(start);
@@ -21,7 +24,7 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   const onEnd = (result: ClusterRunResult | null): void => {
     if (result !== null && result.seed < start + options.repeat)
       hashes.set(result.seed, result.hash);
-    // Its explanation comes at the end, which may be half an hour away.
+    // Report it now: the details follow only after all seeds have run.
     if (result?.failure)
       process.stderr.write(`seed ${result.seed} fails: ${result.failure.oracle}\n`);
     if (performance.now() - shownAt < progressMs) return;
@@ -36,7 +39,7 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   await repeat(hashes, options, builder, program);
   const summary = builder.summary();
   await explainFailures(summary.failures, options, program);
-  const isComplete = judgeMarks(summary, profile);
+  const isComplete = checkCoverage(summary, profile);
   if (options.json !== null && options.json !== standardOutput)
     writeFileSync(options.json, `${JSON.stringify(summary, null, 2)}\n`);
   process.stdout.write(
@@ -45,7 +48,10 @@ export async function runMany(options: Arguments, program: URL): Promise<boolean
   return summary.failed === 0 && isComplete;
 }
 
-/** The same seeds in other processes, with another hash seed and heap: whatever differs is a leak of the real world. */
+/**
+ * Reruns seeds in a child process with a different V8 hash seed, heap size and time zone. A
+ * different hash means that the run depends on something outside the simulation.
+ */
 async function repeat(
   hashes: ReadonlyMap<number, string>,
   options: Arguments,
@@ -61,8 +67,8 @@ async function repeat(
       timeout: seedLimitMs,
       killSignal: "SIGKILL",
     } as const;
-    const child: Ended = await promisify(execFile)(process.execPath, args, limits).catch(
-      (error: Ended) => error,
+    const child: ChildResult = await promisify(execFile)(process.execPath, args, limits).catch(
+      (error: ChildResult) => error,
     );
     const other = /"hash":"([0-9a-f]+)"/.exec(child.stdout ?? "")?.[1] ?? "none";
     if (child.killed === true)
@@ -80,16 +86,17 @@ async function repeat(
   }
 }
 
-/** How a process ended. */
-interface Ended {
+/** The result of a child process. */
+interface ChildResult {
   readonly stdout?: string;
-  /** It took too long. */
+  /** True if it timed out. */
   readonly killed?: boolean;
 }
 
-/** A profile that is meant to get everywhere must have got everywhere. */
-function judgeMarks({ passed, failed, missing }: SimulationSummary, profile: string): boolean {
-  if (missing.length === 0 || passed + failed < profileOf(profile).marksFromSeeds) return true;
-  process.stderr.write(`these marks were hit by no seed: ${missing.join(", ")}\n`);
+/** Returns false if the profile requires full coverage and a mark was missed. */
+function checkCoverage({ passed, failed, missing }: SimulationSummary, profile: string): boolean {
+  if (missing.length === 0 || passed + failed < getProfile(profile).minSeedsForCoverage)
+    return true;
+  process.stderr.write(`no seed reached these coverage marks: ${missing.join(", ")}\n`);
   return false;
 }

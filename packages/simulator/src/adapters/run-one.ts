@@ -14,11 +14,11 @@ import type { ClusterRunOptions, ClusterRunResult } from "../run/options.js";
 import { renderPage } from "../viewer/page.js";
 import type { Arguments } from "./arguments.js";
 
-/** A run, and the files that it leaves, where any are asked for. */
+/** One run and its optional output files. */
 export type SingleRun = { readonly seed: number } & Pick<Arguments, "profile"> &
   Partial<Pick<Arguments, "plan" | "trace" | "view" | "edn" | "history">>;
 
-/** Does one run in this thread and writes down what was asked for. */
+/** Runs one seed on this thread and writes the requested files. */
 export async function runOne({
   seed,
   profile,

@@ -2,30 +2,31 @@ import type { ClusterRunResult } from "../run/options.js";
 import type { SummaryBuilder } from "../runner/summary.js";
 import { SeedThread } from "./seed-thread.js";
 
-/** What a pool is to do. */
+/** A range of seeds and the limits for running it. */
 export interface PoolTask {
-  /** The program whose threads serve seeds. */
+  /** The entry file of the worker threads. */
   readonly program: URL;
   readonly start: number;
   readonly seeds: number;
   readonly profile: string;
   readonly workers: number;
-  /** A seed that takes longer has hung. */
+  /** A seed that runs longer than this counts as hung. */
   readonly seedLimitMs: number;
-  /** No seed is begun after this many milliseconds; those under way come to their end. */
+  /** No new seed starts after this time. Running seeds finish. */
   readonly timeLimitMs: number;
-  /** No seed is begun once one has failed. */
+  /** Whether to start no new seed after a failure. */
   readonly untilFailure: boolean;
-  /** Told of each seed at its end. Null: it gave no result. */
+  /** Called when a seed ends, with null if it produced no result. */
   readonly onEnd: (result: ClusterRunResult | null) => void;
 }
 
-/** Runs a range of seeds on several threads, each on one seed at a time, and adds the results up. */
+/** Runs a range of seeds on several threads and adds the results to `summary`. */
 export async function runPool(task: PoolTask, summary: SummaryBuilder): Promise<void> {
-  const begun = performance.now();
+  const startedAt = performance.now();
   let next = task.start;
   const take = (): number | null => {
-    const isOver = next >= task.start + task.seeds || performance.now() - begun > task.timeLimitMs;
+    const isOver =
+      next >= task.start + task.seeds || performance.now() - startedAt > task.timeLimitMs;
     return isOver || (task.untilFailure && summary.failed > 0) ? null : next++;
   };
   await Promise.all(
@@ -35,7 +36,7 @@ export async function runPool(task: PoolTask, summary: SummaryBuilder): Promise<
   );
 }
 
-/** Keeps one thread busy; one that hangs or dies is replaced, and its seed counts as failed. */
+/** Runs seeds on one thread. If the thread hangs or dies, its seed fails and it is replaced. */
 async function runWorker(
   take: () => number | null,
   task: PoolTask,
@@ -44,13 +45,13 @@ async function runWorker(
   let thread: SeedThread | null = null;
   for (let seed = take(); seed !== null; seed = take()) {
     thread ??= new SeedThread(task.program, task.seedLimitMs);
-    const begun = performance.now();
+    const startedAt = performance.now();
     const outcome = await thread.run({ seed, profile: task.profile });
     if (typeof outcome === "string") {
       summary.addLost({ seed, oracle: "watchdog", message: outcome });
       await thread.stop();
       thread = null;
-    } else summary.add(outcome, performance.now() - begun);
+    } else summary.add(outcome, performance.now() - startedAt);
     task.onEnd(typeof outcome === "string" ? null : outcome);
   }
   await thread?.stop();

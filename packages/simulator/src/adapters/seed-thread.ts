@@ -4,8 +4,8 @@ import type { ClusterRunResult } from "../run/options.js";
 import type { SingleRun } from "./run-one.js";
 
 /**
- * All that a run allocates dies with it; with more room, it does so before anybody has to look at it. And every core has a run of its own, so none is
- * free to help with another's garbage.
+ * A run's allocations become garbage when it ends, so a large young generation avoids most tracing.
+ * Every core already has a run of its own, so parallel collection would not help.
  */
 const heapFlags = [
   "--min-semi-space-size=64",
@@ -14,26 +14,32 @@ const heapFlags = [
   "--no-concurrent-array-buffer-sweeping",
 ];
 
-/** Between two runs no object of most classes is alive. V8 would forget their shapes then, and with them all the code that it has optimised for them. */
+/**
+ * Most classes have no live instances between runs. Without these flags V8 would discard their
+ * hidden classes, and with them the optimised code.
+ */
 const codeFlags = ["--retain-maps-for-n-gc=1000000", "--no-flush-bytecode"];
 
-/** Or the buffers of every ten runs cost a full collection. V8 complains of flags that it does not know, so only where this one was tried. */
+/**
+ * Avoids a full collection about every ten runs, caused by buffers. Set only on the version where
+ * it was tested, because V8 prints an error for unknown flags.
+ */
 const bufferFlags = process.versions.node.startsWith("26.")
   ? ["--external-memory-accounted-in-global-limit"]
   : [];
 
-/** Thirty times what a run keeps alive: what grows without bound, in a run or from run to run, ends the thread, and its seed fails. */
+/** About 30 times the live heap of a run. A leak ends the thread and fails its seed. */
 const resourceLimits = { maxYoungGenerationSizeMb: 192, maxOldGenerationSizeMb: 1_024 };
 
-/** A thread that does one run at a time. */
+/** A worker thread that executes one run at a time. */
 export class SeedThread {
   readonly #worker: Worker;
   readonly #limitMs: number;
   #finish: (outcome: ClusterRunResult | string) => void = () => undefined;
 
   /**
-   * @param program - the file whose threads serve seeds.
-   * @param limitMs - a run that takes longer than this by the real clock has hung.
+   * @param program - the entry file of the thread.
+   * @param limitMs - real-time limit for one run.
    */
   constructor(program: URL, limitMs: number) {
     this.#limitMs = limitMs;
@@ -41,12 +47,12 @@ export class SeedThread {
     this.#worker = new Worker(program, { resourceLimits });
     this.#worker.on("message", (result: ClusterRunResult) => this.#finish(result));
     this.#worker.on("error", (error: Error) =>
-      this.#finish(`the thread died: ${error.stack ?? error.message}`),
+      this.#finish(`worker thread crashed: ${error.stack ?? error.message}`),
     );
-    this.#worker.on("exit", (code) => this.#finish(`the thread ended with code ${code}`));
+    this.#worker.on("exit", (code) => this.#finish(`worker thread exited with code ${code}`));
   }
 
-  /** @returns a sentence instead of a result, if there was none. */
+  /** @returns the result, or an error message if the thread hung or died. */
   run(task: SingleRun): Promise<ClusterRunResult | string> {
     return new Promise((resolve) => {
       const watchdog = setTimeout(

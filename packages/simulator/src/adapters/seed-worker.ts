@@ -1,10 +1,10 @@
 import { parentPort } from "node:worker_threads";
+import { runWithLazyStacks } from "./lazy-stacks.js";
 import { runOne, type SingleRun } from "./run-one.js";
-import { sparingStacks } from "./sparing-stacks.js";
 
-/** The life of a thread: it is sent a run, does it, answers with the result, and waits for the next. */
+/** The main loop of a worker thread: executes each run it receives and posts the result. */
 export function serveSeeds(): void {
   parentPort?.on("message", (task: SingleRun) => {
-    void sparingStacks(() => runOne(task)).then((result) => parentPort?.postMessage(result));
+    void runWithLazyStacks(() => runOne(task)).then((result) => parentPort?.postMessage(result));
   });
 }

@@ -12,7 +12,7 @@ async function main(): Promise<number> {
   try {
     options = readArguments();
   } catch (error) {
-    return refuse(error);
+    return reportUsageError(error);
   }
   if (options.help) {
     process.stdout.write(`${help}\n`);
@@ -20,11 +20,11 @@ async function main(): Promise<number> {
   }
   const { seed } = options;
   if (seed === null) return (await runMany(options, new URL(import.meta.url))) ? 0 : 1;
-  // The tuning of a plan is for the nodes to judge.
+  // The nodes validate `plan.tuning`, so a RangeError can still occur here.
   const result = await runOne({ ...options, seed }).catch((error: unknown) =>
     error instanceof RangeError ? error : Promise.reject(error),
   );
-  if (result instanceof RangeError) return refuse(result);
+  if (result instanceof RangeError) return reportUsageError(result);
   if (result.failure !== null)
     await explainFailures([{ seed, ...result.failure }], options, new URL(import.meta.url));
   if (options.json !== null && options.json !== standardOutput)
@@ -33,16 +33,16 @@ async function main(): Promise<number> {
   return result.failure === null ? 0 : 1;
 }
 
-/** @returns the exit code for bad input. */
-function refuse(error: unknown): number {
-  // Node's own messages run to several sentences.
-  const [complaint = ""] = String(error instanceof Error ? error.message : error).split(". ");
+/** Prints a usage error and returns its exit code. */
+function reportUsageError(error: unknown): number {
+  // Keep only the first sentence of the long messages from `parseArgs`.
+  const [sentence = ""] = String(error instanceof Error ? error.message : error).split(". ");
   process.stderr.write(
-    `${commandName}: ${complaint.replace(/\.$/, "")}; see "${commandName} --help".\n`,
+    `${commandName}: ${sentence.replace(/\.$/, "")}; see "${commandName} --help".\n`,
   );
   return 2;
 }
 
-// The program is its own thread file, so that one file is all there is to find.
+// This file is also the worker entry point, so a bundle needs only one file.
 if (isMainThread) process.exitCode = await main();
 else serveSeeds();

@@ -8,20 +8,23 @@ import {
 import type { World } from "@octopii/testing";
 import { chainHash } from "../oracles/entry-hash.js";
 
-/** A call that is given more time than this may outlast its client's patience, on a slow clock, and not be late. */
-const judgedTimeoutMs = 1_000;
+/**
+ * Calls with a longer timeout skip the deadline check: on a slow clock they can legitimately
+ * outlast the client's own timeout.
+ */
+const maxCheckedTimeoutMs = 1_000;
 
-/** What one operation asks of the cluster: mostly one call, but a workload may make several of them one operation. */
+/** Tracks the cluster calls of one operation. A workload may make several calls per operation. */
 export class Calls implements Replicated {
-  /** How many commands were proposed. */
+  /** Number of commands proposed. */
   proposals = 0;
-  /** Whether one of them took effect, or may have. */
+  /** Whether any command took effect or may have. */
   mayHaveHappened = false;
-  /** Whether a call was answered that promises the latest state: any but a stale read. */
+  /** Whether a call that guarantees the latest state (anything but a stale read) succeeded. */
   isFresh = false;
-  /** How many are under way. */
+  /** Number of calls in flight. */
   open = 0;
-  /** When the last call began; null while none is under way, or if it may take long. */
+  /** Start time of the last call. Null if none is in flight or if it has a long timeout. */
   openSince: number | null = null;
   readonly #cluster: Replicated;
   readonly #world: World;
@@ -34,11 +37,11 @@ export class Calls implements Replicated {
   async propose(command: Uint8Array, options?: CallOptions): Promise<Uint8Array> {
     this.proposals++;
     try {
-      const answer = await this.#timed(this.#cluster.propose(command, options), options, true);
+      const result = await this.#timed(this.#cluster.propose(command, options), options, true);
       this.mayHaveHappened = true;
-      return answer;
+      return result;
     } catch (error) {
-      if (!isRejection(error) && !isCertainFailure(error)) this.mayHaveHappened = true;
+      if (!isRejection(error) && !isDefiniteFailure(error)) this.mayHaveHappened = true;
       throw error;
     }
   }
@@ -52,20 +55,20 @@ export class Calls implements Replicated {
   }
 
   async #timed(
-    answer: Promise<Uint8Array>,
+    result: Promise<Uint8Array>,
     options: CallOptions | undefined,
     isFresh: boolean,
   ): Promise<Uint8Array> {
     this.open++;
-    this.openSince = (options?.timeoutMs ?? 0) > judgedTimeoutMs ? null : this.#world.now();
+    this.openSince = (options?.timeoutMs ?? 0) > maxCheckedTimeoutMs ? null : this.#world.now();
     try {
-      const data = await answer;
+      const data = await result;
       this.isFresh ||= isFresh;
-      // Runs in which clients were told different things are different runs.
+      // Include the response in the trace hash.
       if (data instanceof Uint8Array)
         this.#world.note(
           "clients",
-          "client:answer",
+          "client:response",
           chainHash(0, { index: 0, term: 0, kind: "command", data }),
         );
       return data;
@@ -76,6 +79,6 @@ export class Calls implements Replicated {
   }
 }
 
-/** Whether whoever failed says that nothing came of it, and nothing will. */
-export const isCertainFailure = (error: unknown): boolean =>
+/** Whether the error guarantees that the call had no effect and never will. */
+export const isDefiniteFailure = (error: unknown): boolean =>
   isCoreError(error) && error.outcome === "failed";

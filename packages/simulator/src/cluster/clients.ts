@@ -8,79 +8,85 @@ import type { Operations, Target } from "./operations.js";
 import { SessionClient, sessionTimeoutMs } from "./session-client.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
-/** A client gives up waiting after this; what it asked for may happen all the same. Longer than any call may take on a live node. */
-const patienceMs = 2_500;
-/** The same of a client that writes in sessions, and so goes on trying for longer. */
-const sessionPatienceMs = sessionTimeoutMs + 1_000;
-/** By when a remote client answers. Shorter than the patience. */
+/**
+ * How long a client waits for an operation before its outcome counts as unknown. Longer than any
+ * call may take on a running node.
+ */
+const operationTimeoutMs = 2_500;
+/** The same limit for session clients, which retry for longer. */
+const sessionOperationTimeoutMs = sessionTimeoutMs + 1_000;
+/** Request timeout of a remote client. Shorter than `operationTimeoutMs`. */
 const remoteTimeoutMs = 1_000;
-/** Between two operations of a client, on average: under faults, and when there are none left to wait for. */
+/** Mean pause between two operations of a client, during and after the fault phase. */
 const pauseMs = { underFaults: 16, afterwards: 1 };
 
-/** What clients work with. */
-export interface ClientParts<Input, Output> {
+/** The dependencies of {@link Clients}. */
+export interface ClientDependencies<Input, Output> {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly operations: Operations<Input, Output>;
-  /** Told before the plan's operations up to `number` begin. */
+  /** Called before the planned operations up to `number` start. */
   readonly onOperation: (number: number) => void;
 }
 
-/** One client: its numbers, and its connection to the cluster if it stands outside. */
+/** One client's random streams and, for a remote client, its connection. */
 interface ClientState {
   readonly random: SeededRandom;
   readonly bursts: SeededRandom;
   readonly remote: Target | null;
-  /** Its processes that wait for nothing. In a history, a process has one operation at a time. */
+  /** Idle process IDs. In a history, each process has at most one operation in flight. */
   readonly idle: number[];
 }
 
-/** Clients that use a cluster, through whichever member they find alive or over the network. */
+/** Runs the workload, either directly on a running member or over the network. */
 export class Clients<Input, Output> {
   started = 0;
-  /** Of those, the ones that the plan leaves out: they have a number, and nothing else. */
-  leftOut = 0;
-  /** Operations that belong to no client of the plan, and so cannot be left out of a run. */
-  asked = 0;
-  readonly #parts: ClientParts<Input, Output>;
+  /** Started operations that `plan.keep` omits. They only consume a number. */
+  omitted = 0;
+  /** Operations beyond the plan, such as probes. Shrinking cannot omit them. */
+  unplanned = 0;
+  readonly #deps: ClientDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
   readonly #remotes: Client[] = [];
   readonly #clients: ClientState[] = [];
-  /** Who is asked once the faults are over, each in its own process: remote clients know only the founders, who may all be gone. */
+  /**
+   * The members to call in-process after the fault phase. Remote clients are not used then: they
+   * know only the initial members, which may all have been removed.
+   */
   #healed: readonly SimulatedMember[] | null = null;
   #active = 0;
-  /** The plan's operations that are under way. */
+  /** Planned operations in flight. */
   #open = 0;
-  /** Who was elected last, until it commits; 0 for nobody. */
+  /** The newest leader until its first commit, otherwise 0. */
   #newLeader = 0;
   #limit = 0;
 
-  constructor(parts: ClientParts<Input, Output>) {
-    this.#parts = parts;
-    this.#scheduler = parts.world.scheduler();
+  constructor(deps: ClientDependencies<Input, Output>) {
+    this.#deps = deps;
+    this.#scheduler = deps.world.scheduler();
   }
 
-  /** Starts the plan's clients, who together do the plan's operations. */
+  /** Starts the clients, which share the planned operations. */
   start(): void {
-    const { clients, remoteClients } = this.#parts.plan;
+    const { clients, remoteClients } = this.#deps.plan;
     for (let number = 1; number <= clients; number++)
       this.#clients.push(this.#client(number, number <= remoteClients));
-    this.#work();
+    this.#startClients();
   }
 
-  /** Does the operations that the faults have left no time for. */
+  /** Runs the operations that were left when the fault phase ended. */
   finish(members: readonly SimulatedMember[]): void {
     this.#healed = members;
-    if (this.started < this.planned) this.#work();
+    if (this.started < this.planned) this.#startClients();
   }
 
   get planned(): number {
-    return this.#parts.plan.operations;
+    return this.#deps.plan.operations;
   }
 
-  /** No operation begins any more; those under way come to their end. */
+  /** Starts no further operations. Operations in flight finish. */
   stop(): void {
     this.#limit = this.started;
   }
@@ -89,18 +95,21 @@ export class Clients<Input, Output> {
     return this.#active === 0;
   }
 
-  /** Whoever still takes itself for the leader when the next one commits is asked at once: such a moment is short, and rarely met by chance. */
+  /**
+   * When a new leader first commits, reads from every node that still believes it is the leader.
+   * This window for stale reads is too short to hit by chance.
+   */
   observe(id: number, event: NodeEvent): void {
     if (event.type === "role" && event.role === "leader") this.#newLeader = id;
     if (event.type !== "commit" || id !== this.#newLeader) return;
     this.#newLeader = 0;
-    // Where leaders are deposed faster than questions run out, whoever waits for the last operation would wait for ever.
+    // If leaders change faster than these reads finish, the clients would never become idle.
     if (this.started >= this.#limit && !this.isDone) return;
-    const deposed = this.#parts.fleet.members.filter(
+    const deposed = this.#deps.fleet.members.filter(
       (member) => member.id !== id && member.node?.isLeader === true,
     );
     if (deposed.length > 0)
-      this.#scheduler.nextTurn(() => this.#ask(deposed, `deposed by ${id} at ${event.index}`));
+      this.#scheduler.nextTurn(() => this.#readAll(deposed, `deposed by ${id} at ${event.index}`));
   }
 
   /** Closes the remote clients. */
@@ -108,12 +117,12 @@ export class Clients<Input, Output> {
     await Promise.all(this.#remotes.map((remote) => remote.close()));
   }
 
-  /** A client on a machine of its own, that knows where all members are. */
+  /** Creates a client on its own machine, with the addresses of all members. */
   connect(name: string, random: SeededRandom): Client {
-    const process = this.#parts.world.process(name, {
+    const process = this.#deps.world.process(name, {
       identity: { name, cluster: "simulated", nodeId: null },
     });
-    const addresses = random.shuffle(this.#parts.fleet.members.map(({ address }) => address));
+    const addresses = random.shuffle(this.#deps.fleet.members.map(({ address }) => address));
     const { transport, clock, scheduler } = process;
     const timing = { requestTimeoutMs: remoteTimeoutMs, connectTimeoutMs: 500 };
     const remote = createClient(
@@ -124,17 +133,17 @@ export class Clients<Input, Output> {
     return remote;
   }
 
-  /** Asks all questions that there are, each of one of `members`. */
-  #ask(members: readonly SimulatedMember[], occasion: string): void {
-    const { world, workload, operations } = this.#parts;
-    const random = world.random.fork(occasion);
+  /** Runs each of the workload's final reads on a random one of `members`. */
+  #readAll(members: readonly SimulatedMember[], streamName: string): void {
+    const { world, workload, operations } = this.#deps;
+    const random = world.random.fork(streamName);
     for (const input of workload.finalReads?.() ?? []) {
       this.#active++;
-      this.asked++;
+      this.unplanned++;
       operations.run(
         operations.recorder.newProcess(),
         input,
-        targetAmong(members, random),
+        pickTarget(members, random),
         random,
         () => this.#active--,
       );
@@ -142,8 +151,8 @@ export class Clients<Input, Output> {
   }
 
   #client(number: number, isRemote: boolean): ClientState {
-    const random = this.#parts.world.random.fork(`client ${number}`);
-    const idle = [this.#parts.operations.recorder.newProcess()];
+    const random = this.#deps.world.random.fork(`client ${number}`);
+    const idle = [this.#deps.operations.recorder.newProcess()];
     return {
       random,
       bursts: random.fork("bursts"),
@@ -153,47 +162,53 @@ export class Clients<Input, Output> {
   }
 
   #remote(number: number, random: SeededRandom): Target {
-    const remote = this.connect(clientHostOf(number), random);
-    if (random.chance(1, 2)) return targetOf(remote);
+    const remote = this.connect(getClientHost(number), random);
+    if (random.chance(1, 2)) return createRemoteTarget(remote);
     const cluster = new SessionClient(remote, random.fork("sessions"));
-    return { cluster, member: null, patienceMs: sessionPatienceMs };
+    return { cluster, member: null, timeoutMs: sessionOperationTimeoutMs };
   }
 
-  #work(): void {
+  #startClients(): void {
     this.#limit = this.planned;
     for (const client of this.#clients) {
       this.#active++;
-      this.#later(client, 1);
+      this.#scheduleBurst(client, 1);
     }
   }
 
-  /** After a pause, `client` asks for so many operations at once. It pauses for each of them, so that bursts meet as many faults as single calls. */
-  #later(client: ClientState, wanted: number): void {
+  /**
+   * Schedules a burst of up to `wanted` operations. The pause grows with the burst size, so that
+   * bursts see as many faults per operation as single calls do.
+   */
+  #scheduleBurst(client: ClientState, wanted: number): void {
     const meanMs = wanted * (this.#healed === null ? pauseMs.underFaults : pauseMs.afterwards);
     this.#scheduler.setTimer(client.random.exponential(meanMs), () => {
       if (this.started >= this.#limit) {
         this.#active--;
         return;
       }
-      // Where no node is up, operations would be used up in no time, and show nothing.
-      if (!this.#parts.fleet.members.some(({ isStarted }) => isStarted))
-        return this.#later(client, 1);
-      // Bursts that pile up behind an election would make a history too tangled to judge.
-      const room = Math.max(1, this.#parts.plan.maxBurst - this.#open);
+      // With no node running, operations would fail immediately and test nothing.
+      if (!this.#deps.fleet.members.some(({ isStarted }) => isStarted))
+        return this.#scheduleBurst(client, 1);
+      // Bursts that pile up during an election would make the history too expensive to check.
+      const room = Math.max(1, this.#deps.plan.maxBurst - this.#open);
       this.#burst(client, Math.min(wanted, room, this.#limit - this.started));
     });
   }
 
-  /** All in one turn, and of one member. After a failure the client goes on singly, and leaves operations for better times. */
+  /**
+   * Starts `count` operations at once on one target. After a failure the next burst has size 1,
+   * which saves operations for when the cluster is available.
+   */
   #burst(client: ClientState, count: number): void {
-    const { workload, plan, operations, onOperation } = this.#parts;
+    const { workload, plan, operations, onOperation } = this.#deps;
     let left = count;
     let hasFailed = false;
     let target = this.#healed === null ? client.remote : null;
     const ended = (): void => {
       this.#open--;
       if (--left === 0)
-        this.#later(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
+        this.#scheduleBurst(client, hasFailed ? 1 : client.bursts.between(1, plan.maxBurst));
     };
     this.#open += count;
     onOperation(this.started + count);
@@ -202,11 +217,11 @@ export class Clients<Input, Output> {
       const random = client.random.fork(`operation ${number}`);
       const input = workload.next({ random, number });
       if (!isKept(plan.keep.operations, number)) {
-        this.leftOut++;
+        this.omitted++;
         ended();
         continue;
       }
-      target ??= targetAmong(this.#healed ?? this.#serving(random), random);
+      target ??= pickTarget(this.#healed ?? this.#serving(random), random);
       operations.run(
         client.idle.pop() ?? operations.recorder.newProcess(),
         input,
@@ -221,9 +236,12 @@ export class Clients<Input, Output> {
     }
   }
 
-  /** Mostly those who are members as far as they know themselves; now and then whoever lives; and those who all believe that they lead. */
+  /**
+   * Returns the candidate targets: usually the nodes that consider themselves members, sometimes
+   * all running nodes, and preferably the leaders if there are several.
+   */
   #serving(random: SeededRandom): readonly SimulatedMember[] {
-    const alive = this.#parts.fleet.members.filter(({ node }) => node !== null);
+    const alive = this.#deps.fleet.members.filter(({ node }) => node !== null);
     const serving = alive.filter(({ id, node }) => {
       const status = node?.status();
       return (
@@ -232,26 +250,30 @@ export class Clients<Input, Output> {
         status.members.some((member) => member.id === id)
       );
     });
-    // One of them is mistaken, and must not be believed.
+    // At least one of several leaders is deposed and could serve stale reads.
     const leading = serving.filter(({ node }) => node?.isLeader === true);
     if (leading.length > 1 && random.chance(2, 3)) return leading;
     return serving.length === 0 || random.chance(1, 20) ? alive : serving;
   }
 }
 
-/** The machine of one of the plan's remote clients, counted from 1. */
-export const clientHostOf = (number: number): string => `c${number}`;
+/** Returns the host name of a remote client. Numbers start at 1. */
+export const getClientHost = (number: number): string => `c${number}`;
 
-/** Asks over the network. */
-export const targetOf = (cluster: Client): Target => ({ cluster, member: null, patienceMs });
+/** Creates a target that is called over the network. */
+export const createRemoteTarget = (cluster: Client): Target => ({
+  cluster,
+  member: null,
+  timeoutMs: operationTimeoutMs,
+});
 
-/** Asks one of `members` in its own process; null if there is none, or if it is dead. */
-export function targetAmong(
+/** Picks one of `members` to call in-process. Returns null if there is none or it is down. */
+export function pickTarget(
   members: readonly SimulatedMember[],
   random: SeededRandom,
 ): Target | null {
   const member = members.length === 0 ? null : random.pick(members);
   return member === null || member.node === null
     ? null
-    : { cluster: member.node, member, patienceMs };
+    : { cluster: member.node, member, timeoutMs: operationTimeoutMs };
 }

@@ -3,42 +3,48 @@ import type { SeededRandom, World } from "@octopii/testing";
 import { drawLimits } from "../plan/draw.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import {
-  addressOf,
-  foundingMembers,
+  createInitialMembers,
+  getAddress,
   type MemberObserver,
   type MemberSetup,
   SimulatedMember,
 } from "./simulated-member.js";
 
-/** What all machines of a fleet are made with. */
-export interface FleetParts {
+/** The dependencies shared by all machines of a {@link Fleet}. */
+export interface FleetDependencies {
   readonly world: World;
   readonly plan: ClusterPlan;
   readonly stateMachine: () => StateMachine;
   readonly observer: MemberObserver;
 }
 
-/** All machines of a simulated cluster: the founders', and those that were set up to join it. Ids are never used again. */
+/**
+ * All machines of a simulated cluster: the initial members and those started later to join it. IDs
+ * are never reused.
+ */
 export class Fleet {
-  /** In the order of their ids. It grows. */
+  /** Ordered by ID. Grows as machines are added. */
   readonly members: readonly SimulatedMember[];
   readonly #members: SimulatedMember[];
-  readonly #parts: FleetParts;
+  readonly #deps: FleetDependencies;
   readonly #random: SeededRandom;
 
-  constructor(parts: FleetParts) {
-    this.#parts = parts;
-    this.#random = parts.world.random.fork("fleet");
-    const founders = foundingMembers(parts.plan.nodes);
-    this.#members = founders.map(({ id }) => this.#make(id, { members: founders }));
+  constructor(deps: FleetDependencies) {
+    this.#deps = deps;
+    this.#random = deps.world.random.fork("fleet");
+    const initialMembers = createInitialMembers(deps.plan.nodes);
+    this.#members = initialMembers.map(({ id }) => this.#make(id, { members: initialMembers }));
     this.members = this.#members;
   }
 
-  /** A new machine, with an empty disk, that waits to be added. @param known - whom it is told of. */
+  /**
+   * Starts a new machine with an empty disk, which waits to be added to the cluster.
+   * @param known - the members that it is configured with.
+   */
   join(known: readonly Member[]): SimulatedMember {
     const id = this.#members.length + 1;
     const member = this.#make(id, {
-      members: [...known, { id, address: addressOf(id) }],
+      members: [...known, { id, address: getAddress(id) }],
       join: true,
     });
     this.#members.push(member);
@@ -51,7 +57,7 @@ export class Fleet {
     return this.#members[id - 1];
   }
 
-  /** The node that leads, as far as anybody thinks so; the one of the latest term if several do. */
+  /** Returns the running node that considers itself leader, choosing the highest term. */
   leader(): { member: SimulatedMember; status: NodeStatus } | null {
     let newest: { member: SimulatedMember; status: NodeStatus } | null = null;
     for (const member of this.#members) {
@@ -64,12 +70,12 @@ export class Fleet {
   }
 
   #make(id: number, setup: Pick<MemberSetup, "members" | "join">): SimulatedMember {
-    const { world, plan, stateMachine, observer } = this.#parts;
+    const { world, plan, stateMachine, observer } = this.#deps;
     const random = this.#random.fork(String(id));
     const electionDelayTicks = random.pick(plan.electionDelays);
     const own = plan.mixed ? drawLimits(random.fork("limits")) : {};
     const { electionTicks, leaseReads } = plan.tuning;
-    // Leases rest on timeouts that are the same everywhere.
+    // Leases require the same election timeout on every node.
     const isSlow =
       plan.mixed && !leaseReads && electionTicks !== undefined && random.fork("pace").chance(1, 3);
     const timeouts = { electionDelayTicks, ...(isSlow && { electionTicks: 2 * electionTicks }) };

@@ -7,266 +7,281 @@ import {
 } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
+import { formatValue } from "../linearizability/format-value.js";
 import {
   createHistoryRecorder,
   type HistoryEvent,
   type HistoryRecorder,
 } from "../linearizability/index.js";
-import { textOf } from "../linearizability/text-of.js";
-import { OracleViolation, stackOf } from "../oracles/violation.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
 import type { WriteLedger } from "../oracles/write-ledger.js";
 import type { ClusterPlan } from "../plan/plan.js";
 import type { Workload } from "../service/service.js";
 import type { ServiceGuard } from "../service/service-guard.js";
-import { Calls, isCertainFailure } from "./calls.js";
+import { Calls, isDefiniteFailure } from "./calls.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
-/** What operations are made and judged with. */
-export interface OperationParts<Input, Output> {
+/** The dependencies of {@link Operations}. */
+export interface OperationDependencies<Input, Output> {
   readonly seed: number;
   readonly world: World;
   readonly plan: ClusterPlan;
   readonly workload: Workload<Input, Output>;
   readonly ledger: WriteLedger;
   readonly guard?: ServiceGuard | undefined;
-  /** The highest index that anybody has committed. */
+  /** The highest index that any node has committed. */
   readonly committedIndex: () => number;
   readonly violate: (oracle: string, message: string) => void;
-  /** The same for what another oracle has thrown. */
+  /** Records a violation that another oracle has thrown. */
   readonly record: (violation: OracleViolation) => void;
-  /** Told of each call and each ending, where the run is traced. */
+  /** Called for each invocation and completion. Set only in traced runs. */
   readonly onCall?:
     | ((event: HistoryEvent<Input, Output>, target: Target | null) => void)
     | undefined;
 }
 
-/** Whom one operation is asked of. `member` is null for a client on a machine of its own. */
+/** Where an operation is sent. `member` is null for a remote client. */
 export interface Target {
   readonly cluster: Replicated;
   readonly member: SimulatedMember | null;
-  readonly patienceMs: number;
+  readonly timeoutMs: number;
 }
 
-/** How an operation ended. `refused`: by the state machine, which is an answer; `failed`: it never happened; `unknown`: nobody knows. */
-export interface Ending {
-  /** Who goes on in the client's place. */
+/**
+ * How an operation ended: `rejected` by the state machine (a valid result), `failed` without
+ * effect, or with an `unknown` outcome.
+ */
+export interface Completion {
+  /** The process ID for the client's next operation. */
   readonly process: number;
-  readonly outcome: "ok" | "refused" | "failed" | "unknown";
-  /** What the client was told; empty for a success. */
+  readonly outcome: "ok" | "rejected" | "failed" | "unknown";
+  /** The error message. Empty on success. */
   readonly why: string;
-  /** Whether it succeeded and proposed something, rather than only read. */
+  /** Whether it succeeded and proposed a command. */
   readonly hasWritten: boolean;
 }
 
-/** Every operation that anybody asks of a cluster: written down, timed, and held against what else is known. */
+/** Runs client operations, records them in the history, and checks deadlines and freshness. */
 export class Operations<Input, Output> {
   readonly recorder: HistoryRecorder<Input, Output>;
   acknowledged = 0;
-  /** Operations that proposed something, whatever came of it. */
+  /** Operations that proposed a command, with any outcome. */
   #proposing = 0;
-  /** Of those, the ones that succeeded. */
+  /** Operations that proposed a command and succeeded. */
   #written = 0;
-  #lastRefusal = "nobody answered";
-  /** The first refusal that the model was not told of. */
-  #unjudged: string | null = null;
-  readonly #parts: OperationParts<Input, Output>;
+  #lastRejection = "no response";
+  /** The first rejection that was not passed to the model. */
+  #unmodeledRejection: string | null = null;
+  readonly #deps: OperationDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
 
-  constructor(parts: OperationParts<Input, Output>) {
-    this.#parts = parts;
-    this.#scheduler = parts.world.scheduler();
-    this.recorder = createHistoryRecorder<Input, Output>({ clock: parts.world.clock() });
+  constructor(deps: OperationDependencies<Input, Output>) {
+    this.#deps = deps;
+    this.#scheduler = deps.world.scheduler();
+    this.recorder = createHistoryRecorder<Input, Output>({ clock: deps.world.clock() });
   }
 
-  /** One operation, from its call to its answer or the end of the client's patience, whichever comes first. `target` is null if nobody is alive. */
+  /** Runs one operation until it completes or times out. `target` is null if no node is running. */
   run(
     process: number,
     input: Input,
     target: Target | null,
     random: SeededRandom,
-    then: (ending: Ending) => void,
+    then: (completion: Completion) => void,
   ): void {
-    const { workload, world } = this.#parts;
+    const { workload, world } = this.#deps;
     this.recorder.invoke(process, input);
-    this.#tell(target);
+    this.#trace(target);
     if (target === null) {
-      const ending = this.#failed(process, input, "no member is alive");
-      this.#tell(target);
-      return then(ending);
+      const completion = this.#recordFailure(process, input, "no member is running");
+      this.#trace(target);
+      return then(completion);
     }
-    const committedIndex = this.#parts.committedIndex();
-    const calls = new Calls(this.#parts.guard?.cluster(target.cluster) ?? target.cluster, world);
+    const committedIndex = this.#deps.committedIndex();
+    const calls = new Calls(this.#deps.guard?.cluster(target.cluster) ?? target.cluster, world);
     let over = false;
-    const finish = (record: () => Ending): void => {
+    const finish = (record: () => Completion): void => {
       if (over) return;
       over = true;
       timer.cancel();
-      target.member?.mourners.delete(mourn);
-      const ending = record();
-      this.#tell(target);
-      this.#tally(ending, calls);
-      then(ending);
+      target.member?.exitListeners.delete(onExit);
+      const completion = record();
+      this.#trace(target);
+      this.#tally(completion, calls);
+      then(completion);
     };
-    const timer = this.#scheduler.setTimer(target.patienceMs, () => {
-      this.#checkSettled(target, input, calls);
-      finish(() => this.#unknown(process, "no answer"));
+    const timer = this.#scheduler.setTimer(target.timeoutMs, () => {
+      this.#checkDeadline(target, input, calls);
+      finish(() => this.#recordUnknown(process, "no response"));
     });
-    // No answer comes from the dead, but one may be on its way in this very turn.
-    const mourn = (): void =>
-      void this.#scheduler.nextTurn(() => finish(() => this.#unknown(process, "its process died")));
-    target.member?.mourners.add(mourn);
+    // A dead process cannot respond, but a response may already be pending in this turn.
+    const onExit = (): void =>
+      void this.#scheduler.nextTurn(() =>
+        finish(() => this.#recordUnknown(process, "its process died")),
+      );
+    target.member?.exitListeners.add(onExit);
     const consistency = this.#consistency(random);
     const call = async (): Promise<Output> => workload.call(calls, input, consistency);
     call().then(
       (output) =>
         finish(() => {
           if (calls.isFresh) this.#checkFresh(target.member, input, committedIndex);
-          return this.#succeeded(process, input, output, calls);
+          return this.#recordSuccess(process, input, output, calls);
         }),
-      (error: unknown) => finish(() => this.#endedBy(error, process, input, calls)),
+      (error: unknown) => finish(() => this.#recordError(error, process, input, calls)),
     );
   }
 
-  /** Where nothing succeeds, nothing is shown. @throws {OracleViolation} if no operation was acknowledged, or no write of a workload that writes. */
-  checkWorth(): void {
-    const hasWritten = this.#written > 0 || this.#parts.guard?.hasAccepted === true;
+  /**
+   * Fails a run in which nothing succeeded, because it tests nothing.
+   * @throws {OracleViolation} if no operation was acknowledged, or if every write failed.
+   */
+  checkAnySucceeded(): void {
+    const hasWritten = this.#written > 0 || this.#deps.guard?.hasAccepted === true;
     if (this.acknowledged > 0 && (hasWritten || this.#proposing === 0)) return;
     const what = this.acknowledged === 0 ? "operation" : "write";
     throw new OracleViolation(
       "nothing acknowledged",
-      `no ${what} ever succeeded, so this run shows nothing: ${this.#lastRefusal}`,
+      `no ${what} succeeded, so this run tested nothing: ${this.#lastRejection}`,
     );
   }
 
-  /** Tells of what was recorded last. */
-  #tell(target: Target | null): void {
-    this.#parts.onCall?.(this.recorder.events.at(-1) as HistoryEvent<Input, Output>, target);
+  /** Traces the most recent history event. */
+  #trace(target: Target | null): void {
+    this.#deps.onCall?.(this.recorder.events.at(-1) as HistoryEvent<Input, Output>, target);
   }
 
-  /** Who refuses whatever it likes is linearizable, unless the model hears of it. @throws {OracleViolation} if there is one, and it has not. */
-  checkRefusals(): void {
-    if (this.#unjudged === null || this.#parts.workload.model === undefined) return;
+  /**
+   * Rejected operations are omitted from the history, so a state machine that rejects arbitrarily
+   * would pass as linearizable.
+   * @throws {OracleViolation} if the workload has a model and a rejection was not passed to it.
+   */
+  checkRejections(): void {
+    if (this.#unmodeledRejection === null || this.#deps.workload.model === undefined) return;
     const advice =
-      "if that may be, give the workload an outputOfRefusal, so that its model can judge when";
-    throw new OracleViolation("refusal", `${this.#unjudged}; ${advice}`);
+      "if this is expected, add rejectionToOutput() to the workload so that its model can check it";
+    throw new OracleViolation("unmodeled rejection", `${this.#unmodeledRejection}; ${advice}`);
   }
 
-  #tally({ outcome, why, hasWritten }: Ending, { proposals }: Calls): void {
+  #tally({ outcome, why, hasWritten }: Completion, { proposals }: Calls): void {
     if (proposals > 0) this.#proposing++;
     if (hasWritten) this.#written++;
-    if (outcome === "refused") this.#lastRefusal = why;
+    if (outcome === "rejected") this.#lastRejection = why;
   }
 
-  #endedBy(error: unknown, process: number, input: Input, calls: Calls): Ending {
-    // There are too few for any to be forgotten, and none is closed that is still written in.
+  #recordError(error: unknown, process: number, input: Input, calls: Calls): Completion {
+    // A run has too few sessions for eviction, and never closes one that is in use.
     if (isCoreError(error, "OCTOPII_CORE_SESSION_EXPIRED"))
-      this.#parts.violate("session", `the session of process ${process} is gone: ${error.message}`);
-    // That nobody knows what came of it is for the cluster to say; whatever else is thrown is a mistake, and would hide behind it.
+      this.#deps.violate("session", `the session of process ${process} expired: ${error.message}`);
+    // Any other error is a bug in the workload and must not pass as an unknown outcome.
     if (!isRejection(error) && !isCoreError(error))
-      this.#parts.violate(
+      this.#deps.violate(
         "error",
-        `seed ${this.#parts.seed}: the workload's call for ${show(input)} threw what no cluster throws: ${stackOf(error)}`,
+        `seed ${this.#deps.seed}: workload.call() for ${show(input)} threw an error that is neither a CoreError nor a Rejection: ${getStack(error)}`,
       );
-    if (calls.mayHaveHappened) return this.#unknown(process, String(error));
-    if (isRejection(error)) return this.#rejected(process, input, error);
-    return isCertainFailure(error)
-      ? this.#failed(process, input, String(error))
-      : this.#unknown(process, String(error));
+    if (calls.mayHaveHappened) return this.#recordUnknown(process, String(error));
+    if (isRejection(error)) return this.#recordRejection(process, input, error);
+    return isDefiniteFailure(error)
+      ? this.#recordFailure(process, input, String(error))
+      : this.#recordUnknown(process, String(error));
   }
 
-  /** A call on a node that ran all the while has a deadline, and settles by it, whatever happens elsewhere. */
-  #checkSettled({ member, patienceMs }: Target, input: Input, { open, openSince }: Calls): void {
-    const { world, violate } = this.#parts;
+  /** Checks that a call on a node that kept running settled by its deadline. */
+  #checkDeadline({ member, timeoutMs }: Target, input: Input, { open, openSince }: Calls): void {
+    const { world, violate } = this.#deps;
     if (open === 0)
       violate(
         "real time",
-        `the workload's call for ${show(input)} waits for something that is not simulated; await only the cluster there`,
+        `workload.call() for ${show(input)} awaits something outside the simulation; await only calls to the cluster`,
       );
-    // What an operation asked for later than at its beginning is not late yet; a millisecond is for rounding.
-    if (openSince === null || world.now() - openSince < patienceMs - 1) return;
+    // A later call of the same operation is not overdue yet. Allow 1 ms for rounding.
+    if (openSince === null || world.now() - openSince < timeoutMs - 1) return;
     if (member?.undisturbedSince(openSince) ?? true)
       violate(
-        "settle",
-        `${show(input)} on ${member?.host ?? "a remote client"} did not settle, though the node ran all the while`,
+        "deadline",
+        `${show(input)} on ${member?.host ?? "a remote client"} missed its deadline although the node kept running`,
       );
   }
 
-  /** Whoever answers has applied all that anybody had committed when it was asked, whether this question's answer rests on that or not. */
+  /**
+   * Checks that the responding node has applied everything that was committed before the call, even
+   * if the response does not depend on it.
+   */
   #checkFresh(member: SimulatedMember | null, input: Input, committedIndex: number): void {
     const appliedIndex = member?.node?.status().appliedIndex ?? committedIndex;
     if (appliedIndex >= committedIndex) return;
-    const what = `${show(input)} was answered by ${member?.host} as of entry ${appliedIndex}`;
-    this.#parts.violate(
+    const what = `${member?.host} responded to ${show(input)} at applied index ${appliedIndex}`;
+    this.#deps.violate(
       "freshness",
-      `${what}, though ${committedIndex} had been committed before it was asked`,
+      `${what}, but index ${committedIndex} was committed before the call`,
     );
   }
 
   #consistency(random: SeededRandom): Consistency {
-    const mayUseLeases = this.#parts.plan.tuning.leaseReads ?? false;
+    const mayUseLeases = this.#deps.plan.tuning.leaseReads ?? false;
     return mayUseLeases && random.chance(2, 3) ? "lease" : "linearizable";
   }
 
-  #succeeded(process: number, input: Input, output: Output, { proposals }: Calls): Ending {
-    if (output === undefined && this.#parts.workload.model !== undefined)
-      this.#parts.violate(
+  #recordSuccess(process: number, input: Input, output: Output, { proposals }: Calls): Completion {
+    if (output === undefined && this.#deps.workload.model !== undefined)
+      this.#deps.violate(
         "error",
-        `the workload's call for ${show(input)} gave undefined, which a model takes for any answer; give null for nothing`,
+        `workload.call() for ${show(input)} returned undefined, which a model treats as an unknown result; return null instead`,
       );
     this.acknowledged++;
-    this.#parts.ledger.acknowledged(this.#markOf(input));
+    this.#deps.ledger.acknowledged(this.#getWriteId(input));
     this.recorder.ok(process, output);
-    this.#parts.world.note(`client${process}`, "client:ok", this.acknowledged);
+    this.#deps.world.note(`client${process}`, "client:ok", this.acknowledged);
     return { process, outcome: "ok", why: "", hasWritten: proposals > 0 };
   }
 
-  #failed(process: number, input: Input, why: string): Ending {
+  #recordFailure(process: number, input: Input, why: string): Completion {
     try {
-      this.#parts.ledger.failed(this.#markOf(input));
+      this.#deps.ledger.failed(this.#getWriteId(input));
     } catch (error) {
-      // Thrown on from here it would reach nobody but the process.
+      // A rethrow here would only surface as an unhandled rejection.
       if (!(error instanceof OracleViolation)) throw error;
-      this.#parts.record(error);
+      this.#deps.record(error);
     }
-    return { ...this.#refused(process, why), outcome: "failed" };
+    return { ...this.#recordNoEffect(process, why), outcome: "failed" };
   }
 
-  /** The state machine said no: an answer like any other, if the workload can put it as one. */
-  #rejected(process: number, input: Input, rejection: Rejection): Ending {
+  /** Records a rejection as a normal output if the workload can convert it to one. */
+  #recordRejection(process: number, input: Input, rejection: Rejection): Completion {
     const why = String(rejection);
-    const output = this.#parts.workload.outputOfRefusal?.(input, rejection);
+    const output = this.#deps.workload.rejectionToOutput?.(input, rejection);
     if (output === undefined) {
-      this.#unjudged ??= `${show(input)} was refused (${why})`;
-      return this.#refused(process, why);
+      this.#unmodeledRejection ??= `${show(input)} was rejected (${why})`;
+      return this.#recordNoEffect(process, why);
     }
     this.recorder.ok(process, output);
-    this.#parts.world.note(`client${process}`, "client:fail", why);
-    return { process, outcome: "refused", why, hasWritten: false };
+    this.#deps.world.note(`client${process}`, "client:fail", why);
+    return { process, outcome: "rejected", why, hasWritten: false };
   }
 
-  /** It had no effect, though the state machine may have seen it: to refuse a command is to apply it. */
-  #refused(process: number, why: string): Ending {
+  /** Records an operation without effect. A rejected command still counts as applied. */
+  #recordNoEffect(process: number, why: string): Completion {
     this.recorder.fail(process, why);
-    this.#parts.world.note(`client${process}`, "client:fail", why);
-    return { process, outcome: "refused", why, hasWritten: false };
+    this.#deps.world.note(`client${process}`, "client:fail", why);
+    return { process, outcome: "rejected", why, hasWritten: false };
   }
 
-  #unknown(process: number, why: string): Ending {
+  #recordUnknown(process: number, why: string): Completion {
     this.recorder.info(process, why);
-    this.#parts.world.note(`client${process}`, "client:unknown", why);
+    this.#deps.world.note(`client${process}`, "client:unknown", why);
     return { process: this.recorder.newProcess(), outcome: "unknown", why, hasWritten: false };
   }
 
-  #markOf(input: Input): string | null {
-    return this.#parts.workload.markOfInput?.(input) ?? null;
+  #getWriteId(input: Input): string | null {
+    return this.#deps.workload.getInputWriteId?.(input) ?? null;
   }
 }
 
-/** So much of an input is shown, in characters. */
+/** Maximum number of characters shown of a value. */
 const maxShown = 200;
 
-/** An input in a sentence. */
+/** Formats a value for a message, truncating it if it is long. */
 export function show(input: unknown): string {
-  const text = textOf(input);
+  const text = formatValue(input);
   return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
 }

@@ -2,59 +2,63 @@ import type { Client } from "@octopii/core";
 import type { Scheduler } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
 import type { Workload } from "../service/service.js";
-import { type Clients, targetAmong, targetOf } from "./clients.js";
-import { type Ending, type Operations, show, type Target } from "./operations.js";
+import { type Clients, createRemoteTarget, pickTarget } from "./clients.js";
+import { type Completion, type Operations, show, type Target } from "./operations.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
-/** What failed is asked for again after this long, on average. */
+/** Mean delay before a retry. */
 const retryMs = 50;
-/** A workload that has written nothing in so many operations, all of them answered, need not write. */
+/** After this many consecutive responses without a write, the workload counts as read-only. */
 const maxReads = 100;
 
-/** What a probe works with. */
-export interface ProbeParts<Input, Output> {
+/** The dependencies of a {@link ServiceProbe}. */
+export interface ProbeDependencies<Input, Output> {
   readonly world: World;
   readonly workload: Workload<Input, Output>;
   readonly operations: Operations<Input, Output>;
   readonly clients: Clients<Input, Output>;
 }
 
-/** Something that a healed cluster has to serve. */
-interface Demand {
+/** A request that a healed cluster must serve. */
+interface ProbeRequest {
   readonly what: string;
-  /** Whoever is asked for it, each time anew: a node may have been started again. */
+  /** Evaluated for each attempt, because the node may have restarted. */
   readonly target: () => Target | null;
-  /** What came of the last try. */
+  /** The error of the last attempt. */
   why: string;
 }
 
 /**
- * Holds a healed cluster to what it is there for: a leader and equal replicas are worth nothing if nobody is served. Something is written, and
- * then everything is read, each through one member or over the network, again and again until it is done.
+ * Checks that a healed cluster serves clients, which convergence alone does not prove. Performs one
+ * write and then all final reads, each on one member or over the network, retrying until they
+ * succeed.
  */
 export class ServiceProbe<Input, Output> {
-  readonly #parts: ProbeParts<Input, Output>;
+  readonly #deps: ProbeDependencies<Input, Output>;
   readonly #scheduler: Scheduler;
-  readonly #unserved = new Set<Demand>();
+  readonly #unserved = new Set<ProbeRequest>();
   #remote: Client | null = null;
   #draws = 0;
 
-  constructor(parts: ProbeParts<Input, Output>) {
-    this.#parts = parts;
-    this.#scheduler = parts.world.scheduler();
+  constructor(deps: ProbeDependencies<Input, Output>) {
+    this.#deps = deps;
+    this.#scheduler = deps.world.scheduler();
   }
 
-  /** @param members - who must serve everything. */
-  start(members: readonly SimulatedMember[], occasion: string): void {
-    const random = this.#parts.world.random.fork(occasion);
-    this.#remote ??= this.#parts.clients.connect("probe", random);
-    this.#write(this.#demand("a write", members, random), random, () => {
-      for (const input of this.#parts.workload.finalReads?.() ?? [])
-        this.#read(this.#demand(show(input), members, random), input, random);
+  /**
+   * @param members - the members that must serve requests.
+   * @param streamName - names the random stream, so changing it changes what a seed does.
+   */
+  start(members: readonly SimulatedMember[], streamName: string): void {
+    const random = this.#deps.world.random.fork(streamName);
+    this.#remote ??= this.#deps.clients.connect("probe", random);
+    this.#write(this.#createRequest("a write", members, random), random, () => {
+      for (const input of this.#deps.workload.finalReads?.() ?? [])
+        this.#read(this.#createRequest(show(input), members, random), input, random);
     });
   }
 
-  /** Asks no more for what is not served yet. */
+  /** Stops retrying. */
   stop(): void {
     this.#unserved.clear();
   }
@@ -63,55 +67,72 @@ export class ServiceProbe<Input, Output> {
     return this.#unserved.size === 0;
   }
 
-  /** What is not served, for people. */
-  get complaint(): string {
+  /** The pending requests and their last errors, for a failure message. */
+  get pendingSummary(): string {
     return [...this.#unserved].map(({ what, why }) => `${what} (${why})`).join(", ");
   }
 
-  #demand(what: string, members: readonly SimulatedMember[], random: SeededRandom): Demand {
+  #createRequest(
+    what: string,
+    members: readonly SimulatedMember[],
+    random: SeededRandom,
+  ): ProbeRequest {
     const remote = this.#remote;
     const member = remote !== null && random.chance(1, 2) ? null : random.pick(members);
     const where = member === null ? "over the network" : `through ${member.host}`;
     const target = (): Target | null =>
-      member === null ? remote && targetOf(remote) : targetAmong([member], random);
-    const demand = { what: `${what} ${where}`, target, why: "no answer" };
-    this.#unserved.add(demand);
-    return demand;
+      member === null ? remote && createRemoteTarget(remote) : pickTarget([member], random);
+    const request = { what: `${what} ${where}`, target, why: "no response" };
+    this.#unserved.add(request);
+    return request;
   }
 
-  /** Each try is an operation of its own: what failed may happen yet, and must not happen twice. */
-  #write(demand: Demand, random: SeededRandom, then: () => void): void {
-    const { workload, clients } = this.#parts;
+  /**
+   * Each attempt is a new operation: an earlier one may still take effect and must not be repeated.
+   */
+  #write(request: ProbeRequest, random: SeededRandom, then: () => void): void {
+    const { workload, clients } = this.#deps;
     let reads = 0;
     const write = (): void => {
       const number = clients.planned + ++this.#draws;
       const input = workload.next({ random: random.fork(`write ${number}`), number });
-      this.#ask(demand, input, random, (ending) => {
-        reads = isAnswer(ending) ? reads + 1 : 0;
-        if (!ending.hasWritten && reads < maxReads)
+      this.#send(request, input, random, (completion) => {
+        reads = isResponse(completion) ? reads + 1 : 0;
+        if (!completion.hasWritten && reads < maxReads)
           return this.#later(reads > 0 ? 0 : retryMs, random, write);
-        this.#unserved.delete(demand);
+        this.#unserved.delete(request);
         then();
       });
     };
     write();
   }
 
-  #read(demand: Demand, input: Input, random: SeededRandom): void {
-    this.#ask(demand, input, random, (ending) => {
-      if (isAnswer(ending)) this.#unserved.delete(demand);
-      else this.#later(retryMs, random, () => this.#read(demand, input, random));
+  #read(request: ProbeRequest, input: Input, random: SeededRandom): void {
+    this.#send(request, input, random, (completion) => {
+      if (isResponse(completion)) this.#unserved.delete(request);
+      else this.#later(retryMs, random, () => this.#read(request, input, random));
     });
   }
 
-  #ask(demand: Demand, input: Input, random: SeededRandom, then: (ending: Ending) => void): void {
-    const { operations, clients } = this.#parts;
-    if (!this.#unserved.has(demand)) return;
-    clients.asked++;
-    operations.run(operations.recorder.newProcess(), input, demand.target(), random, (ending) => {
-      if (!isAnswer(ending)) demand.why = ending.why;
-      if (this.#unserved.has(demand)) then(ending);
-    });
+  #send(
+    request: ProbeRequest,
+    input: Input,
+    random: SeededRandom,
+    then: (completion: Completion) => void,
+  ): void {
+    const { operations, clients } = this.#deps;
+    if (!this.#unserved.has(request)) return;
+    clients.unplanned++;
+    operations.run(
+      operations.recorder.newProcess(),
+      input,
+      request.target(),
+      random,
+      (completion) => {
+        if (!isResponse(completion)) request.why = completion.why;
+        if (this.#unserved.has(request)) then(completion);
+      },
+    );
   }
 
   #later(meanMs: number, random: SeededRandom, work: () => void): void {
@@ -119,5 +140,5 @@ export class ServiceProbe<Input, Output> {
   }
 }
 
-/** A state machine that refuses something has been asked. */
-const isAnswer = ({ outcome }: Ending): boolean => outcome === "ok" || outcome === "refused";
+/** A rejection counts as a response, because the state machine handled the request. */
+const isResponse = ({ outcome }: Completion): boolean => outcome === "ok" || outcome === "rejected";

@@ -8,12 +8,13 @@ import {
 } from "@octopii/core";
 import type { SeededRandom } from "@octopii/testing";
 
-/** By when a command of a session has an answer: time for several sendings, the first of which gives up after a second. */
+/** Deadline of a session command. Leaves time for retries after a first attempt of one second. */
 export const sessionTimeoutMs = 4_000;
 
 /**
- * A client on a machine of its own that writes in sessions: what is in doubt is sent again, to whichever member answers, and must be applied
- * once all the same. Now and then it closes its session and opens another.
+ * A remote client that writes through sessions. It resends commands with an unknown outcome,
+ * possibly to another member, and they must still be applied exactly once. It occasionally closes
+ * its session and opens a new one.
  */
 export class SessionClient implements Replicated {
   readonly #client: Client;
@@ -30,19 +31,19 @@ export class SessionClient implements Replicated {
     this.#proposing++;
     try {
       const session = await this.#open();
-      const answer = await this.#proposeIn(session, command, options);
+      const result = await this.#proposeIn(session, command, options);
       if (this.#proposing === 1 && this.#random.chance(1, 10)) {
         this.#session = null;
-        // Nobody waits for it: a session that is not closed goes as others come.
+        // Not awaited: a session that fails to close is evicted eventually.
         session.close().catch(() => undefined);
       }
-      return answer;
+      return result;
     } finally {
       this.#proposing--;
     }
   }
 
-  /** One call in half of the time, or two in a quarter each: the second goes on with the doubt in which the first has left us. */
+  /** Makes either one call, or two shorter calls of which the second retries with `again`. */
   async #proposeIn(
     session: Session,
     command: Uint8Array,

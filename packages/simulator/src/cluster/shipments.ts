@@ -6,51 +6,57 @@ import type { ClusterPlan } from "../plan/plan.js";
 import type { Fleet } from "./fleet.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
-/** Where members keep what they are sent. */
+/** Where members store received files. */
 const inboxDirectory = "/inbox";
-/** From nothing to several chunks. */
+/** File sizes in bytes, from empty to several chunks. */
 const sizes = [0, 100, 5_000, 20_000];
 
-/** What shipments work with. */
-export interface ShipmentParts {
+/** The dependencies of {@link Shipments}. */
+export interface ShipmentDependencies {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
-  /** Whether what a member's disk holds is no witness: it is lost, or somebody is busy with it. */
+  /** Whether the member's disk cannot be checked, because it lost data or a fault is using it. */
   readonly isUntrusted: (member: SimulatedMember) => boolean;
   readonly violate: (oracle: string, message: string) => void;
 }
 
-/** One file on its way, or no longer. */
+/** One file transfer. */
 interface Shipment {
   readonly name: string;
   readonly content: Uint8Array;
   readonly sender: SimulatedMember;
   readonly receiver: SimulatedMember;
-  /** When it was last sent. */
+  /** Start time of the latest attempt. */
   startedAt: number;
   outcome: "open" | "done" | "failed" | "unknown";
 }
 
-/** Files that members send each other beside all else, and whether each is there whole or not at all, as its sender was told. */
+/**
+ * Sends files between members over the shipping lane. Checks that each file arrives completely or
+ * not at all, and that this matches the outcome reported to the sender.
+ */
 export class Shipments {
   delivered = 0;
-  readonly #parts: ShipmentParts;
+  readonly #deps: ShipmentDependencies;
   readonly #scheduler: Scheduler;
   readonly #random: SeededRandom;
   readonly #shipments = new Map<string, Shipment>();
-  /** Members who failed to flush the name of their inbox: a later flush succeeds without it, and nothing in there is safe. */
+  /**
+   * Members whose fsync of the inbox's parent directory failed. A later fsync succeeds without
+   * persisting the inbox, so files in it are not durable.
+   */
   readonly #unsafe = new Set<number>();
   #timer: Timer | null = null;
 
-  constructor(parts: ShipmentParts) {
-    this.#parts = parts;
-    this.#scheduler = parts.world.scheduler();
-    this.#random = parts.world.random.fork("shipments");
+  constructor(deps: ShipmentDependencies) {
+    this.#deps = deps;
+    this.#scheduler = deps.world.scheduler();
+    this.#random = deps.world.random.fork("shipments");
   }
 
   start(): void {
-    const { meanMsBetweenShipments } = this.#parts.plan;
+    const { meanMsBetweenShipments } = this.#deps.plan;
     if (meanMsBetweenShipments === 0) return;
     this.#timer = this.#scheduler.setTimer(
       1 + this.#random.exponential(meanMsBetweenShipments),
@@ -61,41 +67,41 @@ export class Shipments {
     );
   }
 
-  /** Nothing is sent any more; what is on its way comes to its end. */
+  /** Starts no further transfers. Transfers in flight finish. */
   stop(): void {
     this.#timer?.cancel();
   }
 
-  /** Whether every sender knows what became of its files. One that died or was stopped meanwhile may never. */
+  /** Whether every transfer has an outcome, ignoring senders that crashed or paused meanwhile. */
   get isDone(): boolean {
     return [...this.#shipments.values()].every(
       ({ outcome, sender, startedAt }) => outcome !== "open" || !sender.undisturbedSince(startedAt),
     );
   }
 
-  /** Takes what a member is offered: most into files, the rest into memory. */
+  /** Accepts an offer. Most are saved to a file, the rest are received into memory. */
   async receive(id: number, offer: IncomingOffer): Promise<void> {
-    const { fleet, violate } = this.#parts;
+    const { fleet, violate } = this.#deps;
     const shipment = this.#shipments.get(offer.name);
     if (shipment === undefined)
-      return violate("shipment", `node ${id} was offered ${offer.name}, which nobody sent`);
+      return violate("file transfer", `node ${id} was offered ${offer.name}, which no node sent`);
     if (isForMemory(shipment)) {
       const { data } = await offer.toMemory();
       if (!isSame(data, shipment.content))
-        violate("shipment", `node ${id} received ${offer.name} as something else`);
+        violate("file transfer", `node ${id} received ${offer.name} with different content`);
       return;
     }
     const fileSystem = fleet.find(id)?.process.fileSystem;
     await fileSystem?.makeDirectory(inboxDirectory);
-    // Who makes a directory has to see to its name; the lane sees to what is in it.
+    // The creator of a directory must sync its parent. The lane syncs only the contents.
     await fileSystem?.syncDirectory("/").catch((error: unknown) => {
       this.#unsafe.add(id);
       throw error;
     });
-    await offer.saveTo(pathOf(shipment), { replace: true });
+    await offer.saveTo(getInboxPath(shipment), { replace: true });
   }
 
-  /** Whatever is at a file's place is the whole file, and nothing is where the sender was told that it failed. */
+  /** Checks that every received file is complete, and that failed transfers left no file. */
   check(): void {
     for (const shipment of this.#shipments.values()) this.#check(shipment);
   }
@@ -103,30 +109,30 @@ export class Shipments {
   #check(shipment: Shipment): void {
     const { receiver, outcome, name } = shipment;
     const found =
-      isForMemory(shipment) || this.#parts.isUntrusted(receiver)
+      isForMemory(shipment) || this.#deps.isUntrusted(receiver)
         ? null
-        : receiver.process.disk.readCached(pathOf(shipment));
+        : receiver.process.disk.readCached(getInboxPath(shipment));
     if (found === null) return;
     if (outcome === "failed")
-      this.#parts.violate(
-        "shipment",
-        `${receiver.host} has ${name}, which its sender was told had failed`,
+      this.#deps.violate(
+        "file transfer",
+        `${receiver.host} has ${name}, although the transfer was reported as failed`,
       );
     this.#expectWhole(shipment, found);
   }
 
   #send(): void {
-    // What has failed is sent again now and then, and resumes from whatever the faults have left of it.
+    // Sometimes retry a failed transfer, which resumes from the partial data that survived.
     const failed = [...this.#shipments.values()].filter(
       ({ outcome, sender, receiver }) => outcome === "failed" && sender.isUp && receiver.isUp,
     );
     if (failed.length > 0 && this.#random.pick([true, false]))
       return this.#attempt(this.#random.pick(failed));
-    const able = this.#parts.fleet.members.filter(({ isUp }) => isUp);
+    const able = this.#deps.fleet.members.filter(({ isUp }) => isUp);
     if (able.length < 2) return;
     const [sender, receiver] = this.#random.shuffle(able);
     if (sender === undefined || receiver === undefined || sender.node === null) return;
-    // Now and then more than a connection takes at once, so that some wait for their turn.
+    // Sometimes exceed the per-connection limit, so that transfers are queued.
     for (let left = this.#random.chance(1, 8) ? 4 : 1; left > 0; left--)
       this.#sendNew(sender, receiver);
   }
@@ -139,7 +145,7 @@ export class Shipments {
       content,
       sender,
       receiver,
-      startedAt: this.#parts.world.now(),
+      startedAt: this.#deps.world.now(),
       outcome: "open",
     };
     this.#shipments.set(name, shipment);
@@ -149,9 +155,9 @@ export class Shipments {
   #attempt(shipment: Shipment): void {
     const { name, content, sender, receiver } = shipment;
     if (sender.node === null) return;
-    // Before this attempt covers what the last one has done.
+    // Check now, before this attempt overwrites the result of the previous one.
     this.#check(shipment);
-    shipment.startedAt = this.#parts.world.now();
+    shipment.startedAt = this.#deps.world.now();
     shipment.outcome = "open";
     sender.node.shippingLane.sendBytes(receiver.id, content, { name }).then(
       () => this.#done(shipment),
@@ -162,31 +168,31 @@ export class Shipments {
     );
   }
 
-  /** A sender's success survives a power failure at the receiver. */
+  /** Checks that a successful transfer would survive a power failure at the receiver. */
   #done(shipment: Shipment): void {
     const { receiver, name } = shipment;
     shipment.outcome = "done";
     this.delivered++;
-    this.#parts.world.note(receiver.host, "shipment:done", name);
-    if (isForMemory(shipment) || this.#parts.isUntrusted(receiver) || this.#unsafe.has(receiver.id))
+    this.#deps.world.note(receiver.host, "shipment:done", name);
+    if (isForMemory(shipment) || this.#deps.isUntrusted(receiver) || this.#unsafe.has(receiver.id))
       return;
-    const found = receiver.process.disk.readDurable(pathOf(shipment));
+    const found = receiver.process.disk.readDurable(getInboxPath(shipment));
     if (found !== null) return this.#expectWhole(shipment, found);
-    this.#parts.violate(
-      "shipment",
-      `${receiver.host} would lose ${name} with its power, though its sender was told that it is safe`,
+    this.#deps.violate(
+      "file transfer",
+      `${name} is not durable on ${receiver.host}, although the transfer was reported as successful`,
     );
   }
 
   #expectWhole({ receiver, name, content }: Shipment, found: Uint8Array): void {
     if (isSame(found, content)) return;
-    this.#parts.violate(
-      "shipment",
-      `${receiver.host} has ${found.length} bytes as ${name}, and they are not the ${content.length} sent`,
+    this.#deps.violate(
+      "file transfer",
+      `${name} on ${receiver.host} (${found.length} bytes) differs from the ${content.length} bytes sent`,
     );
   }
 }
 
-const pathOf = ({ name }: Shipment): string => `${inboxDirectory}/${name}`;
+const getInboxPath = ({ name }: Shipment): string => `${inboxDirectory}/${name}`;
 const isForMemory = ({ name }: Shipment): boolean => name.endsWith("0") || name.endsWith("5");
 const isSame = (one: Uint8Array, other: Uint8Array): boolean => Buffer.compare(one, other) === 0;

@@ -16,19 +16,19 @@ import { withApply } from "../service/guarded-machine.js";
 
 const clusterName = "simulated";
 
-/** Where a member's files are on its simulated disk. */
+/** A member's data directory on its simulated disk. */
 export const dataDirectory = "/data";
 
-/** Where its log is. */
+/** A member's WAL directory. */
 export const logDirectory: string = `${dataDirectory}/log`;
 
 const snapshotDirectory = `${dataDirectory}/snapshots`;
 
-/** By when a node answers whoever did not say how long to wait. */
+/** The node's default request timeout. */
 const requestTimeoutMs = 1_000;
-/** By when a snapshot must have got on: longer, because some runs send them slowly. */
+/** Longer than the request timeout, because some plans throttle snapshot transfers. */
 const snapshotStallMs = 3_000;
-/** So small that what members send each other has many chunks, and waits for its turn. */
+/** Small limits, so that transfers have many chunks and get queued. */
 const shippingLane = {
   chunkBytes: 2_048,
   noProgressTimeoutMs: 1_000,
@@ -36,29 +36,29 @@ const shippingLane = {
   maxReceivingPerPeer: 3,
 };
 
-/** Told what a member's node says, and when it cannot start. */
+/** Receives the events of every member's node. */
 export interface MemberObserver {
-  /** Only where the run is traced. */
+  /** Set only in traced runs. */
   readonly onMessage?: MessageTap;
-  /** What the member's node is to run in the place of a new state machine. */
+  /** Wraps a new state machine before the node runs it. */
   guarded(id: number, machine: StateMachine): StateMachine;
-  /** The member's state machine has been given a command. */
+  /** The member's state machine was given a command. */
   applied(id: number, command: Uint8Array, index: number): void;
   event(id: number, event: NodeEvent): void;
   sent(message: Message): void;
-  /** The node is up; nothing has happened in it yet. */
+  /** The node has started and has not processed anything yet. */
   started(id: number, status: NodeStatus): void;
   startFailed(id: number, error: unknown): void;
   closeFailed(id: number, error: unknown): void;
-  /** Somebody wants to send the member a file. */
+  /** A peer offers the member a file. */
   offered(id: number, offer: IncomingOffer): Promise<void>;
 }
 
-/** How a member's node is set up. */
+/** The options of a member's node. */
 export type MemberSetup = Omit<NodeOptions, "id" | "cluster" | "directory">;
 
-/** In what a node differs from the one that the member is meant to run, and whom it tells. */
-interface NodeDifferences {
+/** Overrides for the options and dependencies of one node instance. */
+interface NodeOverrides {
   readonly listenAddress?: string;
   readonly fileSystem?: FileSystem;
   readonly stateMachine?: StateMachine;
@@ -66,24 +66,27 @@ interface NodeDifferences {
   readonly onMessage?: MessageTap;
 }
 
-/** Why nobody may start a member's node: it left the cluster, its log is lost, or somebody is busy with its disk. */
-export type OutOfService = "retired" | "damaged" | "held";
+/**
+ * Why a member's node must not be started: it was removed from the cluster (`retired`), it lost its
+ * log (`dataLost`), or a fault or check is using the machine (`held`).
+ */
+export type OutOfService = "retired" | "dataLost" | "held";
 
-/** One member of a simulated cluster: a machine with a disk and a clock, and the node that runs on it at the moment. */
+/** One member of a simulated cluster: a machine with a disk and a clock, and its current node. */
 export class SimulatedMember {
   readonly id: number;
   readonly host: string;
   outOfService: OutOfService | null = null;
-  /** Its node has stopped by itself, or could not start; its process is still there. */
+  /** The node stopped itself or failed to start, but its process is still alive. */
   hasFailed = false;
-  /** A node has come up on this disk: from then on its log must be there. */
-  hasTakenPart = false;
-  /** Disk faults that it has met, or may meet. */
-  diskTrouble = 0;
-  /** What faults make of its disk at the moment, the oldest first. */
+  /** A node has started on this disk, so its log must exist from now on. */
+  hasEverStarted = false;
+  /** Number of disk faults injected or armed. */
+  diskFaultCount = 0;
+  /** Active disk overrides, oldest first. */
   readonly diskConditions: Set<DiskOptions> = new Set();
-  /** Told when its process dies. */
-  readonly mourners: Set<() => void> = new Set();
+  /** Called when the process dies. */
+  readonly exitListeners: Set<() => void> = new Set();
   readonly #world: World;
   readonly #setup: MemberSetup;
   readonly #observer: MemberObserver;
@@ -91,11 +94,11 @@ export class SimulatedMember {
   #process: SimulatedProcess;
   #node: Node | null = null;
   #disturbedAt = 0;
-  #flushesFailedAtBoot = 0;
+  #failedSyncsAtBoot = 0;
   #stateMachine: StateMachine;
-  /** A second machine that takes itself for this member; `#intruder` while it runs. */
+  /** A second machine with this member's identity. `#runningTwin` is set while it runs. */
   #twin: SimulatedProcess | null = null;
-  #intruder: SimulatedProcess | null = null;
+  #runningTwin: SimulatedProcess | null = null;
 
   constructor(
     id: number,
@@ -105,7 +108,7 @@ export class SimulatedMember {
     observer: MemberObserver,
   ) {
     this.id = id;
-    this.host = hostOf(id);
+    this.host = getHost(id);
     this.#world = world;
     this.#setup = setup;
     this.#observer = observer;
@@ -121,7 +124,7 @@ export class SimulatedMember {
   }
 
   get address(): string {
-    return addressOf(this.id);
+    return getAddress(this.id);
   }
 
   /** The node, if its process lives; it may still be starting. */
@@ -134,10 +137,10 @@ export class SimulatedMember {
   }
 
   /**
-   * The file of its newest snapshot of the entry at `index`; null if there is none any more, or if the disk has put a write elsewhere: then the file
-   * need not hold what the node wrote, and whoever reads it learns so from its checksums.
+   * Returns the newest snapshot file for `index`. Returns null if it no longer exists, or if the
+   * disk has misdirected a write: the file may then be corrupt, which readers detect by checksum.
    */
-  snapshotOf(index: Index): Uint8Array | null {
+  readSnapshotFile(index: Index): Uint8Array | null {
     const { disk } = this.#process;
     if (disk.silentFaults.struck.misdirect > 0) return null;
     const beginning = `0-${String(index).padStart(16, "0")}-`;
@@ -147,53 +150,56 @@ export class SimulatedMember {
     return name === undefined ? null : disk.readCached(`${snapshotDirectory}/${name}`);
   }
 
-  /** Whether there is a node that runs, or is on its way. */
+  /** Whether the node is running or starting. */
   get isUp(): boolean {
     return this.node !== null && !this.hasFailed;
   }
 
-  /** Whether its node has come up, and not stopped since. */
+  /** Whether the node has started and has not stopped since. */
   get isStarted(): boolean {
     return this.isUp && this.node?.status().role !== "stopped";
   }
 
-  /** Whether the process has run without a crash, a pause or a restart since the virtual time `since`. */
+  /**
+   * Whether the process has run without a crash, a pause or a restart since the virtual time
+   * `since`.
+   */
   undisturbedSince(since: number): boolean {
     return this.#process.state === "running" && this.#disturbedAt < since;
   }
 
-  /** Notes that something was done to the process. */
+  /** Records a crash, pause or restart for {@link undisturbedSince}. */
   disturb(): void {
     this.#disturbedAt = this.#world.now();
   }
 
-  /** The machine's clock runs fast or slow from now on. */
+  /** Gives the machine's clock a random drift. */
   skew(random: SeededRandom, maxPartsPerMillion: number): void {
     this.#process.setClockRate(random.between(-maxPartsPerMillion, maxPartsPerMillion));
   }
 
-  /** The power fails. @param unsynced - what becomes of what was not synced. */
+  /** Cuts the power. @param unsynced - whether unsynced data is lost or the seed decides. */
   crash(unsynced: "seed" | "lose" = "seed"): void {
     this.#end();
-    this.#flushesFailedAtBoot = this.#process.disk.faults.struck.syncDirectory ?? 0;
+    this.#failedSyncsAtBoot = this.#process.disk.faults.struck.syncDirectory ?? 0;
     this.#process.crash({ unsynced });
   }
 
-  /** The process dies; its machine lives on, unless it has to be booted anew. */
+  /** Kills the process. The machine keeps its page cache, unless it must reboot. */
   kill(): void {
     if (this.#mustReboot) return this.crash();
     this.#end();
     this.#process.kill();
-    // A flush that was under way may have failed only now.
+    // An fsync in flight may have failed just now.
     if (this.#mustReboot) this.crash();
   }
 
   /**
-   * Where the names of files could not be made durable, a journal has given up: until the machine is booted anew, what its files show is
-   * not what its disk holds, and no process on it can tell.
+   * A failed directory fsync aborts the file system journal. Until a reboot, the visible files
+   * differ from the disk's contents, and no process can detect that.
    */
   get #mustReboot(): boolean {
-    return (this.#process.disk.faults.struck.syncDirectory ?? 0) > this.#flushesFailedAtBoot;
+    return (this.#process.disk.faults.struck.syncDirectory ?? 0) > this.#failedSyncsAtBoot;
   }
 
   /** Closes the node as an operator would, then ends its process. */
@@ -210,7 +216,7 @@ export class SimulatedMember {
     );
   }
 
-  /** Starts a node in a fresh process, on what the disk holds; unless it is out of service, or its process lives. */
+  /** Starts a node in a new process. Does nothing if it is out of service or already running. */
   start(): void {
     if (this.outOfService !== null || (this.#node !== null && this.#process.state !== "dead"))
       return;
@@ -219,7 +225,7 @@ export class SimulatedMember {
     const process = this.#process;
     this.hasFailed = false;
     this.#stateMachine = this.#newStateMachine();
-    const stateMachine = this.#watched(this.#observer.guarded(this.id, this.#stateMachine));
+    const stateMachine = this.#observeApply(this.#observer.guarded(this.id, this.#stateMachine));
     const onEvent = (event: NodeEvent): void => this.#observer.event(this.id, event);
     const onMessage: MessageTap = (direction, message) => {
       this.#observer.onMessage?.(direction, message);
@@ -229,11 +235,11 @@ export class SimulatedMember {
     this.#node = node;
     node.start().then(
       () => {
-        this.hasTakenPart = true;
+        this.hasEverStarted = true;
         this.#observer.started(this.id, node.status());
       },
       (error: unknown) => {
-        // What a dead process would have said, nobody hears.
+        // Errors of a dead process are not observable.
         if (process.state !== "dead") this.#observer.startFailed(this.id, error);
       },
     );
@@ -241,8 +247,9 @@ export class SimulatedMember {
   }
 
   /**
-   * Tries to start a node that must be refused, on what the disk holds, while the member is out of service.
-   * @param settled - told how it went, unless the process dies before. Null: it started.
+   * Starts a node that is expected to fail, while the member is out of service.
+   * @param settled - called with the error, or null if the node started. Not called if the process
+   *   dies first.
    */
   tryStart(settled: (error: unknown) => void): void {
     if (this.#process.state === "dead") this.#process = this.#process.restart();
@@ -251,10 +258,12 @@ export class SimulatedMember {
   }
 
   /**
-   * Makes a node of this member's id that is not the member any more, or never was: the observer hears nothing of it.
-   * @param host - its own machine, whose process must be dead; or a new one with an empty disk.
+   * Creates a node that has this member's ID but not its data. The observer does not see its
+   * events.
+   * @param host - the member's own machine, whose process must be dead, or a new one with an empty
+   *   disk.
    */
-  impostor(
+  createImpostor(
     host: string,
     onEvent: (event: NodeEvent) => void,
   ): { node: Node; process: SimulatedProcess } {
@@ -267,28 +276,33 @@ export class SimulatedMember {
     return { node: this.#make(process, { onEvent, listenAddress: `${host}:7000` }), process };
   }
 
-  /** Starts a second node of this name, on another machine that has this one's disk mounted. As {@link tryStart}. */
+  /**
+   * Starts a second node with this ID on another machine that mounts this member's disk. See
+   * {@link tryStart} for `settled`.
+   */
   duplicate(settled: (error: unknown) => void): void {
     const identity = { name: this.host, cluster: clusterName, nodeId: this.id };
-    const intruder =
-      this.#twin?.restart() ?? this.#world.process(`${this.host}-twin`, { identity });
-    this.#twin = intruder;
-    this.#intruder = intruder;
-    const files = intruder.mount(this.#process.disk);
+    const twin = this.#twin?.restart() ?? this.#world.process(`${this.host}-twin`, { identity });
+    this.#twin = twin;
+    this.#runningTwin = twin;
+    const files = twin.mount(this.#process.disk);
     const finish = (error: unknown): void => {
-      if (this.#intruder !== intruder) return;
-      this.#endIntruder();
+      if (this.#runningTwin !== twin) return;
+      this.#stopTwin();
       settled(error);
     };
-    const node = this.#make(intruder, {
+    const node = this.#make(twin, {
       fileSystem: files,
-      listenAddress: `${intruder.name}:7000`,
+      listenAddress: `${twin.name}:7000`,
     });
     this.#watch(node, finish);
   }
 
-  /** The state machine, with an `apply` that tells the observer: sessions keep from it what they have applied before. */
-  #watched(machine: StateMachine): StateMachine {
+  /**
+   * Reports each `apply` call to the observer. Log events would not do: sessions filter out
+   * duplicate commands before they reach the state machine.
+   */
+  #observeApply(machine: StateMachine): StateMachine {
     return withApply(machine, (command, context) => {
       try {
         return machine.apply(command, context);
@@ -306,31 +320,31 @@ export class SimulatedMember {
   }
 
   #end(): void {
-    for (const mourn of this.mourners) mourn();
+    for (const onExit of this.exitListeners) onExit();
     this.disturb();
     this.#process.disk.silentFaults.clear();
-    // Two nodes on one disk exclude each other while both live, and that is all that is promised.
-    this.#endIntruder();
+    // The directory lock excludes a second node only while the first one is alive.
+    this.#stopTwin();
   }
 
-  #endIntruder(): void {
-    this.#intruder?.kill();
-    this.#intruder = null;
+  #stopTwin(): void {
+    this.#runningTwin?.kill();
+    this.#runningTwin = null;
   }
 
-  #make(process: SimulatedProcess, differing: NodeDifferences): Node {
-    const { stateMachine = this.#newStateMachine(), onEvent = () => undefined } = differing;
+  #make(process: SimulatedProcess, overrides: NodeOverrides): Node {
+    const { stateMachine = this.#newStateMachine(), onEvent = () => undefined } = overrides;
     const { clock, scheduler, random, transport } = process;
-    const fileSystem = differing.fileSystem ?? process.fileSystem;
+    const fileSystem = overrides.fileSystem ?? process.fileSystem;
     const timing = {
       requestTimeoutMs,
       snapshotStallMs,
-      snapshotFlushMs: snapshotStallMs,
+      snapshotSyncMs: snapshotStallMs,
       shippingLane,
     };
     const onOffer = (offer: IncomingOffer): Promise<void> => this.#observer.offered(this.id, offer);
-    const listenAddress = differing.listenAddress ?? this.address;
-    const { onMessage = this.#observer.onMessage } = differing;
+    const listenAddress = overrides.listenAddress ?? this.address;
+    const { onMessage = this.#observer.onMessage } = overrides;
     return createNode(
       {
         ...timing,
@@ -355,17 +369,17 @@ export class SimulatedMember {
   }
 }
 
-/** The name of a member's machine. */
-export function hostOf(id: number): string {
+/** Returns the host name of a member's machine. */
+export function getHost(id: number): string {
   return `n${id}`;
 }
 
-/** Where a member listens. */
-export function addressOf(id: number): string {
-  return `${hostOf(id)}:7000`;
+/** Returns a member's listen address. */
+export function getAddress(id: number): string {
+  return `${getHost(id)}:7000`;
 }
 
-/** The founding members of a cluster of `count`. */
-export function foundingMembers(count: number): Member[] {
-  return Array.from({ length: count }, (_, i) => ({ id: i + 1, address: addressOf(i + 1) }));
+/** Returns the initial members of a cluster of `count` nodes. */
+export function createInitialMembers(count: number): Member[] {
+  return Array.from({ length: count }, (_, i) => ({ id: i + 1, address: getAddress(i + 1) }));
 }

@@ -1,32 +1,35 @@
 import { explainViolation } from "./explain.js";
-import { type HistoryEvent, operationsOf } from "./history.js";
+import { type HistoryEvent, toOperations } from "./history.js";
 import type { Model, Operation } from "./model.js";
 import { type LinearizabilityOptions, resolveLinearizabilityOptions } from "./options.js";
 import { searchLinearization } from "./search.js";
 import type { Evidence } from "./stuck-point.js";
 
-/** Counts that every verdict carries. */
+/** Counts included in every result. */
 export interface CheckCounts {
   readonly operations: number;
   readonly partitions: number;
-  /** Steps over all partitions searched, as `maxStepsPerPartition` counts them: the cost of the check. */
+  /**
+   * The cost of the check: steps over all searched partitions, as `maxStepsPerPartition` counts
+   * them.
+   */
   readonly steps: number;
 }
 
-/** The first violating partition and why. */
+/** The first partition that is not linearizable, with evidence. */
 export interface Violation<State, Input, Output>
   extends CheckCounts,
     Evidence<State, Input, Output> {
   readonly verdict: "violation";
-  /** The partition's name as the model gave it, such as a key; empty if the model has no partitions. */
+  /** The partition's name, such as a key. Empty if the model has no partitions. */
   readonly partition: string;
-  /** Several lines for people. */
+  /** A human-readable explanation of several lines. */
   readonly explanation: string;
 }
 
 /**
- * `linearizable`: every partition has a legal order. `violation`: one has none, whatever the others have. `unknown`: no partition
- * was seen to violate, but some exceeded the limits of the check.
+ * The verdict is `linearizable` if every partition has a legal order, `violation` if at least one
+ * has none, and `unknown` if no violation was found but a partition exceeded the step limit.
  */
 export type LinearizabilityResult<State, Input, Output> =
   | (CheckCounts & { readonly verdict: "linearizable" })
@@ -34,13 +37,16 @@ export type LinearizabilityResult<State, Input, Output> =
   | (CheckCounts & { readonly verdict: "unknown"; readonly unknownPartitions: readonly string[] });
 
 /**
- * Decides whether `history` is linearizable with respect to `model` (Herlihy and Wing 1990): whether each operation can be
- * thought to take effect at one moment between its call and its return. Synchronous and deterministic; stops at the first violation.
+ * Checks whether `history` is linearizable with respect to `model` (Herlihy and Wing 1990), that
+ * is, whether each operation appears to take effect at one instant between its call and its return.
+ * Synchronous and deterministic. Stops at the first violation.
  *
- * Keep clients per key few and operations per key in the low thousands, and give each write a value of its own: an unread choice
- * between equal values is what makes a history expensive.
- * @throws {RangeError} if an operation's span is not one, or an option is out of range.
- * @throws {TypeError} if the model's partition loses or repeats operations, or its `step` refuses by something else than `null`.
+ * Use few clients per key, at most a few thousand operations per key, and a unique value for each
+ * write. Equal values make the search expensive.
+ * @throws {RangeError} if an operation returns before its call, an option is out of range, or the
+ *   model has object states but no `equal`.
+ * @throws {TypeError} if the model's `partition` drops or repeats operations, or its `step` signals
+ *   an impossible output with anything but `null`.
  */
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
@@ -49,12 +55,12 @@ export function checkLinearizability<State, Input, Output>(
 ): LinearizabilityResult<State, Input, Output> {
   const config = resolveLinearizabilityOptions(options);
   history.forEach(assertSpan);
-  // No state would ever be known again, and the search for a violation would take hours.
+  // Object.is would never match two states, so the search could take hours.
   if (model.equal === undefined && typeof model.init() === "object")
     throw new RangeError(
-      `The states of the model "${model.name}" are objects, so it needs an equal, such as isDeepStrictEqual of node:util.`,
+      `Model "${model.name}" has object states, so it needs an equal() function, such as isDeepStrictEqual from node:util.`,
     );
-  const partitions = partitionsOf(model, history);
+  const partitions = splitHistory(model, history);
   const limits = { maxSteps: config.maxStepsPerPartition, maxCacheBytes: config.maxCacheBytes };
   const unknownPartitions: string[] = [];
   let steps = 0;
@@ -74,13 +80,13 @@ export function checkLinearizability<State, Input, Output>(
     : { verdict: "linearizable", ...counts };
 }
 
-/** {@link checkLinearizability} over events; the order of events, not their time, decides what precedes what. */
+/** Runs {@link checkLinearizability} on recorded events, ordered by position and not by time. */
 export function checkEvents<State, Input, Output>(
   model: Model<State, Input, Output>,
   events: readonly HistoryEvent<Input, Output>[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityResult<State, Input, Output> {
-  return checkLinearizability(model, operationsOf(events), options);
+  return checkLinearizability(model, toOperations(events), options);
 }
 
 function assertSpan(operation: Operation<unknown, unknown>, index: number): void {
@@ -90,7 +96,7 @@ function assertSpan(operation: Operation<unknown, unknown>, index: number): void
   );
 }
 
-function partitionsOf<State, Input, Output>(
+function splitHistory<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: readonly Operation<Input, Output>[],
 ): ReadonlyMap<string, readonly Operation<Input, Output>[]> {
@@ -104,7 +110,7 @@ function partitionsOf<State, Input, Output>(
   }
   if (count !== history.length || seen.size !== new Set(history).size) {
     throw new TypeError(
-      `The partition of model ${model.name} holds ${count} operations of ${history.length}; each must stand in exactly one part.`,
+      `partition() of model ${model.name} returned ${count} operations for a history of ${history.length}; each must be in exactly one partition.`,
     );
   }
   return partitions;

@@ -3,18 +3,26 @@ import type { Model } from "./model.js";
 
 const initialCapacity = 1024;
 const empty = -1;
-/** Bytes of one configuration beside its words: two hashes, chain link, two bucket slots, and the state's reference. */
+/**
+ * Bytes per configuration besides its bit set: two hashes, a chain link, two bucket slots and a
+ * reference to the state.
+ */
 const overheadBytes = 28;
 
 /**
- * The configurations (what has been linearized, and the state that it led to) which a search has already entered (Lowe 2017).
+ * The configurations that a search has visited (Lowe 2017). A configuration is a set of linearized
+ * operations and the resulting state.
  *
- * A configuration is *covered* by an earlier one with the same required operations, an equal state, and a subset of its optional
- * operations: whatever can follow the later can follow the earlier too, since an optional operation need not be used. So the
- * cost of unknown outcomes is that of the useful sets of them, not of all sets.
+ * An earlier configuration *covers* a later one if it has the same required operations, an equal
+ * state, and a subset of the optional operations. Any continuation of the later one also continues
+ * the earlier one, because optional operations may be left out. This avoids searching every subset
+ * of the operations with unknown outcomes.
  */
 export class ConfigurationCache<State> {
-  /** How many entries it has looked at. Those that differ in optional operations alone share a chain, which may get long. */
+  /**
+   * Number of entries examined. Entries that differ only in optional operations share a hash chain,
+   * which can get long.
+   */
   comparisons = 0;
   readonly #equal: (a: State, b: State) => boolean;
   readonly #hash: ((state: State) => number) | undefined;
@@ -28,7 +36,9 @@ export class ConfigurationCache<State> {
   #high: Uint32Array = new Uint32Array(initialCapacity);
   #words: Uint32Array;
 
-  /** @param maxBytes - when that much is held, further configurations are not remembered: slower, but no less right. */
+  /**
+   * @param maxBytes - memory limit. A full cache slows the search but does not affect correctness.
+   */
   constructor(
     model: Pick<Model<State, never, never>, "equal" | "hash">,
     set: LinearizedSet,
@@ -41,12 +51,12 @@ export class ConfigurationCache<State> {
     this.#words = new Uint32Array(initialCapacity * this.#stride);
   }
 
-  /** How many configurations are remembered. */
+  /** Number of cached configurations. */
   get size(): number {
     return this.#states.length;
   }
 
-  /** Remembers a configuration. @returns `false` if an earlier one covers it. */
+  /** Adds a configuration. @returns `false` if an earlier one covers it. */
   add(set: LinearizedSet, state: State): boolean {
     const low =
       this.#hash === undefined

@@ -1,12 +1,14 @@
+import { formatValue } from "./format-value.js";
 import type { Model, Operation } from "./model.js";
 import type { Evidence } from "./stuck-point.js";
-import { textOf } from "./text-of.js";
 
 const shownPrefix = 8;
 const shownOpen = 16;
 const shownCharacters = 200;
 
-/** What a violation means, in lines for people: the answer that nothing explains, what was possible instead, and what was under way. */
+/**
+ * Describes a violation: the impossible result, the possible states, and the operations in flight.
+ */
 export function explainViolation<State, Input, Output>(
   model: Model<State, Input, Output>,
   partition: string,
@@ -16,11 +18,11 @@ export function explainViolation<State, Input, Output>(
   const where = partition === "" ? model.name : `${model.name}, key ${JSON.stringify(partition)}`;
   const lines = [
     `Not linearizable (${where}): no order of the operations explains ${describe(model, stuckAt)}.`,
-    `Everything that returned before ${stuckAt.return} has an order, but each leaves a state in which that answer is impossible:`,
+    `The operations that returned before ${stuckAt.return} can be ordered, but that result is impossible in each resulting state:`,
     ...states.map((state) => `  ${describeState(model, state)}`),
     `The longest order found, ${counted(longestPrefix.length, shownPrefix, "last")}:`,
     ...longestPrefix.slice(-shownPrefix).map((operation) => `  ${describe(model, operation)}`),
-    `Called before then but not in that order, ${counted(open.length, shownOpen, "first")}:`,
+    `Called by then but not in that order, ${counted(open.length, shownOpen, "first")}:`,
     ...open.slice(0, shownOpen).map((operation) => `  ${describe(model, operation)}`),
   ];
   return lines.join("\n");
@@ -38,7 +40,7 @@ function describe<State, Input, Output>(
   const { client, input, output } = operation;
   const what =
     model.describe?.(input, output) ??
-    `${textOf(input)} -> ${output === undefined ? "?" : textOf(output)}`;
+    `${formatValue(input)} -> ${output === undefined ? "?" : formatValue(output)}`;
   const until = operation.return === Infinity ? "never returned" : `returned ${operation.return}`;
   return `client ${client}: ${shorten(what)} (called ${operation.call}, ${until})`;
 }
@@ -47,10 +49,10 @@ function describeState<State, Input, Output>(
   model: Model<State, Input, Output>,
   state: State,
 ): string {
-  return shorten(model.describeState?.(state) ?? textOf(state));
+  return shorten(model.describeState?.(state) ?? formatValue(state));
 }
 
-/** Keeps both ends: an append's news is at the back. */
+/** Keeps both ends, because appended values differ at the end. */
 function shorten(text: string): string {
   if (text.length <= shownCharacters) return text;
   const half = shownCharacters / 2;

@@ -1,31 +1,32 @@
 import type { Operation } from "./model.js";
 
-/** Jepsen's words: `ok` it happened, `fail` it did not and never will, `info` nobody knows. */
+/** Jepsen's event types. `ok`: took effect. `fail`: did not and never will. `info`: unknown. */
 export type EventType = "invoke" | "ok" | "fail" | "info";
 
-/** One line of a recorded history. */
+/** One event of a recorded history. */
 export interface HistoryEvent<Input, Output> {
-  /** The place in the history, from 0. This, not `time`, orders events. */
+  /** Position in the history, from 0. Events are ordered by this field, not by `time`. */
   readonly index: number;
   /** Monotonic milliseconds of the recording clock. */
   readonly time: number;
-  /** A client's identity while its outcomes are known: it has one operation at a time, and none after an `info`. */
+  /** Identifies a logical client. It has one operation at a time, and none after an `info`. */
   readonly process: number;
   readonly type: EventType;
-  /** The operation; an event that completes it repeats the input of its `invoke`. */
+  /** The operation's input. A completion repeats the input of its `invoke`. */
   readonly input: Input;
-  /** The answer; only `ok` has one. */
+  /** The result. Set only for `ok`. */
   readonly output?: Output;
-  /** Why, for people; only `fail` and `info` have one. */
+  /** The error message. Set only for `fail` and `info`. */
   readonly error?: string;
 }
 
 /**
- * Pairs each `invoke` with the event that completes it. An operation that failed is left out, for it never took effect; one that
- * ended as `info`, or not at all, never returns. Calls and returns are indexes of events; the result is in order of call.
- * @throws {TypeError} if a process calls twice at once or completes what it did not call.
+ * Pairs each `invoke` with its completion and returns the operations in call order. `call` and
+ * `return` are event indexes. Failed operations are omitted. Operations that ended with `info` or
+ * are still in flight get `return: Infinity`.
+ * @throws {TypeError} if a process has two operations in flight or completes one it did not invoke.
  */
-export function operationsOf<Input, Output>(
+export function toOperations<Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
 ): Operation<Input, Output>[] {
   const open = new Map<number, number>();
@@ -36,7 +37,7 @@ export function operationsOf<Input, Output>(
     if (type === "invoke") {
       if (slot !== undefined)
         throw new TypeError(
-          `Event ${index}: process ${client} calls while an operation of its own is under way.`,
+          `Event ${index}: process ${client} invokes an operation while another is in flight.`,
         );
       open.set(client, operations.length);
       operations.push({ client, input, output: undefined, call: index, return: Infinity });
@@ -44,8 +45,10 @@ export function operationsOf<Input, Output>(
     }
     const invoked = slot === undefined ? undefined : operations[slot];
     if (slot === undefined || invoked === undefined)
-      throw new TypeError(`Event ${index}: process ${client} completes what it did not call.`);
-    // After an info the process stays taken: if it called again, its two operations would seem to be in order.
+      throw new TypeError(
+        `Event ${index}: process ${client} completes an operation that it did not invoke.`,
+      );
+    // The process stays busy after an info, because that operation may take effect at any time.
     if (type === "info") return;
     open.delete(client);
     operations[slot] =

@@ -1,4 +1,4 @@
-/** Linearizability: record what clients saw, and decide whether one correct copy of the data could have shown it to them. */
+/** Records client histories and checks them for linearizability. */
 export {
   type CheckCounts,
   checkEvents,
@@ -6,7 +6,7 @@ export {
   type LinearizabilityResult,
   type Violation,
 } from "./check.js";
-export { type EventType, type HistoryEvent, operationsOf } from "./history.js";
+export { type EventType, type HistoryEvent, toOperations } from "./history.js";
 export {
   encodeEdn,
   encodeJson,

@@ -1,20 +1,25 @@
 import type { EventType, HistoryEvent } from "./history.js";
 
-/** What an exported value can be made of. */
+/** A value that can appear in an exported history. */
 export type JepsenValue = null | boolean | number | string | readonly JepsenValue[];
 
-/** How a model's operations read in Jepsen's terms. */
+/** Converts a model's operations to Jepsen's format. */
 export interface JepsenCodec<Input, Output> {
-  /** The function's name, written as a keyword, and its argument; for a model with keys `[key, argument]`. */
+  /**
+   * Returns the function name (written as a keyword) and its argument. Models with keys use
+   * `[key, argument]`.
+   */
   invoke(input: Input): { readonly f: string; readonly value: JepsenValue };
-  /** The value of a successful completion. `fail` for an answer that means "nothing was done", such as a refused cas. */
+  /**
+   * Converts a completion. Use `fail` for a result that means "no effect", such as a failed cas.
+   */
   complete(
     input: Input,
     output: Output,
   ): { readonly type: "ok" | "fail"; readonly value: JepsenValue };
 }
 
-/** One line of a Jepsen history. */
+/** One event of a Jepsen history. */
 export interface JepsenEvent {
   readonly index: number;
   /** Nanoseconds since the clock's start. */
@@ -27,8 +32,8 @@ export interface JepsenEvent {
 }
 
 /**
- * A recorded history in Jepsen's shape, for Knossos, Elle or Porcupine. Answers that the codec turns into `fail` lose the fact that
- * they were observed, as they do in Jepsen itself.
+ * Converts a history to Jepsen's format, for Knossos, Elle or Porcupine. As in Jepsen, results that
+ * the codec maps to `fail` no longer count as observations.
  */
 export function toJepsen<Input, Output>(
   events: readonly HistoryEvent<Input, Output>[],
@@ -49,12 +54,15 @@ export function toJepsen<Input, Output>(
   });
 }
 
-/** A history as EDN, one map a line: `{:index 0, :time 1000000, :process 3, :type :invoke, :f :read, :value nil}`. */
+/**
+ * Encodes a history as EDN, one map per line: `{:index 0, :time 1000000, :process 3, :type :invoke,
+ * :f :read, :value nil}`.
+ */
 export function encodeEdn(history: readonly JepsenEvent[]): string {
   return history.map((event) => `${ednEvent(event)}\n`).join("");
 }
 
-/** A history as one JSON array, one event a line, with the same names as the EDN. */
+/** Encodes a history as a JSON array, one event per line, with the same field names as the EDN. */
 export function encodeJson(history: readonly JepsenEvent[]): string {
   return history.length === 0
     ? "[]\n"
@@ -94,7 +102,7 @@ const ednEscapes: Readonly<Record<string, string>> = {
 
 function ednString(text: string): string {
   const escaped = text.replace(
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what must not stand bare in a line
+    // biome-ignore lint/suspicious/noControlCharactersInRegex: these must be escaped
     /["\\\u0000-\u001f\u007f-\u009f\u2028\u2029]/g,
     (character) =>
       ednEscapes[character] ?? `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,

@@ -1,9 +1,9 @@
 /**
- * The set of operations linearized so far, as bits, with a hash of its required half that each change updates in O(1)
- * (Zobrist 1970: the exclusive-or of one fixed pseudo-random key per member).
+ * A bit set of the operations linearized so far. The hash covers only required operations and is
+ * updated in O(1) (Zobrist 1970: the XOR of one fixed pseudo-random key per member).
  *
- * Required and optional operations lie in separate words, because configurations are compared differently on the two:
- * see `ConfigurationCache`.
+ * Required and optional operations use separate words, because `ConfigurationCache` compares them
+ * differently.
  */
 export class LinearizedSet {
   /** The words of required operations, then those of optional ones. */

@@ -1,78 +1,90 @@
-/** One call of a client against the system under test, with the span in which it must have taken effect. */
+/** One client operation and the interval in which it must have taken effect. */
 export interface Operation<Input, Output> {
-  /** Who called. Only reports use it: the checker knows nothing but the spans. */
+  /** The calling client. Used only in reports. */
   readonly client: number;
   readonly input: Input;
-  /** What the system answered. `undefined`: nobody knows the answer; a model then accepts any. */
+  /** The result, or `undefined` if it is unknown. A model must then accept any result. */
   readonly output: Output | undefined;
-  /** When it was called: any finite number, in the unit that the whole history uses (a time, or an index of events). */
+  /**
+   * Time of the call: a finite number in any unit that the whole history uses, such as an event
+   * index.
+   */
   readonly call: number;
   /**
-   * When the answer came, `>= call`. `Infinity`: no answer ever came, so the operation may have taken effect at any moment
-   * after `call`, or never. Two operations that touch in one instant count as concurrent.
+   * Time of the response, `>= call`. `Infinity` if there was none: the operation may then have
+   * taken effect at any time after `call`, or never. Operations whose intervals touch are
+   * concurrent.
    */
   readonly return: number;
 }
 
 /**
- * The sequential specification that a history is checked against. Methods must be pure: the checker keeps states and
- * compares them later, so `step` returns a new state and never changes the one it was given.
+ * The sequential specification that a history is checked against. Methods must be pure. The checker
+ * keeps old states, so `step` must not modify its argument.
  *
- * `State` must not include `null`, which `step` uses for "not possible"; wrap a nullable value in an object. `undefined` and `false` are
- * taken for mistakes, unless the first state is of their type.
+ * `State` must not include `null`, which `step` returns for an impossible result; wrap nullable
+ * values in an object. Returning `undefined` or `false` is an error unless the initial state has
+ * that type.
  */
 export interface Model<State, Input, Output> {
-  /** Stands in reports. */
+  /** Shown in reports. */
   readonly name: string;
-  /** The state before the first operation (of one partition, if there is `partition`). */
+  /** Returns the initial state (of each partition, if `partition` is defined). */
   init(): State;
   /**
-   * The state after `input`, or `null` if `output` could not be the answer in `state`.
-   * @param output - `undefined` if the answer is unknown: then decide by the input alone and refuse nothing.
+   * Returns the state after `input`, or `null` if `output` is impossible in `state`.
+   * @param output - `undefined` if the result is unknown. Compute the next state from the input
+   *   alone.
    */
   step(state: State, input: Input, output: Output | undefined): State | null;
-  /** Whether two states are the same. Default: `Object.is`; a model whose states are objects is refused without it. */
+  /** Whether two states are equal. Default: `Object.is`. Required if states are objects. */
   equal?(a: State, b: State): boolean;
-  /** An unsigned 32-bit hash, the same for equal states. Default: none, which is right when few states share one set of operations. */
+  /**
+   * Returns an unsigned 32-bit hash that is equal for equal states. Needed only for speed, when one
+   * set of operations can lead to many states.
+   */
   hash?(state: State): number;
   /**
-   * Whether `input` never changes any state. Such an operation is linearized as soon as it fits, with no alternative tried,
-   * which spares most of the search on read-heavy histories. Default: no operation is.
+   * Whether `input` never changes the state. Such an operation is linearized as soon as it fits,
+   * without backtracking, which speeds up read-heavy histories. Default: false.
    */
   isReadOnly?(input: Input): boolean;
   /**
-   * Whether `input`, its answer unknown, leads to one and the same state from every state, as a blind write does. Spares work on
-   * histories with many unknown outcomes. Default: no operation does.
+   * Whether `input` with an unknown result leads to the same state from every state, as a blind
+   * write does. Speeds up histories with many unknown outcomes. Default: false.
    */
   isOverwrite?(input: Input): boolean;
   /**
-   * The inputs of one partition as the search shall use them, in the order of its operations: `undefined` for an unknown outcome that
-   * no answer can depend on, and one shared object for unknown outcomes that are as good as each other, so that the search
-   * need not try them all. The others unchanged. Reports show the operations as they were. Default: nothing is simplified.
+   * Reduces the search over operations with unknown outcomes. Returns one input per operation of a
+   * partition, in order: `undefined` for an unknown outcome that no result can depend on, one
+   * shared object for unknown outcomes that are interchangeable, and the original input otherwise.
+   * Reports show the original operations. Default: no simplification.
    */
   simplify?(history: readonly Operation<Input, Output>[]): readonly (Input | undefined)[];
   /**
-   * Splits a history into parts that cannot influence each other, such as its keys, named for reports. Each operation must
-   * stand in exactly one part. A history is linearizable if and only if all of its parts are (Herlihy and Wing 1990, §3.2).
-   * Default: one part.
+   * Splits a history into independent, named partitions, such as one per key. Each operation must
+   * be in exactly one. A history is linearizable if and only if all its partitions are (Herlihy and
+   * Wing 1990, §3.2). Default: one partition.
    */
   partition?(
     history: readonly Operation<Input, Output>[],
   ): ReadonlyMap<string, readonly Operation<Input, Output>[]>;
-  /** How an operation reads in a report. Default: JSON. */
+  /** Formats an operation for reports. Default: JSON. */
   describe?(input: Input, output: Output | undefined): string;
-  /** How a state reads in a report. Default: JSON. */
+  /** Formats a state for reports. Default: JSON. */
   describeState?(state: State): string;
 }
 
-/** Groups `history` by a key of each input: the usual way to write a model's `partition`. Parts come in order of first use. */
+/**
+ * Groups `history` by a key of each input, in order of first use. Use it to implement `partition`.
+ */
 export function partitionBy<Input, Output>(
   history: readonly Operation<Input, Output>[],
-  keyOf: (input: Input) => string,
+  getKey: (input: Input) => string,
 ): ReadonlyMap<string, readonly Operation<Input, Output>[]> {
   const parts = new Map<string, Operation<Input, Output>[]>();
   for (const operation of history) {
-    const key = keyOf(operation.input);
+    const key = getKey(operation.input);
     const part = parts.get(key);
     if (part === undefined) parts.set(key, [operation]);
     else part.push(operation);

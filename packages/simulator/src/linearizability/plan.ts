@@ -1,26 +1,34 @@
 import type { Model, Operation } from "./model.js";
 import { none } from "./timeline.js";
 
-/** One partition made ready for a search, one slot per operation: first those that returned, then the others in order of call. */
+/**
+ * A partition prepared for the search, with one slot per operation: first those that returned, then
+ * the others in call order.
+ */
 export interface Plan<Input, Output> {
-  /** As the history has them. */
+  /** The original operations. */
   readonly operations: readonly Operation<Input, Output>[];
-  /** As the model simplified them. */
+  /** The inputs after `model.simplify`. */
   readonly inputs: readonly Input[];
-  /** How many operations returned. */
+  /** Number of operations that returned. */
   readonly required: number;
   /** 1 for a returned operation that changes nothing. */
   readonly readOnly: Uint8Array;
   /** 1 for an operation whose effect does not depend on the state. */
   readonly overwrite: Uint8Array;
   /**
-   * For an operation that never returned: the latest one before it with the same input, or `NONE`. The earlier of two such twins can
-   * stand in for the later anywhere, so the later need not be tried before the earlier is used.
+   * For an operation that never returned: the latest earlier one with the same input, or `none`.
+   * The earlier twin can replace the later one in any order, so the later one is tried only after
+   * the earlier one is used.
    */
   readonly twin: Int32Array;
 }
 
-/** @throws {TypeError} if the model's `simplify` drops an operation that returned or does not answer for each. */
+/**
+ * Prepares one partition for the search.
+ * @throws {TypeError} if `model.simplify` drops an operation that returned or returns the wrong
+ *   number of inputs.
+ */
 export function planSearch<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: readonly Operation<Input, Output>[],
@@ -44,7 +52,7 @@ export function planSearch<State, Input, Output>(
     const input = simplified[index];
     if (input === undefined)
       throw new TypeError(
-        `Model ${model.name} dropped an operation that returned; only unknown outcomes may be.`,
+        `simplify() of model ${model.name} dropped an operation that returned; it may drop only unknown outcomes.`,
       );
     return input;
   });
@@ -56,11 +64,11 @@ export function planSearch<State, Input, Output>(
       slot < returned.length && model.isReadOnly?.(input) === true ? 1 : 0,
     ),
     overwrite: Uint8Array.from(inputs, (input) => (model.isOverwrite?.(input) === true ? 1 : 0)),
-    twin: twinsOf(operations, inputs, returned.length),
+    twin: findTwins(operations, inputs, returned.length),
   };
 }
 
-function twinsOf<Input, Output>(
+function findTwins<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   inputs: readonly Input[],
   required: number,
@@ -68,7 +76,7 @@ function twinsOf<Input, Output>(
   const twin = new Int32Array(inputs.length).fill(none);
   const latest = new Map<Input, number>();
   for (let slot = required; slot < inputs.length; slot += 1) {
-    // A known answer that came after the history was cut still tells two equal calls apart.
+    // An output that arrived after the history was cut still distinguishes two equal calls.
     if (operations[slot]?.output !== undefined) continue;
     const input = inputs[slot] as Input;
     twin[slot] = latest.get(input) ?? none;

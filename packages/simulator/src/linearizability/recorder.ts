@@ -1,42 +1,60 @@
 import type { Clock } from "@octopii/interfaces";
-import { type HistoryEvent, operationsOf } from "./history.js";
+import { type HistoryEvent, toOperations } from "./history.js";
 import type { Operation } from "./model.js";
 
-/** Settings of a {@link HistoryRecorder}. */
+/** Options of a {@link HistoryRecorder}. */
 export interface HistoryRecorderOptions {
-  /** Events after which `invoke` refuses, so that a run cannot fill memory; completions still pass. Default: 1,000,000 (some 100 MB). */
+  /**
+   * Number of events after which `invoke` throws, to bound memory. Completions are still accepted.
+   * Default: 1,000,000 (about 100 MB).
+   */
   readonly maxEvents?: number;
 }
 
-/** Settings that a {@link HistoryRecorder} starts from; {@link HistoryRecorderOptions} gives the reasons. */
+/** The defaults of {@link HistoryRecorderOptions}. */
 export const historyRecorderDefaults: Readonly<Required<HistoryRecorderOptions>> = {
   maxEvents: 1_000_000,
 };
 
 /**
- * Writes down what clients ask and are told, in the order in which one event loop sees it. Record an `invoke` before the request
- * leaves and its completion after the answer is there: a span that is too long weakens a check, one that is too short falsifies it.
+ * Records client operations in event loop order. Call `invoke` before sending a request, and record
+ * the completion after receiving the response. An interval that is too long weakens the check; one
+ * that is too short can cause false violations.
  */
 export interface HistoryRecorder<Input, Output> {
-  /** What was recorded so far, oldest first. The recorder's own array: do not change it. */
+  /** The events so far, oldest first. The recorder owns this array; do not modify it. */
   readonly events: readonly HistoryEvent<Input, Output>[];
-  /** A process number that was never given before. A client takes a new one at its start and after each `info`. */
+  /**
+   * Returns an unused process ID. A client needs a new one when it starts and after each `info`.
+   */
   newProcess(): number;
-  /** @throws {TypeError} if the process was not given, is busy or is retired. @throws {RangeError} if the recorder is full. */
+  /**
+   * Records a call.
+   * @throws {TypeError} if the process is unknown, busy or retired.
+   * @throws {RangeError} if the recorder is full.
+   */
   invoke(process: number, input: Input): void;
-  /** The operation took effect and this was the answer. @throws {TypeError} if the process has none under way. */
+  /** Records a success. @throws {TypeError} if the process has no operation in flight. */
   ok(process: number, output: Output): void;
-  /** The operation did not and will not take effect. @throws {TypeError} if the process has none under way. */
+  /**
+   * Records that the operation did not and will not take effect.
+   * @throws {TypeError} if the process has no operation in flight.
+   */
   fail(process: number, error?: string): void;
-  /** Nobody knows, such as after a timeout. Retires the process. @throws {TypeError} if the process has none under way. */
+  /**
+   * Records an unknown outcome, such as a timeout, and retires the process.
+   * @throws {TypeError} if the process has no operation in flight.
+   */
   info(process: number, error?: string): void;
-  /** The history for {@link checkLinearizability}; operations still under way count as unknown. */
+  /**
+   * Returns the history for {@link checkLinearizability}. Operations in flight count as unknown.
+   */
   operations(): Operation<Input, Output>[];
 }
 
-/** An empty recorder. @throws {RangeError} if an option is out of range. */
+/** Creates an empty recorder. @throws {RangeError} if an option is out of range. */
 export function createHistoryRecorder<Input, Output>(
-  ports: { readonly clock: Pick<Clock, "now"> },
+  dependencies: { readonly clock: Pick<Clock, "now"> },
   options: HistoryRecorderOptions = {},
 ): HistoryRecorder<Input, Output> {
   const maxEvents = options.maxEvents ?? historyRecorderDefaults.maxEvents;
@@ -45,7 +63,7 @@ export function createHistoryRecorder<Input, Output>(
       `History recorder: maxEvents must be a positive integer, not ${maxEvents}.`,
     );
   }
-  return new EventRecorder(ports.clock, maxEvents);
+  return new EventRecorder(dependencies.clock, maxEvents);
 }
 
 class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
@@ -68,19 +86,19 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
 
   invoke(process: number, input: Input): void {
     if (!Number.isInteger(process) || process < 0 || process >= this.#processes) {
-      throw new TypeError(
-        `Process ${process} is not one that newProcess() gave; take one from it.`,
-      );
+      throw new TypeError(`Unknown process ${process}; get a process ID from newProcess().`);
     }
     if (this.#retired.has(process))
       throw new TypeError(
         `Process ${process} had an unknown outcome; continue with one from newProcess().`,
       );
     if (this.#pending.has(process))
-      throw new TypeError(`Process ${process} has an operation under way; complete that first.`);
+      throw new TypeError(
+        `Process ${process} already has an operation in flight; complete it first.`,
+      );
     if (this.events.length >= this.#maxEvents) {
       throw new RangeError(
-        `The history holds ${this.#maxEvents} events, its maxEvents; check it and start another.`,
+        `The history reached maxEvents (${this.#maxEvents}); check it and start a new one.`,
       );
     }
     this.#pending.set(process, { input });
@@ -127,13 +145,13 @@ class EventRecorder<Input, Output> implements HistoryRecorder<Input, Output> {
   }
 
   operations(): Operation<Input, Output>[] {
-    return operationsOf(this.events);
+    return toOperations(this.events);
   }
 
   #complete(process: number): Input {
     const pending = this.#pending.get(process);
     if (pending === undefined)
-      throw new TypeError(`Process ${process} has no operation under way to complete.`);
+      throw new TypeError(`Process ${process} has no operation in flight to complete.`);
     this.#pending.delete(process);
     return pending.input;
   }

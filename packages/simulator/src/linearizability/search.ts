@@ -5,7 +5,7 @@ import { type Plan, planSearch } from "./plan.js";
 import { type Evidence, StuckPoint } from "./stuck-point.js";
 import { none, Timeline } from "./timeline.js";
 
-/** What a search of one partition came to. */
+/** The result of searching one partition. */
 export type SearchOutcome<State, Input, Output> =
   | {
       readonly verdict: "linearizable";
@@ -25,16 +25,16 @@ export interface SearchLimits {
   readonly maxCacheBytes: number;
 }
 
-/** So many comparisons with remembered configurations take about as long as a step of a model, and count as one. */
+/** This many cache comparisons take about as long as one model step. */
 const comparisonsPerStep = 64;
 
-const refused = 0;
+const skipped = 0;
 const taken = 1;
 const deadEnd = 2;
 const exhausted = 3;
-type Attempt = typeof refused | typeof taken | typeof deadEnd | typeof exhausted;
+type Attempt = typeof skipped | typeof taken | typeof deadEnd | typeof exhausted;
 
-/** Looks for one order of `operations` that the model allows and that respects real time. */
+/** Searches for an order of `operations` that the model allows and that respects real time. */
 export function searchLinearization<State, Input, Output>(
   model: Model<State, Input, Output>,
   operations: readonly Operation<Input, Output>[],
@@ -44,12 +44,14 @@ export function searchLinearization<State, Input, Output>(
 }
 
 /**
- * The search of Wing and Gong (1993) with Lowe's memory of configurations (2017), as Porcupine arranges it: take the first call
- * that may come next and that the model allows, lift it, start again at the front; where a return stands first that was
- * not taken, undo the latest choice and go on behind it. Iterative, so long histories cannot exhaust the stack.
+ * The algorithm of Wing and Gong (1993) with Lowe's configuration cache (2017), as in Porcupine.
+ * Take the first call that the model allows, remove it from the timeline, and restart from the
+ * front. On reaching the return of an operation that was not taken, undo the latest choice and
+ * continue after it. The search is iterative, so long histories cannot overflow the stack.
  *
- * Beyond that: operations that never returned are optional and tried last, one that leaves the state as it is never; and a
- * read-only operation is taken without an alternative, since any order in which it comes later allows it here as well.
+ * There are two additions. Operations that never returned are optional: they are tried last, and
+ * only if they change the state. Read-only operations are taken without backtracking, because any
+ * order that has them later also allows them here.
  */
 class Search<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
@@ -111,12 +113,12 @@ class Search<State, Input, Output> {
     return { verdict: "linearizable", steps: this.#work, order };
   }
 
-  /** In steps. */
+  /** The work done so far, in steps. */
   get #work(): number {
     return this.#steps + Math.floor(this.#cache.comparisons / comparisonsPerStep);
   }
 
-  /** Takes the first allowed operation at or behind entry `from`; optional ones stand behind all required ones. */
+  /** Takes the first allowed operation at or after entry `from`, trying required ones first. */
   #takeNext(from: number): Attempt {
     const timeline = this.#timeline;
     let entry = from;
@@ -133,7 +135,7 @@ class Search<State, Input, Output> {
         break;
       }
       const attempt = this.#tryRequired(entry);
-      if (attempt !== refused) return attempt;
+      if (attempt !== skipped) return attempt;
       entry = timeline.after(entry);
     }
     return this.#takeOptional(entry);
@@ -149,7 +151,7 @@ class Search<State, Input, Output> {
       entry = timeline.after(entry)
     ) {
       const attempt = this.#tryOptional(entry);
-      if (attempt !== refused) return attempt;
+      if (attempt !== skipped) return attempt;
     }
     return deadEnd;
   }
@@ -157,31 +159,32 @@ class Search<State, Input, Output> {
   #tryRequired(operation: number): Attempt {
     if (this.#work >= this.#limits.maxSteps) return exhausted;
     const next = this.#step(operation, this.#state);
-    if (next === null || this.#needsNoOptional(operation, next)) return refused;
+    if (next === null || this.#needsNoOptional(operation, next)) return skipped;
     if (this.#enter(operation, next)) return taken;
-    return this.#plan.readOnly[operation] === 1 ? deadEnd : refused;
+    return this.#plan.readOnly[operation] === 1 ? deadEnd : skipped;
   }
 
   #tryOptional(operation: number): Attempt {
     if (this.#work >= this.#limits.maxSteps) return exhausted;
-    // What an overwrite follows at once might as well not have happened.
-    if (this.#plan.overwrite[operation] === 1 && this.#latestOptional() !== none) return refused;
+    // An optional operation that is overwritten immediately can be left out instead.
+    if (this.#plan.overwrite[operation] === 1 && this.#latestOptional() !== none) return skipped;
     const twin = this.#plan.twin[operation] as number;
-    if (twin !== none && !this.#linearized.has(twin)) return refused;
+    if (twin !== none && !this.#linearized.has(twin)) return skipped;
     const next = this.#step(operation, this.#state);
-    if (next === null || this.#equal(next, this.#state)) return refused;
-    return this.#enter(operation, next) ? taken : refused;
+    if (next === null || this.#equal(next, this.#state)) return skipped;
+    return this.#enter(operation, next) ? taken : skipped;
   }
 
-  /** The operation chosen last if it was an optional one, or `NONE`. */
+  /** Returns the latest choice if it was an optional operation, otherwise `none`. */
   #latestOptional(): number {
     const latest = this.#depth === 0 ? none : (this.#order[this.#depth - 1] as number);
     return latest < this.#timeline.required ? none : latest;
   }
 
   /**
-   * Whether the latest choice was an optional operation that `operation` had no need of: left out, or put behind it, the same state
-   * comes about. Both were possible where that choice was made, so the search goes there by another way.
+   * Whether the latest choice was an optional operation that `operation` does not need, because
+   * omitting it or swapping the two gives the same state. The search covers that order on another
+   * branch.
    */
   #needsNoOptional(operation: number, next: State): boolean {
     const optional = this.#latestOptional();
@@ -200,10 +203,10 @@ class Search<State, Input, Output> {
       this.#plan.inputs[index] as Input,
       this.#plan.operations[index]?.output,
     );
-    // A forgotten return, or `fits && next`, would let every answer pass.
+    // A missing return statement, or `fits && next`, would accept every output.
     if ((next === undefined || next === false) && typeof next !== typeof this.#model.init())
       throw new TypeError(
-        `A step of the model "${this.#model.name}" gave ${String(next)}; for an impossible answer it must give null.`,
+        `step() of model "${this.#model.name}" returned ${String(next)}; it must return null for an impossible output.`,
       );
     return next;
   }
@@ -223,7 +226,10 @@ class Search<State, Input, Output> {
     return true;
   }
 
-  /** Undoes choices up to and including the latest that had an alternative. @returns `false` if there was none. */
+  /**
+   * Undoes choices up to and including the latest that had an alternative. @returns `false` if
+   * there was none.
+   */
   #undo(): boolean {
     while (this.#depth > 0) {
       this.#depth -= 1;
@@ -237,7 +243,7 @@ class Search<State, Input, Output> {
     return false;
   }
 
-  /** Behind the operation that `#undo` put back; its place in `#order` still names it. */
+  /** Returns the entry after the operation that `#undo` put back, which is still in `#order`. */
   #resumePoint(): number {
     return this.#timeline.after(this.#order[this.#depth] as number);
   }

@@ -1,27 +1,32 @@
 import type { Model, Operation } from "./model.js";
 
-/** How many different states a report keeps. */
+/** Maximum number of distinct states in a report. */
 const maxStates = 8;
 
-/** Why a partition is not linearizable: the earliest return that nothing explains, and how far the search came. */
+/**
+ * Why a partition is not linearizable: the earliest impossible result, and how far the search got.
+ */
 export interface Evidence<State, Input, Output> {
   /**
-   * The history cut just before this operation's return is linearizable; nothing explains the answer that came with that return,
-   * given the answers that operations then under way got later.
+   * The first operation with an impossible result. The history up to just before its return is
+   * linearizable, given the eventual results of the operations then in flight.
    */
   readonly stuckAt: Operation<Input, Output>;
-  /** The longest order found that holds every operation which returned before `stuckAt` did. */
+  /** The longest order found that contains every operation that returned before `stuckAt`. */
   readonly longestPrefix: readonly Operation<Input, Output>[];
   /**
-   * The state after `longestPrefix`, then up to seven others which the search reached before that return. In the others, one value
-   * that no answer shows may stand for another such value.
+   * The state after `longestPrefix`, followed by up to seven other states that the search reached
+   * at that point. In those others, a value that was never read may represent another such value.
    */
   readonly states: readonly State[];
-  /** Operations called before `stuckAt` returned which `longestPrefix` does not hold and which could matter, `stuckAt` among them. */
+  /**
+   * The relevant operations that were called before `stuckAt` returned and are not in
+   * `longestPrefix`. Includes `stuckAt`.
+   */
   readonly open: readonly Operation<Input, Output>[];
 }
 
-/** Remembers the deepest dead end of a search: the one in front of the latest return. */
+/** Tracks the deepest dead end of a search, which is the one blocked by the latest return. */
 export class StuckPoint<State, Input, Output> {
   readonly #operations: readonly Operation<Input, Output>[];
   readonly #equal: (a: State, b: State) => boolean;
@@ -38,7 +43,10 @@ export class StuckPoint<State, Input, Output> {
     this.#equal = equal;
   }
 
-  /** Everything that returned before `operation` did stands in the first `depth` places of `order`, and led to `state`. */
+  /**
+   * Records a dead end. The first `depth` entries of `order` contain everything that returned
+   * before `operation`, and lead to `state`.
+   */
   note(operation: number, rank: number, order: Int32Array, depth: number, state: State): void {
     if (rank < this.#rank) return;
     if (rank > this.#rank) {
@@ -79,7 +87,7 @@ export class StuckPoint<State, Input, Output> {
   }
 }
 
-/** The search used simplified inputs; a report shows what the operations themselves lead to. */
+/** Recomputes the state from the original inputs, because the search used simplified ones. */
 function replay<State, Input, Output>(
   model: Model<State, Input, Output>,
   order: readonly Operation<Input, Output>[],

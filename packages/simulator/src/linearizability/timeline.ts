@@ -1,15 +1,16 @@
 import type { Operation } from "./model.js";
 
-/** No entry: the end of a list. */
+/** Marks the end of a list. */
 export const none = -1;
 
 /**
- * The calls and returns of one partition in order of time, as two doubly linked lists from which an operation can be lifted
- * and into which it can be put back in O(1) (Wing and Gong 1993; the links are those of Knuth's "dancing links").
+ * The calls and returns of one partition in time order, as two doubly linked lists. An operation
+ * can be removed and put back in O(1) (Wing and Gong 1993, with Knuth's "dancing links").
  *
- * Operations are numbered: `[0, required)` have returned, so each linearization must contain them; `[required, size)` never
- * returned, so a linearization may leave them out. Entry `i` is the call of operation `i`, entry `size + i` its return.
- * The first list holds calls and returns of required operations, the second only the calls of optional ones.
+ * Operations `[0, required)` have returned, so every linearization must contain them. Operations
+ * `[required, size)` never returned and are optional. Entry `i` is the call of operation `i`, and
+ * entry `size + i` is its return. The first list holds the calls and returns of required
+ * operations, the second the calls of optional ones.
  */
 export class Timeline {
   readonly size: number;
@@ -33,17 +34,17 @@ export class Timeline {
     this.#link(sortedEntries(operations, required));
   }
 
-  /** The earliest entry of a required operation, or `NONE`. */
+  /** Returns the earliest entry of a required operation, or `none`. */
   firstRequired(): number {
     return this.#entryOrNone(this.#next[this.#requiredHead] as number);
   }
 
-  /** The earliest call of an optional operation, or `NONE`. */
+  /** Returns the earliest call of an optional operation, or `none`. */
   firstOptional(): number {
     return this.#entryOrNone(this.#next[this.#optionalHead] as number);
   }
 
-  /** The entry after `entry` in its list, or `NONE`. */
+  /** Returns the entry after `entry` in its list, or `none`. */
   after(entry: number): number {
     return this.#entryOrNone(this.#next[entry] as number);
   }
@@ -52,24 +53,24 @@ export class Timeline {
     return entry >= this.size;
   }
 
-  /** The operation that `entry` is the call or the return of. */
+  /** Returns the operation that `entry` belongs to. */
   operationOf(entry: number): number {
     return entry >= this.size ? entry - this.size : entry;
   }
 
-  /** The place of an entry among all entries of both lists. */
+  /** Returns the position of an entry across both lists. */
   rank(entry: number): number {
     return this.#rank[entry] as number;
   }
 
-  /** The earliest return that has not been lifted, or `NONE`. */
+  /** Returns the earliest return that has not been lifted, or `none`. */
   firstReturn(): number {
     let entry = this.firstRequired();
     while (entry !== none && entry < this.size) entry = this.after(entry);
     return entry;
   }
 
-  /** Takes an operation out: it has been linearized. */
+  /** Removes an operation that has been linearized. */
   lift(operation: number): void {
     this.#unlink(operation);
     if (operation < this.required) this.#unlink(this.size + operation);
@@ -120,7 +121,7 @@ export class Timeline {
   }
 }
 
-/** Calls before returns in one instant, so that operations which only touch count as concurrent. */
+/** Sorts by time, with calls before returns on ties, so that touching intervals are concurrent. */
 function sortedEntries(
   operations: readonly Operation<unknown, unknown>[],
   required: number,

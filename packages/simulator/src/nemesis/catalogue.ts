@@ -1,19 +1,19 @@
 import type { FaultKind } from "../plan/kinds.js";
-import { aimedFaults } from "./aimed-faults.js";
 import { clockFaults } from "./clock-faults.js";
-import { damagingFaults, diskFaults } from "./disk-faults.js";
+import { dataLossFaults, diskFaults } from "./disk-faults.js";
 import type { FaultAction } from "./fault.js";
 import { networkFaults } from "./network-faults.js";
 import { operatorFaults } from "./operator-faults.js";
 import { processFaults } from "./process-faults.js";
+import { targetedFaults } from "./targeted-faults.js";
 
-/** How each kind of fault is done. */
+/** The implementation of each kind of fault. */
 export const catalogue: Readonly<Record<FaultKind, FaultAction>> = {
   ...processFaults,
   ...networkFaults,
   ...clockFaults,
   ...diskFaults,
-  ...damagingFaults,
+  ...dataLossFaults,
   ...operatorFaults,
-  ...aimedFaults,
+  ...targetedFaults,
 };

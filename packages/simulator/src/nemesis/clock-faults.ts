@@ -1,10 +1,10 @@
 import type { clockFaults as kinds } from "../plan/kinds.js";
-import { type FaultAction, standstillMs } from "./fault.js";
+import { drawStallMs, type FaultAction } from "./fault.js";
 
-/** The most that a wall clock is stepped, either way, in milliseconds. */
+/** The largest wall clock step, in either direction. */
 const wallStepMs = 300_000;
 
-/** Clocks that run wrong, are set, or stand still. */
+/** Clock drift, wall clock steps and suspended machines. */
 export const clockFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   skew: ({ plan }, { member, random }) => {
     member.skew(random, plan.maxClockSkew);
@@ -14,13 +14,13 @@ export const clockFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> 
     member.process.stepWallClock(random.between(-wallStepMs, wallStepMs));
     return true;
   },
-  suspend: (context, strike) => {
-    const { member } = strike;
+  suspend: (context, injection) => {
+    const { member } = injection;
     const { process } = member;
-    // A lease rests on a clock that runs.
+    // Leases assume that the clock keeps running.
     if (context.plan.tuning.leaseReads === true || process.state !== "running") return false;
     process.suspend();
-    context.undo(standstillMs(strike), () => {
+    context.undo(drawStallMs(injection), () => {
       process.resume();
       member.disturb();
     });

@@ -1,9 +1,9 @@
 import type { DiskOperation, DiskOptions } from "@octopii/testing";
 import { dataDirectory } from "../cluster/simulated-member.js";
-import type { damagingFaults as damagingKinds, diskFaults as kinds } from "../plan/kinds.js";
-import { restingDisk } from "../plan/resting-disk.js";
-import { type FaultAction, type FaultContext, type Strike, standstillMs } from "./fault.js";
-import { onEmptyDisk, restartOnDamage } from "./lost-disks.js";
+import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
+import type { dataLossFaults as dataLossKinds, diskFaults as kinds } from "../plan/kinds.js";
+import { drawStallMs, type FaultAction, type FaultContext, type Injection } from "./fault.js";
+import { createEmptyDiskCheck, restartOnCorruptDisk } from "./lost-disks.js";
 
 const failing: readonly DiskOperation[] = [
   "open",
@@ -18,84 +18,84 @@ const failing: readonly DiskOperation[] = [
   "syncDirectory",
 ];
 
-/** A stall cannot be taken back, so it is renewed after this long, until it or all faults are over. */
+/** A stall cannot be cancelled, so it is applied in slices until it or the fault phase ends. */
 const stallSliceMs = 250;
 
-/** What disks do that nodes are told of, or that passes. */
+/** Disk faults that are transient or are reported to the node. */
 export const diskFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  slowDisk: (context, strike) => {
+  slowDisk: (context, injection) => {
     const stall = (leftMs: number): void => {
-      strike.member.process.disk.stall(Math.min(leftMs, stallSliceMs + 1));
+      injection.member.process.disk.stall(Math.min(leftMs, stallSliceMs + 1));
       if (leftMs > stallSliceMs) context.later(stallSliceMs, () => stall(leftMs - stallSliceMs));
     };
-    stall(standstillMs(strike));
+    stall(drawStallMs(injection));
     return true;
   },
-  latency: (context, strike) => {
-    const slow = { minMs: 0, meanMs: strike.random.pick([2, 20, 100]) };
-    // Where messages are faster than all disks, whatever leaves before it is written gets far.
-    const members = strike.random.chance(1, 2) ? context.fleet.members : [strike.member];
+  latency: (context, injection) => {
+    const slow = { minMs: 0, meanMs: injection.random.pick([2, 20, 100]) };
+    // If all disks are slower than the network, a message sent before its fsync has time to spread.
+    const members = injection.random.chance(1, 2) ? context.fleet.members : [injection.member];
     for (const member of members)
       reconfigure(
         context,
-        { ...strike, member },
+        { ...injection, member },
         { readLatency: slow, writeLatency: slow, syncLatency: slow, metadataLatency: slow },
       );
     return true;
   },
-  ioError: (_context, strike) => fail(strike, strike.random.pick(failing), "EIO"),
-  // What it covered is dropped, and the next one succeeds. Durable writes are syncs too.
-  failedSync: (_context, strike) =>
-    fail(strike, strike.random.pick(["sync", "write"] as const), "EIO"),
-  // The first sectors are there, and then the disk is full.
-  shortWrite: (_context, strike) => fail(strike, "write", "ENOSPC"),
-  diskFull: (context, strike) =>
-    limit(context, strike, { capacityBytes: strike.random.pick([0, 100_000]) }),
-  tooManyFiles: (context, strike) =>
-    limit(context, strike, { maxOpenFiles: strike.random.pick([1, 3]) }),
-  rotOnRead: (_context, { member, random, hits }) => {
-    // While a node starts, a bad last commit cannot be told from one that was torn: that much is not promised.
+  ioError: (_context, injection) => fail(injection, injection.random.pick(failing), "EIO"),
+  // The unsynced pages are dropped and the next fsync succeeds. Durable writes also sync.
+  failedSync: (_context, injection) =>
+    fail(injection, injection.random.pick(["sync", "write"] as const), "EIO"),
+  // The first sectors are written before the disk is full.
+  shortWrite: (_context, injection) => fail(injection, "write", "ENOSPC"),
+  diskFull: (context, injection) =>
+    limit(context, injection, { capacityBytes: injection.random.pick([0, 100_000]) }),
+  tooManyFiles: (context, injection) =>
+    limit(context, injection, { maxOpenFiles: injection.random.pick([1, 3]) }),
+  rotOnRead: (_context, { member, random, onHit: onHit }) => {
+    // During startup, a corrupt last commit cannot be distinguished from a torn write.
     if (member.process.state !== "running" || !member.isStarted) return false;
-    member.diskTrouble++;
+    member.diskFaultCount++;
     member.process.disk.failSilently("rotOnRead", {
       path: dataDirectory,
       skip: random.below(3),
-      onStrike: hits,
+      onStrike: onHit,
     });
     return "armed";
   },
 };
 
-/** What costs a member its log. */
-export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], FaultAction>> = {
-  rotAtRest: (context, strike) => {
-    const { member, random } = strike;
+/** Disk faults that permanently destroy a member's log. */
+export const dataLossFaults: Readonly<Record<(typeof dataLossKinds)[number], FaultAction>> = {
+  rotAtRest: (context, injection) => {
+    const { member, random } = injection;
     const { disk } = member.process;
     const isThere = (path: string): boolean =>
       path.startsWith(dataDirectory) && disk.readCached(path) !== null;
     const files = [...disk.durableImage()].filter(
       ([path, bytes]) => bytes.length > 0 && isThere(path),
     );
-    if (files.length === 0 || !context.atlas.mayDamage(member)) return false;
-    context.atlas.damage(member);
+    if (files.length === 0 || !context.atlas.mayLoseData(member)) return false;
+    context.atlas.markLost(member);
     const [path, bytes] = random.pick(files);
-    // A segment is filled with zeros far ahead of what it holds.
+    // Segments are preallocated with zeros, so prefer the used part.
     const used = bytes.findLastIndex((byte) => byte !== 0) + 1;
     disk.flipByte(
       path,
       random.below(used > 0 && random.chance(7, 8) ? used : bytes.length),
       1 << random.below(8),
     );
-    restartOnDamage(context, strike);
+    restartOnCorruptDisk(context, injection);
     return true;
   },
-  misdirectedWrite: (context, strike) => {
-    const { member, random } = strike;
-    if (member.process.state !== "running" || !context.atlas.mayDamage(member)) return false;
-    context.atlas.damage(member);
+  misdirectedWrite: (context, injection) => {
+    const { member, random } = injection;
+    if (member.process.state !== "running" || !context.atlas.mayLoseData(member)) return false;
+    context.atlas.markLost(member);
     const onStrike = (): void => {
-      strike.hits();
-      restartOnDamage(context, strike);
+      injection.onHit();
+      restartOnCorruptDisk(context, injection);
     };
     member.process.disk.failSilently("misdirect", {
       path: dataDirectory,
@@ -105,40 +105,44 @@ export const damagingFaults: Readonly<Record<(typeof damagingKinds)[number], Fau
     return "armed";
   },
   wipedDisk: (context, { member, durationMs }) => {
-    if (!context.atlas.mayDamage(member)) return false;
+    if (!context.atlas.mayLoseData(member)) return false;
     member.crash();
     member.process.disk.restore(new Map());
-    context.atlas.damage(member);
-    context.trials.schedule(onEmptyDisk(context, member, false), durationMs);
+    context.atlas.markLost(member);
+    context.badDiskChecks.schedule(createEmptyDiskCheck(context, member, false), durationMs);
     return true;
   },
 };
 
-function fail({ member, random, hits }: Strike, operation: DiskOperation, code: string): "armed" {
-  member.diskTrouble++;
+function fail(
+  { member, random, onHit: onHit }: Injection,
+  operation: DiskOperation,
+  code: string,
+): "armed" {
+  member.diskFaultCount++;
   member.process.disk.failNext(operation, {
     code,
     skip: random.pick([0, 0, 1, 5]),
     times: random.pick([1, 1, 3]),
-    onStrike: hits,
+    onStrike: onHit,
   });
   return "armed";
 }
 
-/** A limit does no harm before something runs into it. */
-function limit(context: FaultContext, strike: Strike, options: DiskOptions): "armed" {
-  const { disk } = strike.member.process;
+/** Applies a resource limit. It counts as a hit only if an operation runs into it. */
+function limit(context: FaultContext, injection: Injection, options: DiskOptions): "armed" {
+  const { disk } = injection.member.process;
   const before = disk.shortages;
-  strike.member.diskTrouble++;
-  reconfigure(context, strike, options, () => {
-    if (disk.shortages > before) strike.hits();
+  injection.member.diskFaultCount++;
+  reconfigure(context, injection, options, () => {
+    if (disk.shortages > before) injection.onHit();
   });
   return "armed";
 }
 
 function reconfigure(
   context: FaultContext,
-  { member, durationMs }: Strike,
+  { member, durationMs }: Injection,
   options: DiskOptions,
   then?: () => void,
 ): void {
@@ -147,7 +151,8 @@ function reconfigure(
   disk.configure(options);
   context.undo(durationMs, () => {
     member.diskConditions.delete(options);
-    for (const left of [restingDisk(context.plan), ...member.diskConditions]) disk.configure(left);
+    for (const left of [getHealthyDiskConfig(context.plan), ...member.diskConditions])
+      disk.configure(left);
     then?.();
   });
 }

@@ -3,53 +3,64 @@ import type { NetworkFault, SeededRandom, World } from "@octopii/testing";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { ClusterPlan } from "../plan/plan.js";
-import type { DamageAtlas } from "./damage-atlas.js";
-import type { Trials } from "./trials.js";
+import type { BadDiskChecks } from "./bad-disk-checks.js";
+import type { FaultAtlas } from "./fault-atlas.js";
 
-/** A moment that a fault may wait for. At `restore` a snapshot has replaced the log in memory alone; at `installed`, on the disk too. */
-export type Moment = "commit" | "election" | "restore" | "installed" | "joint";
+/**
+ * An event that a fault can wait for. At `restore`, a snapshot has replaced the log in memory only.
+ * At `installed`, it is also on disk.
+ */
+export type Trigger = "commit" | "election" | "restore" | "installed" | "joint";
 
-/** What is done at such a moment, given who has said what. */
-export type Ambush = (member: SimulatedMember, event: NodeEvent) => void;
+/** Runs when a trigger fires, with the member and its event. */
+export type TriggerHandler = (member: SimulatedMember, event: NodeEvent) => void;
 
-/** What faults act on, and how they are undone. */
+/** The cluster that faults act on, and helpers to schedule and undo them. */
 export interface FaultContext {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
-  readonly atlas: DamageAtlas;
-  readonly trials: Trials;
-  /** Heals a fault of the network after a while. */
+  readonly atlas: FaultAtlas;
+  readonly badDiskChecks: BadDiskChecks;
+  /** Heals a network fault after `durationMs`. */
   impose(fault: NetworkFault, durationMs: number): void;
-  /** Runs `work` after a while, if the faults are not over by then; it runs at their end otherwise. */
+  /** Runs `work` after `durationMs`, or when the fault phase ends if that is earlier. */
   undo(durationMs: number, work: () => void): void;
-  /** Runs `work` after a while, if the faults are not over by then; never otherwise. */
+  /** Runs `work` after `afterMs`, unless the fault phase has ended by then. */
   later(afterMs: number, work: () => void): void;
   /**
-   * Runs `strike` when a node next says that it has committed something, won an election, taken a snapshot over, or entered a joint
-   * configuration; before it can do anything more.
-   * @returns false if enough wait for that moment already.
+   * Runs `handler` synchronously the next time any node emits the trigger event.
+   * @returns false if too many handlers are already waiting for it.
    */
-  atNext(moment: Moment, strike: Ambush): boolean;
-  /** Starts a node again, a while after its process died. */
+  atNext(trigger: Trigger, handler: TriggerHandler): boolean;
+  /** Restarts a dead node after `afterMs`. */
   revive(member: SimulatedMember, afterMs: number): void;
-  /** The nodes did what they must not. */
+  /** Fails the run. */
   violate(oracle: string, message: string): void;
 }
 
-/** One stroke of bad luck. */
-export interface Strike {
-  /** Numbers of its own: what one fault draws shifts no other. */
+/** The parameters of one injected fault. */
+export interface Injection {
+  /** A separate random stream, so that one fault's choices do not affect another's. */
   readonly random: SeededRandom;
   readonly member: SimulatedMember;
   readonly durationMs: number;
-  /** To be called when a fault that was only armed does its harm, or one finds its own `victim`. Further calls count for nothing. */
-  readonly hits: (victim?: SimulatedMember) => void;
+  /**
+   * Call when an armed fault takes effect, or to name a different `victim`. Only the first call
+   * counts.
+   */
+  readonly onHit: (victim?: SimulatedMember) => void;
 }
 
-/** Does harm. @returns whether it has; `armed` if that is still to come, and may never: then it calls `hits`. */
-export type FaultAction = (context: FaultContext, strike: Strike) => boolean | "armed";
+/**
+ * Injects a fault. Returns whether it took effect, or `armed` if it is waiting for a trigger. An
+ * armed fault calls `onHit` if it takes effect later.
+ */
+export type FaultAction = (context: FaultContext, injection: Injection) => boolean | "armed";
 
-/** How long a process or a disk stands still: now and then for longer than anybody waits, which is five seconds for a peer's greeting. */
-export const standstillMs = ({ random, durationMs }: Strike): number =>
+/**
+ * Returns how long a process or disk stalls. It occasionally exceeds every timeout, the longest of
+ * which is the five-second handshake timeout.
+ */
+export const drawStallMs = ({ random, durationMs }: Injection): number =>
   random.chance(1, 12) ? random.between(5_500, 8_000) : durationMs;

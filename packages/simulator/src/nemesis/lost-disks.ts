@@ -1,36 +1,42 @@
 import type { DiskImage } from "@octopii/testing";
 import { dataDirectory, logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
-import type { FaultContext, Strike } from "./fault.js";
-import type { Trial, Verdict } from "./trials.js";
-import { causeCodes, isExcused, isSameImage } from "./trouble.js";
+import type { BadDiskCheck, Verdict } from "./bad-disk-checks.js";
+import { getCauseCodes, isExpectedError, isSameImage } from "./expected-errors.js";
+import type { FaultContext, Injection } from "./fault.js";
 
-/** Says whose directory it is, and whom its node has met. */
+/** The file that records a node's identity and its known peers. */
 export const identityPath: string = `${dataDirectory}/node.json`;
 const logMissing = "OCTOPII_CORE_LOG_MISSING";
-/** Damage that shows as parts that do not fit: the directory names another log, or a snapshot is ahead of a log that has lost its last flush. */
-const misfits: readonly string[] = [logMissing, "OCTOPII_RAFT_STORAGE_INCONSISTENT"];
-/** An operator waits so long for a node to close. */
+/**
+ * Errors for corruption that shows as an inconsistency: the directory refers to another log, or a
+ * snapshot is ahead of a log that lost its last synced write.
+ */
+const inconsistencyCodes: readonly string[] = [logMissing, "OCTOPII_RAFT_STORAGE_INCONSISTENT"];
+/** How long an operator waits for a node to close. */
 const closingMs = 200;
 
 const failedWith = (error: unknown): Verdict => ({
-  wrong: `failed with ${String(error)} (${causeCodes(error).join(", ")})`,
+  wrong: `failed with ${String(error)} (${getCauseCodes(error).join(", ")})`,
 });
 
-/** A founder begins anew under its old id: nobody who has met it lets it take part, and a leader among them makes it stop. */
-export function onEmptyDisk(
+/**
+ * Starts an initial member's ID on an empty disk. Peers that know the member must reject it, and a
+ * leader that knows it must make it stop.
+ */
+export function createEmptyDiskCheck(
   { fleet, atlas }: FaultContext,
   member: SimulatedMember,
-  isDouble: boolean,
-): Trial {
+  isDuplicate: boolean,
+): BadDiskCheck {
   return {
     member,
-    isDouble,
+    isDuplicate,
     what: "an empty disk",
     peers: () =>
       fleet.members.filter(
-        (other) => !atlas.has(other) && other.outOfService === null && hasMet(other, member),
+        (other) => !atlas.has(other) && other.outOfService === null && knowsPeer(other, member),
       ),
-    isOwed: (peers) => {
+    requiresVerdict: (peers) => {
       const leader = fleet.leader();
       if (leader === null) return true;
       return (
@@ -41,18 +47,18 @@ export function onEmptyDisk(
       );
     },
     prepare: () => {
-      if (!isDouble) member.process.disk.restore(new Map());
+      if (!isDuplicate) member.process.disk.restore(new Map());
     },
     started: () => null,
     failed: (error) => {
-      if (!causeCodes(error).includes(logMissing)) return failedWith(error);
-      return { mark: isDouble ? "a double was disowned" : "a wiped node was disowned" };
+      if (!getCauseCodes(error).includes(logMissing)) return failedWith(error);
+      return { mark: isDuplicate ? "duplicate node rejected" : "wiped node rejected" };
     },
   };
 }
 
-/** Whether `one` would know `other` again, even after a power failure. */
-function hasMet(one: SimulatedMember, other: SimulatedMember): boolean {
+/** Whether `one` has durably recorded `other` as a known peer. */
+function knowsPeer(one: SimulatedMember, other: SimulatedMember): boolean {
   const file = one.process.disk.readDurable(identityPath);
   if (file === null) return false;
   const { peers } = JSON.parse(new TextDecoder().decode(file)) as {
@@ -61,25 +67,29 @@ function hasMet(one: SimulatedMember, other: SimulatedMember): boolean {
   return peers.some(([id]) => id === other.id);
 }
 
-/** Nothing shows the age of a backup, so members must be kept from it. It starts, and what it tells clients is judged as all answers are. */
-export function onBackup(member: SimulatedMember, backup: DiskImage): Trial {
+/**
+ * Starts a member on a stale backup. Nodes cannot detect that, so it is partitioned from all
+ * members. It must start, and its responses to clients are checked like any others.
+ */
+export function createStaleBackupCheck(member: SimulatedMember, backup: DiskImage): BadDiskCheck {
   return {
     member,
-    what: "an old copy of its disk",
+    what: "a stale backup",
     peers: () => [],
     prepare: () => member.process.disk.restore(backup),
-    started: () => ({ mark: "a node ran on a stale backup" }),
+    started: () => ({ mark: "node ran on stale backup" }),
     failed: failedWith,
   };
 }
 
 /**
- * A member runs on for a while on a disk that is damaged, and is closed or loses its power. Then it must refuse to start, and leave a corrupt log
- * as it is; or have lost nothing. That holds of a log that was closed: in another, a bad last flush passes for a torn one.
+ * Lets a member run on a corrupt disk for a while, then closes or crashes it and restarts it. It
+ * must either fail to start and leave a corrupt log unchanged, or have lost nothing. The latter is
+ * required only after a clean close: otherwise a corrupt last write looks like a torn one.
  */
-export function restartOnDamage(
+export function restartOnCorruptDisk(
   context: FaultContext,
-  { member, random, durationMs }: Strike,
+  { member, random, durationMs }: Injection,
 ): void {
   const { disk } = member.process;
   const log = (): DiskImage =>
@@ -91,9 +101,9 @@ export function restartOnDamage(
     applied = member.node?.status().appliedIndex ?? 0;
     member.leave();
   });
-  const trial: Trial = {
+  const check: BadDiskCheck = {
     member,
-    what: "a damaged disk",
+    what: "a corrupt disk",
     peers: () => [],
     prepare: () => {
       before = log();
@@ -103,18 +113,21 @@ export function restartOnDamage(
       const { lastIndex } = node.status();
       if (lastIndex < applied)
         return {
-          wrong: `started with a log that ends at ${lastIndex}, and had applied ${applied}`,
+          wrong: `started with a log that ends at ${lastIndex}, but had applied ${applied}`,
         };
-      return { mark: "a node started in spite of damage" };
+      return { mark: "node started despite corruption" };
     },
     failed: (error) => {
-      const codes = causeCodes(error);
-      if (!isExcused(member, error) && !codes.some((code) => misfits.includes(code)))
+      const codes = getCauseCodes(error);
+      if (
+        !isExpectedError(member, error) &&
+        !codes.some((code) => inconsistencyCodes.includes(code))
+      )
         return failedWith(error);
       if (codes[0] === "OCTOPII_WALRUS_CORRUPT" && !isSameImage(log(), before))
-        return { wrong: "refused its log and changed it" };
-      return { mark: "a node refused a damaged disk" };
+        return { wrong: "rejected its log but modified it" };
+      return { mark: "node rejected corrupt disk" };
     },
   };
-  context.trials.schedule(trial, durationMs + closingMs);
+  context.badDiskChecks.schedule(check, durationMs + closingMs);
 }

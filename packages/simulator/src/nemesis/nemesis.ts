@@ -3,29 +3,29 @@ import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { NetworkFault, SeededRandom, World } from "@octopii/testing";
 import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
+import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { FaultKind } from "../plan/kinds.js";
 import { type ClusterPlan, isKept } from "../plan/plan.js";
-import { restingDisk } from "../plan/resting-disk.js";
+import { BadDiskChecks } from "./bad-disk-checks.js";
 import { catalogue } from "./catalogue.js";
-import { DamageAtlas } from "./damage-atlas.js";
-import type { Ambush, FaultContext, Moment } from "./fault.js";
-import { Trials } from "./trials.js";
+import type { FaultContext, Trigger, TriggerHandler } from "./fault.js";
+import { FaultAtlas } from "./fault-atlas.js";
 
-/** Faults that wait for one moment, at most; more are not armed. */
+/** Maximum number of faults that wait for the same trigger. */
 const maxArmed = 2;
 
-/** Does harm to a cluster at random moments, and undoes it again a while later. */
+/** Injects faults at random times and undoes them later. */
 export class Nemesis {
-  /** Faults that did their harm, by kind. */
+  /** Faults that took effect, by kind. */
   readonly counts: Record<string, number> = {};
-  /** Faults that waited for their moment, by kind, whether it came or not. */
+  /** Faults that waited for a trigger, by kind, whether or not it fired. */
   readonly armed: Record<string, number> = {};
-  /** How many strokes there were, those included that were left out or had nothing to do. */
-  struck = 0;
-  /** Told of each stroke, with the time that was drawn for it; 0 if it did nothing. */
-  onStrike: ((kind: FaultKind, host: string, durationMs: number) => void) | null = null;
-  readonly atlas: DamageAtlas;
-  readonly trials: Trials;
+  /** Number of injections so far, including those that were omitted or had no effect. */
+  injections = 0;
+  /** Called for each injection with its duration, which is 0 if it had no effect. */
+  onInject: ((kind: FaultKind, host: string, durationMs: number) => void) | null = null;
+  readonly atlas: FaultAtlas;
+  readonly badDiskChecks: BadDiskChecks;
   readonly #world: World;
   readonly #scheduler: Scheduler;
   readonly #fleet: Fleet;
@@ -36,15 +36,15 @@ export class Nemesis {
   readonly #context: FaultContext;
   readonly #networkFaults = new Set<NetworkFault>();
   readonly #undoing = new Set<() => void>();
-  readonly #waiting: Record<Moment, Ambush[]> = {
+  readonly #waiting: Record<Trigger, TriggerHandler[]> = {
     commit: [],
     election: [],
     restore: [],
     installed: [],
     joint: [],
   };
-  /** The operation that the first stroke does not wait beyond. */
-  readonly #firstBy: number;
+  /** The first fault is injected no later than this operation. */
+  readonly #firstFaultDeadline: number;
   #timer: Timer | null = null;
   #isStopped = false;
 
@@ -61,10 +61,10 @@ export class Nemesis {
     this.#plan = plan;
     this.#random = world.random.fork("nemesis");
     this.#delays = this.#random.fork("delays");
-    this.#firstBy = (plan.operations * this.#random.fork("first").between(20, 50)) / 100;
+    this.#firstFaultDeadline = (plan.operations * this.#random.fork("first").between(20, 50)) / 100;
     this.#violate = violate;
-    this.atlas = new DamageAtlas(plan.nodes);
-    this.trials = new Trials(() => this.#context, mark);
+    this.atlas = new FaultAtlas(plan.nodes);
+    this.badDiskChecks = new BadDiskChecks(() => this.#context, mark);
     this.#context = this.#makeContext();
   }
 
@@ -72,18 +72,21 @@ export class Nemesis {
     if (this.#plan.faults.length > 0) this.#schedule();
   }
 
-  /** Clients begin their operation `number`. However few there are, the first stroke comes before half of them are over. */
-  keepUpWith(number: number): void {
+  /**
+   * Called before operation `number` starts. Injects the first fault within the first half of the
+   * workload, however short that is.
+   */
+  beforeOperation(number: number): void {
     if (
-      this.struck === 0 &&
-      number >= this.#firstBy &&
+      this.injections === 0 &&
+      number >= this.#firstFaultDeadline &&
       !this.#isStopped &&
       this.#plan.faults.length > 0
     )
-      this.#strike();
+      this.#inject();
   }
 
-  /** Strikes no more, undoes what waits to be undone, and heals disks and links. Who is dead stays dead. */
+  /** Stops injecting, undoes active faults, and heals disks and links. Dead nodes stay dead. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();
@@ -99,12 +102,12 @@ export class Nemesis {
     for (const { process } of this.#fleet.members) {
       process.disk.faults.clear();
       process.disk.silentFaults.clear();
-      process.disk.configure(restingDisk(this.#plan));
+      process.disk.configure(getHealthyDiskConfig(this.#plan));
     }
   }
 
-  /** A member's disk has made its node stop: somebody will start it again. */
-  attend(member: SimulatedMember): void {
+  /** Schedules the restart of a node that stopped because of a disk fault. */
+  scheduleRestart(member: SimulatedMember): void {
     member.hasFailed = true;
     this.#context.undo(this.#random.pick([1, 100]) + this.#random.exponential(50), () => {
       if (!member.hasFailed || member.outOfService === "held") return;
@@ -113,7 +116,7 @@ export class Nemesis {
     });
   }
 
-  /** What a node says may be what a fault waits for. */
+  /** Fires the faults that wait for this event. */
   observe(id: number, event: NodeEvent): void {
     if (event.type === "commit") this.#fire("commit", id, event);
     else if (event.type === "role" && event.role === "leader") this.#fire("election", id, event);
@@ -124,43 +127,43 @@ export class Nemesis {
       this.#fire("joint", id, event);
   }
 
-  #fire(moment: Moment, id: number, event: NodeEvent): void {
+  #fire(trigger: Trigger, id: number, event: NodeEvent): void {
     const member = this.#fleet.find(id);
-    const strike = member === undefined ? undefined : this.#waiting[moment].shift();
-    if (member !== undefined) strike?.(member, event);
+    const injection = member === undefined ? undefined : this.#waiting[trigger].shift();
+    if (member !== undefined) injection?.(member, event);
   }
 
   #schedule(): void {
     const delayMs = 1 + this.#delays.exponential(this.#plan.meanMsBetweenFaults);
     this.#timer = this.#scheduler.setTimer(delayMs, () => {
-      this.#strike();
+      this.#inject();
       this.#schedule();
     });
   }
 
-  #strike(): void {
-    const number = ++this.struck;
+  #inject(): void {
+    const number = ++this.injections;
     if (!isKept(this.#plan.keep.faults, number)) return;
     const random = this.#random.fork(`strike ${number}`);
     const { faults } = this.#plan;
-    // The first may be the only one, so it tries kind after kind until one does harm.
+    // The first fault may be the only one, so try each kind until one takes effect.
     const kinds = number === 1 ? random.shuffle([...faults]) : [random.pick(faults)];
-    for (const kind of kinds) if (this.#inflict(kind, number, random)) return;
+    for (const kind of kinds) if (this.#tryFault(kind, number, random)) return;
   }
 
-  /** @returns whether it has done harm already. */
-  #inflict(kind: FaultKind, number: number, random: SeededRandom): boolean {
+  /** @returns whether the fault took effect immediately. */
+  #tryFault(kind: FaultKind, number: number, random: SeededRandom): boolean {
     const member = this.#victim(random);
     const durationMs = random.pick([5, 50, 300, 1_500]) + random.exponential(50);
     let hasHit = false;
-    const hits = (victim = member): void => {
+    const onHit = (victim = member): void => {
       if (!hasHit) this.#count(this.counts, "fault", kind, victim, number);
       hasHit = true;
     };
-    const outcome = catalogue[kind](this.#context, { random, member, durationMs, hits });
-    this.onStrike?.(kind, member.host, outcome === false ? 0 : durationMs);
+    const outcome = catalogue[kind](this.#context, { random, member, durationMs, onHit: onHit });
+    this.onInject?.(kind, member.host, outcome === false ? 0 : durationMs);
     if (outcome === "armed") this.#count(this.armed, "armed", kind, member, number);
-    else if (outcome) hits();
+    else if (outcome) onHit();
     return hasHit;
   }
 
@@ -175,7 +178,7 @@ export class Nemesis {
     this.#world.note(member.host, `${what}:${kind}`, number);
   }
 
-  /** Whoever leads more often than others: most of what can go wrong begins with the end of a leader. */
+  /** Picks a member, favouring the leader, because most bugs involve a change of leader. */
   #victim(random: SeededRandom): SimulatedMember {
     const leader = random.chance(1, 3) ? this.#fleet.leader() : null;
     return leader?.member ?? random.pick(this.#fleet.members);
@@ -187,7 +190,7 @@ export class Nemesis {
       fleet: this.#fleet,
       plan: this.#plan,
       atlas: this.atlas,
-      trials: this.trials,
+      badDiskChecks: this.badDiskChecks,
       impose: (fault, durationMs) => {
         this.#networkFaults.add(fault);
         this.#scheduler.setTimer(durationMs, () => {
@@ -207,9 +210,9 @@ export class Nemesis {
         this.#scheduler.setTimer(afterMs, () => {
           if (!this.#isStopped) work();
         }),
-      atNext: (moment, strike) => {
-        const isFree = this.#waiting[moment].length < maxArmed;
-        if (isFree) this.#waiting[moment].push(strike);
+      atNext: (trigger, injection) => {
+        const isFree = this.#waiting[trigger].length < maxArmed;
+        if (isFree) this.#waiting[trigger].push(injection);
         return isFree;
       },
       revive: (member, afterMs) => this.#scheduler.setTimer(afterMs, () => member.start()),

@@ -1,33 +1,35 @@
 import type { NetworkFault } from "@octopii/testing";
-import { clientHostOf } from "../cluster/clients.js";
+import { getClientHost } from "../cluster/clients.js";
 import type { networkFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Strike } from "./fault.js";
+import type { FaultAction, FaultContext, Injection } from "./fault.js";
 
-/** Packets above this many bytes are lost on a narrow path; heartbeats, votes and single small entries are below it. */
-const narrowPathBytes = [700, 1_500] as const;
-/** By then somebody else has been elected, or nobody is. */
+/** Packet size limits of `mtuBlackhole`. Heartbeats, votes and single small entries still fit. */
+const mtuBytes = [700, 1_500] as const;
+/** Enough time to elect a new leader, if that is possible. */
 const maxLateLeaderMs = 1_000;
 
-/** Partitions of all shapes, and links that misbehave. */
+/** Partitions and faulty links. */
 export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  halves: (context, strike) =>
-    shape(context, strike, (hosts) => context.world.network.splitInHalves(hosts, strike.random)),
+  halves: (context, injection) =>
+    shape(context, injection, (hosts) =>
+      context.world.network.splitInHalves(hosts, injection.random),
+    ),
   isolate: (context, { member, durationMs }) =>
     among(context, () => context.world.network.isolate(member.host), durationMs),
-  deaf: (context, { member, durationMs }) =>
+  dropInbound: (context, { member, durationMs }) =>
     among(context, () => context.world.network.isolate(member.host, "in"), durationMs),
-  mute: (context, { member, durationMs }) =>
+  dropOutbound: (context, { member, durationMs }) =>
     among(context, () => context.world.network.isolate(member.host, "out"), durationMs),
-  // Among fewer machines, these shapes part nobody.
-  bridge: (context, strike) =>
+  // With fewer machines, these topologies would cut no link.
+  bridge: (context, injection) =>
     context.fleet.members.length >= 3 &&
-    shape(context, strike, (hosts) => context.world.network.bridge(hosts)),
-  chain: (context, strike) =>
+    shape(context, injection, (hosts) => context.world.network.bridge(hosts)),
+  chain: (context, injection) =>
     context.fleet.members.length >= 3 &&
-    shape(context, strike, (hosts) => context.world.network.chain(hosts)),
-  majorityRing: (context, strike) =>
+    shape(context, injection, (hosts) => context.world.network.chain(hosts)),
+  majorityRing: (context, injection) =>
     context.fleet.members.length >= 4 &&
-    shape(context, strike, (hosts) => context.world.network.majorityRing(hosts)),
+    shape(context, injection, (hosts) => context.world.network.majorityRing(hosts)),
   clog: (context, { member, random, durationMs }) =>
     among(
       context,
@@ -50,16 +52,16 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
     world.network.configure({ duplicatePerMillion });
     return duplicatePerMillion > 0;
   },
-  narrowPath: (context, { member, random, durationMs, hits }) => {
+  mtuBlackhole: (context, { member, random, durationMs, onHit: onHit }) => {
     const { network } = context.world;
     const others = context.fleet.members.filter((other) => other !== member);
     if (others.length === 0) return false;
     const { host } = random.pick(others);
-    network.configureLink(member.host, host, { maxPacketBytes: random.pick(narrowPathBytes) });
+    network.configureLink(member.host, host, { maxPacketBytes: random.pick(mtuBytes) });
     const before = network.counts.tooLarge;
     context.undo(durationMs, () => {
       network.configureLink(member.host, host, { maxPacketBytes: Number.MAX_SAFE_INTEGER });
-      if (network.counts.tooLarge > before) hits();
+      if (network.counts.tooLarge > before) onHit();
     });
     return "armed";
   },
@@ -70,7 +72,7 @@ export const networkFaults: Readonly<Record<(typeof kinds)[number], FaultAction>
 
 type Impose = (hosts: readonly string[]) => Parameters<FaultContext["impose"]>[0];
 
-/** A fault among all machines. */
+/** Applies a fault to the members' hosts. Returns false if there are fewer than two. */
 function among(context: FaultContext, impose: Impose, durationMs: number): boolean {
   const hosts = context.fleet.members.map(({ host }) => host);
   if (hosts.length < 2) return false;
@@ -78,8 +80,11 @@ function among(context: FaultContext, impose: Impose, durationMs: number): boole
   return true;
 }
 
-/** A partition that depends on who stands where: by chance. A client's machine stands outside of it, or beside a member, and reaches whom that does. */
-function shape(context: FaultContext, { random, durationMs }: Strike, impose: Impose): boolean {
+/**
+ * Applies a partition topology to the members in random order. Each remote client is either
+ * unaffected or shares the connectivity of a random member.
+ */
+function shape(context: FaultContext, { random, durationMs }: Injection, impose: Impose): boolean {
   if (!among(context, (hosts) => impose(random.shuffle([...hosts])), durationMs)) return false;
   const { world, fleet, plan } = context;
   for (let number = 1; number <= Math.min(plan.clients, plan.remoteClients); number++) {
@@ -89,16 +94,16 @@ function shape(context: FaultContext, { random, durationMs }: Strike, impose: Im
       .map(({ host }) => host)
       .filter((host) => !world.network.reachable(beside, host));
     if (beyond.length > 0)
-      context.impose(world.network.partition([clientHostOf(number)], beyond), durationMs);
+      context.impose(world.network.partition([getClientHost(number)], beyond), durationMs);
   }
   return true;
 }
 
 /**
- * Nobody hears the leader, nor it anybody, until the next one has committed; then everything arrives that was held back. For a moment the old one
- * leads on, by answers to what it asked long before.
+ * Delays all traffic to and from the leader until the next leader has committed, then delivers it.
+ * The old leader briefly sees a quorum of responses to its old requests.
  */
-function lateLeader(context: FaultContext, { random, hits }: Strike): boolean {
+function lateLeader(context: FaultContext, { random, onHit: onHit }: Injection): boolean {
   const { network } = context.world;
   const leader = context.fleet.leader()?.member;
   const others = context.fleet.members.filter((member) => member !== leader);
@@ -113,19 +118,19 @@ function lateLeader(context: FaultContext, { random, hits }: Strike): boolean {
     for (const fault of clogs) fault.heal();
   };
   for (const { host } of others) clog(host, leader.host);
-  // Sometimes it is heard a while longer, and what it hears too late gathers.
+  // Sometimes let outbound messages through a little longer, so that delayed responses accumulate.
   context.world.scheduler().setTimer(random.pick([0, random.between(1, 100)]), () => {
     for (const { host } of others) clog(leader.host, host);
   });
   context.atNext("election", () =>
     context.atNext("commit", () => context.undo(random.exponential(1), free)),
   );
-  hits(leader);
+  onHit(leader);
   return true;
 }
 
-/** Clogs machines one after the other, and frees them in another order. Source: FoundationDB. */
-function swizzleClog(context: FaultContext, { random, durationMs }: Strike): boolean {
+/** Clogs a random set of machines and unclogs them in random order. Source: FoundationDB. */
+function swizzleClog(context: FaultContext, { random, durationMs }: Injection): boolean {
   const { network } = context.world;
   const hosts = context.fleet.members.map(({ host }) => host);
   const chosen = random.shuffle([...hosts]).slice(0, random.between(1, hosts.length));

@@ -1,45 +1,52 @@
 import type { DiskImage } from "@octopii/testing";
 import { dataDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 import type { operatorFaults as kinds } from "../plan/kinds.js";
-import type { FaultAction, FaultContext, Strike } from "./fault.js";
-import { identityPath, onBackup, onEmptyDisk } from "./lost-disks.js";
-import { causeCodes, isDiskTrouble, isExcused, isSameImage } from "./trouble.js";
+import {
+  getCauseCodes,
+  isExpectedError,
+  isInjectedDiskError,
+  isSameImage,
+} from "./expected-errors.js";
+import type { FaultAction, FaultContext, Injection } from "./fault.js";
+import { createEmptyDiskCheck, createStaleBackupCheck, identityPath } from "./lost-disks.js";
 
 const logDirectory = `${dataDirectory}/log/`;
 
-/** A node may take so long to refuse, in milliseconds; disks may be slow. */
-const refusalMs = 2_000;
+/** How long a node may take to reject a disk. Generous, because disks may be slow. */
+const rejectionTimeoutMs = 2_000;
 
-/** What an operator does wrong. Where a node can tell, it must refuse, and change nothing. */
+/**
+ * Operator mistakes. A node that can detect one must fail to start and leave its disk unchanged.
+ */
 export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
   staleBackup,
   swappedDisks,
   lostLog: (context, { member }) => {
-    const image = takeOut(context, member);
-    if (image === null || !member.hasTakenPart) return giveBack(member, image);
+    const image = removeDisk(context, member);
+    if (image === null || !member.hasEverStarted) return restoreDisk(member, image);
     const rest = [...image].filter(([path]) => !path.startsWith(logDirectory));
-    return refuse(context, {
+    return testWrongDisk(context, {
       member,
       disk: new Map(rest),
-      back: image,
+      original: image,
       what: "a directory without its log",
       codes: ["OCTOPII_CORE_LOG_MISSING"],
     });
   },
   lostSegment: (context, { member, random }) => {
-    const image = takeOut(context, member);
+    const image = removeDisk(context, member);
     const segments = [...(image?.keys() ?? [])]
       .filter((path) => path.startsWith(logDirectory) && /\d+\.\w+$/.test(path))
       .sort();
-    // The first may be gone because nothing in it counts any more, and that there was a last one nobody can tell.
-    if (image === null || segments.length < 3 || !member.hasTakenPart)
-      return giveBack(member, image);
+    // A missing first segment looks like compaction, and a missing last one is undetectable.
+    if (image === null || segments.length < 3 || !member.hasEverStarted)
+      return restoreDisk(member, image);
     const lost = random.pick(segments.slice(1, -1));
     const rest = [...image].filter(([path]) => path !== lost);
-    return refuse(context, {
+    return testWrongDisk(context, {
       member,
       disk: new Map(rest),
-      back: image,
+      original: image,
       what: `a log without ${lost}`,
       codes: ["OCTOPII_WALRUS_CORRUPT"],
     });
@@ -47,82 +54,89 @@ export const operatorFaults: Readonly<Record<(typeof kinds)[number], FaultAction
   duplicateNode: (context, { member, random }) => {
     if (member.process.state !== "running" || member.outOfService !== null || !member.isStarted)
       return false;
-    // Whoever joins with an empty disk may be taken for a newcomer, and rightly; a founder never is.
+    // Initial members only: a joining node with an empty disk is legitimately treated as new.
     if (member.id <= context.plan.nodes && context.plan.nodes > 1 && random.chance(1, 2)) {
-      context.trials.schedule(onEmptyDisk(context, member, true), 0);
+      context.badDiskChecks.schedule(createEmptyDiskCheck(context, member, true), 0);
       return true;
     }
     member.duplicate((error) => {
-      if (causeCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExcused(member, error)) return;
-      // The first one may have given the directory up by itself meanwhile.
+      if (getCauseCodes(error).includes("OCTOPII_WALRUS_LOCKED") || isExpectedError(member, error))
+        return;
+      // The first node may have stopped and released the directory meanwhile.
       if (member.hasFailed || !member.isStarted) return;
       context.violate(
         "operator",
-        `a second node ${member.id} on one disk ${error === null ? "started" : `failed with ${String(error)}`}`,
+        `a second node ${member.id} on the same disk ${error === null ? "started" : `failed with ${String(error)}`}`,
       );
     });
     return true;
   },
 };
 
-/** A backup of long ago takes the place of what a member has. */
-function staleBackup(context: FaultContext, { member, durationMs, hits }: Strike): "armed" | false {
+/** Takes a backup of a member's disk and restores it later. */
+function staleBackup(
+  context: FaultContext,
+  { member, durationMs, onHit: onHit }: Injection,
+): "armed" | false {
   const backup = member.process.disk.durableImage();
-  if (!backup.has(identityPath) || !context.atlas.mayDamage(member)) return false;
+  if (!backup.has(identityPath) || !context.atlas.mayLoseData(member)) return false;
   context.later(durationMs, () => {
-    if (!context.atlas.mayDamage(member)) return;
-    context.atlas.damage(member);
-    hits();
-    context.trials.schedule(onBackup(member, backup), 0);
+    if (!context.atlas.mayLoseData(member)) return;
+    context.atlas.markLost(member);
+    onHit();
+    context.badDiskChecks.schedule(createStaleBackupCheck(member, backup), 0);
   });
   return "armed";
 }
 
-/** Two machines are down, and each gets the other's disk. */
-function swappedDisks(context: FaultContext, { member, random }: Strike): boolean {
+/** Shuts down two machines and swaps their disks. */
+function swappedDisks(context: FaultContext, { member, random }: Injection): boolean {
   const others = context.fleet.members.filter(
     (other) => other !== member && other.outOfService === null,
   );
   if (others.length === 0 || member.outOfService !== null) return false;
   const pair = [member, random.pick(others)] as const;
-  const images = pair.map((one) => takeOut(context, one));
+  const images = pair.map((one) => removeDisk(context, one));
   const [first, second] = images;
   if (!first?.has(identityPath) || !second?.has(identityPath))
-    return pair.map((one, at) => giveBack(one, images[at] ?? null)).includes(true);
-  const codes = ["OCTOPII_CORE_DIRECTORY_FOREIGN"];
-  refuse(context, {
+    return pair.map((one, at) => restoreDisk(one, images[at] ?? null)).includes(true);
+  const codes = ["OCTOPII_CORE_DATA_DIRECTORY_MISMATCH"];
+  testWrongDisk(context, {
     member: pair[0],
     disk: second,
-    back: first,
+    original: first,
     what: "another node's disk",
     codes,
   });
-  return refuse(context, {
+  return testWrongDisk(context, {
     member: pair[1],
     disk: first,
-    back: second,
+    original: second,
     what: "another node's disk",
     codes,
   });
 }
 
-interface Refusal {
+interface WrongDisk {
   readonly member: SimulatedMember;
-  /** What the operator puts in. */
+  /** The wrong disk contents. */
   readonly disk: DiskImage;
-  /** What was there, and is again afterwards. */
-  readonly back: DiskImage;
+  /** The original contents, restored afterwards. */
+  readonly original: DiskImage;
   readonly what: string;
   readonly codes: readonly string[];
 }
 
-function refuse(context: FaultContext, { member, disk, back, what, codes }: Refusal): boolean {
-  expectRefusal(context, member, disk, what, codes, () => giveBack(member, back));
+function testWrongDisk(
+  context: FaultContext,
+  { member, disk, original: back, what, codes }: WrongDisk,
+): boolean {
+  expectStartFailure(context, member, disk, what, codes, () => restoreDisk(member, back));
   return true;
 }
 
-/** Starts a node on a disk that it must not take, and sees that it refuses and leaves every byte as it is. */
-function expectRefusal(
+/** Starts a node on a wrong disk and checks that it fails without changing any byte. */
+function expectStartFailure(
   context: FaultContext,
   member: SimulatedMember,
   disk: DiskImage,
@@ -139,33 +153,33 @@ function expectRefusal(
     member.kill();
     then();
   };
-  context.undo(refusalMs, finish);
+  context.undo(rejectionTimeoutMs, finish);
   member.tryStart((error) => {
     if (isOver) return;
-    const found = causeCodes(error);
+    const found = getCauseCodes(error);
     if (error === null) context.violate("operator", `node ${id} started on ${what}`);
-    else if (!isDiskTrouble(member, found) && !codes.some((code) => found.includes(code)))
+    else if (!isInjectedDiskError(member, found) && !codes.some((code) => found.includes(code)))
       context.violate(
         "operator",
-        `node ${id} refused ${what} with ${String(error)}, where ${codes.join(" or ")} says it`,
+        `node ${id} rejected ${what} with ${String(error)}, expected ${codes.join(" or ")}`,
       );
     else if (!isSameImage(member.process.disk.durableImage(), disk))
-      context.violate("operator", `node ${id} refused ${what} and changed it`);
-    // The node's own words come to their end before its process does.
+      context.violate("operator", `node ${id} rejected ${what} but modified it`);
+    // Let the node finish its current callbacks before its process is killed.
     context.undo(0, finish);
   });
 }
 
-/** Switches a member off and lays its disk on the table; null if it is in use elsewhere, or out of service. */
-function takeOut(_context: FaultContext, member: SimulatedMember): DiskImage | null {
+/** Powers off a member and returns its disk image. Returns null if it is out of service. */
+function removeDisk(_context: FaultContext, member: SimulatedMember): DiskImage | null {
   if (member.outOfService !== null) return null;
   member.crash();
   member.outOfService = "held";
   return member.process.disk.durableImage();
 }
 
-/** Puts a member's own disk back, and starts it. @returns false, for a fault that did not come about. */
-function giveBack(member: SimulatedMember, image: DiskImage | null): boolean {
+/** Restores a member's own disk and starts it. @returns false, meaning "no fault injected". */
+function restoreDisk(member: SimulatedMember, image: DiskImage | null): boolean {
   if (image === null || member.outOfService !== "held") return false;
   member.process.disk.restore(image);
   member.outOfService = null;

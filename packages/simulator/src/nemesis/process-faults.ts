@@ -1,60 +1,62 @@
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { processFaults as kinds } from "../plan/kinds.js";
 import {
+  drawStallMs,
   type FaultAction,
   type FaultContext,
-  type Moment,
-  type Strike,
-  standstillMs,
+  type Injection,
+  type Trigger,
 } from "./fault.js";
 
-/** After a process died, its next life begins so much later at least, on average, in milliseconds. */
+/** Mean extra delay before a dead process restarts. */
 const restartMs = 20;
 
 /** Crashes, restarts and pauses. */
 export const processFaults: Readonly<Record<(typeof kinds)[number], FaultAction>> = {
-  power: (context, strike) =>
-    takeDown(context, strike, [strike.member], (victim) => victim.crash()),
-  kill: (context, strike) => takeDown(context, strike, [strike.member], (victim) => victim.kill()),
+  power: (context, injection) =>
+    takeDown(context, injection, [injection.member], (victim) => victim.crash()),
+  kill: (context, injection) =>
+    takeDown(context, injection, [injection.member], (victim) => victim.kill()),
   close,
   pause,
-  blackout: (context, strike) =>
-    takeDown(context, strike, context.fleet.members, (victim) => victim.crash()),
-  // What was promised a moment ago must be on the disks already: nothing that was not synced survives.
-  powerAtCommit: (context, strike) =>
-    powerAt("commit", context, strike, () => context.fleet.members),
-  powerAtElection: (context, strike) => {
+  blackout: (context, injection) =>
+    takeDown(context, injection, context.fleet.members, (victim) => victim.crash()),
+  // All unsynced data is lost, so everything just acknowledged must already be on disk.
+  powerAtCommit: (context, injection) =>
+    powerAt("commit", context, injection, () => context.fleet.members),
+  powerAtElection: (context, injection) => {
     const isSpared = (victim: SimulatedMember): boolean =>
-      strike.random.chance(1, 3) && victim !== strike.member;
-    return powerAt("election", context, strike, () =>
+      injection.random.chance(1, 3) && victim !== injection.member;
+    return powerAt("election", context, injection, () =>
       context.fleet.members.filter((member) => !isSpared(member)),
     );
   },
-  powerAtRestore: (context, strike) => powerAt("restore", context, strike, (member) => [member]),
+  powerAtRestore: (context, injection) =>
+    powerAt("restore", context, injection, (member) => [member]),
   crashLoop,
 };
 
-/** @param victimsOf - who is hit, given the member that the moment is about. */
+/** @param selectVictims - returns the members to crash, given the one that fired the trigger. */
 function powerAt(
-  moment: Moment,
+  trigger: Trigger,
   context: FaultContext,
-  strike: Strike,
-  victimsOf: (member: SimulatedMember) => readonly SimulatedMember[],
+  injection: Injection,
+  selectVictims: (member: SimulatedMember) => readonly SimulatedMember[],
 ): "armed" | false {
-  const isArmed = context.atNext(moment, (member) => {
-    if (takeDown(context, strike, victimsOf(member), (victim) => victim.crash("lose")))
-      strike.hits(member);
+  const isArmed = context.atNext(trigger, (member) => {
+    if (takeDown(context, injection, selectVictims(member), (victim) => victim.crash("lose")))
+      injection.onHit(member);
   });
   return isArmed && "armed";
 }
 
 function takeDown(
   context: FaultContext,
-  strike: Strike,
+  injection: Injection,
   members: readonly SimulatedMember[],
   how: (victim: SimulatedMember) => void,
 ): boolean {
-  // A machine whose process is dead has a page cache to lose all the same.
+  // A machine whose process is dead can still lose its page cache.
   for (const member of members)
     if (member.process.state === "dead" && member.outOfService === null) how(member);
   const victims = members.filter(
@@ -62,43 +64,43 @@ function takeDown(
   );
   for (const victim of victims) {
     how(victim);
-    context.revive(victim, strike.durationMs + strike.random.exponential(restartMs));
+    context.revive(victim, injection.durationMs + injection.random.exponential(restartMs));
   }
   return victims.length > 0;
 }
 
-function close(context: FaultContext, { member, random, durationMs }: Strike): boolean {
+function close(context: FaultContext, { member, random, durationMs }: Injection): boolean {
   if (member.process.state !== "running" || member.outOfService === "held") return false;
   member.leave();
   context.undo(durationMs + random.exponential(restartMs), () => {
     if (member.outOfService === "held") return;
-    // One that is still closing is cut short.
+    // Kills the node even if it is still closing.
     member.kill();
     member.start();
   });
   return true;
 }
 
-function pause(context: FaultContext, strike: Strike): boolean {
-  const { member } = strike;
+function pause(context: FaultContext, injection: Injection): boolean {
+  const { member } = injection;
   const { process } = member;
   if (process.state !== "running") return false;
   process.pause();
-  context.undo(standstillMs(strike), () => {
+  context.undo(drawStallMs(injection), () => {
     process.resume();
     member.disturb();
   });
   return true;
 }
 
-/** The power fails, and fails again while the node reads what is left, a few times over. */
-function crashLoop(context: FaultContext, { member, random }: Strike): boolean {
+/** Cuts the power, then cuts it again several times while the node recovers. */
+function crashLoop(context: FaultContext, { member, random }: Injection): boolean {
   if (member.process.state === "dead" || member.outOfService !== null) return false;
   const again = (left: number): void => {
     if (member.outOfService === "held") return;
     member.crash();
     member.start();
-    // A start takes a few operations of the disk, each a fraction of a millisecond.
+    // Startup takes a few disk operations, each a fraction of a millisecond.
     if (left > 0) context.undo(random.exponential(random.pick([0.2, 1, 5])), () => again(left - 1));
   };
   again(random.between(1, 4));

@@ -2,35 +2,40 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import { OracleViolation } from "./violation.js";
 
-/** So much of a command or a result is shown, in characters. */
+/** Maximum number of characters shown of a command or result. */
 const maxShown = 80;
 
-/** All proposals of the same bytes. */
+/** Counts for all proposals of one byte string. */
 interface Tally {
-  /** Those that have not failed for certain. */
+  /** Proposals that have not definitely failed. */
   possible: number;
-  /** The entries at which state machines were given them. */
+  /** Number of entries at which it was applied. */
   applied: number;
-  /** The entries that no client's answer stands for yet, by their results. */
-  readonly unanswered: Map<string, Index[]>;
+  /** Entries not yet matched to a client response, by result. */
+  readonly unmatched: Map<string, Index[]>;
 }
 
 /**
- * What holds for any state machine, by bytes alone: an entry has one result wherever it is applied; a command is applied no more often than it was
- * proposed; and each answer is the result of an entry of its own. Among equal commands, one that is applied twice can hide behind one in doubt.
+ * Checks properties that hold for any state machine, by comparing bytes. An entry has the same
+ * result on every node. A command is applied no more often than it was proposed. Each response is
+ * the result of a distinct entry.
+ *
+ * Among identical commands, an unknown outcome can hide a duplicate application.
  */
 export class CommandLedger {
   readonly #tallies = new Map<string, Tally>();
   readonly #results = new Map<Index, { readonly node: NodeId; readonly result: string }>();
 
-  /** @param command - here and below, as {@link textOf} gives it; so are results. */
+  /**
+   * @param command - formatted by {@link quoteBytes}, like all commands and results in this class.
+   */
   proposed(command: string): void {
-    this.#tallyOf(command).possible++;
+    this.#getTally(command).possible++;
   }
 
-  /** Its client was told that it did not happen, and never will. */
+  /** The client received a definite failure. */
   failed(command: string): void {
-    this.#tallyOf(command).possible--;
+    this.#getTally(command).possible--;
     this.#checkCount("failed write", command);
   }
 
@@ -38,47 +43,50 @@ export class CommandLedger {
     const first = this.#results.get(index);
     if (first?.result === result) return;
     if (first !== undefined) {
-      const both = `${cut(result)} on node ${node}, and before that ${cut(first.result)} on node ${first.node}`;
-      throw new OracleViolation("equal results", `entry ${index}, ${cut(command)}, gave ${both}`);
+      const both = `${truncate(result)} on node ${node}, but ${truncate(first.result)} earlier on node ${first.node}`;
+      throw new OracleViolation(
+        "equal results",
+        `entry ${index} (${truncate(command)}) returned ${both}`,
+      );
     }
     this.#results.set(index, { node, result });
-    const tally = this.#tallyOf(command);
+    const tally = this.#getTally(command);
     tally.applied++;
-    const indexes = tally.unanswered.get(result) ?? [];
+    const indexes = tally.unmatched.get(result) ?? [];
     indexes.push(index);
-    tally.unanswered.set(result, indexes);
+    tally.unmatched.set(result, indexes);
     this.#checkCount("exactly once", command);
   }
 
-  /** @returns the entry that the answer stands for. */
-  answered(command: string, result: string): Index {
-    const index = this.#tallyOf(command).unanswered.get(result)?.pop();
+  /** Matches a client response to an entry and returns its index. */
+  responded(command: string, result: string): Index {
+    const index = this.#getTally(command).unmatched.get(result)?.pop();
     if (index !== undefined) return index;
     throw new OracleViolation(
       "acknowledged write",
-      `${cut(command)} was answered with ${cut(result)} more often than apply returned that`,
+      `clients received ${truncate(result)} for ${truncate(command)} more often than apply() returned it`,
     );
   }
 
   #checkCount(oracle: string, command: string): void {
-    const { applied, possible } = this.#tallyOf(command);
+    const { applied, possible } = this.#getTally(command);
     if (applied <= possible) return;
     throw new OracleViolation(
       oracle,
-      `${cut(command)} was applied at ${applied} entries, for ${possible} proposals that did not fail`,
+      `${truncate(command)} was applied ${applied} times, but only ${possible} proposals could have succeeded`,
     );
   }
 
-  #tallyOf(command: string): Tally {
-    const tally = this.#tallies.get(command) ?? { possible: 0, applied: 0, unanswered: new Map() };
+  #getTally(command: string): Tally {
+    const tally = this.#tallies.get(command) ?? { possible: 0, applied: 0, unmatched: new Map() };
     this.#tallies.set(command, tally);
     return tally;
   }
 }
 
-/** Bytes as they are now, in quotes: equal only for equal bytes, and readable where they are text. */
-export const textOf = (bytes: Uint8Array): string =>
+/** Copies bytes into a quoted string that is unique to them, and readable if they are text. */
+export const quoteBytes = (bytes: Uint8Array): string =>
   JSON.stringify(Buffer.from(bytes).toString("latin1"));
 
-const cut = (text: string): string =>
+const truncate = (text: string): string =>
   text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;

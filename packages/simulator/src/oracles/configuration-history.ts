@@ -2,64 +2,64 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Index } from "@octopii/raft";
 import { OracleViolation } from "./violation.js";
 
-/** A configuration, and the index from which on it is in effect. */
-export interface TakenConfiguration {
+/** A configuration and the index at which it took effect. */
+export interface ActiveConfiguration {
   readonly index: Index;
   readonly configuration: Configuration;
 }
 
 /**
- * Every configuration of a group, in the order of the log. Nobody can take one into effect before somebody has taken the one before it, so
- * what is known never has gaps, and each step can be checked when it is first seen.
+ * All configurations of a group in log order. Some node always applies a configuration before any
+ * node applies the next, so the history has no gaps and each transition is checked when first seen.
  */
 export class ConfigurationHistory {
-  readonly #taken: TakenConfiguration[];
+  readonly #configurations: ActiveConfiguration[];
 
-  constructor(founding: Configuration) {
-    this.#taken = [{ index: 0, configuration: founding }];
+  constructor(initial: Configuration) {
+    this.#configurations = [{ index: 0, configuration: initial }];
   }
 
-  get founding(): TakenConfiguration {
-    return this.#taken[0] as TakenConfiguration;
+  get initial(): ActiveConfiguration {
+    return this.#configurations[0] as ActiveConfiguration;
   }
 
-  get latest(): TakenConfiguration {
-    return this.#taken[this.#taken.length - 1] as TakenConfiguration;
+  get latest(): ActiveConfiguration {
+    return this.#configurations[this.#configurations.length - 1] as ActiveConfiguration;
   }
 
   get changes(): number {
-    return this.#taken.length - 1;
+    return this.#configurations.length - 1;
   }
 
-  /** The configuration that whoever has applied everything up to `index` must be in. */
-  at(index: Index): TakenConfiguration {
-    let at = this.#taken.length - 1;
-    while ((this.#taken[at] as TakenConfiguration).index > index) at--;
-    return this.#taken[at] as TakenConfiguration;
+  /** Returns the configuration of a node that has applied everything up to `index`. */
+  at(index: Index): ActiveConfiguration {
+    let at = this.#configurations.length - 1;
+    while ((this.#configurations[at] as ActiveConfiguration).index > index) at--;
+    return this.#configurations[at] as ActiveConfiguration;
   }
 
-  /** Those in effect from `index` on, the one of that moment first. */
-  since(index: Index): readonly TakenConfiguration[] {
-    return this.#taken.slice(this.#taken.indexOf(this.at(index)));
+  /** Returns the configuration in effect at `index` and all later ones. */
+  since(index: Index): readonly ActiveConfiguration[] {
+    return this.#configurations.slice(this.#configurations.indexOf(this.at(index)));
   }
 
-  /** A replica took `configuration` into effect at `index`, by its log or by a snapshot. */
-  take(node: NodeId, index: Index, configuration: Configuration): TakenConfiguration {
+  /** Records that `node` activated `configuration` at `index`, from its log or a snapshot. */
+  activate(node: NodeId, index: Index, configuration: Configuration): ActiveConfiguration {
     const known = this.at(index);
     if (index > this.latest.index && !isSame(configuration, known.configuration)) {
       const problem = stepProblem(known.configuration, configuration);
       if (problem !== null)
         throw new OracleViolation(
           "configuration",
-          `node ${node} went at ${index} from ${show(known.configuration)} to ${show(configuration)}: ${problem}`,
+          `node ${node} changed from ${show(known.configuration)} to ${show(configuration)} at index ${index}: ${problem}`,
         );
-      this.#taken.push({ index, configuration });
+      this.#configurations.push({ index, configuration });
       return this.latest;
     }
     if (!isSame(configuration, known.configuration)) {
       throw new OracleViolation(
         "configuration",
-        `node ${node} is in ${show(configuration)} at ${index}, others were in ${show(known.configuration)}`,
+        `node ${node} has ${show(configuration)} at index ${index}, but other nodes had ${show(known.configuration)}`,
       );
     }
     return known;
@@ -80,24 +80,27 @@ export function show({
   const outgoing =
     votersOutgoing.length === 0
       ? ""
-      : ` and ${votersOutgoing.join(" ")}${autoLeave ? " (to be left)" : ""}`;
+      : ` and ${votersOutgoing.join(" ")}${autoLeave ? " (auto-leave)" : ""}`;
   const watching = learners.length === 0 ? "" : `, learners ${learners.join(" ")}`;
-  const later = learnersNext.length === 0 ? "" : `, learners later ${learnersNext.join(" ")}`;
+  const later = learnersNext.length === 0 ? "" : `, next learners ${learnersNext.join(" ")}`;
   return `[voters ${voters.join(" ")}${outgoing}${watching}${later}]`;
 }
 
-/** What keeps the quorums of two configurations from overlapping; null for nothing. Source: Raft §6, thesis §4.1 and §4.3. */
+/**
+ * Returns why the quorums of two consecutive configurations might not overlap, or null if they
+ * must. Source: Raft §6, thesis §4.1 and §4.3.
+ */
 function stepProblem(before: Configuration, after: Configuration): string | null {
   if (before.votersOutgoing.length > 0) {
-    if (after.votersOutgoing.length > 0) return "it was joint already";
+    if (after.votersOutgoing.length > 0) return "the configuration was already joint";
     return isEqual(before.voters, after.voters)
       ? null
-      : "a joint configuration is left for its incoming voters";
+      : "leaving a joint configuration must keep its incoming voters";
   }
   if (after.votersOutgoing.length > 0) {
     return isEqual(before.voters, after.votersOutgoing)
       ? null
-      : "the outgoing half is to be the voters of before";
+      : "the outgoing half must equal the previous voters";
   }
   const changed = [...before.voters, ...after.voters].filter(
     (id) => !before.voters.includes(id) || !after.voters.includes(id),

@@ -9,14 +9,14 @@ import { OracleViolation } from "./violation.js";
 type VoteEvent = TraceEvent & { readonly type: "vote" };
 
 interface Election {
-  /** Who voted for whom in this term, as they said when they did. */
+  /** Maps each voter to its candidate in this term. */
   readonly votes: Map<NodeId, NodeId>;
   leader: NodeId;
-  /** What the leader was in when it won. */
+  /** The leader's configuration when it won. */
   configuration: Configuration | null;
 }
 
-/** Every election of a group: who voted for whom, and who won. */
+/** Records and checks the votes and winners of a group's elections. */
 export class Elections {
   readonly #history: GroupHistory;
   readonly #elections = new Map<Term, Election>();
@@ -25,17 +25,17 @@ export class Elections {
     this.#history = history;
   }
 
-  /** 0 for nobody. */
-  leaderOf(term: Term): NodeId {
+  /** Returns the leader of `term`, or 0 if there is none. */
+  getLeader(term: Term): NodeId {
     return this.#elections.get(term)?.leader ?? 0;
   }
 
-  /** Who has voted for whom. */
+  /** Maps each voter to its candidate in `term`. */
   votesIn(term: Term): ReadonlyMap<NodeId, NodeId> {
-    return this.#electionOf(term).votes;
+    return this.#getElection(term).votes;
   }
 
-  /** The latest term that `node` has led; 0 for none. */
+  /** Returns the latest term that `node` has led, or 0. */
   latestTermLedBy(node: NodeId): Term {
     let latest = 0;
     for (const [term, { leader }] of this.#elections)
@@ -60,13 +60,16 @@ export class Elections {
     this.followed(replica, term, leaderId);
   }
 
-  /** Who knows that a change is committed must not stand before it is in effect: its quorum would be that of yesterday. RULE 6. */
-  campaign({ id, commitIndex, taken }: ObservedReplica): void {
+  /**
+   * A node that knows of a committed membership change must apply it before campaigning, or it
+   * would count an outdated quorum (invariant: membership takes effect when applied).
+   */
+  campaign({ id, commitIndex, active }: ObservedReplica): void {
     const { index } = this.#history.configurations.at(commitIndex);
-    if (index > taken.index)
+    if (index > active.index)
       throw new OracleViolation(
-        "campaign",
-        `node ${id} campaigns in the configuration of ${taken.index}, though it knows that the change at ${index} is committed`,
+        `node ${id} campaigned with the configuration of index ${active.index}, although it knows that the change at ${index} is committed`,
+        `node ${id} campaigns in the configuration of ${active.index}, though it knows that the change at ${index} is committed`,
       );
   }
 
@@ -86,7 +89,7 @@ export class Elections {
     if (ballot === "vote") this.#vote(replica, term, candidate);
   }
 
-  /** `voter` is in `term` at least, and voted for `candidate`. */
+  /** Records a vote and checks that it is the voter's only one in `term`. */
   #vote(voter: ObservedReplica, term: Term, candidate: NodeId): void {
     if (term < voter.currentTerm)
       throw new OracleViolation(
@@ -100,14 +103,14 @@ export class Elections {
       );
     voter.currentTerm = term;
     voter.votedFor = candidate;
-    this.#electionOf(term).votes.set(voter.id, candidate);
+    this.#getElection(term).votes.set(voter.id, candidate);
   }
 
   /** Election safety and leader completeness. Source: Raft figure 3, §5.4. */
   #won(replica: ObservedReplica): void {
     const { id, currentTerm: term, log } = replica;
-    const { configuration } = replica.taken;
-    const election = this.#electionOf(term);
+    const { configuration } = replica.active;
+    const election = this.#getElection(term);
     if (election.leader !== 0 && election.leader !== id)
       throw new OracleViolation(
         "election safety",
@@ -116,7 +119,7 @@ export class Elections {
     election.leader = id;
     election.configuration = configuration;
     this.#checkQuorum(term, election);
-    // What later terms have committed says nothing of this one: a candidate that was paused may win its old election long after.
+    // Ignore commits of later terms: a paused candidate may win its old election much later.
     const index = this.#history.committedBefore(term);
     if (!log.holds(index, this.#history.committedHash(index) as number))
       throw new OracleViolation(
@@ -125,9 +128,9 @@ export class Elections {
       );
   }
 
-  /** `replica` follows `leader`. */
+  /** Checks that the leader that `replica` follows has won `term`. */
   followed(replica: ObservedReplica, term: Term, leader: NodeId): void {
-    if (leader !== 0 && this.leaderOf(term) !== leader)
+    if (leader !== 0 && this.getLeader(term) !== leader)
       throw new OracleViolation(
         "election safety",
         `node ${replica.id} follows node ${leader} in term ${term}, which has not won that election`,
@@ -135,15 +138,16 @@ export class Elections {
   }
 
   /**
-   * A process died as `before`, and another wakes up with what the disk has kept. A vote may be gone that nobody was told of: but then those
-   * that are left must have sufficed.
+   * Checks a node's hard state after a restart. A vote that was never sent may be lost, but the
+   * remaining votes must still be a quorum.
+   * @param before - the replica as it was when its process died.
    */
-  wokeUp(before: ObservedReplica, currentTerm: Term, votedFor: NodeId): void {
+  restarted(before: ObservedReplica, currentTerm: Term, votedFor: NodeId): void {
     const { id } = before;
-    if (currentTerm < before.currentTerm && this.leaderOf(before.currentTerm) === id)
+    if (currentTerm < before.currentTerm && this.getLeader(before.currentTerm) === id)
       throw new OracleViolation(
         "term",
-        `node ${id} led term ${before.currentTerm} and woke up in term ${currentTerm}`,
+        `node ${id} led term ${before.currentTerm} but restarted in term ${currentTerm}`,
       );
     for (let term = currentTerm; term <= before.currentTerm; term++) {
       const election = this.#elections.get(term);
@@ -159,11 +163,11 @@ export class Elections {
     const given = [...votes]
       .filter(([, candidate]) => candidate === leader)
       .map(([voter]) => voter);
-    const what = `the votes of ${given.join(", ")} are no quorum of ${show(configuration)}`;
+    const what = `the votes of ${given.join(", ")} are not a quorum of ${show(configuration)}`;
     throw new OracleViolation("election quorum", `node ${leader} leads term ${term}, but ${what}`);
   }
 
-  #electionOf(term: Term): Election {
+  #getElection(term: Term): Election {
     let election = this.#elections.get(term);
     if (election === undefined) {
       election = { votes: new Map(), leader: 0, configuration: null };

@@ -1,11 +1,13 @@
 import { crc32 } from "node:zlib";
 import type { Entry } from "@octopii/raft";
 
-const kindWords = { command: 1, noop: 2, configuration: 3, founding: 4 } as const;
-/** From this length on, the call into zlib costs less than it saves. */
+const kindWords = { command: 1, noop: 2, configuration: 3, bootstrap: 4 } as const;
+/** From this length on, zlib's CRC is faster than hashing in JavaScript. */
 const nativeFromBytes = 256;
 
-/** A 53-bit hash of an entry and all that stands before it in its log: equal hashes mean equal logs up to here. */
+/**
+ * Returns a 53-bit hash of an entry and all its predecessors. Equal hashes mean equal log prefixes.
+ */
 export function chainHash(previous: number, entry: Entry): number {
   const content = hashBytes(entry.data);
   const low = mix(mix(mix(previous >>> 0, entry.index), kindWords[entry.kind]), content);
@@ -13,7 +15,10 @@ export function chainHash(previous: number, entry: Entry): number {
   return (high & 0x1fffff) * 2 ** 32 + (low >>> 0);
 }
 
-/** 32 bits of `data`. Quick, for every replica hashes every entry when it is appended, applied and found on disk. */
+/**
+ * Returns a 32-bit hash. It must be fast, because each replica hashes each entry when it is
+ * appended, applied and read from disk.
+ */
 export function hashBytes(data: Uint8Array): number {
   if (data.length >= nativeFromBytes) return crc32(data) | 0;
   let hash = mix(1, data.length);
@@ -21,7 +26,7 @@ export function hashBytes(data: Uint8Array): number {
   return hash;
 }
 
-/** Zeros stand for what lies behind the end. */
+/** Reads a little-endian word, padded with zeros past the end. */
 function wordAt(data: Uint8Array, at: number): number {
   return (
     (data[at] ?? 0) |

@@ -5,29 +5,29 @@ import { chainHash } from "./entry-hash.js";
 import type { LogBase } from "./observed-log.js";
 import { OracleViolation } from "./violation.js";
 
-/** The newest commit that a leader has counted. */
+/** A commit by a leader. */
 export interface CountedCommit {
   readonly index: Index;
-  /** Whose quorum it was. */
+  /** The configuration whose quorum committed it. */
   readonly configuration: Configuration;
   readonly leader: NodeId;
 }
 
-/** What a whole group has done so far, as far as anybody has said. */
+/** The entries, commits and configurations that a group's nodes have reported so far. */
 export class GroupHistory {
   readonly configurations: ConfigurationHistory;
-  /** Chain hash by `index/term`: log matching says that there is only one. */
-  readonly #hashOf = new Map<string, number>([["0/0", 0]]);
-  /** What stands before each of those entries: the chain hash up to there. */
+  /** Chain hash by `index/term`. By the log matching property there is only one. */
+  readonly #hashes = new Map<string, number>([["0/0", 0]]);
+  /** Maps each entry's chain hash to that of its predecessor. */
   readonly #before = new Map<number, number>();
   /** Chain hash of every committed entry, by index. */
   readonly #committed: number[] = [0];
-  /** The term in which each entry was first known to be committed, by index; it never falls. */
+  /** The term in which each entry was first committed, by index. Never decreases. */
   readonly #committedInTerm: Term[] = [0];
   #newestCommit: CountedCommit | null = null;
 
-  constructor(founding: Configuration) {
-    this.configurations = new ConfigurationHistory(founding);
+  constructor(initial: Configuration) {
+    this.configurations = new ConfigurationHistory(initial);
   }
 
   /** The highest index that any node has committed. */
@@ -40,7 +40,7 @@ export class GroupHistory {
     return this.#committed[index];
   }
 
-  /** What the group's survival rests on: whoever led last must have had it on a quorum of disks. Null before the first commit. */
+  /** The latest commit, which must survive on a quorum of disks. Null before the first commit. */
   get newestCommit(): CountedCommit | null {
     return this.#newestCommit;
   }
@@ -52,23 +52,23 @@ export class GroupHistory {
     return index;
   }
 
-  /** Undefined where nobody has ever held such an entry. */
-  hashOf(index: Index, term: Term): number | undefined {
-    return this.#hashOf.get(`${index}/${term}`);
+  /** Returns undefined if no node ever held such an entry. */
+  getHash(index: Index, term: Term): number | undefined {
+    return this.#hashes.get(`${index}/${term}`);
   }
 
-  /** Whether the entry of chain hash `hash` was ever appended behind what `previousHash` stands for. */
+  /** Whether the entry with chain hash `hash` was appended directly after `previousHash`. */
   follows(hash: number, previousHash: number): boolean {
     return this.#before.get(hash) === previousHash;
   }
 
-  /** Somebody appended `entry`. @returns its chain hash, and whether nobody had it before. */
+  /** Records an append. @returns the entry's chain hash, and whether it is new to the group. */
   append(node: NodeId, previousHash: number, entry: Entry): { hash: number; isNew: boolean } {
     const { index, term } = entry;
     const hash = chainHash(previousHash, entry);
-    const known = this.hashOf(index, term);
+    const known = this.getHash(index, term);
     if (known === undefined) {
-      this.#hashOf.set(`${index}/${term}`, hash);
+      this.#hashes.set(`${index}/${term}`, hash);
       this.#before.set(hash, previousHash);
     } else if (known !== hash)
       throw new OracleViolation(
@@ -78,7 +78,7 @@ export class GroupHistory {
     return { hash, isNew: known === undefined };
   }
 
-  /** A leader committed everything up to the count's index. @param hashAt - its log. */
+  /** Records a leader's commit. @param hashAt - returns the chain hashes of the leader's log. */
   commit(count: CountedCommit, term: Term, hashAt: (index: Index) => number): void {
     for (let index = this.committedIndex + 1; index <= count.index; index++) {
       this.#committed[index] = hashAt(index);
@@ -87,24 +87,24 @@ export class GroupHistory {
     if (count.index >= (this.#newestCommit?.index ?? 0)) this.#newestCommit = count;
   }
 
-  /** Checks that `entry` is what was committed in its place. */
+  /** Checks that `entry` is the one that was committed at its index. */
   checkApplied(node: NodeId, entry: Entry): void {
     const { index } = entry;
     if (this.#committed[index] === undefined)
       throw new OracleViolation(
         "apply",
-        `node ${node} applied entry ${index} before anybody committed it`,
+        `node ${node} applied entry ${index} before it was committed`,
       );
     if (chainHash(this.#committed[index - 1] as number, entry) !== this.#committed[index])
       throw new OracleViolation(
         "state-machine safety",
-        `node ${node} applied another entry ${index} than was committed there`,
+        `node ${node} applied an entry at index ${index} that differs from the committed one`,
       );
   }
 
-  /** Checks that the log of `node` may begin after this entry: it was committed. */
+  /** Checks that the log of `node` begins after a committed entry, and returns that base. */
   baseAt(node: NodeId, index: Index, term: Term): LogBase {
-    const hash = this.hashOf(index, term);
+    const hash = this.getHash(index, term);
     if (hash === undefined || hash !== this.#committed[index])
       throw new OracleViolation(
         "compaction",
@@ -113,9 +113,9 @@ export class GroupHistory {
     return { index, term, hash };
   }
 
-  /** Checks that a snapshot stands for something that was committed, with the configuration of that moment. */
+  /** Checks that a snapshot ends at a committed entry and has the configuration of that index. */
   checkSnapshot(node: NodeId, { index, term, configuration }: SnapshotMetadata): LogBase {
-    const hash = this.hashOf(index, term);
+    const hash = this.getHash(index, term);
     if (hash === undefined || hash !== this.#committed[index])
       throw new OracleViolation(
         "snapshot",
@@ -125,7 +125,7 @@ export class GroupHistory {
     if (!isSame(configuration, expected))
       throw new OracleViolation(
         "snapshot",
-        `node ${node} has a snapshot of ${index} with ${show(configuration)}, others were in ${show(expected)} then`,
+        `node ${node} has a snapshot of index ${index} with ${show(configuration)}, but other nodes had ${show(expected)}`,
       );
     return { index, term, hash };
   }

@@ -6,7 +6,7 @@ import type { ObservedReplica } from "./observed-replica.js";
 import { isQuorum } from "./quorum.js";
 import { OracleViolation } from "./violation.js";
 
-/** What must hold of a replica's log, and of how far it commits and applies it. Source: Raft figure 3. */
+/** Checks how a replica appends, truncates, commits and applies entries. Source: Raft figure 3. */
 export class LogRules {
   readonly #history: GroupHistory;
   readonly #elections: Elections;
@@ -28,10 +28,10 @@ export class LogRules {
     if (index !== log.lastIndex + 1)
       throw new OracleViolation("log", `node ${id} appended entry ${index} after ${log.lastIndex}`);
     const { hash, isNew } = this.#history.append(id, log.hashAt(log.lastIndex) as number, entry);
-    if (isNew && this.#elections.leaderOf(term) !== id)
+    if (isNew && this.#elections.getLeader(term) !== id)
       throw new OracleViolation(
         "log",
-        `node ${id} made up entry ${index} of term ${term}, which node ${this.#elections.leaderOf(term)} leads`,
+        `node ${id} created entry ${index} of term ${term}, but the leader of that term is node ${this.#elections.getLeader(term)}`,
       );
     log.append(term, hash);
   }
@@ -43,8 +43,9 @@ export class LogRules {
         `node ${id} removed entry ${index}, though it had committed ${commitIndex}`,
       );
     const hash = log.hashAt(index);
-    // Its own commit index may be behind, after a restart above all; what the cluster has committed counts. Not what a later term has, of which it
-    // knows nothing: a leader of the past may still have it give way, and nobody had counted this copy.
+    // Use the cluster's commits, because the node's own commit index may lag, especially after a
+    // restart. Ignore commits of later terms: they did not count this copy, and an old leader may
+    // still overwrite it.
     const isCounted = index <= this.#history.committedBefore(currentTerm + 1);
     if (isCounted && hash !== undefined && hash === this.#history.committedHash(index))
       throw new OracleViolation(
@@ -72,12 +73,12 @@ export class LogRules {
         "commit",
         `node ${id} committed entry ${index}, which it does not have`,
       );
-    // The hash of what both have speaks for all that is before.
+    // Equal chain hashes at one index imply equal prefixes.
     const common = Math.min(index, this.#history.committedIndex);
     if (!log.holds(common, this.#history.committedHash(common) as number))
       throw new OracleViolation(
         "commit",
-        `node ${id} committed another entry ${common} than was committed before`,
+        `node ${id} committed an entry at index ${common} that differs from the one committed earlier`,
       );
     if (replica.role === "leader") this.#count(replica, index, hash);
     else if (index > this.#history.committedIndex)
@@ -88,22 +89,25 @@ export class LogRules {
     replica.commitIndex = index;
   }
 
-  /** A leader commits what a quorum holds, and counts only entries of its own term. Source: Raft §5.4.2, figure 8. */
-  #count({ id, log, currentTerm, taken }: ObservedReplica, index: Index, hash: number): void {
+  /**
+   * A leader commits only entries of its own term that a quorum holds. Source: Raft §5.4.2, figure
+   * 8.
+   */
+  #count({ id, log, currentTerm, active }: ObservedReplica, index: Index, hash: number): void {
     const term = log.termAt(index);
     if (term !== currentTerm)
       throw new OracleViolation(
         "commit",
-        `node ${id} leads term ${currentTerm} and committed entry ${index} of term ${term} by counting`,
+        `node ${id}, leader of term ${currentTerm}, committed entry ${index} of term ${term} by counting replicas`,
       );
     this.#history.commit(
-      { index, configuration: taken.configuration, leader: id },
+      { index, configuration: active.configuration, leader: id },
       currentTerm,
       (at) => log.hashAt(at) as number,
     );
     const holds = (voter: NodeId): boolean =>
       this.#replicas.get(voter)?.log.holds(index, hash) ?? false;
-    if (!isQuorum(taken.configuration, holds))
+    if (!isQuorum(active.configuration, holds))
       throw new OracleViolation(
         "commit quorum",
         `node ${id} committed entry ${index}, which a quorum never held`,
@@ -121,15 +125,18 @@ export class LogRules {
     replica.appliedIndex = entry.index;
   }
 
-  /** Membership takes effect when applied, and is the same everywhere. RULE 6. */
+  /**
+   * Checks that all nodes activate the same configuration, and not early (invariant: membership
+   * takes effect when applied).
+   */
   configure(replica: ObservedReplica, index: Index, configuration: Configuration): void {
     const { id, appliedIndex, log } = replica;
-    // A snapshot's is in effect at once: what it stands for is committed, and the log begins after it.
+    // A snapshot's configuration takes effect immediately, because its entries are committed.
     if (index > appliedIndex && index !== log.base)
       throw new OracleViolation(
         "configuration",
-        `node ${id} took the change at ${index} into effect when it had applied ${appliedIndex}`,
+        `node ${id} activated the configuration of index ${index} when it had applied ${appliedIndex}`,
       );
-    replica.taken = this.#history.configurations.take(id, index, configuration);
+    replica.active = this.#history.configurations.activate(id, index, configuration);
   }
 }

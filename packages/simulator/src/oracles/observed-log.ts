@@ -1,6 +1,6 @@
 import type { Index, Term } from "@octopii/raft";
 
-/** The place before a log's first entry. */
+/** The position before a log's first entry. */
 export interface LogBase {
   readonly index: Index;
   readonly term: Term;
@@ -8,10 +8,10 @@ export interface LogBase {
   readonly hash: number;
 }
 
-/** One replica's log as its own events tell it: terms and chain hashes, no data. */
+/** A replica's log, reconstructed from its events. Holds terms and chain hashes but no data. */
 export class ObservedLog {
   #base: Index;
-  /** From the base on. */
+  /** Indexed from the base. */
   readonly #terms: Term[];
   readonly #hashes: number[];
 
@@ -21,7 +21,7 @@ export class ObservedLog {
     this.#hashes = [base.hash];
   }
 
-  /** The index before the first entry that is known. Whatever is at or below it was committed. */
+  /** The index before the first known entry. Everything up to it is committed. */
   get base(): Index {
     return this.#base;
   }
@@ -42,7 +42,7 @@ export class ObservedLog {
     return this.#hashes[index - this.#base];
   }
 
-  /** Whether it holds the entry of this chain hash. What it has compacted, or was sent a snapshot of, counts as held. */
+  /** Whether the log has the entry with this chain hash. Entries covered by a snapshot count. */
   holds(index: Index, hash: number): boolean {
     return index < this.#base || this.hashAt(index) === hash;
   }
@@ -58,7 +58,7 @@ export class ObservedLog {
     this.#hashes.length = index - this.#base;
   }
 
-  /** A snapshot takes the place of everything. */
+  /** Replaces the whole log with a snapshot. */
   replaceBy(base: LogBase): void {
     this.#base = base.index;
     this.#terms.length = 0;

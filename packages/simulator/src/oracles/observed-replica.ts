@@ -1,9 +1,9 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index, Role, Term } from "@octopii/raft";
-import type { TakenConfiguration } from "./configuration-history.js";
+import type { ActiveConfiguration } from "./configuration-history.js";
 import type { ObservedLog } from "./observed-log.js";
 
-/** One replica in one life of its process, as its own events tell it. */
+/** A replica's state since its last restart, reconstructed from its events. */
 export interface ObservedReplica {
   readonly id: NodeId;
   readonly log: ObservedLog;
@@ -12,8 +12,8 @@ export interface ObservedReplica {
   votedFor: NodeId;
   commitIndex: Index;
   appliedIndex: Index;
-  /** The newest snapshot that it has; 0 for none. */
+  /** Index of its newest snapshot, or 0. */
   snapshotIndex: Index;
-  /** What is in effect, as far as is known. */
-  taken: TakenConfiguration;
+  /** The configuration that it last reported as active. */
+  active: ActiveConfiguration;
 }

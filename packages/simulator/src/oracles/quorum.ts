@@ -2,8 +2,8 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Configuration } from "@octopii/raft";
 
 /**
- * Whether those of whom `has` is true decide for the whole group: a majority of its voters, and while it is joint a majority of each half
- * (Raft §6). Not taken from the code under test.
+ * Whether the nodes that satisfy `has` are a majority of the voters, or of both halves of a joint
+ * configuration (Raft §6). Implemented independently of the code under test.
  */
 export function isQuorum(
   { voters, votersOutgoing }: Configuration,
@@ -16,6 +16,6 @@ export function isQuorum(
 
 function isMajority(voters: readonly NodeId[], has: (id: NodeId) => boolean): boolean {
   let count = 0;
-  // To ask may be costly, so nobody is asked who cannot change the answer.
+  // `has` may be expensive, so stop as soon as there is a majority.
   return voters.some((id) => has(id) && 2 * ++count > voters.length);
 }

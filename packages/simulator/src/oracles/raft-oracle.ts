@@ -1,36 +1,37 @@
 import type { NodeEvent } from "@octopii/core";
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration, Entry, Index, Message, Term, TraceEvent } from "@octopii/raft";
-import type { TakenConfiguration } from "./configuration-history.js";
-import type { DiskWitness } from "./disk-witness.js";
-import { DurablePromises } from "./durable-promises.js";
+import { checkRestart } from "./check-restart.js";
+import type { ActiveConfiguration } from "./configuration-history.js";
+import type { DiskInspector } from "./disk-inspector.js";
+import { DurabilityChecker } from "./durability-checker.js";
 import { Elections } from "./elections.js";
 import { GroupHistory } from "./group-history.js";
 import { LogRules } from "./log-rules.js";
 import type { ObservedReplica } from "./observed-replica.js";
-import { SentPromises } from "./sent-promises.js";
+import { SentMessageChecker } from "./sent-message-checker.js";
 import { SnapshotRules } from "./snapshot-rules.js";
 import { checkStoredLog, type StoredEntries } from "./stored-log-rules.js";
 import { OracleViolation } from "./violation.js";
-import { wakeUp } from "./wake-up.js";
 
 type Of<Type extends TraceEvent["type"]> = TraceEvent & { readonly type: Type };
 
-/** What honest replicas never say to each other, however late. */
+/** Reasons for dropping a message that a correct peer never causes, however late it arrives. */
 const impossibleDrops: readonly string[] = [
-  "notForUs",
+  "wrongRecipient",
   "malformed",
   "contradictsCommitted",
   "secondLeader",
 ];
 
 /**
- * Watches what all replicas of one group say of themselves, and fails at the first event that breaks a promise of Raft (figure 3 of
- * the paper, its sections on membership and compaction, and RULE 6). Each event costs O(1), however long the run: logs are compared by chain
- * hashes, not entry by entry.
+ * Observes the events of all replicas of a group, and throws an `OracleViolation` at the first one
+ * that violates Raft's safety properties (figure 3 of the paper, and its sections on membership and
+ * compaction). Each event costs O(1), because logs are compared by chain hash.
  *
- * It hears what a replica appended. What reached its disk shows when a witness looks there as promises are sent and counted, and when the
- * process is killed: whatever was needed of it must be there when it wakes up.
+ * Events show only what a replica appended. Durability is checked by inspecting the disks when
+ * votes and acknowledgements are sent and counted, and by checking the recovered state after each
+ * restart.
  */
 export class RaftOracle {
   readonly #history: GroupHistory;
@@ -39,21 +40,21 @@ export class RaftOracle {
   readonly #snapshots: SnapshotRules;
   readonly #replicas = new Map<NodeId, ObservedReplica>();
 
-  readonly #promises: DurablePromises | null;
-  readonly #sent: SentPromises | null;
+  readonly #durability: DurabilityChecker | null;
+  readonly #sent: SentMessageChecker | null;
   #settledIndex: Index = 0;
 
   /**
-   * @param founding - the configuration that the founders were given.
-   * @param witness - looks at the disks, where that is possible.
+   * @param initial - the configuration of the initial members.
+   * @param inspector - enables the durability checks that read the disks.
    */
-  constructor(founding: Configuration, witness: DiskWitness | null = null) {
-    this.#history = new GroupHistory(founding);
+  constructor(initial: Configuration, inspector: DiskInspector | null = null) {
+    this.#history = new GroupHistory(initial);
     this.#elections = new Elections(this.#history);
     this.#log = new LogRules(this.#history, this.#elections, this.#replicas);
     this.#snapshots = new SnapshotRules(this.#history);
-    this.#promises = witness === null ? null : new DurablePromises(witness, this.#replicas);
-    this.#sent = witness === null ? null : new SentPromises(witness);
+    this.#durability = inspector === null ? null : new DurabilityChecker(inspector, this.#replicas);
+    this.#sent = inspector === null ? null : new SentMessageChecker(inspector);
   }
 
   /** The highest index that any node has committed. */
@@ -61,65 +62,75 @@ export class RaftOracle {
     return this.#history.committedIndex;
   }
 
-  /** What is in effect on whoever has applied most. */
-  get configuration(): TakenConfiguration {
+  /** The latest configuration that any node has applied. */
+  get configuration(): ActiveConfiguration {
     return this.#history.configurations.latest;
   }
 
-  /** Whether any quorum of the last configuration is promised to get along alone: it is the founders', or a leader has said so. */
+  /**
+   * Whether any quorum of the latest configuration can make progress alone. True for the initial
+   * configuration, and once a leader has reported the last change as settled.
+   */
   get isSettled(): boolean {
     const { index, configuration } = this.configuration;
     return this.#settledIndex >= index && configuration.votersOutgoing.length === 0;
   }
 
-  /** Whether anything was heard of `node` yet. */
+  /** Whether `node` has emitted any event. */
   knows(node: NodeId): boolean {
     return this.#replicas.has(node);
   }
 
   /**
-   * Holds the files of a node that is not running against what it said it had written.
-   * @param isComplete - it was closed in good order, and its disk has lost nothing. Otherwise the log may end early; what is there must be true.
+   * Compares the log files of a stopped node with the entries that it reported.
+   * @param isComplete - whether it closed cleanly and its disk lost nothing. Otherwise the log may
+   *   end early, but the entries present must be correct.
    */
   checkStored(node: NodeId, stored: StoredEntries, isComplete: boolean): void {
     const replica = this.#replicas.get(node);
     if (replica !== undefined) checkStoredLog(replica, stored, this.#history, isComplete);
   }
 
-  /** How often the configuration has changed. */
+  /** Number of configuration changes so far. */
   get configurationChanges(): number {
     return this.#history.configurations.changes;
   }
 
-  /** What was in effect at the index `since`, and whatever came after it. */
-  configurationsSince(since: Index): readonly TakenConfiguration[] {
+  /** Returns the configuration in effect at index `since` and all later ones. */
+  configurationsSince(since: Index): readonly ActiveConfiguration[] {
     return this.#history.configurations.since(since);
   }
 
-  /** The latest term that `node` has led; 0 for none. */
+  /** Returns the latest term that `node` has led, or 0. */
   latestTermLedBy(node: NodeId): Term {
     return this.#elections.latestTermLedBy(node);
   }
 
   observe(node: NodeId, event: NodeEvent): void {
     if (event.type === "restore") {
-      this.#replicas.set(node, wakeUp(node, event, this.#replicas, this.#history, this.#elections));
-      this.#sent?.wokeUp(node, event.hardState);
+      this.#replicas.set(
+        node,
+        checkRestart(node, event, this.#replicas, this.#history, this.#elections),
+      );
+      this.#sent?.restarted(node, event.hardState);
       return;
     }
     const replica = this.#replicas.get(node);
     if (replica === undefined)
-      throw new OracleViolation("log", `node ${node} spoke before it was restored`);
+      throw new OracleViolation("log", `node ${node} emitted an event before its restore event`);
     this.#dispatch(replica, event);
   }
 
-  /** A node hands a message to the network. */
+  /** Checks a message that a node passes to the network. */
   sent(message: Message): void {
     const replica = this.#replicas.get(message.from);
     if (replica !== undefined) this.#sent?.sent(replica, message);
   }
 
-  /** The node has read its disk: with a snapshot, its state is that of `appliedIndex` already. Must come before it says anything else. */
+  /**
+   * Records that a node started from a snapshot of `appliedIndex` (0 for none). Call it directly
+   * after the node's `restore` event.
+   */
   started(node: NodeId, appliedIndex: Index): void {
     const replica = this.#replicas.get(node);
     if (replica !== undefined && appliedIndex > 0) this.#snapshots.begin(replica, appliedIndex);
@@ -135,7 +146,7 @@ export class RaftOracle {
       case "role":
         this.#elections.role(replica, event.role, event.term, event.leaderId);
         if (event.role === "leader")
-          this.#promises?.elected(replica, this.#elections.votesIn(event.term));
+          this.#durability?.elected(replica, this.#elections.votesIn(event.term));
         return;
       case "leader":
         return this.#elections.followed(replica, event.term, event.leaderId);
@@ -145,14 +156,14 @@ export class RaftOracle {
         return this.#elections.ballot(replica, event);
       case "commit":
         this.#log.commit(replica, event.index);
-        if (replica.role === "leader") this.#promises?.committed(replica, event.index);
+        if (replica.role === "leader") this.#durability?.committed(replica, event.index);
         return;
       case "applied":
         for (const entry of event.entries) this.#apply(replica, entry);
         return;
       case "configuration":
         return this.#log.configure(replica, event.index, event.configuration);
-      case "changeSettled":
+      case "changeConfirmed":
         this.#settledIndex = Math.max(this.#settledIndex, event.index);
         return;
       case "snapshot":
@@ -165,7 +176,7 @@ export class RaftOracle {
         if (impossibleDrops.includes(event.reason))
           throw new OracleViolation(
             "message",
-            `node ${replica.id} was sent what no honest node sends (${event.reason}): ${JSON.stringify(event.message)}`,
+            `node ${replica.id} received a message that no correct node sends (${event.reason}): ${JSON.stringify(event.message)}`,
           );
         return;
       default:
@@ -175,12 +186,12 @@ export class RaftOracle {
 
   #append(replica: ObservedReplica, entry: Entry): void {
     this.#log.append(replica, entry);
-    this.#promises?.appended(replica, entry);
+    this.#durability?.appended(replica, entry);
     this.#sent?.appended(replica, entry);
   }
 
   #apply(replica: ObservedReplica, entry: Entry): void {
     this.#log.apply(replica, entry);
-    this.#promises?.applied(replica, entry);
+    this.#durability?.applied(replica, entry);
   }
 }

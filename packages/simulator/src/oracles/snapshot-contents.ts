@@ -2,19 +2,19 @@ import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "@octopii/raft";
 import { OracleViolation } from "./violation.js";
 
-/** So many snapshots are remembered, the latest. */
-const remembered = 100;
-/** The last checksum of a snapshot's file speaks for all that is before it. */
+/** Number of recent snapshots to keep checksums for. */
+const maxRemembered = 100;
+/** The trailing checksum of a snapshot file covers the whole file. */
 const checksumBytes = 32;
 
 /**
- * Replicas hold equal states, and so whatever else is replicated with them: sessions, addresses, what the cluster skips. All that is in snapshots,
- * which are equal to the byte if they are of one entry.
+ * Checks that snapshots of the same index are byte-identical. This also covers the replicated state
+ * outside the state machine: sessions, member addresses and skipped entries.
  */
 export class SnapshotContents {
   readonly #checksums = new Map<Index, { readonly node: NodeId; readonly checksum: string }>();
 
-  /** `node` has a snapshot of the entry at `index`, in a file that holds `bytes`. */
+  /** Records that `node` has a snapshot file of `index` with these bytes. */
   written(node: NodeId, index: Index, bytes: Uint8Array): void {
     const checksum = bytes.subarray(-checksumBytes).join();
     const known = this.#checksums.get(index);
@@ -22,13 +22,14 @@ export class SnapshotContents {
     else if (known.checksum !== checksum)
       throw new OracleViolation(
         "equal snapshots",
-        `the snapshots of entry ${index} that nodes ${known.node} and ${node} hold differ`,
+        `the snapshots of entry ${index} on nodes ${known.node} and ${node} differ`,
       );
   }
 
   #remember(index: Index, known: { readonly node: NodeId; readonly checksum: string }): void {
     this.#checksums.set(index, known);
     const [oldest] = this.#checksums.keys();
-    if (this.#checksums.size > remembered && oldest !== undefined) this.#checksums.delete(oldest);
+    if (this.#checksums.size > maxRemembered && oldest !== undefined)
+      this.#checksums.delete(oldest);
   }
 }

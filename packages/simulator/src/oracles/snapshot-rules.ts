@@ -5,7 +5,7 @@ import { OracleViolation } from "./violation.js";
 
 type Phase = (TraceEvent & { readonly type: "snapshot" })["phase"];
 
-/** What must hold of snapshots, and of what they take the place of. Source: Raft §7. */
+/** Checks snapshots and log compaction. Source: Raft §7. */
 export class SnapshotRules {
   readonly #history: GroupHistory;
 
@@ -30,12 +30,12 @@ export class SnapshotRules {
     if (index <= commitIndex)
       throw new OracleViolation(
         "snapshot",
-        `node ${id} put a snapshot of ${index} in the place of its log, though it had committed ${commitIndex}`,
+        `node ${id} replaced its log with a snapshot of ${index}, although it had committed ${commitIndex}`,
       );
     if (log.hashAt(index) === base.hash)
       throw new OracleViolation(
         "snapshot",
-        `node ${id} gave up the entries after ${index} for a snapshot of that very index, which its log held`,
+        `node ${id} discarded the entries after ${index} for a snapshot that its log already contained`,
       );
     log.replaceBy(base);
     replica.commitIndex = index;
@@ -56,21 +56,21 @@ export class SnapshotRules {
     if (index <= Math.min(appliedIndex, snapshotIndex)) return;
     throw new OracleViolation(
       "compaction",
-      `node ${id} forgot its log up to ${index}, with ${appliedIndex} applied and a snapshot of ${snapshotIndex}`,
+      `node ${id} compacted its log up to ${index}, with ${appliedIndex} applied and a snapshot of ${snapshotIndex}`,
     );
   }
 
-  /** A process began with the state of `appliedIndex`, by a snapshot. */
+  /** Records that a process started from a snapshot of `appliedIndex`. */
   begin(replica: ObservedReplica, appliedIndex: Index): void {
     const hash = replica.log.hashAt(appliedIndex);
     if (hash === undefined || hash !== this.#history.committedHash(appliedIndex))
       throw new OracleViolation(
         "snapshot",
-        `node ${replica.id} began with the state of ${appliedIndex}, which is no committed entry of its log`,
+        `node ${replica.id} started from a snapshot of ${appliedIndex}, which is not a committed entry of its log`,
       );
     replica.appliedIndex = appliedIndex;
     replica.snapshotIndex = appliedIndex;
     replica.commitIndex = Math.max(replica.commitIndex, appliedIndex);
-    replica.taken = this.#history.configurations.at(appliedIndex);
+    replica.active = this.#history.configurations.at(appliedIndex);
   }
 }

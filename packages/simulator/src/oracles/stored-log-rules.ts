@@ -4,15 +4,15 @@ import type { GroupHistory } from "./group-history.js";
 import type { ObservedReplica } from "./observed-replica.js";
 import { OracleViolation } from "./violation.js";
 
-/** What a log's files hold. */
+/** The entries read from a log's files. */
 export interface StoredEntries {
-  /** The entry before the first. */
+  /** The index before the first entry. */
   readonly compactedIndex: Index;
   readonly lastIndex: Index;
   readonly entries: readonly Entry[];
 }
 
-/** A log's files hold what their node said it had written: every entry, as it was. */
+/** Checks that a log's files contain exactly the entries that the node reported. */
 export function checkStoredLog(
   replica: ObservedReplica,
   stored: StoredEntries,
@@ -24,7 +24,7 @@ export function checkStoredLog(
   if (isComplete && lastIndex !== log.lastIndex)
     throw new OracleViolation(
       "stored log",
-      `the files of node ${id} end at entry ${lastIndex}, and it said ${log.lastIndex}`,
+      `the log files of node ${id} end at entry ${lastIndex}, but it reported ${log.lastIndex}`,
     );
   let hash =
     compactedIndex === 0
@@ -33,16 +33,16 @@ export function checkStoredLog(
   for (const entry of entries) {
     if (hash === undefined) return;
     hash = chainHash(hash, entry);
-    const known = history.hashOf(entry.index, entry.term);
+    const known = history.getHash(entry.index, entry.term);
     if (known !== hash)
       throw new OracleViolation(
         "stored log",
-        `the files of node ${id} hold an entry ${entry.index} that nobody wrote`,
+        `the log files of node ${id} contain an entry ${entry.index} that no node appended`,
       );
     if (isComplete && log.hashAt(entry.index) !== undefined && !log.holds(entry.index, hash))
       throw new OracleViolation(
         "stored log",
-        `the files of node ${id} hold another entry ${entry.index} than it said`,
+        `entry ${entry.index} in the log files of node ${id} differs from the one it reported`,
       );
   }
 }

@@ -1,6 +1,6 @@
-/** Thrown, and recorded as the run's failure, when a cluster did what it never may. */
+/** Thrown when a check fails. The first violation becomes the run's `failure`. */
 export class OracleViolation extends Error {
-  /** Which promise was broken; stable, so that a shrunk run can be compared with the original. */
+  /** The name of the failed check. Shrinking uses it to recognise the same failure. */
   readonly oracle: string;
 
   constructor(oracle: string, message: string) {
@@ -10,6 +10,6 @@ export class OracleViolation extends Error {
   }
 }
 
-/** Where an error came from, as far as it knows. */
-export const stackOf = (error: unknown): string =>
+/** Returns an error's stack, or its string form if it has none. */
+export const getStack = (error: unknown): string =>
   error instanceof Error && error.stack !== undefined ? error.stack : String(error);

@@ -1,4 +1,4 @@
-/** What may befall processes and machines. */
+/** Faults of processes and machines. */
 export const processFaults = [
   "power",
   "kill",
@@ -11,12 +11,12 @@ export const processFaults = [
   "crashLoop",
 ] as const;
 
-/** What may befall the network. */
+/** Network faults. */
 export const networkFaults = [
   "halves",
   "isolate",
-  "deaf",
-  "mute",
+  "dropInbound",
+  "dropOutbound",
   "bridge",
   "chain",
   "majorityRing",
@@ -25,15 +25,15 @@ export const networkFaults = [
   "lateLeader",
   "loss",
   "duplication",
-  "narrowPath",
+  "mtuBlackhole",
   "resetStream",
   "halfOpen",
 ] as const;
 
-/** What may befall clocks. */
+/** Clock faults. */
 export const clockFaults = ["skew", "wallStep", "suspend"] as const;
 
-/** What disks may do that they own up to; whoever is hit stops, and runs on once it is started again. */
+/** Disk faults that a node recovers from, at the latest by restarting. */
 export const diskFaults = [
   "slowDisk",
   "latency",
@@ -45,10 +45,10 @@ export const diskFaults = [
   "rotOnRead",
 ] as const;
 
-/** What disks may do that costs a member its log for good. The atlas keeps such members to a minority. */
-export const damagingFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as const;
+/** Disk faults that permanently destroy a member's log. `FaultAtlas` limits them to a minority. */
+export const dataLossFaults = ["rotAtRest", "misdirectedWrite", "wipedDisk"] as const;
 
-/** What an operator may do wrong; the nodes must refuse. */
+/** Operator mistakes. */
 export const operatorFaults = [
   "staleBackup",
   "swappedDisks",
@@ -57,17 +57,17 @@ export const operatorFaults = [
   "duplicateNode",
 ] as const;
 
-/** Several mishaps, timed to meet. */
-export const aimedFaults = ["lostAnswer", "splitAtJoint", "hastyRivals", "staleTail"] as const;
+/** Sequences of precisely timed faults. */
+export const targetedFaults = ["lostResponse", "splitAtJoint", "leaseRace", "staleTail"] as const;
 
 export type FaultKind =
   | (typeof processFaults)[number]
   | (typeof networkFaults)[number]
   | (typeof clockFaults)[number]
   | (typeof diskFaults)[number]
-  | (typeof damagingFaults)[number]
+  | (typeof dataLossFaults)[number]
   | (typeof operatorFaults)[number]
-  | (typeof aimedFaults)[number];
+  | (typeof targetedFaults)[number];
 
 /** Every kind of fault. */
 export const faultKinds: readonly FaultKind[] = [
@@ -75,13 +75,13 @@ export const faultKinds: readonly FaultKind[] = [
   ...networkFaults,
   ...clockFaults,
   ...diskFaults,
-  ...damagingFaults,
+  ...dataLossFaults,
   ...operatorFaults,
-  ...aimedFaults,
+  ...targetedFaults,
 ];
 
-/** What an operator may ask for that leaves the voters as they are. */
-export const harmlessChanges = ["transfer", "campaign", "snapshot"] as const;
+/** Admin requests that do not change the membership. */
+export const nonMembershipChanges = ["transfer", "campaign", "snapshot"] as const;
 
 export type ChangeKind =
   | "learner"
@@ -89,30 +89,33 @@ export type ChangeKind =
   | "demote"
   | "remove"
   | "replace"
-  | (typeof harmlessChanges)[number];
+  | (typeof nonMembershipChanges)[number];
 
-/** What an operator may ask for while a run goes on. */
+/** Every kind of admin request that the simulated operator can send. */
 export const changeKinds: readonly ChangeKind[] = [
   "learner",
   "voter",
   "demote",
   "remove",
   "replace",
-  ...harmlessChanges,
+  ...nonMembershipChanges,
 ];
 
-/** Whether a fault costs a member its log: then the others must suffice, and so nobody changes the voters besides. */
-export const isDamaging = (kind: FaultKind): boolean =>
-  (damagingFaults as readonly string[]).includes(kind) || kind === "staleBackup";
+/** Whether a fault destroys a member's log. Such faults rule out membership changes. */
+export const causesDataLoss = (kind: FaultKind): boolean =>
+  (dataLossFaults as readonly string[]).includes(kind) || kind === "staleBackup";
 
-/** Whether a change is one of the membership. */
-export const touchesVoters = (kind: ChangeKind): boolean =>
-  !(harmlessChanges as readonly string[]).includes(kind);
+/** Whether a request changes the membership. */
+export const isMembershipChange = (kind: ChangeKind): boolean =>
+  !(nonMembershipChanges as readonly string[]).includes(kind);
 
-/** Those of `changes` that may come beside `faults`: where disks are lost for good, the voters are left alone, for the atlas counts on them. */
-export function changesBeside(
+/**
+ * Removes the membership changes if any of `faults` causes data loss, because `FaultAtlas` assumes
+ * a fixed set of voters.
+ */
+export function filterCompatibleChanges(
   faults: readonly FaultKind[],
   changes: readonly ChangeKind[],
 ): ChangeKind[] {
-  return changes.filter((kind) => !touchesVoters(kind) || !faults.some(isDamaging));
+  return changes.filter((kind) => !isMembershipChange(kind) || !faults.some(causesDataLoss));
 }

@@ -1,7 +1,7 @@
 import type { NodeOptions } from "@octopii/core";
 import type { ChangeKind, FaultKind } from "./kinds.js";
 
-/** Options that are the same on every node of a run. */
+/** The node options that a plan can set. */
 export type NodeTuning = Pick<
   NodeOptions,
   | "tickMs"
@@ -16,71 +16,77 @@ export type NodeTuning = Pick<
   | "preVote"
   | "leaseReads"
   | "maxClockDrift"
-  | "snapshotEntries"
+  | "snapshotThreshold"
   | "snapshotBytes"
-  | "tailEntries"
+  | "trailingEntries"
   | "snapshotBytesPerSecond"
 >;
 
 /**
- * What of a run is done, by the numbers that the run itself gives its faults, its operator's acts and its clients' operations; the others are
- * left out. Null: all of them. That is how a failure is shrunk.
+ * The faults, operator steps and client operations to execute, by their sequence numbers in the
+ * run. Null keeps all of them. Shrinking uses this to omit the rest.
  */
-export interface Kept {
+export interface KeptSteps {
   readonly faults: readonly number[] | null;
   readonly changes: readonly number[] | null;
   readonly operations: readonly number[] | null;
 }
 
-/** Whether what has this number is done. */
+/** Whether the step with this sequence number is executed. */
 export const isKept = (numbers: readonly number[] | null, number: number): boolean =>
   numbers?.includes(number) ?? true;
 
-/** All that is decided before a run begins: plain data, so that a run can be written down, changed and repeated. */
+/**
+ * Everything that is decided before a run starts. It is plain data, so it can be saved, edited and
+ * replayed.
+ */
 export interface ClusterPlan {
-  /** Founders. */
+  /** Number of initial members, 1 to 9. */
   readonly nodes: number;
-  /** Machines that are there besides, and may join. */
+  /** Number of extra machines that may join. */
   readonly spares: number;
-  /** So many of them are made learners as soon as there is a leader. */
+  /** Number of spares to add as learners as soon as there is a leader. */
   readonly learners: number;
   readonly clients: number;
-  /** So many of them are programs on machines of their own, that speak to the cluster over the network. */
+  /** How many of the clients connect over the network. The others call a node in-process. */
   readonly remoteClients: number;
-  /** A client asks for up to so many operations at once, which nodes then forward, write and answer together. */
+  /** Maximum number of operations that a client starts at once, which exercises batching. */
   readonly maxBurst: number;
   readonly keys: number;
-  /** What values are filled up with, so that snapshots and logs have some size. */
+  /** Padding added to each value, to enlarge logs and snapshots. */
   readonly valueBytes: number;
   readonly operations: number;
   readonly faults: readonly FaultKind[];
   readonly meanMsBetweenFaults: number;
   readonly changes: readonly ChangeKind[];
   readonly meanMsBetweenChanges: number;
-  /** How often a member sends another one a file; 0 for never. */
+  /** Mean interval between file transfers over the shipping lane. 0 disables them. */
   readonly meanMsBetweenShipments: number;
   readonly lossPerMillion: number;
   readonly duplicatePerMillion: number;
   readonly meanDelayMs: number;
   readonly streamWindowBytes: number;
-  /** How long a flush takes on average: the longer, the more happens while one is under way. */
-  readonly flushMs: number;
-  /** By how much a clock may gain or lose against the world, in parts per million. */
+  /** Mean fsync latency. Longer values allow more events while an fsync is in flight. */
+  readonly meanSyncMs: number;
+  /** Maximum drift of a clock from true time, in parts per million. */
   readonly maxClockSkew: number;
-  /** Ticks that nodes wait on top of their election timeout; each draws one of these. */
+  /** Extra ticks added to the election timeout. Each node picks one of these values. */
   readonly electionDelays: readonly number[];
-  /** Whether the cluster must first get along without those that are not needed for a quorum. True unless it is given. */
+  /**
+   * Whether a quorum (the "core") must make progress alone before all nodes are healed. Default:
+   * true.
+   */
   readonly coreFirst: boolean;
-  /** Whether members that have lost their logs are replaced by new ones. */
+  /** Whether the operator replaces members that have lost their logs. */
   readonly repairs: boolean;
   readonly tuning: NodeTuning;
-  /** Each node changes some of the tuning for itself, as clusters are in the middle of a roll-out. */
+  /** Whether each node draws its own limits and election timeout, as during a rolling change. */
   readonly mixed: boolean;
-  readonly keep: Kept;
+  readonly keep: KeptSteps;
 }
 
-/** Without what goes wrong all the time, between the faults. */
-export const faultless: Partial<ClusterPlan> = {
+/** Disables the background faults: packet loss, duplication and clock drift. */
+export const noBackgroundFaults: Partial<ClusterPlan> = {
   lossPerMillion: 0,
   duplicatePerMillion: 0,
   maxClockSkew: 0,

@@ -1,43 +1,46 @@
 import {
-  aimedFaults,
   type ChangeKind,
   changeKinds,
-  damagingFaults,
+  dataLossFaults,
   type FaultKind,
   faultKinds,
-  harmlessChanges,
+  nonMembershipChanges,
   operatorFaults,
+  targetedFaults,
 } from "./kinds.js";
-import { type ClusterPlan, faultless, type NodeTuning } from "./plan.js";
+import { type ClusterPlan, type NodeTuning, noBackgroundFaults } from "./plan.js";
 
-/** What the seeds of a run may draw from. */
+/** The ranges from which a seed draws its plan. */
 export interface Profile {
   readonly name: string;
-  /** For people. */
+  /** One line for `--help`. */
   readonly summary: string;
   readonly sizes: readonly number[];
   readonly faults: readonly FaultKind[];
   readonly changes: readonly ChangeKind[];
-  /** Whether every seed may draw faults that cost a member its log; otherwise one in four may. */
-  readonly damageAlways: boolean;
+  /** Whether every seed may draw faults that destroy a member's log. Otherwise one in four may. */
+  readonly alwaysAllowDataLoss: boolean;
   readonly operations: readonly [least: number, most: number];
-  /** A run of so many seeds must hit every mark; Infinity for a profile that cannot hit all. */
-  readonly marksFromSeeds: number;
-  /** What no seed draws. */
+  /**
+   * With at least this many seeds, every coverage mark must be reached. Infinity disables the
+   * check.
+   */
+  readonly minSeedsForCoverage: number;
+  /** Plan values that are the same for every seed. */
   readonly fixed?: Partial<ClusterPlan>;
-  /** What no seed draws of the nodes' options. */
+  /** Node options that are the same for every seed. */
   readonly tuning?: NodeTuning;
 }
 
 const everything: Profile = {
   name: "swarm",
-  summary: "everything: 1 to 7 nodes, all faults and changes, tiny limits",
+  summary: "1 to 7 nodes, all faults and admin requests, tiny limits",
   sizes: [1, 3, 3, 3, 3, 3, 3, 5, 5, 7],
   faults: faultKinds,
   changes: changeKinds,
-  damageAlways: false,
+  alwaysAllowDataLoss: false,
   operations: [100, 300],
-  marksFromSeeds: Number.POSITIVE_INFINITY,
+  minSeedsForCoverage: Number.POSITIVE_INFINITY,
 };
 
 const without = (...left: readonly FaultKind[]): FaultKind[] =>
@@ -49,27 +52,27 @@ export const profiles: Readonly<Record<string, Profile>> = {
   nightly: {
     ...everything,
     name: "nightly",
-    summary: "as swarm; 1,000 seeds or more must hit every mark",
+    summary: "like swarm; 1,000+ seeds must reach every coverage mark",
     operations: [100, 500],
-    marksFromSeeds: 1_000,
+    minSeedsForCoverage: 1_000,
   },
   steady: {
     ...everything,
     name: "steady",
     summary: "fixed membership: crashes, partitions, clocks",
-    faults: without(...damagingFaults, ...operatorFaults),
-    changes: harmlessChanges,
+    faults: without(...dataLossFaults, ...operatorFaults),
+    changes: nonMembershipChanges,
   },
   membership: {
     ...everything,
     name: "membership",
-    summary: "members come and go while processes die and networks part",
-    faults: without(...damagingFaults, ...operatorFaults, "staleBackup"),
+    summary: "membership changes during crashes and partitions",
+    faults: without(...dataLossFaults, ...operatorFaults, "staleBackup"),
   },
   disks: {
     ...everything,
     name: "disks",
-    summary: "failing, full, slow and rotten disks, and operators' mistakes",
+    summary: "failing, full, slow and corrupt disks; operator mistakes",
     sizes: [1, 3, 3, 3, 5],
     faults: [
       "power",
@@ -84,19 +87,19 @@ export const profiles: Readonly<Record<string, Profile>> = {
       "diskFull",
       "tooManyFiles",
       "rotOnRead",
-      ...damagingFaults,
+      ...dataLossFaults,
       ...operatorFaults,
     ],
-    changes: harmlessChanges,
-    damageAlways: true,
+    changes: nonMembershipChanges,
+    alwaysAllowDataLoss: true,
   },
   leaders: {
     ...everything,
     name: "leaders",
-    summary: "leaders that are cut off or paused, and hear too late of the next",
+    summary: "isolated or paused leaders that miss their replacement",
     sizes: [3],
     faults: ["lateLeader", "isolate", "pause", "powerAtRestore"],
-    changes: harmlessChanges,
+    changes: nonMembershipChanges,
     operations: [200, 300],
     tuning: { leaseReads: false },
     fixed: { meanMsBetweenFaults: 300 },
@@ -104,19 +107,19 @@ export const profiles: Readonly<Record<string, Profile>> = {
   leases: {
     ...everything,
     name: "leases",
-    summary: "lease reads at cut-off or paused leaders, by clocks that differ",
+    summary: "lease reads at isolated or paused leaders, with clock drift",
     sizes: [3],
-    faults: ["lateLeader", "isolate", "pause", "hastyRivals"],
+    faults: ["lateLeader", "isolate", "pause", "leaseRace"],
     changes: [],
     tuning: { leaseReads: true, maxClockDrift: 0.3 },
     fixed: { maxClockSkew: 150_000, meanMsBetweenFaults: 300 },
   },
-  handovers: {
+  "leader-transfer": {
     ...everything,
-    name: "handovers",
-    summary: "lease reads while leadership is handed over and voters start anew",
+    name: "leader-transfer",
+    summary: "lease reads during leadership transfers and restarts",
     sizes: [3],
-    faults: ["lateLeader", "deaf", "clog", "bridge", "kill", "hastyRivals"],
+    faults: ["lateLeader", "dropInbound", "clog", "bridge", "kill", "leaseRace"],
     tuning: { leaseReads: true, maxClockDrift: 0.02 },
     fixed: {
       maxClockSkew: 0,
@@ -125,21 +128,21 @@ export const profiles: Readonly<Record<string, Profile>> = {
       meanMsBetweenChanges: 100,
     },
   },
-  aimed: {
+  targeted: {
     ...everything,
-    name: "aimed",
-    summary: "lost answers, joint elections, snapshots over stale logs",
+    name: "targeted",
+    summary: "lost responses, joint elections, snapshots over stale logs",
     sizes: [3, 3, 5],
     operations: [200, 300],
-    tuning: { tailEntries: 0 },
-    fixed: { faults: aimedFaults, meanMsBetweenFaults: 300, changes: ["replace"], spares: 3 },
+    tuning: { trailingEntries: 0 },
+    fixed: { faults: targetedFaults, meanMsBetweenFaults: 300, changes: ["replace"], spares: 3 },
   },
-  strangers: {
+  "stale-membership": {
     ...everything,
-    name: "strangers",
-    summary: "elections without pre-votes, among members who have missed changes",
+    name: "stale-membership",
+    summary: "elections without pre-vote among nodes that missed changes",
     sizes: [3],
-    faults: ["isolate", "deaf", "halves", "power", "pause", "latency", "splitAtJoint"],
+    faults: ["isolate", "dropInbound", "halves", "power", "pause", "latency", "splitAtJoint"],
     operations: [100, 150],
     tuning: { preVote: false },
     fixed: {
@@ -151,31 +154,31 @@ export const profiles: Readonly<Record<string, Profile>> = {
       valueBytes: 0,
     },
   },
-  bulky: {
+  "large-values": {
     ...everything,
-    name: "bulky",
-    summary: "values so large that a snapshot is behind the state when it ends",
+    name: "large-values",
+    summary: "large values, so that the state changes during a snapshot",
     sizes: [3],
-    changes: harmlessChanges,
+    changes: nonMembershipChanges,
     operations: [50, 100],
-    tuning: { snapshotEntries: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
+    tuning: { snapshotThreshold: 3, snapshotBytesPerSecond: 64 * 1024 * 1024 },
     fixed: { keys: 5, valueBytes: 100_000, streamWindowBytes: 256 * 1024 },
   },
-  calm: {
+  "no-faults": {
     ...everything,
-    name: "calm",
-    summary: "no faults at all: what fails here is no matter of bad luck",
+    name: "no-faults",
+    summary: "no faults at all",
     faults: [],
-    fixed: faultless,
-    changes: harmlessChanges,
+    fixed: noBackgroundFaults,
+    changes: nonMembershipChanges,
   },
 };
 
-/** @throws {RangeError} naming those that there are. */
-export function profileOf(name: string): Profile {
+/** Returns a profile by name. @throws {RangeError} if there is no such profile. */
+export function getProfile(name: string): Profile {
   const profile = Object.hasOwn(profiles, name) ? profiles[name] : undefined;
   if (profile !== undefined) return profile;
   throw new RangeError(
-    `there is no profile ${name}: choose one of ${Object.keys(profiles).join(", ")}`,
+    `unknown profile ${name}: choose one of ${Object.keys(profiles).join(", ")}`,
   );
 }

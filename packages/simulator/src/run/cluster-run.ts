@@ -1,61 +1,79 @@
-import { isCoreError } from "@octopii/core";
+import { isCoreError, type StateMachine } from "@octopii/core";
+import type { Configuration } from "@octopii/raft";
 import { createSimulation, isTestingError, type World } from "@octopii/testing";
 import { prepareWalrus } from "@octopii/walrus";
-import { listening, type RunEars, takeTurn } from "../adapters/current-run.js";
-import { Churn } from "../cluster/churn.js";
+import { type RunListener, runWithListener, setCurrentRun } from "../adapters/current-run.js";
 import { Clients } from "../cluster/clients.js";
 import { Fleet } from "../cluster/fleet.js";
 import { Operations } from "../cluster/operations.js";
+import { Operator } from "../cluster/operator.js";
 import { ServiceProbe } from "../cluster/service-probe.js";
 import { Shipments } from "../cluster/shipments.js";
-import { foundingMembers, type SimulatedMember } from "../cluster/simulated-member.js";
+import {
+  createInitialMembers,
+  type MemberObserver,
+  type SimulatedMember,
+} from "../cluster/simulated-member.js";
 import { checkLinearizability } from "../linearizability/index.js";
 import { Nemesis } from "../nemesis/nemesis.js";
 import { show } from "../oracles/configuration-history.js";
 import { RaftOracle } from "../oracles/raft-oracle.js";
-import { OracleViolation, stackOf } from "../oracles/violation.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
 import { WriteLedger } from "../oracles/write-ledger.js";
 import { drawPlan } from "../plan/draw.js";
+import { getHealthyDiskConfig } from "../plan/healthy-disk.js";
 import type { ClusterPlan } from "../plan/plan.js";
-import { profileOf } from "../plan/profiles.js";
-import { restingDisk } from "../plan/resting-disk.js";
+import { getProfile } from "../plan/profiles.js";
 import { keyValueService } from "../service/key-value-service.js";
 import type { SimulatedService } from "../service/service.js";
 import { ServiceGuard } from "../service/service-guard.js";
-import { Aftermath } from "./aftermath.js";
 import { describeMember } from "./convergence.js";
 import { Marks } from "./marks.js";
-import { Narrator } from "./narrator.js";
+import { createMemberObserver } from "./member-observer.js";
 import type { ClusterRunOptions, ClusterRunResult } from "./options.js";
+import { RecoveryPhase } from "./recovery-phase.js";
 import { holdsRecord } from "./stored-logs.js";
-import { watchMembers } from "./watch.js";
+import { Tracer } from "./tracer.js";
 
-/** Virtual time after which the faults end, even if clients have got through less than planned: so much, or so much for each operation. */
+/**
+ * The fault phase ends after this much virtual time, even if operations remain. The larger of the
+ * fixed and per-operation limits applies.
+ */
 const faultLimitMs = 10_000;
 const faultLimitMsPerOperation = 30;
-/** The same in events, for a cluster that is busy and gets nowhere: other seeds find more in that time. */
+/** The same limit in events, for a cluster that is busy but makes no progress. */
 const faultLimitEvents = 12_000;
 const faultLimitEventsPerOperation = 60;
 /** More events than any run needs. */
 const maxEvents = 5_000_000;
 const defaultProfile = "swarm";
 
-/** All that a seed decides about a run before it begins. @throws {RangeError} for a profile that there is none of, or a plan that makes no sense. */
-export function planOf({ seed, profile = defaultProfile, plan }: ClusterRunOptions): ClusterPlan {
-  return drawPlan(seed, profileOf(profile), plan);
+/**
+ * Returns the plan that a seed gives, with overrides applied, without running it.
+ * @throws {RangeError} if the profile is unknown or the overrides are invalid.
+ */
+export function createPlan({
+  seed,
+  profile = defaultProfile,
+  plan,
+}: ClusterRunOptions): ClusterPlan {
+  return drawPlan(seed, getProfile(profile), plan);
 }
 
 /**
- * Runs whole nodes, the shipped code, in one process and one thread, under the faults and the changes of membership that the seed draws; then
- * heals a core, then everything, and checks that the cluster converges and that every promise was kept. Never throws for what the cluster did:
- * that is in the result. @throws {RangeError} for a profile that there is none of, or a plan that makes no sense.
+ * Runs a cluster of real nodes with the built-in key-value store on one thread, under the faults
+ * and membership changes that the seed chooses. Then heals the cluster and checks that it
+ * converges.
+ *
+ * A failed check is returned as `failure` in the result, never thrown.
+ * @throws {RangeError} if the profile is unknown or the overrides are invalid.
  */
 export async function runCluster(options: ClusterRunOptions): Promise<ClusterRunResult> {
-  const plan = planOf(options);
+  const plan = createPlan(options);
   return runService(options, plan, keyValueService(plan));
 }
 
-/** As {@link runCluster}, with any state machine and workload. */
+/** Like {@link runCluster}, but with any state machine and workload. */
 export async function runService<Input, Output>(
   options: ClusterRunOptions,
   plan: ClusterPlan,
@@ -76,17 +94,17 @@ class ClusterRun<Input, Output> {
   readonly #marks: Marks = new Marks();
   readonly #fleet: Fleet;
   readonly #nemesis: Nemesis;
-  readonly #churn: Churn;
+  readonly #operator: Operator;
   readonly #operations: Operations<Input, Output>;
   readonly #clients: Clients<Input, Output>;
   readonly #shipments: Shipments;
-  readonly #narrator: Narrator<Input, Output> | null;
-  readonly #ears: RunEars = {
-    stray: (reason) =>
+  readonly #tracer: Tracer<Input, Output> | null;
+  readonly #listener: RunListener = {
+    unhandledRejection: (reason) =>
       this.#record(
         new OracleViolation(
           "unhandled rejection",
-          `seed ${this.#options.seed}: ${stackOf(reason)}`,
+          `seed ${this.#options.seed}: ${getStack(reason)}`,
         ),
       ),
     sometimes: (name) => this.#marks.sometimes(name),
@@ -101,73 +119,36 @@ class ClusterRun<Input, Output> {
     this.#options = options;
     this.#plan = plan;
     this.#service = service;
-    const narrator =
+    const tracer =
       options.onTrace === undefined
         ? null
-        : new Narrator(options.onTrace, () => this.#world.now(), service.workload);
-    this.#narrator = narrator;
+        : new Tracer(options.onTrace, () => this.#world.now(), service.workload);
+    this.#tracer = tracer;
     const world = makeWorld(
-      narrator === null ? options : { ...options, onTrace: narrator.hear },
+      tracer === null ? options : { ...options, onTrace: tracer.forward },
       plan,
     );
     const { workload } = service;
-    const voters = foundingMembers(plan.nodes).map(({ id }) => id);
-    const founding = {
-      voters,
-      votersOutgoing: [],
-      learners: [],
-      learnersNext: [],
-      autoLeave: false,
-    };
-    const oracle = new RaftOracle(founding, {
+    const oracle = new RaftOracle(createInitialConfiguration(plan.nodes), {
       holds: (id, bytes, index) => this.#isOnDisk(id, bytes, index),
     });
     const record = (violation: OracleViolation): void => this.#record(violation);
-    const { ledger, guard } = bookkeepers(service, record);
+    const { ledger, guard } = createLedgerAndGuard(service, record);
     const violate = (what: string, message: string): void =>
       record(new OracleViolation(what, message));
-    const observer = watchMembers({
-      world,
-      oracle,
-      ledger,
-      guard,
-      marks: this.#marks,
-      digest: service.digest ?? null,
-      comparesSnapshots: service.comparesSnapshots ?? false,
-      record,
-      fleet: () => this.#fleet,
-      nemesis: () => this.#nemesis,
-      clients: () => this.#clients,
-      shipments: () => this.#shipments,
-      onTrace: options.onTrace ?? null,
-    });
     this.#world = world;
     this.#oracle = oracle;
     this.#ledger = ledger;
     this.#guard = guard;
-    const tapped = narrator === null ? observer : { ...observer, onMessage: narrator.message };
-    this.#fleet = new Fleet({
-      world,
-      plan,
-      stateMachine: () => service.stateMachine(),
-      observer: tapped,
-    });
-    this.#nemesis = new Nemesis(world, this.#fleet, plan, violate, (name) =>
-      this.#marks.sometimes(name),
-    );
-    if (narrator !== null)
-      this.#nemesis.onStrike = (kind, host, durationMs) =>
-        narrator.tell(host, `strike:${kind}`, durationMs);
-    this.#churn = new Churn({
-      world,
-      fleet: this.#fleet,
-      plan,
-      oracle,
-      atlas: this.#nemesis.atlas,
-      onViolation: record,
-    });
-    const committedIndex = (): number => oracle.committedIndex;
-    const onCall = narrator?.call;
+    const stateMachine = (): StateMachine => service.stateMachine();
+    const fleet = new Fleet({ world, plan, stateMachine, observer: this.#createObserver() });
+    this.#fleet = fleet;
+    this.#nemesis = new Nemesis(world, fleet, plan, violate, (name) => this.#marks.sometimes(name));
+    if (tracer !== null)
+      this.#nemesis.onInject = (kind, host, durationMs) =>
+        tracer.emit(host, `inject:${kind}`, durationMs);
+    const { atlas } = this.#nemesis;
+    this.#operator = new Operator({ world, fleet, plan, oracle, atlas, onViolation: record });
     this.#operations = new Operations({
       seed: options.seed,
       world,
@@ -175,58 +156,71 @@ class ClusterRun<Input, Output> {
       workload,
       ledger,
       guard,
-      committedIndex,
+      committedIndex: () => oracle.committedIndex,
       violate,
       record,
-      onCall,
+      onCall: tracer?.call,
     });
-    const onOperation = (number: number): void => this.#nemesis.keepUpWith(number);
-    this.#clients = new Clients({
-      world,
-      fleet: this.#fleet,
-      plan,
-      workload,
-      operations: this.#operations,
-      onOperation,
+    const onOperation = (number: number): void => this.#nemesis.beforeOperation(number);
+    const operations = this.#operations;
+    this.#clients = new Clients({ world, fleet, plan, workload, operations, onOperation });
+    const isUntrusted = (member: SimulatedMember): boolean => this.#isDiskExempt(member);
+    this.#shipments = new Shipments({ world, fleet, plan, isUntrusted, violate });
+  }
+
+  #createObserver(): MemberObserver {
+    const observer = createMemberObserver({
+      world: this.#world,
+      oracle: this.#oracle,
+      ledger: this.#ledger,
+      guard: this.#guard,
+      marks: this.#marks,
+      digest: this.#service.digest ?? null,
+      comparesSnapshots: this.#service.comparesSnapshots ?? false,
+      record: (violation) => this.#record(violation),
+      fleet: () => this.#fleet,
+      nemesis: () => this.#nemesis,
+      clients: () => this.#clients,
+      shipments: () => this.#shipments,
+      onTrace: this.#options.onTrace ?? null,
     });
-    const isUntrusted = (member: SimulatedMember): boolean => this.#isNoWitness(member);
-    this.#shipments = new Shipments({ world, fleet: this.#fleet, plan, isUntrusted, violate });
+    return this.#tracer === null ? observer : { ...observer, onMessage: this.#tracer.message };
   }
 
   async run(): Promise<ClusterRunResult> {
-    const failed = await listening(this.#ears, async () => {
-      await this.#judge();
-      // At once: what a state machine waits for in real time may come at any moment, and would change the hash.
+    const failed = await runWithListener(this.#listener, async () => {
+      await this.#runAllPhases();
+      // Take the result now: a pending real-time wait could finish later and change the hash.
       return this.#violation === null ? null : this.#result();
     });
     this.#options.onHistory?.(this.#operations.recorder.events);
     return failed ?? this.#result();
   }
 
-  async #judge(): Promise<void> {
+  async #runAllPhases(): Promise<void> {
     try {
-      await this.#underFaults();
-      this.#narrator?.tell("world", "aftermath", "the faults end");
-      await this.#aftermath().run();
-      takeTurn(this.#ears);
+      await this.#runFaultPhase();
+      this.#tracer?.emit("world", "recovery", "fault phase ended");
+      await this.#createRecoveryPhase().run();
+      setCurrentRun(this.#listener);
       this.#checkHistory();
-      this.#operations.checkWorth();
-      this.#operations.checkRefusals();
+      this.#operations.checkAnySucceeded();
+      this.#operations.checkRejections();
     } catch (error) {
-      // The nodes know best what they can be told.
+      // The nodes validate their own options.
       if (isCoreError(error, "OCTOPII_CORE_CONFIGURATION_INVALID"))
-        throw new RangeError(`This cannot be simulated: ${error.message}`, { cause: error });
+        throw new RangeError(`Invalid simulation options: ${error.message}`, { cause: error });
       this.#record(
-        error instanceof OracleViolation ? error : new OracleViolation("error", stackOf(error)),
+        error instanceof OracleViolation ? error : new OracleViolation("error", getStack(error)),
       );
     }
   }
 
-  async #underFaults(): Promise<void> {
+  async #runFaultPhase(): Promise<void> {
     this.#markPlan();
     for (const member of this.#fleet.members) member.start();
     this.#nemesis.start();
-    this.#churn.start();
+    this.#operator.start();
     this.#clients.start();
     this.#shipments.start();
     const limitMs = Math.max(faultLimitMs, this.#plan.operations * faultLimitMsPerOperation);
@@ -235,32 +229,37 @@ class ClusterRun<Input, Output> {
       this.#plan.operations * faultLimitEventsPerOperation,
     );
     const isSpent = (): boolean =>
-      this.#world.now() > limitMs || (this.#world.events > limitEvents && this.#nemesis.struck > 0);
-    await this.#until("workload", () => this.#clients.isDone || isSpent(), 2 * limitMs);
+      this.#world.now() > limitMs ||
+      (this.#world.events > limitEvents && this.#nemesis.injections > 0);
+    await this.#until("the workload", () => this.#clients.isDone || isSpent(), 2 * limitMs);
     this.#clients.stop();
-    this.#churn.stop();
+    this.#operator.stop();
     this.#shipments.stop();
-    await this.#until("workload", () => this.#clients.isDone && this.#churn.isDone, faultLimitMs);
+    await this.#until(
+      "the workload",
+      () => this.#clients.isDone && this.#operator.isDone,
+      faultLimitMs,
+    );
   }
 
   #isOnDisk(id: number, bytes: Uint8Array, index?: number): boolean {
     const member = this.#fleet.find(id);
     return (
       member === undefined ||
-      this.#isNoWitness(member) ||
+      this.#isDiskExempt(member) ||
       holdsRecord(member.process.disk, bytes, index)
     );
   }
 
-  /** A disk that somebody is busy with, or that has lost its log for good, says nothing. */
-  #isNoWitness(member: SimulatedMember): boolean {
+  /** Disks that have lost data, or that a fault is using, are exempt from checks. */
+  #isDiskExempt(member: SimulatedMember): boolean {
     return member.outOfService !== null || this.#nemesis.atlas.has(member);
   }
 
-  #aftermath(): Aftermath {
+  #createRecoveryPhase(): RecoveryPhase {
     const world = this.#world;
     const { workload } = this.#service;
-    return new Aftermath({
+    return new RecoveryPhase({
       world,
       plan: this.#plan,
       fleet: this.#fleet,
@@ -281,14 +280,14 @@ class ClusterRun<Input, Output> {
     });
   }
 
-  /** Waits for `goal`, but not longer than for the first violation. */
+  /** Runs the simulation until `goal` is reached or a violation occurs. */
   async #until(
     what: string | (() => string),
     goal: () => boolean,
     withinMs: number,
   ): Promise<void> {
     const isOver = (): boolean => {
-      takeTurn(this.#ears);
+      setCurrentRun(this.#listener);
       this.#guard?.checkIdle();
       return this.#violation !== null || goal();
     };
@@ -297,14 +296,14 @@ class ClusterRun<Input, Output> {
     } catch (error) {
       if (error instanceof OracleViolation) throw error;
       if (isTestingError(error, "OCTOPII_TESTING_EVENT_THREW"))
-        throw new OracleViolation("error", `${error.message}\n${stackOf(error.cause)}`);
+        throw new OracleViolation("error", `${error.message}\n${getStack(error.cause)}`);
       const members = this.#fleet.members.map(describeMember).join("; ");
       const { index, configuration } = this.#oracle.configuration;
       const group = `committed ${this.#oracle.committedIndex}, ${show(configuration)} since ${index}`;
       const missing = typeof what === "string" ? what : what();
       throw new OracleViolation(
         "liveness",
-        `${missing} did not come about: ${String(error)} (${group}; ${members})`,
+        `timed out waiting for ${missing}: ${String(error)} (${group}; ${members})`,
       );
     }
     if (this.#violation !== null) throw this.#violation;
@@ -315,24 +314,24 @@ class ClusterRun<Input, Output> {
     if (model === undefined) return;
     const result = checkLinearizability(model, this.#operations.recorder.operations());
     if (result.verdict === "violation") {
-      this.#narrator?.tell("world", "culprit", "the answer that nothing explains", {
+      this.#tracer?.emit("world", "culprit", "first non-linearizable response", {
         index: result.stuckAt.return,
       });
       throw new OracleViolation("linearizability", result.explanation);
     }
-    // A history too tangled to judge is no success: it would hide what it cannot see.
+    // An undecided history fails the run, because it could hide a violation.
     if (result.verdict !== "unknown") return;
     const advice =
-      "ask for fewer operations, or have the model's simplify give unknown outcomes that are as good as each other one input";
+      "use fewer operations, or make the model's simplify() map interchangeable unknown outcomes to one input";
     throw new OracleViolation(
       "undecided",
-      `${result.unknownPartitions.join(", ") || "the history"} is too tangled to judge; ${advice}`,
+      `the linearizability check of ${result.unknownPartitions.join(", ") || "the history"} exceeded its step limit; ${advice}`,
     );
   }
 
   #markPlan(): void {
     const { nodes, remoteClients, mixed } = this.#plan;
-    if (nodes === 1) this.#marks.sometimes("a lone node");
+    if (nodes === 1) this.#marks.sometimes("single node");
     if (nodes === 7) this.#marks.sometimes("seven nodes");
     if (remoteClients > 0) this.#marks.sometimes("remote clients");
     if (mixed) this.#marks.sometimes("mixed options");
@@ -341,7 +340,7 @@ class ClusterRun<Input, Output> {
   #record(violation: OracleViolation): void {
     if (this.#violation !== null) return;
     this.#violation = violation;
-    // Further lines may name files, and a seed is the same wherever they are.
+    // Hash only the first line. The rest may contain file paths, which differ between machines.
     this.#world.note("world", "violation", violation.message.split("\n", 1)[0] ?? "");
   }
 
@@ -357,15 +356,15 @@ class ClusterRun<Input, Output> {
       profile,
       plan: this.#plan,
       nodes: this.#plan.nodes,
-      operations: this.#clients.started - this.#clients.leftOut + this.#clients.asked,
+      operations: this.#clients.started - this.#clients.omitted + this.#clients.unplanned,
       acknowledged: this.#operations.acknowledged,
       faults: this.#nemesis.counts,
       armed: this.#nemesis.armed,
-      changes: this.#churn.counts,
+      changes: this.#operator.counts,
       reached: { ...this.#marks.counts, ...machines },
       last: {
-        faults: this.#nemesis.struck,
-        changes: this.#churn.acts,
+        faults: this.#nemesis.injections,
+        changes: this.#operator.steps,
         operations: this.#clients.started,
       },
       failure: violation === null ? null : { oracle: violation.oracle, message: violation.message },
@@ -376,22 +375,30 @@ class ClusterRun<Input, Output> {
   }
 }
 
-/** Writes that have no marks are known by their entries, which the guard finds for the answers. */
-function bookkeepers<Input, Output>(
+/**
+ * Creates the write ledger and, for user services, the guard. Writes without an ID are identified
+ * by their log index, which the guard matches to client responses.
+ */
+function createLedgerAndGuard<Input, Output>(
   { workload, isGuarded = false }: SimulatedService<Input, Output>,
   record: (violation: OracleViolation) => void,
 ): { ledger: WriteLedger; guard: ServiceGuard | undefined } {
-  const markOfEntry = (index: number): string | null =>
-    workload.markOfCommand === undefined ? `entry ${index}` : null;
+  const getEntryWriteId = (index: number): string | null =>
+    workload.getCommandWriteId === undefined ? `entry ${index}` : null;
   const ledger = new WriteLedger(
-    (command, index) => workload.markOfCommand?.(command) ?? markOfEntry(index),
+    (command, index) => workload.getCommandWriteId?.(command) ?? getEntryWriteId(index),
   );
   return {
     ledger,
     guard: isGuarded
-      ? new ServiceGuard(record, (index) => ledger.acknowledged(markOfEntry(index)))
+      ? new ServiceGuard(record, (index) => ledger.acknowledged(getEntryWriteId(index)))
       : undefined,
   };
+}
+
+function createInitialConfiguration(nodes: number): Configuration {
+  const voters = createInitialMembers(nodes).map(({ id }) => id);
+  return { voters, votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
 }
 
 function makeWorld({ seed, onTrace }: ClusterRunOptions, plan: ClusterPlan): World {
@@ -399,7 +406,7 @@ function makeWorld({ seed, onTrace }: ClusterRunOptions, plan: ClusterPlan): Wor
   return createSimulation({
     seed,
     network: { lossPerMillion, duplicatePerMillion, meanDelayMs },
-    disk: restingDisk(plan),
+    disk: getHealthyDiskConfig(plan),
     transport: { idleTimeoutMs: 1_000, connectTimeoutMs: 400, streamWindowBytes },
     ...(onTrace === undefined ? {} : { traceSink: onTrace }),
   });

@@ -5,26 +5,26 @@ import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 
 /**
- * The machines of the last configuration whose logs are not lost. One that was switched off and is in it all the same is started again, and so
- * is one that has failed.
+ * Returns the members of the latest configuration that still have their logs, and starts any that
+ * are down or paused.
  */
 export function finalMembers(fleet: Fleet, oracle: RaftOracle): readonly SimulatedMember[] {
   const all = membersOf(oracle.configuration.configuration).flatMap((id) => fleet.find(id) ?? []);
-  const members = all.filter(({ outOfService }) => outOfService !== "damaged");
-  for (const member of members) bringBack(member);
+  const members = all.filter(({ outOfService }) => outOfService !== "dataLost");
+  for (const member of members) ensureRunning(member);
   return members;
 }
 
-/** Starts a member's node unless it runs. */
-export function bringBack(member: SimulatedMember): void {
+/** Starts or resumes a member's node unless it is running. */
+export function ensureRunning(member: SimulatedMember): void {
   if (member.outOfService === "retired") member.outOfService = null;
   if (member.process.state === "paused") member.process.resume();
   if (member.process.state === "dead") member.start();
 }
 
 /**
- * Whether `members` know that the last configuration is the last, that is, hold all that was committed and nothing else, and one of
- * `leaders` leads, by all accounts.
+ * Whether all `members` have applied exactly the committed entries and report the latest
+ * configuration, and one of `leaders` is the leader.
  */
 export function hasConverged(
   members: readonly SimulatedMember[],
@@ -60,7 +60,7 @@ function isIn({ members }: NodeStatus, { voters, learners }: Configuration): boo
 const isEqual = (a: readonly number[], b: readonly number[]): boolean =>
   a.length === b.length && a.every((id, at) => id === b[at]);
 
-/** What a member says of itself, in a few words. */
+/** Summarises a member's status for a failure message. */
 export function describeMember({ host, node, hasFailed, outOfService }: SimulatedMember): string {
   const service = outOfService === null ? "" : ` (${outOfService})`;
   if (node === null) return `${host} dead${service}`;
@@ -69,5 +69,5 @@ export function describeMember({ host, node, hasFailed, outOfService }: Simulate
   const group = members
     .map(({ id, membership }) => (membership === "voter" ? String(id) : `${id} ${membership}`))
     .join(" ");
-  return `${host} ${role} of ${leaderId} in ${term}, holds ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}, knows [${group}]${service}`;
+  return `${host} ${role}, leader ${leaderId}, term ${term}, last index ${lastIndex}, committed ${commitIndex}, applied ${appliedIndex}, members [${group}]${service}`;
 }

@@ -2,9 +2,10 @@ import type { NodeEvent } from "@octopii/core";
 import { changeKinds, faultKinds } from "../plan/kinds.js";
 
 /**
- * What seeds must get to sometimes, so that a quiet run is no proof: each name, over a thousand seeds of the nightly profile. Runs count more
- * than these, by the phases and reasons that nodes tell; those are not asked for which no honest node comes to (a committed change that cannot be
- * carried out), which take what `core` does not offer (witnesses), or which are too rare for a thousand seeds.
+ * Situations that 1,000 seeds of the nightly profile must reach, to show that passing runs tested
+ * them. Runs count further marks, named after the phases and reasons in node events. Those are not
+ * required, because correct nodes never reach them (such as a committed change that cannot be
+ * applied) or they are too rare.
  */
 const situations: readonly string[] = [
   "leaders",
@@ -16,54 +17,54 @@ const situations: readonly string[] = [
   "snapshots restored",
   "snapshots fastForwarded",
   "joint configurations left",
-  "changes settled",
+  "changes confirmed",
   "quorums lost",
-  "shielded",
+  "votes ignored in lease",
   "transfers started",
   "transfers timeoutNow",
   "transfers aborted",
-  "campaigns refused: leader",
-  "campaigns refused: notVoter",
-  "campaigns refused: shielding",
-  "campaigns refused: unappliedChange",
-  "refused: changePending",
-  "refused: noVotersLeft",
-  "refused: waking",
-  "refused: wouldLoseQuorum",
-  "a core converged",
-  "a minimal core converged",
-  "a core served over a bridge",
-  "a node stopped for its disk",
-  "a node could not start for its disk",
-  "a damaged log was read",
-  "a wiped node was disowned",
-  "a double was disowned",
-  "a node refused a damaged disk",
-  "a node started in spite of damage",
-  "a node ran on a stale backup",
-  "a lone node",
+  "campaigns skipped: leader",
+  "campaigns skipped: notVoter",
+  "campaigns skipped: inLease",
+  "campaigns skipped: unappliedChange",
+  "changes rejected: changePending",
+  "changes rejected: noVotersLeft",
+  "changes rejected: waking",
+  "changes rejected: wouldLoseQuorum",
+  "core converged",
+  "minimal core converged",
+  "core served over a bridge",
+  "disk fault stopped a node",
+  "disk fault prevented a start",
+  "corrupt log read",
+  "wiped node rejected",
+  "duplicate node rejected",
+  "node rejected corrupt disk",
+  "node started despite corruption",
+  "node ran on stale backup",
+  "single node",
   "seven nodes",
   "remote clients",
   "mixed options",
-  "commands sent again",
+  "commands resent",
   "files shipped",
 ];
 
-/** Every mark, by name: situations, faults as `fault:KIND`, and what an operator got done as `change:KIND`. */
+/** All required marks: situations, faults as `fault:KIND`, and admin requests as `change:KIND`. */
 const marks: readonly string[] = [
   ...situations,
   ...faultKinds.map((kind) => `fault:${kind}`),
   ...[...changeKinds, "repair"].map((kind) => `change:${kind}`),
 ];
 
-/** What of a number of runs came about, by mark. */
+/** Counts of one or more runs, by mark. */
 export interface MarkCounts {
   readonly reached: Readonly<Record<string, number>>;
   readonly faults: Readonly<Record<string, number>>;
   readonly changes: Readonly<Record<string, number>>;
 }
 
-/** The marks that none of the runs hit. */
+/** Returns the required marks that no run reached. */
 export function missingMarks({ reached, faults, changes }: MarkCounts): string[] {
   const count = (mark: string): number => {
     if (mark.startsWith("fault:")) return faults[mark.slice("fault:".length)] ?? 0;
@@ -73,7 +74,7 @@ export function missingMarks({ reached, faults, changes }: MarkCounts): string[]
   return marks.filter((mark) => count(mark) === 0);
 }
 
-/** Counts what came about in a run. */
+/** Counts the coverage marks that a run reaches. */
 export class Marks {
   readonly counts: Record<string, number> = {};
 
@@ -99,16 +100,16 @@ export class Marks {
         return this.sometimes(`transfers ${event.phase}`);
       case "autoLeave":
         return this.sometimes("joint configurations left");
-      case "changeRefused":
-        return this.sometimes(`refused: ${event.refusal}`);
-      case "changeSettled":
-        return this.sometimes("changes settled");
-      case "changeVoid":
-        return this.sometimes("void changes");
-      case "campaignRefused":
-        return this.sometimes(`campaigns refused: ${event.obstacle}`);
-      case "shielded":
-        return this.sometimes("shielded");
+      case "changeRejected":
+        return this.sometimes(`changes rejected: ${event.rejection}`);
+      case "changeConfirmed":
+        return this.sometimes("changes confirmed");
+      case "changeIgnored":
+        return this.sometimes("changes ignored");
+      case "campaignSkipped":
+        return this.sometimes(`campaigns skipped: ${event.obstacle}`);
+      case "inLease":
+        return this.sometimes("votes ignored in lease");
       case "quorumLost":
         return this.sometimes("quorums lost");
       default:

@@ -1,53 +1,59 @@
 import type { HistoryEvent } from "../linearizability/index.js";
 import type { ClusterPlan } from "../plan/plan.js";
-import type { RunRecord } from "./narrator.js";
+import type { RunRecord } from "./tracer.js";
 
-/** How one simulated cluster is made and treated. Everything that is left out is drawn from the seed. */
+/** Options of `runCluster`. The seed determines everything that is not specified. */
 export interface ClusterRunOptions {
   readonly seed: number;
-  /** What the seed draws from: the name of a profile. Default `swarm`. */
+  /** The name of the profile that the plan is drawn from. Default: `swarm`. */
   readonly profile?: string;
-  /** Takes the place of what the seed drew. */
+  /** Overrides individual values of the seed's plan. */
   readonly plan?: Partial<ClusterPlan>;
-  /** Sees every record of the trace, and what is not part of its hash: what each node said, messages and calls, for people. */
+  /**
+   * Called with every trace record, including node events, messages and calls that are not part of
+   * the hash.
+   */
   readonly onTrace?: (record: RunRecord) => void;
-  /** Given the history of the clients at the end, whatever the verdict. */
-  // biome-ignore lint/suspicious/noExplicitAny: the same option serves workloads of all sorts
+  /** Called with the client history when the run ends, whether or not it failed. */
+  // biome-ignore lint/suspicious/noExplicitAny: the option serves every workload type
   readonly onHistory?: (events: readonly HistoryEvent<any, any>[]) => void;
 }
 
-/** Which promise was broken, and how. */
+/** A failed check. */
 export interface RunFailure {
-  /** Stable, so that a shrunk run can be compared with the original. */
+  /** The name of the check. Shrinking uses it to recognise the same failure. */
   readonly oracle: string;
   readonly message: string;
 }
 
-/** What a run did, and whether every promise was kept. */
+/** The outcome and statistics of a run. */
 export interface ClusterRunResult {
   readonly seed: number;
   readonly profile: string;
-  /** What the seed drew, and what was given in its place: all that it takes to repeat the run. */
+  /** The plan with overrides applied. Together with the seed, it reproduces the run. */
   readonly plan: ClusterPlan;
   readonly nodes: number;
-  /** Client operations that were called, final reads included. */
+  /** Number of client operations, including final reads. */
   readonly operations: number;
-  /** Of those, with a certain success. */
+  /** Number of operations that succeeded. */
   readonly acknowledged: number;
-  /** Faults that did harm, by kind. */
+  /** Faults that took effect, by kind. */
   readonly faults: Readonly<Record<string, number>>;
-  /** Of the kinds that wait for a moment, such as the next commit or write: how many did, whether it came or not. */
+  /** Faults that waited for a trigger such as the next commit, by kind, whether or not it fired. */
   readonly armed: Readonly<Record<string, number>>;
-  /** What the operator asked for by kind, and how much of it was done. */
+  /** Admin requests sent (`KIND`) and completed (`KIND done`). */
   readonly changes: Readonly<Record<string, number>>;
-  /** What came about: configurations taken into effect, snapshots taken and installed, compactions, and so on. */
+  /**
+   * Coverage marks: counts of configuration changes, snapshots, compactions, `sometimes()` calls
+   * and so on.
+   */
   readonly reached: Readonly<Record<string, number>>;
-  /** The numbers of the last fault, the last act of the operator, and the last operation: what can be left out ends there. */
+  /** The last sequence number of each kind of step. Shrinking uses these to fill `plan.keep`. */
   readonly last: { readonly faults: number; readonly changes: number; readonly operations: number };
-  /** Null when every oracle was content. */
+  /** Null if all checks passed. */
   readonly failure: RunFailure | null;
   readonly events: number;
   readonly virtualMs: number;
-  /** Over everything that happened: equal for equal seeds, whatever the process. */
+  /** A hash of all events. The same seed gives the same hash in any process. */
   readonly hash: string;
 }

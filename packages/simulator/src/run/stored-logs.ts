@@ -3,13 +3,13 @@ import type { Entry, HardState, Index } from "@octopii/raft";
 import type { SimulatedDisk, SimulatedProcess, World } from "@octopii/testing";
 import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
-import { writeNumber } from "../oracles/disk-witness.js";
+import { writeNumber } from "../oracles/disk-inspector.js";
 
-/** The only group there is. */
+/** The ID of the only Raft group. */
 const group = 0;
 const maxReadBytes = 1024 * 1024;
 
-/** A log as its files tell it. */
+/** A log as read from its files. */
 export interface StoredLog {
   readonly hardState: HardState | null;
   readonly compactedIndex: Index;
@@ -18,14 +18,15 @@ export interface StoredLog {
 }
 
 /**
- * Reads what the files of a member hold, on a machine of its own that has the disk mounted. The member's process must be dead.
- * @returns null if the log says itself that it is damaged. @throws whatever else is wrong with it.
+ * Reads a member's log from another machine that mounts its disk. The member's process must be
+ * dead.
+ * @returns null if the log reports corruption. Other errors are thrown.
  */
 export async function readStoredLog(
   world: World,
   member: SimulatedMember,
 ): Promise<StoredLog | null> {
-  const process = readerOf(world, member);
+  const process = startReaderProcess(world, member);
   try {
     return await readLog(process, member);
   } catch (error) {
@@ -41,17 +42,20 @@ export async function readStoredLog(
   }
 }
 
-/** Whether a record of this payload, and of this index if one is given, would survive a power failure. Source: docs/WALRUS-FORMAT.md. */
+/**
+ * Whether a record with this payload (and index, if given) would survive a power failure. Source:
+ * docs/WALRUS-FORMAT.md.
+ */
 export function holdsRecord(disk: SimulatedDisk, payload: Uint8Array, index?: Index): boolean {
   if (index === undefined) return disk.durablyHolds(logDirectory, payload);
-  // Seven bytes of index and a zero; then comes the checksum.
+  // Seven index bytes and a zero, followed by the checksum.
   const bytes = new Uint8Array(8);
   writeNumber(bytes, 0, index);
   return disk.durablyHolds(logDirectory, payload, { bytes, gap: 8 });
 }
 
-/** A fresh process on a machine beside the member's. */
-export function readerOf(world: World, member: SimulatedMember): SimulatedProcess {
+/** Returns a new process on a separate machine, for reading the member's disk. */
+export function startReaderProcess(world: World, member: SimulatedMember): SimulatedProcess {
   const process = world.process(`${member.host}-reader`);
   return process.state === "dead" ? process.restart() : process;
 }
@@ -66,9 +70,7 @@ async function readLog(process: SimulatedProcess, member: SimulatedMember): Prom
   for (let from = compactedIndex + 1; from <= lastIndex; ) {
     const read = await storage.read(group, from, lastIndex, maxReadBytes);
     if (read.length === 0)
-      throw new Error(
-        `the log says that it ends at ${lastIndex}, and gives nothing from ${from} on`,
-      );
+      throw new Error(`the log ends at ${lastIndex}, but reading from ${from} returned no entries`);
     entries.push(...read);
     from += read.length;
   }

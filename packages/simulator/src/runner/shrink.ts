@@ -1,51 +1,55 @@
-import type { ClusterPlan, Kept } from "../plan/plan.js";
+import type { ClusterPlan, KeptSteps } from "../plan/plan.js";
 import type { ClusterRunResult, RunFailure } from "../run/options.js";
 
-/** What a try of a plan came to. */
-export type Trial = Pick<ClusterRunResult, "failure" | "last" | "faults" | "changes" | "events">;
+/** The parts of a run's result that shrinking needs. */
+export type ShrinkTrial = Pick<
+  ClusterRunResult,
+  "failure" | "last" | "faults" | "changes" | "events"
+>;
 
-/** Runs a plan. Null: it gave no result. */
-export type Attempt = (plan: ClusterPlan) => Promise<Trial | null>;
+/** Runs a plan. Resolves to null if the run produced no result. */
+export type Attempt = (plan: ClusterPlan) => Promise<ShrinkTrial | null>;
 
-/** How far shrinking may go. */
+/** Limits of {@link shrink}. */
 export interface ShrinkLimits {
-  /** So many runs are tried at most. */
+  /** Maximum number of runs. */
   readonly attempts: number;
-  /** True when it is time to stop. */
+  /** Return true to stop early. */
   readonly isOver: () => boolean;
 }
 
-/** A run that fails as the original does, and is as small as could be found. */
-export interface Shrunk {
+/** The smallest run found that fails the same check as the original. */
+export interface ShrinkResult {
   readonly plan: ClusterPlan;
-  readonly trial: Trial;
+  readonly check: ShrinkTrial;
   readonly attempts: number;
 }
 
 /**
- * Makes a failing run smaller: fewer operations, nodes and clients, milder conditions, then single faults, acts of the operator and operations
- * left out. Whatever breaks the same promise is kept. Source: ddmin, Zeller and Hildebrandt 2002.
- * @returns null if the original does not fail again.
+ * Shrinks a failing run. First reduces operations, nodes, clients and background faults, then omits
+ * individual faults, operator steps and operations. A reduction is kept if the same check still
+ * fails. Source: ddmin, Zeller and Hildebrandt 2002.
+ * @returns null if the original failure does not reproduce.
  */
 export async function shrink(
   original: ClusterPlan,
   failure: RunFailure,
   attempt: Attempt,
   limits: ShrinkLimits,
-): Promise<Shrunk | null> {
-  const trial = await attempt(original);
-  if (trial === null || trial.failure?.oracle !== failure.oracle) return null;
-  const search = new Search({ plan: original, trial, attempts: 1 }, attempt, limits);
+): Promise<ShrinkResult | null> {
+  const check = await attempt(original);
+  if (check === null || check.failure?.oracle !== failure.oracle) return null;
+  const search = new Search({ plan: original, check, attempts: 1 }, attempt, limits);
   for (let round = 0; round < 2; round++) {
     await search.halveOperations();
     await search.simplify();
-    for (const which of ["faults", "changes", "operations"] as const) await search.leaveOut(which);
+    for (const which of ["faults", "changes", "operations"] as const) await search.omitSteps(which);
   }
   return search.best;
 }
 
-/** Milder values, each tried by itself. */
-const milder: readonly Partial<ClusterPlan>[] = [
+/** Simplifications, tried one at a time. */
+const simplifications: readonly Partial<ClusterPlan>[] = [
   { nodes: 1 },
   { nodes: 3 },
   { nodes: 5 },
@@ -68,11 +72,11 @@ const milder: readonly Partial<ClusterPlan>[] = [
 ];
 
 class Search {
-  best: Shrunk;
+  best: ShrinkResult;
   readonly #attempt: Attempt;
   readonly #limits: ShrinkLimits;
 
-  constructor(best: Shrunk, attempt: Attempt, limits: ShrinkLimits) {
+  constructor(best: ShrinkResult, attempt: Attempt, limits: ShrinkLimits) {
     this.best = best;
     this.#attempt = attempt;
     this.#limits = limits;
@@ -84,14 +88,15 @@ class Search {
   }
 
   async simplify(): Promise<void> {
-    for (const change of milder) if (isMilder(change, this.best.plan)) await this.#try(change);
+    for (const change of simplifications)
+      if (isSimpler(change, this.best.plan)) await this.#try(change);
   }
 
-  /** Leaves single ones out, first in large groups, from the end. */
-  async leaveOut(which: keyof Kept): Promise<void> {
-    const { plan, trial } = this.best;
+  /** Omits steps in groups of decreasing size, starting from the end. */
+  async omitSteps(which: keyof KeptSteps): Promise<void> {
+    const { plan, check } = this.best;
     let kept: readonly number[] =
-      plan.keep[which] ?? Array.from({ length: trial.last[which] }, (_, i) => i + 1);
+      plan.keep[which] ?? Array.from({ length: check.last[which] }, (_, i) => i + 1);
     for (let size = kept.length; size >= 1; size = Math.floor(size / 2)) {
       for (let end = kept.length; end > 0; end -= size) {
         if (this.#isOver()) return;
@@ -105,9 +110,9 @@ class Search {
     if (this.#isOver()) return false;
     const attempts = this.best.attempts + 1;
     const plan = { ...this.best.plan, ...change };
-    const trial = await this.#attempt(plan);
-    const isSame = trial !== null && trial.failure?.oracle === this.best.trial.failure?.oracle;
-    this.best = isSame ? { plan, trial, attempts } : { ...this.best, attempts };
+    const check = await this.#attempt(plan);
+    const isSame = check !== null && check.failure?.oracle === this.best.check.failure?.oracle;
+    this.best = isSame ? { plan, check, attempts } : { ...this.best, attempts };
     return isSame;
   }
 
@@ -116,13 +121,13 @@ class Search {
   }
 }
 
-function isMilder(change: Partial<ClusterPlan>, plan: ClusterPlan): boolean {
+function isSimpler(change: Partial<ClusterPlan>, plan: ClusterPlan): boolean {
   if (change.nodes !== undefined) return change.nodes < plan.nodes;
   if (change.clients !== undefined) return change.clients < plan.clients;
   return Object.keys(differences({ ...plan, ...change }, plan)).length > 0;
 }
 
-/** What of a plan differs from what its seed draws: all that is needed to repeat it. */
+/** Returns the values of `plan` that differ from `drawn`: the overrides needed to replay it. */
 export function differences(plan: ClusterPlan, drawn: ClusterPlan): Partial<ClusterPlan> {
   const changed = Object.entries(plan).filter(
     ([name, value]) => JSON.stringify(value) !== JSON.stringify(drawn[name as keyof ClusterPlan]),

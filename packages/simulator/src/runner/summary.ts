@@ -1,14 +1,14 @@
 import { missingMarks } from "../run/marks.js";
 import type { ClusterRunResult } from "../run/options.js";
 
-/** A seed that did not come to a good end. `oracle` says which promise was broken. */
+/** A failed seed. `oracle` is the name of the failed check. */
 export interface SeedFailure {
   readonly seed: number;
   readonly oracle: string;
   readonly message: string;
 }
 
-/** What a number of seeds came to, together. */
+/** The combined results of a range of seeds. */
 export interface SimulationSummary {
   readonly passed: number;
   readonly failed: number;
@@ -16,19 +16,21 @@ export interface SimulationSummary {
   readonly operations: number;
   readonly acknowledged: number;
   readonly events: number;
-  /** Simulated events per second and thread, by the clock of this machine: the one thing here that two runs of the same seeds differ in. */
+  /** Simulated events per real second and thread. The only field that is not deterministic. */
   readonly eventsPerSecond: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly changes: Readonly<Record<string, number>>;
   readonly reached: Readonly<Record<string, number>>;
-  /** Marks that no seed has hit. */
+  /** Coverage marks that no seed reached. */
   readonly missing: readonly string[];
   readonly failures: readonly SeedFailure[];
-  /** Over the hashes of all runs in order of their seeds: equal for equal ranges, however the work was shared out. */
+  /**
+   * Combines the hashes of all runs. Independent of how the seeds were distributed over threads.
+   */
   readonly hash: string;
 }
 
-/** Adds runs up, in whatever order they come in. */
+/** Accumulates run results in any order. */
 export class SummaryBuilder {
   readonly #start: number;
   #finished = 0;
@@ -55,7 +57,7 @@ export class SummaryBuilder {
     return this.#failures.length;
   }
 
-  /** @param tookMs - how long it kept its thread busy. */
+  /** @param tookMs - the real time that the run took. */
   add(result: ClusterRunResult, tookMs: number): void {
     this.#finished++;
     this.#operations += result.operations;
@@ -66,7 +68,7 @@ export class SummaryBuilder {
     addCounts(this.#changes, result.changes);
     addCounts(this.#reached, result.reached);
     if (result.failure !== null) this.#failures.push({ seed: result.seed, ...result.failure });
-    // Each hash is turned by its seed's place, so that the sum does not depend on the order but does on who had which.
+    // Weight each hash by its seed's position, so the sum depends on the seed but not on the order.
     const place = (result.seed - this.#start) * 2 + 1;
     this.#hashLow =
       (this.#hashLow + Math.imul(Number.parseInt(result.hash.slice(8), 16), place)) >>> 0;
@@ -74,13 +76,13 @@ export class SummaryBuilder {
       (this.#hashHigh + Math.imul(Number.parseInt(result.hash.slice(0, 8), 16), place)) >>> 0;
   }
 
-  /** A seed that gave no result at all: it hung, or its process died. */
+  /** Adds a seed that produced no result because it hung or its thread died. */
   addLost(failure: SeedFailure): void {
     this.#finished++;
     this.#failures.push(failure);
   }
 
-  /** A failure beside the seed's own verdict, such as a second run that differs. */
+  /** Adds a failure for a seed that is already counted, such as a rerun with a different hash. */
   addFailure(failure: SeedFailure): void {
     this.#failures.push(failure);
   }
@@ -115,7 +117,7 @@ function addCounts(sum: Record<string, number>, counts: Readonly<Record<string, 
   for (const [kind, count] of Object.entries(counts)) sum[kind] = (sum[kind] ?? 0) + count;
 }
 
-/** The verdict as one line. */
+/** Formats the summary as one line. */
 export function summaryLine(summary: SimulationSummary): string {
   const seeds = summary.passed + summary.failed;
   const operations = `${summary.operations} operations (${summary.acknowledged} acknowledged)`;

@@ -1,17 +1,23 @@
 import { isRejection, type StateMachine } from "@octopii/core";
-import { textOf } from "../oracles/command-ledger.js";
+import { quoteBytes } from "../oracles/command-ledger.js";
 
-/** Told what one state machine does. */
-export interface MachineWitness {
-  applied(index: number, command: string, result: string, isRefusal: boolean): void;
+/** Observes the calls to one state machine. */
+export interface MachineObserver {
+  applied(index: number, command: string, result: string, wasRejected: boolean): void;
   threw(method: string, error: unknown): void;
-  /** Whether a call is busy by itself from now on, rather than over or waiting for its node. */
+  /**
+   * Reports whether an async call is doing its own work, as opposed to finished or waiting for the
+   * node.
+   */
   busy(call: { readonly method: string }, isBusy: boolean): void;
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
-/** `machine` with another `apply`. It is left as it is: it may be frozen, or have private fields. */
+/**
+ * Returns a wrapper with a different `apply`. `machine` is not modified, because it may be frozen
+ * or have private fields.
+ */
 export function withApply(machine: StateMachine, apply: StateMachine["apply"]): StateMachine {
   const methods = ["query", "backPressure", "snapshot", "restore", "compact", "reset"] as const;
   return {
@@ -20,13 +26,16 @@ export function withApply(machine: StateMachine, apply: StateMachine["apply"]): 
   } as StateMachine;
 }
 
-/** Does what `machine` does, before a witness: nodes survive much of what a state machine throws, and pass on no stacks. */
-export function guardedMachine(machine: StateMachine, witness: MachineWitness): StateMachine {
-  const guard = new Guard(witness);
+/**
+ * Wraps `machine` to report its results and errors. Nodes tolerate many state machine errors and
+ * drop their stacks, so the simulator would otherwise miss them.
+ */
+export function guardStateMachine(machine: StateMachine, observer: MachineObserver): StateMachine {
+  const guard = new Guard(observer);
   const { snapshot, restore, backPressure, compact, reset } = machine;
   return {
     apply: (command, context) =>
-      guard.apply(context.index, textOf(command), () => machine.apply(command, context)),
+      guard.apply(context.index, quoteBytes(command), () => machine.apply(command, context)),
     query: (request) => guard.call("query", () => asBytes(machine.query(request))),
     ...(snapshot && { snapshot: () => guard.snapshot(() => snapshot.call(machine)) }),
     ...(restore && {
@@ -43,10 +52,10 @@ export function guardedMachine(machine: StateMachine, witness: MachineWitness): 
 }
 
 class Guard {
-  readonly #witness: MachineWitness;
+  readonly #observer: MachineObserver;
 
-  constructor(witness: MachineWitness) {
-    this.#witness = witness;
+  constructor(observer: MachineObserver) {
+    this.#observer = observer;
   }
 
   call<Result>(method: string, work: () => Result): Result {
@@ -55,8 +64,8 @@ class Guard {
       if (result instanceof Promise) void this.#follow(method, result);
       return result;
     } catch (error) {
-      const isAnswer = isRejection(error) && (method === "apply" || method === "query");
-      if (!isAnswer) this.#witness.threw(method, error);
+      const isResponse = isRejection(error) && (method === "apply" || method === "query");
+      if (!isResponse) this.#observer.threw(method, error);
       throw error;
     }
   }
@@ -64,16 +73,19 @@ class Guard {
   apply(index: number, command: string, work: () => Uint8Array): Uint8Array {
     try {
       const result = this.call("apply", () => asBytes(work()));
-      this.#witness.applied(index, command, textOf(result), false);
+      this.#observer.applied(index, command, quoteBytes(result), false);
       return result;
     } catch (error) {
       if (isRejection(error))
-        this.#witness.applied(index, command, `a refusal (${error.message})`, true);
+        this.#observer.applied(index, command, `a rejection (${error.message})`, true);
       throw error;
     }
   }
 
-  /** Chunks are asked for at the very moments at which the node asks: the first must be of the state as it is then. */
+  /**
+   * Pulls each chunk exactly when the node does, because the first must capture the state at that
+   * moment.
+   */
   snapshot(take: () => Chunks): AsyncIterable<Uint8Array> {
     const iterator = this.call("snapshot", () => {
       const chunks = take();
@@ -92,53 +104,60 @@ class Guard {
     );
   }
 
-  /** While it waits for a chunk it is not busy; and where they cannot be read, it is not to blame. */
+  /**
+   * A restore is not busy while it waits for a chunk, and not at fault if reading a chunk fails.
+   */
   async restore(
     chunks: AsyncIterable<Uint8Array>,
     work: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
   ): Promise<void> {
-    const iterator = cutUp(chunks);
-    const call = { method: "restore", reads: 0, isOver: false, isExcused: false };
-    const tell = (): void => this.#witness.busy(call, call.reads === 0 && !call.isOver);
+    const iterator = splitChunks(chunks);
+    const call = { method: "restore", reads: 0, isOver: false, isExpectedError: false };
+    const reportBusy = (): void => this.#observer.busy(call, call.reads === 0 && !call.isOver);
     const read = async <Step>(step: Step): Promise<Awaited<Step>> => {
       call.reads++;
-      tell();
+      reportBusy();
       try {
         return await step;
       } catch (error) {
-        call.isExcused = true;
+        call.isExpectedError = true;
         throw error;
       } finally {
         call.reads--;
-        tell();
+        reportBusy();
       }
     };
     const watched = iterable(
       () => read(iterator.next()),
       () => read(iterator.return()),
     );
-    tell();
+    reportBusy();
     try {
       await work(watched);
     } catch (error) {
-      if (!call.isExcused) this.#witness.threw("restore", error);
+      if (!call.isExpectedError) this.#observer.threw("restore", error);
       throw error;
     } finally {
       call.isOver = true;
-      tell();
+      reportBusy();
     }
   }
 
   async #follow(method: string, promise: Promise<unknown>): Promise<void> {
     const call = { method };
-    this.#witness.busy(call, true);
-    await promise.catch((error: unknown) => this.#witness.threw(method, error));
-    this.#witness.busy(call, false);
+    this.#observer.busy(call, true);
+    await promise.catch((error: unknown) => this.#observer.threw(method, error));
+    this.#observer.busy(call, false);
   }
 }
 
-/** A node cuts a snapshot every 256 KiB, wherever that falls; a test's small state would always come whole. */
-async function* cutUp(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
+/**
+ * Splits each chunk into up to three. A node splits snapshots at arbitrary 256 KiB boundaries,
+ * which a small test state would never reach.
+ */
+async function* splitChunks(
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array, void, void> {
   for await (const chunk of chunks) {
     const middle = 1 + (chunk.length >> 1);
     yield* [chunk.subarray(0, 1), chunk.subarray(1, middle), chunk.subarray(middle)].filter(
@@ -160,5 +179,5 @@ function iterable(
 
 function asBytes(value: Uint8Array): Uint8Array {
   if (ArrayBuffer.isView(value)) return value;
-  throw new TypeError(`It must give a Uint8Array, not ${Object.prototype.toString.call(value)}.`);
+  throw new TypeError(`Expected a Uint8Array, got ${Object.prototype.toString.call(value)}.`);
 }

@@ -16,11 +16,14 @@ const decoder = new TextDecoder();
 /** Sizes of a key-value workload. */
 export interface KeyValueSizes {
   readonly keys: number;
-  /** What each value is filled up with. */
+  /** Padding added to each value. */
   readonly valueBytes: number;
 }
 
-/** The key-value store that comes with core, and clients that read, write and delete a few keys, each value written once. */
+/**
+ * Creates the built-in service: core's key-value store, and clients that get, put and delete a few
+ * keys with unique values.
+ */
 export function keyValueService({
   keys,
   valueBytes,
@@ -50,16 +53,16 @@ function workload(names: readonly string[], padding: string): Workload<StoreInpu
     call: (cluster, input, consistency) => call(cluster, input, consistency),
     model: storeModel(),
     finalReads: () => names.map((key) => ({ kind: "get", key })),
-    markOfInput: (input) => (input.kind === "put" ? markIn(input.value) : null),
-    markOfCommand: (command) => markIn(tailOf(command)),
+    getInputWriteId: (input) => (input.kind === "put" ? findWriteId(input.value) : null),
+    getCommandWriteId: (command) => findWriteId(readTrailingId(command)),
   };
 }
 
-/** Each value ends with a `v` and a number of its own. */
-const markIn = (text: string): string | null => /v\d+$/.exec(text.slice(-20))?.[0] ?? null;
+/** Each value ends with `v` and a unique number, which is its write ID. */
+const findWriteId = (text: string): string | null => /v\d+$/.exec(text.slice(-20))?.[0] ?? null;
 
-/** The digits at the end of `bytes` and the byte before them, as text: all that a mark can be in, however long the value. */
-function tailOf(bytes: Uint8Array): string {
+/** Returns the trailing digits and the byte before them, without decoding the whole value. */
+function readTrailingId(bytes: Uint8Array): string {
   let tail = "";
   for (let at = bytes.length - 1; at >= 0; at--) {
     const character = String.fromCharCode(bytes[at] as number);

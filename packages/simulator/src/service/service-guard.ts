@@ -1,34 +1,40 @@
 import { isRejection, type Replicated, type StateMachine } from "@octopii/core";
-import { isCertainFailure } from "../cluster/calls.js";
-import { CommandLedger, textOf } from "../oracles/command-ledger.js";
-import { OracleViolation, stackOf } from "../oracles/violation.js";
-import { guardedMachine } from "./guarded-machine.js";
+import { isDefiniteFailure } from "../cluster/calls.js";
+import { CommandLedger, quoteBytes } from "../oracles/command-ledger.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
+import { guardStateMachine } from "./guarded-machine.js";
 
-/** Watches a service of which nothing is known, from both sides: what clients propose and are told, and what state machines do. */
+/**
+ * Checks a user's service by comparing the clients' proposals and responses with the calls to the
+ * state machines.
+ */
 export class ServiceGuard {
-  /** Whether a state machine has applied a command without refusing it, whatever its client heard. */
+  /** Whether any state machine has accepted a command, whatever its client received. */
   hasAccepted = false;
   readonly #commands = new CommandLedger();
-  /** Calls that are under way and do not wait for their node, each with its name. */
+  /** The names of state machine calls that are in flight and not waiting for their node. */
   readonly #busy = new Map<object, string>();
   readonly #record: (violation: OracleViolation) => void;
   readonly #acknowledged: (index: number) => void;
 
-  /** @param acknowledged - told of each entry whose result a client got. */
+  /** @param acknowledged - called with the index of each entry whose result a client received. */
   constructor(record: (violation: OracleViolation) => void, acknowledged: (index: number) => void) {
     this.#record = record;
     this.#acknowledged = acknowledged;
   }
 
   machine(id: number, machine: StateMachine): StateMachine {
-    return guardedMachine(machine, {
-      applied: (index, command, result, isRefusal) => {
-        this.hasAccepted ||= !isRefusal;
-        this.#judge(() => this.#commands.applied(id, index, command, result));
+    return guardStateMachine(machine, {
+      applied: (index, command, result, wasRejected) => {
+        this.hasAccepted ||= !wasRejected;
+        this.#check(() => this.#commands.applied(id, index, command, result));
       },
       threw: (method, error) =>
         this.#record(
-          new OracleViolation("state machine", `${method} failed on node ${id}: ${stackOf(error)}`),
+          new OracleViolation(
+            "state machine",
+            `${method} failed on node ${id}: ${getStack(error)}`,
+          ),
         ),
       busy: (call, isBusy) =>
         void (isBusy
@@ -41,38 +47,43 @@ export class ServiceGuard {
     return {
       query: (request, options) => cluster.query(request, options),
       propose: async (bytes, options) => {
-        const command = textOf(bytes);
+        const command = quoteBytes(bytes);
         this.#commands.proposed(command);
         try {
           const result = await cluster.propose(bytes, options);
-          this.#judge(() => this.#acknowledged(this.#commands.answered(command, textOf(result))));
+          this.#check(() =>
+            this.#acknowledged(this.#commands.responded(command, quoteBytes(result))),
+          );
           return result;
         } catch (error) {
-          if (!isRejection(error) && isCertainFailure(error))
-            this.#judge(() => this.#commands.failed(command));
+          if (!isRejection(error) && isDefiniteFailure(error))
+            this.#check(() => this.#commands.failed(command));
           throw error;
         }
       },
     };
   }
 
-  /** For between two events, when no promise job is left: whoever is still busy waits for something that the seed does not decide. */
+  /**
+   * Call between events, when the microtask queue is empty. A call that is still busy then must be
+   * waiting for something outside the simulation.
+   */
   checkIdle(): void {
     if (this.#busy.size === 0) return;
     const [call] = this.#busy.values();
     const what =
-      "waits for something outside of the simulation, such as a timer, a file, a stream of Node.js or zlib";
+      "awaits something outside the simulation, such as a timer, a file, a Node.js stream or zlib";
     this.#record(
       new OracleViolation(
         "real time",
-        `${call} ${what}, while virtual time runs on; give it a synchronous stand-in here`,
+        `${call} ${what}; use a synchronous replacement in simulations`,
       ),
     );
   }
 
-  #judge(look: () => void): void {
+  #check(check: () => void): void {
     try {
-      look();
+      check();
     } catch (error) {
       if (!(error instanceof OracleViolation)) throw error;
       this.#record(error);

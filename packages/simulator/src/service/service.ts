@@ -2,47 +2,67 @@ import type { Consistency, Rejection, Replicated, StateMachine } from "@octopii/
 import type { SeededRandom } from "@octopii/testing";
 import type { Model } from "../linearizability/index.js";
 
-/** What a drawn operation may rely on. */
-export interface DrawContext {
-  /** The client's own numbers: what it draws shifts nobody else's. */
+/** The argument of {@link Workload.next}. */
+export interface GeneratorContext {
+  /** A separate random stream, so that using it does not affect the rest of the run. */
   readonly random: SeededRandom;
-  /** A number of its own for every operation of a run, from 1: the way to unique values. */
+  /** The operation's unique sequence number, from 1. Use it to generate unique values. */
   readonly number: number;
 }
 
-/** What the clients of a simulated cluster ask for, and how their answers are judged. */
+/** Generates and executes client operations, and specifies their correct results. */
 export interface Workload<Input, Output> {
-  /** The next thing that a client asks for. */
-  next(context: DrawContext): Input;
+  /** Generates the input of the next operation. */
+  next(context: GeneratorContext): Input;
   /**
-   * Asks `cluster`, a node or a client of it, for `input`. One call is best: of an operation of several, nobody knows what came of it once one has
-   * succeeded and the next has failed, and all of them together have 2.5 seconds.
-   * @param consistency - for queries: the freshest that the run allows.
-   * @throws what the cluster has thrown; anything else makes the run fail.
+   * Executes `input` on `cluster`, which is a node or a remote client. Prefer a single call: if one
+   * call succeeds and the next fails, the operation's outcome is unknown. All calls of an operation
+   * share a limit of 2.5 seconds.
+   * @param consistency - the consistency to pass to queries in this run.
+   * @throws errors from the cluster. Any other error fails the run.
    */
   call(cluster: Replicated, input: Input, consistency: Consistency): Promise<Output>;
-  /** What one correct copy of the data would do. The history of each run is checked against it; with unique values, wrong answers are found. */
-  // biome-ignore lint/suspicious/noExplicitAny: a model's state is its own affair, and cannot be named where models of all sorts fit
+  /**
+   * The sequential specification for the linearizability check. Unique values make the check
+   * stricter. Default: no check.
+   */
+  // biome-ignore lint/suspicious/noExplicitAny: the state type is private to each model
   readonly model?: Model<any, Input, Output>;
-  /** The answer that the model is to judge where `call` has thrown a `Rejection`. Default: with a model, any refusal makes the run fail. */
-  outputOfRefusal?(input: Input, rejection: Rejection): Output;
-  /** Asked once more when all is healed: reads of all that there is. Default: nothing. */
+  /**
+   * Converts a `Rejection` thrown by `call` to an output for the model. Default: if there is a
+   * model, any rejection fails the run.
+   */
+  rejectionToOutput?(input: Input, rejection: Rejection): Output;
+  /**
+   * Returns reads that cover the whole state. They run after healing, and on deposed leaders.
+   * Default: none.
+   */
   finalReads?(): readonly Input[];
-  /** What tells a write from every other, or null for what is none. Only with `markOfCommand`. Default: writes are counted by their bytes. */
-  markOfInput?(input: Input): string | null;
-  /** The mark of a command, or null. It is also asked of what stands in the log: there, a command that was sent in a session comes last. */
-  markOfCommand?(command: Uint8Array): string | null;
+  /**
+   * Returns a write's unique ID, or null if `input` is not a write. Requires `getCommandWriteId`.
+   * Default: writes are identified by their bytes.
+   */
+  getInputWriteId?(input: Input): string | null;
+  /**
+   * Returns the same ID from the encoded command, or null. Also called with raw log entries, in
+   * which a session's command comes last.
+   */
+  getCommandWriteId?(command: Uint8Array): string | null;
 }
 
-/** What a cluster replicates, and who uses it. */
+/** A state machine and its workload. */
 export interface SimulatedService<Input, Output> {
-  /** A fresh state machine, for each start of each node. */
+  /** Creates a state machine each time a node starts. */
   stateMachine(): StateMachine;
   readonly workload: Workload<Input, Output>;
-  /** A state in a form in which equal states are equal texts. Default: replicas' states are not compared. */
+  /**
+   * Converts a state to a string that is equal for equal states. Default: states are not compared.
+   */
   digest?(machine: StateMachine): string;
-  /** Whether equal states give equal snapshots, to the byte, so that they can be compared. Default: false. */
+  /**
+   * Whether equal states give byte-identical snapshots, which are then compared. Default: false.
+   */
   readonly comparesSnapshots?: boolean;
-  /** Whether every call of the state machine and every proposal is watched, as a user's are. Default: false. */
+  /** Whether a `ServiceGuard` checks every proposal and state machine call. Default: false. */
   readonly isGuarded?: boolean;
 }

@@ -1,10 +1,10 @@
-import type { RunRecord } from "../run/narrator.js";
+import type { RunRecord } from "../run/tracer.js";
 
 /**
- * When each message that was sent was received, if ever. Messages carry no numbers: of several that are equal in every word, the latest that can
- * have arrived are taken to have, in their order.
+ * Returns the arrival time of each sent message that was received. Messages have no IDs, so among
+ * identical messages the latest possible ones are assumed to have arrived, in order.
  */
-export function arrivalsOf(records: readonly RunRecord[]): Map<RunRecord, number> {
+export function matchArrivals(records: readonly RunRecord[]): Map<RunRecord, number> {
   const arrivals = new Map<RunRecord, number>();
   const unexplained = new Map<string, number[]>();
   for (const record of records.toReversed()) {
@@ -20,17 +20,17 @@ export function arrivalsOf(records: readonly RunRecord[]): Map<RunRecord, number
   return arrivals;
 }
 
-/** A fault that lasts: `[from, to, what]`. */
+/** A fault with a duration: `[from, to, label]`. */
 export type Period = [number, number, string];
 
-/** Strokes that are undone after the time that was drawn for them. */
-const timed = /^strike:(latency|narrowPath|diskFull|tooManyFiles)$/;
-/** Strokes that hold until the next of their kind. */
-const standing = /^strike:(loss|duplication)$/;
+/** Faults that end after their duration. */
+const timed = /^inject:(latency|mtuBlackhole|diskFull|tooManyFiles)$/;
+/** Faults that last until the next one of the same kind. */
+const untilNext = /^inject:(loss|duplication)$/;
 
-/** Partitions, clogs, and the times in which links and disks misbehave. */
-export function periodsOf(records: readonly RunRecord[], end: number): Period[] {
-  const calm = records.find(({ kind }) => kind === "aftermath")?.time ?? end;
+/** Returns the periods of partitions, clogs, and link and disk faults. */
+export function findFaultPeriods(records: readonly RunRecord[], end: number): Period[] {
+  const faultsEnd = records.find(({ kind }) => kind === "recovery")?.time ?? end;
   const periods: Period[] = [];
   const close = (what: string, time: number): void => {
     const open = periods.find(([, to, name]) => name === what && to > time);
@@ -43,10 +43,10 @@ export function periodsOf(records: readonly RunRecord[], end: number): Period[] 
     else if (kind === "disk:stall")
       periods.push([time, Math.min(end, time + Number(detail)), `slowDisk ${node}`]);
     else if (timed.test(kind) && detail !== 0)
-      periods.push([time, Math.min(calm, time + Number(detail)), `${name} ${node}`]);
-    else if (standing.test(kind)) {
+      periods.push([time, Math.min(faultsEnd, time + Number(detail)), `${name} ${node}`]);
+    else if (untilNext.test(kind)) {
       close(name, time);
-      if (detail !== 0) periods.push([time, calm, name]);
+      if (detail !== 0) periods.push([time, faultsEnd, name]);
     }
   }
   return periods;

@@ -1,8 +1,8 @@
-/** What a reader can choose to see, and the kinds of records that belong to it: the first that fits. */
+/** Maps record kinds to the groups that the viewer can toggle. The first match wins. */
 const groups: readonly (readonly [RegExp, EventGroup])[] = [
   [/^violation$/, "violation"],
   [
-    /^(fault|armed):|^net:(fault|heal)$|^aftermath$|^disk:(failure|stall|flip|power|restore|rotOnRead|misdirect)$/,
+    /^(fault|armed):|^net:(fault|heal)$|^recovery$|^disk:(failure|stall|flip|power|restore|rotOnRead|misdirect)$/,
     "fault",
   ],
   [/^net:(lost|cut)$/, "loss"],
@@ -22,7 +22,7 @@ const groups: readonly (readonly [RegExp, EventGroup])[] = [
   [/^process:|^member:|^node:restore$/, "process"],
 ];
 
-/** `audit`: what the simulator itself does to the disks, when all nodes are closed. */
+/** A filter category. `audit` is the simulator's own disk access after all nodes have closed. */
 export type EventGroup =
   | "violation"
   | "fault"
@@ -41,12 +41,12 @@ export type EventGroup =
   | "audit"
   | "other";
 
-/** What happens thousands of times and says little, and what is shown as a part of something else. */
+/** Kinds that are too frequent to list, or that are shown as part of another event. */
 const unlisted =
   /^(net:(arrival|retransmit)|timer|turn|delivery|culprit|disk|(disk|client|received|strike):.*)$/;
 
-/** Null for what is no event of its own on the page. */
-export function groupOf(kind: string): EventGroup | null {
+/** Returns the group of a record kind, or null if the page does not list it. */
+export function getEventGroup(kind: string): EventGroup | null {
   return (
     groups.find(([pattern]) => pattern.test(kind))?.[1] ?? (unlisted.test(kind) ? null : "other")
   );

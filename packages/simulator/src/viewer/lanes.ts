@@ -1,61 +1,67 @@
-import type { RunRecord } from "../run/narrator.js";
-import { arrivalsOf, type Period, periodsOf } from "./durations.js";
-import { type EventGroup, groupOf } from "./groups.js";
+import type { RunRecord } from "../run/tracer.js";
+import { findFaultPeriods, matchArrivals, type Period } from "./durations.js";
+import { type EventGroup, getEventGroup } from "./groups.js";
 
-/** What a page is drawn from: short names, for there are many. */
+/** The data embedded in the page. Uses tuples to keep the page small. */
 export interface Lanes {
-  /** Machines in the order of their lanes. */
+  /** Machines in lane order. */
   readonly nodes: readonly string[];
-  /** `[time, who, kind, detail, group]`, in order of time. */
+  /** `[time, node, kind, detail, group]`, in time order. */
   readonly events: readonly (readonly [number, string, string, string | number, EventGroup])[];
-  /** `[lane, from, to, role, term]`: `down` while there is no process, or its node has stopped. */
+  /**
+   * `[lane, from, to, role, term]`. The role is `down` while the process is dead or the node
+   * stopped.
+   */
   readonly spans: readonly (readonly [number, number, number, string, number])[];
-  /** `[event of its sending, to whom, when it arrived (null: never), label]`. */
+  /** `[send event, recipient, arrival time (null if lost), label]`. */
   readonly messages: readonly (readonly [number, string, number | null, string])[];
-  /** `[event of the call, event of its end (-1: none), node (empty: not known), label]`, in order of call. */
+  /**
+   * `[invoke event, completion event (-1 if none), node (empty if unknown), label]`, in call order.
+   */
   readonly calls: readonly (readonly [number, number, string, string])[];
   readonly periods: readonly Period[];
-  /** The event of the answer that nothing explains; -1 if there is none. */
+  /** The event of the first non-linearizable response, or -1. */
   readonly culprit: number;
   readonly end: number;
 }
 
-/** Every fault is recorded with a node that was drawn for it; these take no notice of which. */
-const ofAll =
+/** Cluster-wide faults. They are recorded with a random node, which is irrelevant. */
+const clusterWide =
   /^fault:(halves|bridge|chain|majorityRing|swizzleClog|lateLeader|loss|duplication|blackout)$/;
 
-/** Makes lanes of a trace. */
-export function lanesOf(records: readonly RunRecord[]): Lanes {
+/** Converts a trace to the page's data. */
+export function buildLanes(records: readonly RunRecord[]): Lanes {
   const nodes = [...new Set(records.map(({ node }) => node))]
     .filter((node) => /^n\d+$/.test(node))
     .sort(byNumber);
   const end = records.reduce((latest, { time }) => Math.max(latest, time), 0);
-  const listed = records.filter(({ kind }) => groupOf(kind) !== null);
+  const listed = records.filter(({ kind }) => getEventGroup(kind) !== null);
   const culprit = placeViolation(listed, records.find(({ kind }) => kind === "culprit")?.index);
   const audit = listed.findIndex(({ node }) => node.endsWith("-reader"));
-  const arrivals = arrivalsOf(records);
+  const arrivals = matchArrivals(records);
   return {
     nodes,
     events: listed.map((record, at) => {
       const { time, node, kind } = record;
-      const group = audit >= 0 && at >= audit && kind !== "violation" ? "audit" : groupOf(kind);
+      const group =
+        audit >= 0 && at >= audit && kind !== "violation" ? "audit" : getEventGroup(kind);
       return [
         time,
-        ofAll.test(kind) ? "world" : node,
+        clusterWide.test(kind) ? "world" : node,
         kind,
-        wordsOf(record, arrivals.get(record)),
+        formatDetail(record, arrivals.get(record)),
         group ?? "other",
       ];
     }),
-    spans: nodes.flatMap((node, lane) => spansOf(records, node, lane, end)),
+    spans: nodes.flatMap((node, lane) => buildSpans(records, node, lane, end)),
     messages: listed.flatMap((record, at) => {
       const { kind, peer = "", detail } = record;
       return kind.startsWith("sent:")
         ? [[at, peer, arrivals.get(record) ?? null, String(detail).replace(/,.*/, "")] as const]
         : [];
     }),
-    calls: callsOf(listed),
-    periods: periodsOf(records, end),
+    calls: buildCalls(listed),
+    periods: findFaultPeriods(records, end),
     culprit,
     end,
   };
@@ -63,18 +69,26 @@ export function lanesOf(records: readonly RunRecord[]): Lanes {
 
 const byNumber = (a: string, b: string): number => Number(a.slice(1)) - Number(b.slice(1));
 
-/** A history is judged when all is over; this moves the verdict to the answer that it is about. @returns the place of that answer, or -1. */
+/**
+ * Moves a linearizability violation, which is detected at the end of the run, next to the response
+ * that caused it.
+ * @returns the index of that response, or -1.
+ */
 function placeViolation(listed: RunRecord[], index: number | undefined): number {
   const culprit = listed.findIndex((record) => index !== undefined && record.index === index);
   const found = listed.findIndex(({ kind }) => kind === "violation");
-  const [answer, violation] = [listed[culprit], listed[found]];
-  if (answer === undefined || violation === undefined || found < culprit) return -1;
+  const [response, violation] = [listed[culprit], listed[found]];
+  if (response === undefined || violation === undefined || found < culprit) return -1;
   listed.splice(found, 1);
-  listed.splice(culprit + 1, 0, { ...violation, time: answer.time, node: answer.peer ?? "world" });
+  listed.splice(culprit + 1, 0, {
+    ...violation,
+    time: response.time,
+    node: response.peer ?? "world",
+  });
   return culprit;
 }
 
-function wordsOf(
+function formatDetail(
   { time, kind, detail, peer, index }: RunRecord,
   arrival: number | undefined,
 ): string | number {
@@ -85,7 +99,7 @@ function wordsOf(
   return kind === "net:lost" || kind === "net:cut" ? `a packet from ${detail}` : detail;
 }
 
-function callsOf(listed: readonly RunRecord[]): Lanes["calls"] {
+function buildCalls(listed: readonly RunRecord[]): Lanes["calls"] {
   const calls: Lanes["calls"][number][] = [];
   const open = new Map<string, { place: number; called: number }>();
   for (const [at, { node, kind, detail, peer = "" }] of listed.entries()) {
@@ -97,8 +111,8 @@ function callsOf(listed: readonly RunRecord[]): Lanes["calls"] {
   return calls;
 }
 
-/** From one change of role, or of life, to the next. */
-function spansOf(
+/** Splits a node's timeline at each role change, start, pause and stop. */
+function buildSpans(
   records: readonly RunRecord[],
   node: string,
   lane: number,

@@ -1,29 +1,30 @@
-import type { RunRecord } from "../run/narrator.js";
+import { describeSize } from "../run/describe-size.js";
 import type { ClusterRunResult } from "../run/options.js";
-import { sizeOf } from "../run/size.js";
-import { drawing } from "./drawing.js";
-import { lanesOf } from "./lanes.js";
-import { script } from "./script.js";
+import type { RunRecord } from "../run/tracer.js";
+import { canvasScript } from "./canvas-script.js";
+import { controlsScript } from "./controls-script.js";
+import { buildLanes } from "./lanes.js";
 import { style } from "./style.js";
 
-/** What a page shows. */
+/** The input of {@link renderPage}. */
 export interface PageContent {
   readonly result: ClusterRunResult;
   readonly records: readonly RunRecord[];
 }
 
 /**
- * One HTML page that needs nothing else: a lane for each node with its roles and terms, messages, faults, commits and what clients saw, and the
- * promise that was broken. It can be zoomed, filtered and stepped through.
+ * Renders a self-contained HTML trace viewer. It shows a lane for each node with roles, terms,
+ * messages, faults and commits, along with the client calls and the violation. Supports zooming,
+ * filtering and stepping.
  */
 export function renderPage({ result, records }: PageContent): string {
   const { seed, profile, failure } = result;
-  const title = `seed ${seed} of ${profile}: ${sizeOf(result)}`;
-  const [verdict = "", ...reasons] = (failure?.message ?? "every promise was kept").split("\n");
+  const title = `seed ${seed} of ${profile}: ${describeSize(result)}`;
+  const [verdict = "", ...reasons] = (failure?.message ?? "all checks passed").split("\n");
   const why =
     reasons.length === 0
       ? ""
-      : `<details id="why" open><summary>why</summary><pre>${escapeHtml(reasons.join("\n"))}</pre></details>`;
+      : `<details id="why" open><summary>details</summary><pre>${escapeHtml(reasons.join("\n"))}</pre></details>`;
   return `<!doctype html>
 <html lang="en">
 <head>
@@ -38,18 +39,18 @@ export function renderPage({ result, records }: PageContent): string {
 <p id="verdict"${failure === null ? "" : ' class="bad"'}>${escapeHtml(verdict)}</p>
 </header>
 <div id="controls">
-<button id="back" title="one event back">←</button><button id="forth" title="one event on">→</button>
+<button id="back" title="previous event">←</button><button id="forth" title="next event">→</button>
 <button id="all">whole run</button><button id="culprit">violation</button>
 <input id="filter" type="search" placeholder="filter: n2, commit, fault:power…" aria-label="filter">
-<span id="keys">wheel, + −: zoom · drag: move · click: select · ← →: step · a: whole run · v: violation</span>
+<span id="keys">wheel, + −: zoom · drag: pan · click: select · ← →: step · a: whole run · v: violation</span>
 <span id="groups"></span>
 </div>
 <main>
 <div id="lanes"><canvas></canvas></div>
 <aside id="side">${why}<ol id="list"></ol><details><summary>plan and counts</summary><pre>${escapeHtml(JSON.stringify(result, null, 1))}</pre></details></aside>
 </main>
-<script type="application/json" id="data">${escapeJson({ lanes: lanesOf(records) })}</script>
-<script>"use strict";${drawing}${script}</script>
+<script type="application/json" id="data">${escapeJson({ lanes: buildLanes(records) })}</script>
+<script>"use strict";${canvasScript}${controlsScript}</script>
 </body>
 </html>
 `;
@@ -65,5 +66,5 @@ const entities: Readonly<Record<string, string>> = {
 const escapeHtml = (text: string): string =>
   text.replace(/[&<>"]/g, (character) => entities[character] ?? character);
 
-/** JSON that cannot end the script element that it stands in. */
+/** Escapes `<`, so that the JSON cannot close its script element. */
 const escapeJson = (value: unknown): string => JSON.stringify(value).replace(/</g, "\\u003c");

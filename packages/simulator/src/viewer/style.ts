@@ -1,4 +1,4 @@
-/** The page's looks; dark or light as the reader's system is. */
+/** The page's stylesheet. Follows the system's light or dark theme. */
 export const style: string = `
 :root { color-scheme: light dark; --ground: #fff; --ink: #1b1f24; --faint: #8b949e; --line: #d8dee4; --band: #f3f5f7;
   --leader: #1a7f37; --candidate: #bf8700; --follower: #54718f; --bad: #cf222e; --message: #8250df; --fault: #bc4c00; --append: #0969da; --snapshot: #bf3989; --request: #0a7f86; }
@@ -27,7 +27,7 @@ canvas { display: block; width: 100%; height: 100%; }
 #list li.now { background: color-mix(in srgb, var(--message) 25%, transparent); }
 #list li.bad { color: var(--bad); font-weight: 600; }
 #list time { color: var(--faint); text-align: right; }
-#list:empty::before { content: "Nothing here matches. ← and → go to what does."; display: block; padding: 10px; color: var(--faint); }
+#list:empty::before { content: "No matching events in view. Press ← or → to find one."; display: block; padding: 10px; color: var(--faint); }
 #why { border-top: 0; border-bottom: 1px solid var(--line); max-height: 30%; background: var(--band); }
 #why a { color: var(--append); text-decoration: underline; cursor: pointer; }
 #keys { color: var(--faint); }

@@ -1,4 +1,4 @@
-// Stands in for the threads of the simulator's program: every run fails, and says with how many nodes.
+// A fake simulator worker. Every run fails with a message that contains its number of nodes.
 import { parentPort } from "node:worker_threads";
 
 parentPort.on("message", ({ plan: { nodes } }) => {

@@ -1,7 +1,8 @@
-// Stands in for the simulator's program. Its seeds are canned; 2 hangs, 3 hangs in another process, and 4 fails, and hangs when it is asked for a trace.
+// A fake simulator program with canned results. Seed 2 hangs, seed 3 hangs when rerun in a child
+// process, and seed 4 fails and then hangs when traced.
 import { isMainThread, parentPort } from "node:worker_threads";
 
-/** Never gives its thread back, and leaves the processor to others. */
+/** Blocks the thread indefinitely without using the CPU. */
 const hang = () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 
 const canned = {
@@ -14,7 +15,7 @@ const canned = {
   changes: {},
   reached: {},
 };
-const resultOf = (seed) => ({
+const createResult = (seed) => ({
   ...canned,
   seed,
   last: { faults: 0, changes: 0, operations: 1 },
@@ -27,9 +28,9 @@ const resultOf = (seed) => ({
 if (isMainThread) {
   const seed = Number(process.argv[process.argv.indexOf("--seed") + 1]);
   if (seed === 3) hang();
-  process.stdout.write(JSON.stringify(resultOf(seed)));
+  process.stdout.write(JSON.stringify(createResult(seed)));
 } else
   parentPort.on("message", ({ seed, trace }) => {
     if (seed === 2 || trace) hang();
-    parentPort.postMessage(resultOf(seed));
+    parentPort.postMessage(createResult(seed));
   });

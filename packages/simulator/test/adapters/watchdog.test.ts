@@ -11,7 +11,7 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-it("ends a run in which seeds hang: in a thread, in another process, and while a failure is written down", {
+it("times out seeds that hang in a worker, in a rerun or while being traced", {
   timeout: 60_000,
 }, async () => {
   const json = join(directory, "verdict.json");
@@ -35,23 +35,23 @@ it("ends a run in which seeds hang: in a thread, in another process, and while a
     edn: null,
     history: null,
   };
-  const said: string[] = [];
-  vi.spyOn(process.stderr, "write").mockImplementation((text) => said.push(String(text)) > 0);
+  const output: string[] = [];
+  vi.spyOn(process.stderr, "write").mockImplementation((text) => output.push(String(text)) > 0);
   vi.spyOn(process.stdout, "write").mockImplementation(() => true);
   expect(await runMany(options, new URL("./hanging-program.mjs", import.meta.url))).toBe(false);
   vi.restoreAllMocks();
   expect(JSON.parse(readFileSync(json, "utf8")).failures).toEqual(
-    // On a busy machine another one may be late, too.
+    // On a busy machine, other seeds may time out too.
     expect.arrayContaining([
       { seed: 2, oracle: "watchdog", message: "no result after 3 s" },
       { seed: 3, oracle: "watchdog", message: "no result after 3 s in another process" },
       { seed: 4, oracle: "commit", message: "commit: lost" },
     ]),
   );
-  expect(said.join("")).toContain("no trace of it: no result after 3 s");
-  const reportOf = (name: string): unknown =>
+  expect(output.join("")).toContain("no trace written: no result after 3 s");
+  const readReport = (name: string): unknown =>
     JSON.parse(readFileSync(join(directory, "report", `${name}.json`), "utf8"));
-  expect(reportOf("seed-2-watchdog")).toMatchObject({
+  expect(readReport("seed-2-watchdog")).toMatchObject({
     seed: 2,
     configuration: { nodes: expect.any(Number) },
     shrunk: null,

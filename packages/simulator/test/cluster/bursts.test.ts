@@ -6,7 +6,7 @@ it.each([
   { where: "on a member", remoteClients: 0, maxBurst: 4 },
   { where: "over the network", remoteClients: 1, maxBurst: 4 },
 ])(
-  "a client $where has up to $burstMax operations under way at once",
+  "keeps up to $maxBurst operations in flight for a client $where",
   async ({ remoteClients, maxBurst }) => {
     const plan = {
       nodes: 3,

@@ -15,7 +15,7 @@ import { appendHistory, registerHistory, type Shape, storeHistory } from "./work
 
 const rounds = 2_500;
 
-/** Small, with few values, so that operations confuse one another as much as they can. */
+/** Small histories with few distinct values, to maximise ambiguity. */
 function smallShape(random: Seeded): Shape {
   return {
     operations: 1 + random.below(7),
@@ -25,7 +25,9 @@ function smallShape(random: Seeded): Shape {
   };
 }
 
-/** Makes most histories doubtful: gives operations the answers of others, turns time round, or lets spans touch. */
+/**
+ * Randomly swaps outputs, reverses time or makes intervals touch, which often causes a violation.
+ */
 function disturb<Input extends { kind: string }, Output>(
   random: Seeded,
   history: Operation<Input, Output>[],
@@ -60,7 +62,7 @@ function disturb<Input extends { kind: string }, Output>(
   return disturbed;
 }
 
-/** The model without its hints, so that the plain search is compared as well. */
+/** Strips the model's optimisation hints, to test the plain search as well. */
 function withoutHints<State, Input, Output>(
   model: Model<State, Input, Output>,
 ): Model<State, Input, Output> {
@@ -96,12 +98,12 @@ function expectBoth(counts: { linearizable: number; violation: number }): void {
   expect(counts.violation).toBeGreaterThan(rounds / 20);
 }
 
-describe("agreement with trying every order", () => {
-  it("on histories of a register", () => {
+describe("checker compared with brute force", () => {
+  it("agrees on register histories", () => {
     expectBoth(compare(registerModel(), (random) => registerHistory(random, smallShape(random))));
   });
 
-  it("on histories of a map with append", () => {
+  it("agrees on append map histories", () => {
     expectBoth(
       compare(appendMapModel(), (random) =>
         appendHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]])),
@@ -109,7 +111,7 @@ describe("agreement with trying every order", () => {
     );
   });
 
-  it("on histories of a store", () => {
+  it("agrees on store histories", () => {
     expectBoth(
       compare(storeModel(), (random) =>
         storeHistory(random, smallShape(random), random.pick([["a"], ["a", "b"]])),
@@ -117,7 +119,7 @@ describe("agreement with trying every order", () => {
     );
   });
 
-  it("on answers drawn at random", () => {
+  it("agrees on histories with random outputs", () => {
     const pure = (random: Seeded): Operation<RegisterInput, RegisterOutput>[] =>
       Array.from({ length: 1 + random.below(6) }, (_, client) => {
         const call = random.below(12);

@@ -1,6 +1,8 @@
 import type { Model, Operation } from "../../src/linearizability/index.js";
 
-/** Linearizability straight from its definition: tries every order, remembers nothing. For a handful of operations. */
+/**
+ * Checks linearizability by trying every order, without a cache. Only for a handful of operations.
+ */
 export function bruteForce<State, Input, Output>(
   model: Model<State, Input, Output>,
   history: readonly Operation<Input, Output>[],

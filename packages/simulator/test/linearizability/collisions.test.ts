@@ -8,8 +8,8 @@ import { registerHistory } from "./workloads.js";
 
 const unbounded = 2 ** 30;
 
-describe("the cache of configurations", () => {
-  it("tells equal hashes from equal configurations", () => {
+describe("ConfigurationCache", () => {
+  it("distinguishes configurations with equal hashes", () => {
     const set = new LinearizedSet(4, 0);
     const cache = new ConfigurationCache<string>({ hash: () => 1 }, set, unbounded);
     expect(cache.add(set, "a")).toBe(true);
@@ -22,7 +22,7 @@ describe("the cache of configurations", () => {
     expect(cache.size).toBe(3);
   });
 
-  it("covers a configuration that used more optional operations, not one that used fewer or others", () => {
+  it("covers only configurations with a superset of the optional operations", () => {
     const set = new LinearizedSet(3, 40);
     const cache = new ConfigurationCache<string>({}, set, unbounded);
     set.toggle(1);
@@ -37,7 +37,7 @@ describe("the cache of configurations", () => {
     expect(cache.size).toBe(3);
   });
 
-  it("keeps everything while it grows, and no more than it may", () => {
+  it("keeps its entries when it grows and respects its size limit", () => {
     const set = new LinearizedSet(64, 0);
     const cache = new ConfigurationCache<number>({}, set, unbounded);
     for (let state = 0; state < 5_000; state += 1) {
@@ -51,8 +51,8 @@ describe("the cache of configurations", () => {
   });
 });
 
-describe("a set of operations", () => {
-  it("hashes by its required members alone, whatever the order in which they came", () => {
+describe("LinearizedSet", () => {
+  it("hashes only required operations, regardless of insertion order", () => {
     const random = seeded(11);
     const set = new LinearizedSet(100, 10);
     const members = Array.from({ length: 40 }, () => random.below(100));
@@ -69,7 +69,7 @@ describe("a set of operations", () => {
   });
 });
 
-it("a model whose states all hash alike gets the same verdicts", () => {
+it("gives the same verdicts when all states have the same hash", () => {
   for (let seed = 1; seed <= 300; seed += 1) {
     const random = seeded(seed);
     const history = registerHistory(random, {

@@ -12,7 +12,7 @@ import { registerHistory } from "./workloads.js";
 
 type RegisterOperation = Operation<RegisterInput, RegisterOutput>;
 
-/** The history as it stood just before (or just after) the return at `time`; later answers stay known, as the report says. */
+/** Cuts the history just before (or just after) the return at `time`. Later outputs stay known. */
 function cut(
   history: readonly RegisterOperation[],
   time: number,
@@ -36,8 +36,8 @@ function replay(order: readonly RegisterOperation[]) {
   );
 }
 
-describe("the evidence of a violation", () => {
-  it("names the first return that nothing explains, and an order of all that returned before it", () => {
+describe("violation evidence", () => {
+  it("names the first impossible result and orders all earlier operations", () => {
     let violations = 0;
     for (let seed = 1; seed <= 1_500; seed += 1) {
       const random = seeded(seed);
@@ -66,7 +66,7 @@ describe("the evidence of a violation", () => {
     expect(violations).toBeGreaterThan(200);
   });
 
-  it("reads as a story", () => {
+  it("formats a readable explanation", () => {
     const result = checkLinearizability(registerModel(), [
       {
         client: 1,
@@ -92,18 +92,18 @@ describe("the evidence of a violation", () => {
     ]);
     expect(result.verdict === "violation" && result.explanation.split("\n")).toEqual([
       "Not linearizable (register): no order of the operations explains client 3: read -> 5 (called 3, returned 4).",
-      "Everything that returned before 4 has an order, but each leaves a state in which that answer is impossible:",
+      "The operations that returned before 4 can be ordered, but that result is impossible in each resulting state:",
       "  2",
       "  1",
       "The longest order found, 2 operations:",
       "  client 1: write 1 (called 0, returned 1)",
       "  client 2: write 2 -> ? (called 2, never returned)",
-      "Called before then but not in that order, 1 operation:",
+      "Called by then but not in that order, 1 operation:",
       "  client 3: read -> 5 (called 3, returned 4)",
     ]);
   });
 
-  it("stays short whatever the history holds", () => {
+  it("truncates long histories and values", () => {
     const long = "x".repeat(10_000);
     const history = Array.from({ length: 100 }, (_, client) => ({
       client,

@@ -6,11 +6,11 @@ export interface Workload<Input, Output> {
   readonly random: Seeded;
   readonly operations: number;
   readonly clients: number;
-  /** Of 100 operations, how many never return; half of those take effect. */
+  /** Percentage of operations that never return. Half of those take effect. */
   readonly unknownPercent: number;
-  /** The next operation; `serial` is its number, for unique values. */
+  /** Generates the next input. Use `serial` for unique values. */
   input(serial: number): Input;
-  /** The copy of the data that all operations act on, one at a time. */
+  /** Applies an input to a single sequential copy of the data. */
   apply(input: Input): Output;
 }
 
@@ -22,7 +22,10 @@ interface Client<Input, Output> {
   fate: "returns" | "lost-after-effect" | "lost-before-effect";
 }
 
-/** Runs clients that interleave at random: each calls, takes effect at one moment, and returns. Every event has its own time. */
+/**
+ * Interleaves clients at random. Each operation is called, takes effect atomically and returns, all
+ * at distinct times.
+ */
 export function generate<Input, Output>(
   workload: Workload<Input, Output>,
 ): Operation<Input, Output>[] {

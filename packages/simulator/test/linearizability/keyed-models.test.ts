@@ -9,7 +9,7 @@ import {
   storeModel,
 } from "../../src/linearizability/index.js";
 
-/** One client after the other, so that there is only one order. */
+/** Builds a sequential history, which has only one possible order. */
 function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output | undefined])[]) {
   return steps.map(([input, output], turn) => ({
     client: 0,
@@ -20,8 +20,8 @@ function inTurn<Input, Output>(...steps: readonly (readonly [Input, Output | und
   }));
 }
 
-describe("a map with append", () => {
-  const judge = (...steps: readonly (readonly [AppendMapInput, AppendMapOutput])[]) =>
+describe("appendMapModel", () => {
+  const check = (...steps: readonly (readonly [AppendMapInput, AppendMapOutput])[]) =>
     checkLinearizability(appendMapModel(), inTurn(...steps)).verdict;
   const append = (key: string, value: string) =>
     [{ kind: "append", key, value }, { kind: "append" }] as const;
@@ -33,9 +33,9 @@ describe("a map with append", () => {
       { kind: "get", value },
     ] as const;
 
-  it("keeps keys apart and the order of appends", () => {
+  it("keeps keys independent and appends in order", () => {
     expect(
-      judge(
+      check(
         get("a", ""),
         append("a", "1"),
         append("b", "x"),
@@ -44,17 +44,17 @@ describe("a map with append", () => {
         get("b", "x"),
       ),
     ).toBe("linearizable");
-    expect(judge(append("a", "1"), append("a", "2"), get("a", "21"))).toBe("violation");
+    expect(check(append("a", "1"), append("a", "2"), get("a", "21"))).toBe("violation");
   });
 
-  it("starts again at a put", () => {
-    expect(judge(append("a", "1"), put("a", "2"), append("a", "3"), get("a", "23"))).toBe(
+  it("replaces the value on put", () => {
+    expect(check(append("a", "1"), put("a", "2"), append("a", "3"), get("a", "23"))).toBe(
       "linearizable",
     );
-    expect(judge(append("a", "1"), put("a", "2"), get("a", "12"))).toBe("violation");
+    expect(check(append("a", "1"), put("a", "2"), get("a", "12"))).toBe("violation");
   });
 
-  it("names the key that violates", () => {
+  it("names the key with the violation", () => {
     const result = checkLinearizability(
       appendMapModel(),
       inTurn<AppendMapInput, AppendMapOutput>(
@@ -67,8 +67,8 @@ describe("a map with append", () => {
   });
 });
 
-describe("a store", () => {
-  const judge = (...steps: readonly (readonly [StoreInput, StoreOutput | undefined])[]) =>
+describe("storeModel", () => {
+  const check = (...steps: readonly (readonly [StoreInput, StoreOutput | undefined])[]) =>
     checkLinearizability(storeModel(), inTurn(...steps)).verdict;
   const put = (value: string) => [{ kind: "put", key: "k", value }, { kind: "put" }] as const;
   const get = (value: string | null) =>
@@ -86,27 +86,27 @@ describe("a store", () => {
       { kind: "compare-and-set", swapped },
     ] as const;
 
-  it("tells a missing key from an empty value", () => {
-    expect(judge(get(null), put(""), get(""), remove(), get(null))).toBe("linearizable");
-    expect(judge(put(""), get(null))).toBe("violation");
-    expect(judge(put("1"), remove(), get("1"))).toBe("violation");
+  it("distinguishes a missing key from an empty value", () => {
+    expect(check(get(null), put(""), get(""), remove(), get(null))).toBe("linearizable");
+    expect(check(put(""), get(null))).toBe("violation");
+    expect(check(put("1"), remove(), get("1"))).toBe("violation");
   });
 
-  it("believes a delete that says whether there was something", () => {
-    expect(judge(remove(false), put("1"), remove(true), remove(false))).toBe("linearizable");
-    expect(judge(remove(true))).toBe("violation");
-    expect(judge(put("1"), remove(false))).toBe("violation");
+  it("checks the existed flag of a delete", () => {
+    expect(check(remove(false), put("1"), remove(true), remove(false))).toBe("linearizable");
+    expect(check(remove(true))).toBe("violation");
+    expect(check(put("1"), remove(false))).toBe("violation");
   });
 
   it("creates and deletes by compare-and-set with null", () => {
     expect(
-      judge(cas(null, "1", true), cas(null, "2", false), cas("1", null, true), get(null)),
+      check(cas(null, "1", true), cas(null, "2", false), cas("1", null, true), get(null)),
     ).toBe("linearizable");
-    expect(judge(cas(null, "1", true), cas(null, "2", true))).toBe("violation");
-    expect(judge(put("1"), cas("1", "2", false))).toBe("violation");
+    expect(check(cas(null, "1", true), cas(null, "2", true))).toBe("violation");
+    expect(check(put("1"), cas("1", "2", false))).toBe("violation");
   });
 
-  it("takes any effect that an unknown answer leaves open", () => {
+  it("allows an operation with an unknown outcome to take effect", () => {
     const lost = {
       client: 9,
       input: { kind: "delete", key: "k" } as const,
@@ -119,7 +119,7 @@ describe("a store", () => {
     expect(checkLinearizability(storeModel(), history).verdict).toBe("violation");
   });
 
-  it("takes the lost put that a compare-and-set found, though no read showed it", () => {
+  it("keeps an unknown put that only a compare-and-set observed", () => {
     const lost = (value: string) => ({
       client: 9,
       input: { kind: "put", key: "k", value } as const,

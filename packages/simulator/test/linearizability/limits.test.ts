@@ -11,8 +11,8 @@ import {
 import { seeded } from "./seeded.js";
 import { appendHistory, registerHistory } from "./workloads.js";
 
-/** Steps, not seconds, so that a slow machine gets the same result. */
-describe("the work that a check takes", () => {
+// Measured in steps, not seconds, so that the results do not depend on the machine.
+describe("cost of a check", () => {
   it.each([1, 2, 3])(
     "stays small for 2,000 operations of ten clients on one key, seed %i",
     (seed) => {
@@ -28,7 +28,7 @@ describe("the work that a check takes", () => {
   );
 
   it.each([1, 2, 3])(
-    "stays small where the 2,000 operations end in a violation, seed %i",
+    "stays small for 2,000 operations that end in a violation, seed %i",
     (seed) => {
       const history = registerHistory(seeded(seed), {
         operations: 2_000,
@@ -67,7 +67,7 @@ describe("the work that a check takes", () => {
     expect(checkLinearizability(registerModel(), history).verdict).toBe("linearizable");
   });
 
-  it("grows by one choice for each unknown write that nobody read, not by a factor of two", () => {
+  it("does not grow exponentially with unknown writes that are never read", () => {
     const lost = (client: number) => ({
       client,
       input: { kind: "write", value: client } as const,
@@ -92,8 +92,8 @@ describe("the work that a check takes", () => {
   });
 });
 
-describe("the limits of a check", () => {
-  it("hold for its comparisons too, where unknown outcomes lead to one state in many ways", () => {
+describe("limits of a check", () => {
+  it("counts cache comparisons towards the step limit", () => {
     const step = (sum: number, input: number, output: number | undefined) =>
       input > 0 ? sum + 1 : output === sum ? sum : null;
     const adds = Array.from({ length: 18 }, (_, at) => ({
@@ -117,7 +117,7 @@ describe("the limits of a check", () => {
 
   const history = registerHistory(seeded(3), { operations: 500, clients: 8, unknownPercent: 0 });
 
-  it("ends as unknown when its steps are used up, and says where", () => {
+  it("returns unknown and names the partitions that ran out of steps", () => {
     const result = checkLinearizability(
       appendMapModel(),
       appendHistory(seeded(1), { operations: 90, clients: 2, unknownPercent: 0 }, ["a", "b"]),
@@ -132,7 +132,7 @@ describe("the limits of a check", () => {
     ]);
   });
 
-  it("calls a violation a violation even where another key ran out of steps", () => {
+  it("reports a violation even if another key ran out of steps", () => {
     const many = appendHistory(seeded(1), { operations: 90, clients: 2, unknownPercent: 0 }, [
       "long",
     ]);
@@ -151,7 +151,7 @@ describe("the limits of a check", () => {
     });
   });
 
-  it("is as right without memory, only slower", () => {
+  it("gives the same verdict without a cache", () => {
     const small = registerHistory(seeded(4), { operations: 60, clients: 3, unknownPercent: 0 });
     const remembered = checkLinearizability(registerModel(), small);
     const forgetful = checkLinearizability(registerModel(), small, { maxCacheBytes: 0 });
@@ -159,7 +159,7 @@ describe("the limits of a check", () => {
     expect(forgetful.steps).toBeGreaterThanOrEqual(remembered.steps);
   });
 
-  it("gives one history the same result each time", () => {
+  it("is deterministic", () => {
     expect(checkLinearizability(registerModel(), history)).toEqual(
       checkLinearizability(registerModel(), history),
     );
@@ -173,7 +173,7 @@ describe("the limits of a check", () => {
   });
 });
 
-describe("a history that is none", () => {
+describe("history validation and partitioning", () => {
   const read = {
     client: 3,
     input: { kind: "read" },
@@ -186,13 +186,13 @@ describe("a history that is none", () => {
     [1, Number.NaN],
     [-Infinity, 4],
     [Infinity, Infinity],
-  ])("is refused: a span from %d to %d", (call, end) => {
+  ])("rejects an interval from %d to %d", (call, end) => {
     expect(() => checkLinearizability(registerModel(), [{ ...read, call, return: end }])).toThrow(
       /Operation 0 of client 3 spans/,
     );
   });
 
-  it("is refused where a model's partition loses or repeats operations", () => {
+  it("rejects a partition function that drops or repeats operations", () => {
     const first = { ...read, call: 0, return: 1 };
     const second = { ...read, call: 2, return: 3 };
     const split = (parts: Record<string, (typeof first)[]>): Model<unknown, unknown, unknown> => ({
@@ -202,17 +202,17 @@ describe("a history that is none", () => {
       partition: () => new Map(Object.entries(parts)),
     });
     expect(() => checkLinearizability(split({ a: [first] }), [first, second])).toThrow(
-      /exactly one part/,
+      /exactly one partition/,
     );
     expect(() => checkLinearizability(split({ a: [first], b: [first] }), [first, second])).toThrow(
-      /exactly one part/,
+      /exactly one partition/,
     );
     expect(checkLinearizability(split({ a: [first], b: [second] }), [first, second]).verdict).toBe(
       "linearizable",
     );
   });
 
-  it("is split by key in order of first use", () => {
+  it("partitions by key in order of first use", () => {
     const operations = ["b", "a", "b"].map((input, call) => ({
       client: 0,
       input,

@@ -13,7 +13,10 @@ const shape = { operations: 200, clients: 4, unknownPercent: 2 };
 
 type Keyed = { kind: string; value?: unknown; key?: string };
 
-/** Two reads of one key whose answers cannot both be exchanged: the later saw a write called after the earlier returned. */
+/**
+ * Finds two reads of one key whose results cannot be swapped, because the later one saw a write
+ * that was called after the earlier one returned.
+ */
 function readsToSwap<Input extends Keyed, Output extends Keyed>(
   history: readonly Operation<Input, Output>[],
 ): readonly [Operation<Input, Output>, Operation<Input, Output>] | undefined {
@@ -44,14 +47,14 @@ function swap<Input extends Keyed, Output extends Keyed>(
   });
 }
 
-describe("a valid history with the answers of two reads exchanged", () => {
-  it.each(seeds)("is caught on a register, seed %i", (seed) => {
+describe("a valid history with two read results swapped", () => {
+  it.each(seeds)("fails on a register, seed %i", (seed) => {
     const history = registerHistory(seeded(seed), shape);
     expect(checkLinearizability(registerModel(), history).verdict).toBe("linearizable");
     expect(checkLinearizability(registerModel(), swap(history)).verdict).toBe("violation");
   });
 
-  it.each(seeds)("is caught on a store of three keys, seed %i", (seed) => {
+  it.each(seeds)("fails on a store with three keys, seed %i", (seed) => {
     const history = storeHistory(seeded(seed), shape, ["a", "b", "c"]);
     expect(checkLinearizability(storeModel(), history).verdict).toBe("linearizable");
     expect(checkLinearizability(storeModel(), swap(history)).verdict).toBe("violation");

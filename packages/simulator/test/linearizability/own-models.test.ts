@@ -10,19 +10,16 @@ const balances: Model<Map<string, bigint>, string, bigint> = {
 };
 const history = [{ client: 1, input: "ann", output: 2n, call: 0, return: 1 }];
 
-it("refuses a model whose states it cannot compare", () => {
+it("rejects a model with object states and no equal()", () => {
   expect(() => checkLinearizability(balances, history)).toThrow(/needs an equal/);
 });
 
-it.each([undefined, false])(
-  "refuses a model that says no by %s, which would pass for a state",
-  (no) => {
-    const model = { ...balances, equal: isDeepStrictEqual, step: () => no as never };
-    expect(() => checkLinearizability(model, history)).toThrow(/gave .*; .* null/);
-  },
-);
+it.each([undefined, false])("rejects a step() that returns %s instead of null", (no) => {
+  const model = { ...balances, equal: isDeepStrictEqual, step: () => no as never };
+  expect(() => checkLinearizability(model, history)).toThrow(/returned .*; .* null/);
+});
 
-it("takes false for a state where the first one is a boolean", () => {
+it("accepts false as a state if the initial state is a boolean", () => {
   const lamp: Model<boolean, string, bigint> = {
     name: "lamp",
     init: () => true,
@@ -31,7 +28,7 @@ it("takes false for a state where the first one is a boolean", () => {
   expect(checkLinearizability(lamp, history).verdict).toBe("linearizable");
 });
 
-it("explains a violation in values that JSON has no form for", () => {
+it("formats maps and bigints in an explanation", () => {
   const result = checkLinearizability({ ...balances, equal: isDeepStrictEqual }, history);
   expect(result).toMatchObject({
     verdict: "violation",

@@ -5,7 +5,6 @@ import {
   createHistoryRecorder,
   encodeEdn,
   encodeJson,
-  operationsOf,
   type RegisterInput,
   type RegisterOutput,
   registerJepsen,
@@ -14,6 +13,7 @@ import {
   type StoreOutput,
   storeJepsen,
   toJepsen,
+  toOperations,
 } from "../../src/linearizability/index.js";
 
 function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: number) {
@@ -33,8 +33,8 @@ function recorder<Input = RegisterInput, Output = RegisterOutput>(maxEvents?: nu
 const write = (value: number) => ({ kind: "write", value }) as const;
 const read = { kind: "read" } as const;
 
-describe("a history recorder", () => {
-  it("turns what it saw into operations in order of call", () => {
+describe("HistoryRecorder", () => {
+  it("converts events to operations in call order", () => {
     const history = recorder();
     const [a, b, c] = [history.newProcess(), history.newProcess(), history.newProcess()];
     history.invoke(a, write(1));
@@ -56,7 +56,7 @@ describe("a history recorder", () => {
     expect(history.events.map(({ time }) => time)).toEqual([0.5, 1, 1.5, 2, 2.5, 3, 3.5, 4, 4.5]);
   });
 
-  it("orders events of one instant as they were recorded", () => {
+  it("keeps the recording order of events with equal times", () => {
     const history = createHistoryRecorder<RegisterInput, RegisterOutput>({
       clock: { now: () => 7 },
     });
@@ -68,22 +68,22 @@ describe("a history recorder", () => {
     expect(checkEvents(registerModel(), history.events).verdict).toBe("violation");
   });
 
-  it("refuses what no client can do", () => {
+  it("rejects invalid sequences of calls", () => {
     const history = recorder();
-    expect(() => history.invoke(0, read)).toThrow(/not one that newProcess/);
+    expect(() => history.invoke(0, read)).toThrow(/Unknown process 0.*newProcess/);
     const process = history.newProcess();
-    expect(() => history.ok(process, { kind: "write" })).toThrow(/no operation under way/);
+    expect(() => history.ok(process, { kind: "write" })).toThrow(/no operation in flight/);
     history.invoke(process, read);
-    expect(() => history.invoke(process, read)).toThrow(/under way/);
+    expect(() => history.invoke(process, read)).toThrow(/in flight/);
     history.info(process);
     expect(() => history.invoke(process, read)).toThrow(/newProcess/);
     expect(() => history.ok(process, { kind: "read", value: null })).toThrow(
-      /no operation under way/,
+      /no operation in flight/,
     );
     expect(history.events).toHaveLength(2);
   });
 
-  it("is bounded, yet lets what is under way come to its end", () => {
+  it("rejects invocations beyond maxEvents but accepts completions", () => {
     const history = recorder(1);
     const [a, b] = [history.newProcess(), history.newProcess()];
     history.invoke(a, read);
@@ -94,8 +94,8 @@ describe("a history recorder", () => {
   });
 });
 
-describe("operations of events", () => {
-  it("refuses a process that calls twice, or again after an unknown outcome, or answers unasked", () => {
+describe("toOperations", () => {
+  it("rejects overlapping calls, calls after info and completions without a call", () => {
     const event = (type: "invoke" | "ok" | "info", index: number) => ({
       index,
       time: index,
@@ -103,18 +103,18 @@ describe("operations of events", () => {
       type,
       input: read,
     });
-    expect(() => operationsOf([event("invoke", 0), event("invoke", 1)])).toThrow(
+    expect(() => toOperations([event("invoke", 0), event("invoke", 1)])).toThrow(
       /Event 1: process 4/,
     );
-    expect(() => operationsOf([event("invoke", 0), event("info", 1), event("invoke", 2)])).toThrow(
+    expect(() => toOperations([event("invoke", 0), event("info", 1), event("invoke", 2)])).toThrow(
       /Event 2: process 4/,
     );
-    expect(() => operationsOf([event("ok", 0)])).toThrow(/Event 0: process 4/);
+    expect(() => toOperations([event("ok", 0)])).toThrow(/Event 0: process 4/);
   });
 });
 
-describe("an exported history", () => {
-  it("is EDN as Jepsen writes it", () => {
+describe("history export", () => {
+  it("encodes EDN in Jepsen's format", () => {
     const history = recorder();
     const [a, b] = [history.newProcess(), history.newProcess()];
     history.invoke(a, write(1));
@@ -138,7 +138,7 @@ describe("an exported history", () => {
     ]);
   });
 
-  it("shows a store as registers under independent keys, and a missing key not as nil, which Knossos does not judge", () => {
+  it("exports a store as one register per key, with false for a missing key", () => {
     const history = recorder<StoreInput, StoreOutput>();
     const process = history.newProcess();
     history.invoke(process, { kind: "put", key: "k", value: "v\u0001" });
@@ -167,7 +167,7 @@ describe("an exported history", () => {
     ]);
   });
 
-  it("is JSON with the same names, an event a line", () => {
+  it("encodes JSON with the same fields, one event per line", () => {
     const events = [
       {
         index: 0,
@@ -202,7 +202,7 @@ describe("an exported history", () => {
     expect(JSON.parse(encodeJson([]))).toEqual([]);
   });
 
-  it("refuses a function name that would not be a keyword", () => {
+  it("rejects a function name that is not a valid EDN keyword", () => {
     expect(() =>
       encodeEdn([{ index: 0, time: 0, process: 0, type: "invoke", f: "a b", value: null }]),
     ).toThrow(/keyword/);

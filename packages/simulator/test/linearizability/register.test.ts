@@ -32,8 +32,8 @@ const lostCas = (call: number, expected: number, value: number) =>
   at(call, Infinity, { kind: "cas", expected, value });
 
 const linearizable: readonly (readonly [string, readonly RegisterOperation[]])[] = [
-  ["nothing", []],
-  ["a first read of nothing", [read(0, 1, null)]],
+  ["an empty history", []],
+  ["a read of the initial value", [read(0, 1, null)]],
   ["a read after a write", [write(0, 1, 1), read(2, 3, 1)]],
   ["a read during a write, new value", [write(0, 9, 1), read(1, 2, 1)]],
   ["a read during a write, old value", [write(0, 9, 1), read(1, 2, null)]],
@@ -44,7 +44,7 @@ const linearizable: readonly (readonly [string, readonly RegisterOperation[]])[]
     [write(0, 4, 1), write(1, 4, 2), read(5, 6, 1)],
   ],
   ["a cas that found its value", [write(0, 1, 1), cas(2, 3, 1, 2, true), read(4, 5, 2)]],
-  ["a cas that was refused", [write(0, 1, 1), cas(2, 3, 5, 2, false), read(4, 5, 1)]],
+  ["a cas that did not match", [write(0, 1, 1), cas(2, 3, 5, 2, false), read(4, 5, 1)]],
   ["a lost write that took effect", [lostWrite(0, 1), read(1, 2, 1)]],
   ["a lost write that did not", [lostWrite(0, 1), read(1, 2, null)]],
   [
@@ -56,18 +56,18 @@ const linearizable: readonly (readonly [string, readonly RegisterOperation[]])[]
     [lostWrite(0, 1), lostCas(1, 1, 2), lostCas(2, 2, 3), read(5, 6, 3)],
   ],
   [
-    "a refused cas that only a lost write explains",
+    "a failed cas that only a lost write explains",
     [write(0, 1, 1), lostWrite(2, 9), cas(3, 4, 1, 5, false), read(5, 6, 9)],
   ],
   ["an unknown read", [write(0, 1, 1), at(2, Infinity, { kind: "read" })]],
   [
-    "an acknowledged operation whose answer was not kept",
+    "an acknowledged operation whose output was not recorded",
     [write(0, 1, 1), at(2, 3, { kind: "cas", expected: 1, value: 2 }), read(4, 5, 2)],
   ],
 ];
 
 const violating: readonly (readonly [string, readonly RegisterOperation[]])[] = [
-  ["a value nobody wrote", [read(0, 1, 1)]],
+  ["a value that was never written", [read(0, 1, 1)]],
   ["a stale read", [write(0, 1, 1), write(2, 3, 2), read(4, 5, 1)]],
   ["a lost update", [write(0, 1, 1), read(2, 3, null)]],
   ["a read from the future", [read(0, 1, 1), write(2, 3, 1)]],
@@ -77,7 +77,7 @@ const violating: readonly (readonly [string, readonly RegisterOperation[]])[] = 
     [write(0, 9, 1), write(0, 9, 2), read(10, 11, 1), read(12, 13, 2)],
   ],
   ["two cas that both won", [write(0, 1, 1), cas(2, 9, 1, 2, true), cas(2, 9, 1, 3, true)]],
-  ["a cas refused though its value was there", [write(0, 1, 1), cas(2, 3, 1, 2, false)]],
+  ["a cas that failed although its value matched", [write(0, 1, 1), cas(2, 3, 1, 2, false)]],
   [
     "a lost write read and then forgotten",
     [write(0, 1, 1), lostWrite(2, 2), read(3, 4, 2), read(5, 6, 1)],
@@ -99,7 +99,7 @@ const violating: readonly (readonly [string, readonly RegisterOperation[]])[] = 
   ["a chain with a gap", [lostWrite(0, 1), lostCas(1, 2, 3), read(5, 6, 3)]],
 ];
 
-describe("histories of one register", () => {
+describe("registerModel", () => {
   it.each(linearizable)("allows %s", (_name, history) => {
     expect(checkLinearizability(registerModel(), history)).toMatchObject({
       verdict: "linearizable",
@@ -107,11 +107,11 @@ describe("histories of one register", () => {
     });
   });
 
-  it.each(violating)("refuses %s", (_name, history) => {
+  it.each(violating)("rejects %s", (_name, history) => {
     expect(checkLinearizability(registerModel(), history).verdict).toBe("violation");
   });
 
-  it("starts from the value it is given", () => {
+  it("starts from the given initial value", () => {
     expect(checkLinearizability(registerModel(4), [read(0, 1, 4)]).verdict).toBe("linearizable");
     expect(checkLinearizability(registerModel(4), [read(0, 1, null)]).verdict).toBe("violation");
   });
@@ -127,7 +127,7 @@ describe("histories of one register", () => {
       );
   });
 
-  it("tells calls with one input apart by answers that are known though nobody waited for them", () => {
+  it("distinguishes equal inputs that never returned by their known outputs", () => {
     const input = { kind: "cas", expected: 1, value: 2 } as const;
     const history = [
       write(0, 1, 1),
@@ -139,10 +139,10 @@ describe("histories of one register", () => {
     );
   });
 
-  it("refuses an answer that belongs to another call", () => {
+  it("rejects an output of the wrong kind", () => {
     const mixed = [at(0, 1, { kind: "read" }, { kind: "write" })];
     expect(() => checkLinearizability(registerModel(), mixed)).toThrow(
-      /a read was given the answer of a write/,
+      /a read has the output of a write/,
     );
   });
 });

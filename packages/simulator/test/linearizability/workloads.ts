@@ -11,7 +11,9 @@ import type {
 import { generate } from "./generate.js";
 import type { Seeded } from "./seeded.js";
 
-/** The size of a generated history; `values` bounds the values written, without it each write has its own. */
+/**
+ * The size of a generated history. `values` limits the distinct values; by default each is unique.
+ */
 export interface Shape {
   readonly operations: number;
   readonly clients: number;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import {
   type ClusterPlan,
+  createPlan,
   type FaultKind,
   faultKinds,
-  planOf,
   runCluster,
 } from "../../src/index.js";
 
@@ -21,48 +21,50 @@ const quiet: Partial<ClusterPlan> = {
   repairs: true,
   coreFirst: true,
 };
-const { tuning } = planOf({ seed: 1 });
+const { tuning } = createPlan({ seed: 1 });
 
-/** What a kind needs besides, to have anything to strike. */
+/** Extra conditions that some faults need in order to take effect. */
 const conditions: Partial<Record<FaultKind, Partial<ClusterPlan>>> = {
   suspend: { tuning: {} },
   majorityRing: { nodes: 5 },
   splitAtJoint: { changes: ["replace"], spares: 3, learners: 0, meanMsBetweenChanges: 100 },
-  // Whoever was cut off for a while finds the log gone that it lacks, and gets a snapshot.
+  // An isolated node falls behind the compacted log and receives a snapshot.
   powerAtRestore: {
     faults: ["powerAtRestore", "isolate"],
-    tuning: { ...tuning, snapshotEntries: 3, tailEntries: 0, snapshotBytesPerSecond: 0 },
+    tuning: { ...tuning, snapshotThreshold: 3, trailingEntries: 0, snapshotBytesPerSecond: 0 },
   },
 };
 
-/** Enough for each kind to strike; a long run gives it time to strike again and again. */
+/** Enough for each fault to take effect. Long runs repeat it many times. */
 const operations = process.env.OCTOPII_TEST_LONG === undefined ? 35 : 90;
 
-/** Seeds until one has struck. */
-async function strike(kind: FaultKind): Promise<{ strokes: number; failure: string | null }> {
-  const limits = { ...tuning, logSegmentBytes: 4_096, snapshotEntries: 0, maxCacheBytes: 1 };
+/** Tries seeds until the fault takes effect. */
+async function runUntilHit(
+  kind: FaultKind,
+): Promise<{ injections: number; failure: string | null }> {
+  const limits = { ...tuning, logSegmentBytes: 4_096, snapshotThreshold: 0, maxCacheBytes: 1 };
   const plan = { ...quiet, operations, faults: [kind], tuning: limits, ...conditions[kind] };
   for (let seed = 1; seed <= 6; seed++) {
     const { faults, failure } = await runCluster({ seed, plan });
-    if (failure !== null) return { strokes: 0, failure: `seed ${seed}: ${failure.message}` };
-    if (faults[kind] !== undefined) return { strokes: faults[kind], failure: null };
+    if (failure !== null) return { injections: 0, failure: `seed ${seed}: ${failure.message}` };
+    if (faults[kind] !== undefined) return { injections: faults[kind], failure: null };
   }
-  return { strokes: 0, failure: null };
+  return { injections: 0, failure: null };
 }
 
-describe("a cluster keeps its promises under", () => {
+describe("passes all checks under fault", () => {
   it.each(faultKinds)("%s", { timeout: 120_000 }, async (kind) => {
-    const { strokes, failure } = await strike(kind);
+    const { injections, failure } = await runUntilHit(kind);
     expect(failure).toBeNull();
-    expect(strokes).toBeGreaterThan(0);
+    expect(injections).toBeGreaterThan(0);
   });
 });
 
-it("counts no fault whose moment never came", { timeout: 60_000 }, async () => {
+it("does not count a fault whose trigger never fired", { timeout: 60_000 }, async () => {
   const plan = {
     ...quiet,
     faults: ["powerAtRestore" as const],
-    tuning: { ...tuning, snapshotEntries: 0 },
+    tuning: { ...tuning, snapshotThreshold: 0 },
   };
   expect(await runCluster({ seed: 1, plan })).toMatchObject({
     faults: {},
@@ -71,7 +73,7 @@ it("counts no fault whose moment never came", { timeout: 60_000 }, async () => {
   });
 });
 
-it("counts no ring in which everybody is everybody's neighbour", { timeout: 60_000 }, async () => {
+it("does not count a majority ring that cuts no link", { timeout: 60_000 }, async () => {
   const { faults } = await runCluster({
     seed: 1,
     plan: { ...quiet, operations, learners: 0, faults: ["majorityRing"] },
@@ -79,7 +81,7 @@ it("counts no ring in which everybody is everybody's neighbour", { timeout: 60_0
   expect(faults).toEqual({});
 });
 
-it("loses no more disks for good than a minority of the founders can", {
+it("limits data loss to a minority of the initial members", {
   timeout: 60_000,
 }, async () => {
   const faults: FaultKind[] = ["wipedDisk", "rotAtRest", "misdirectedWrite"];
@@ -93,16 +95,16 @@ it("loses no more disks for good than a minority of the founders can", {
   expect(alone).toMatchObject({ faults: {}, failure: null });
 });
 
-it("does not blame a node for a snapshot that its disk has put elsewhere", {
+it("tolerates a snapshot corrupted by a misdirected write", {
   timeout: 60_000,
 }, async () => {
   const often = {
     operations: 30,
     valueBytes: 10,
     meanMsBetweenFaults: 30,
-    tuning: { ...tuning, snapshotEntries: 2 },
+    tuning: { ...tuning, snapshotThreshold: 2 },
   };
-  // Several of these struck a snapshot's end, when this was written.
+  // When this test was written, several of these seeds hit the end of a snapshot.
   for (let seed = 223; seed <= 240; seed++) {
     const plan = {
       ...quiet,
@@ -118,20 +120,24 @@ it("does not blame a node for a snapshot that its disk has put elsewhere", {
 });
 
 it.each([
-  ["wipedDisk", "a wiped node was disowned"],
-  ["duplicateNode", "a double was disowned"],
-  ["rotAtRest", "a node refused a damaged disk"],
-  ["misdirectedWrite", "a node refused a damaged disk"],
-  ["staleBackup", "a node ran on a stale backup"],
-] as const)("starts a node after %s, and %s", { timeout: 120_000 }, async (kind, mark) => {
-  let count = 0;
-  for (let seed = 1; seed <= 10 && count === 0; seed++) {
-    const { reached, failure } = await runCluster({
-      seed,
-      plan: { ...quiet, operations, faults: [kind], repairs: false },
-    });
-    expect(failure).toBeNull();
-    count = reached[mark] ?? 0;
-  }
-  expect(count).toBeGreaterThan(0);
-});
+  ["wipedDisk", "wiped node rejected"],
+  ["duplicateNode", "duplicate node rejected"],
+  ["rotAtRest", "node rejected corrupt disk"],
+  ["misdirectedWrite", "node rejected corrupt disk"],
+  ["staleBackup", "node ran on stale backup"],
+] as const)(
+  "restarts a node after %s and reaches: %s",
+  { timeout: 120_000 },
+  async (kind, mark) => {
+    let count = 0;
+    for (let seed = 1; seed <= 10 && count === 0; seed++) {
+      const { reached, failure } = await runCluster({
+        seed,
+        plan: { ...quiet, operations, faults: [kind], repairs: false },
+      });
+      expect(failure).toBeNull();
+      count = reached[mark] ?? 0;
+    }
+    expect(count).toBeGreaterThan(0);
+  },
+);

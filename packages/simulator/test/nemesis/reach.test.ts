@@ -1,10 +1,10 @@
 import { createSimulation, type TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
-import { type ClusterPlan, planOf, runCluster } from "../../src/index.js";
+import { type ClusterPlan, createPlan, runCluster } from "../../src/index.js";
 import { diskFaults } from "../../src/nemesis/disk-faults.js";
-import type { FaultContext, Strike } from "../../src/nemesis/fault.js";
+import type { FaultContext, Injection } from "../../src/nemesis/fault.js";
 
-async function traceOf(seed: number, given: Partial<ClusterPlan>): Promise<TraceRecord[]> {
+async function runTraced(seed: number, given: Partial<ClusterPlan>): Promise<TraceRecord[]> {
   const trace: TraceRecord[] = [];
   const plan = {
     nodes: 3,
@@ -22,8 +22,8 @@ async function traceOf(seed: number, given: Partial<ClusterPlan>): Promise<Trace
   return trace;
 }
 
-it("parts clients from members", { timeout: 60_000 }, async () => {
-  const trace = await traceOf(1, { faults: ["halves", "chain"], remoteClients: 2 });
+it("partitions clients from members", { timeout: 60_000 }, async () => {
+  const trace = await runTraced(1, { faults: ["halves", "chain"], remoteClients: 2 });
   expect(
     trace.some(
       ({ node, kind, detail }) =>
@@ -32,11 +32,11 @@ it("parts clients from members", { timeout: 60_000 }, async () => {
   ).toBe(true);
 });
 
-it("pauses a process past every timeout now and then", { timeout: 60_000 }, async () => {
+it("sometimes pauses a process for longer than every timeout", { timeout: 60_000 }, async () => {
   let longestMs = 0;
   for (let seed = 1; seed <= 10 && longestMs < 5_000; seed++) {
     const since = new Map<string, number>();
-    for (const { node, kind, time } of await traceOf(seed, {
+    for (const { node, kind, time } of await runTraced(seed, {
       faults: ["pause"],
       coreFirst: false,
     })) {
@@ -48,35 +48,35 @@ it("pauses a process past every timeout now and then", { timeout: 60_000 }, asyn
   expect(longestMs).toBeGreaterThan(5_000);
 });
 
-it("leaves a disk full when another of its faults ends", async () => {
+it("keeps a disk full when an overlapping disk fault ends", async () => {
   const world = createSimulation({ seed: 1 });
   const process = world.process("n1");
   const endings: (() => void)[] = [];
   const context = {
-    plan: planOf({ seed: 1 }),
+    plan: createPlan({ seed: 1 }),
     undo: (_ms: number, work: () => void) => endings.push(work),
   } as unknown as FaultContext;
-  const strike = {
+  const injection = {
     member: { process, diskConditions: new Set() },
     random: world.random,
-    hits: () => undefined,
-  } as unknown as Strike;
+    onHit: () => undefined,
+  } as unknown as Injection;
   const file = await world.runUntilSettled(process.fileSystem.open("/file", { mode: "create" }));
   const write = (): Promise<unknown> =>
     world.runUntilSettled(file.write([new Uint8Array(200_000)], 0));
-  diskFaults.tooManyFiles(context, strike);
-  diskFaults.diskFull(context, strike);
+  diskFaults.tooManyFiles(context, injection);
+  diskFaults.diskFull(context, injection);
   endings[0]?.();
   await expect(write()).rejects.toMatchObject({ code: "ENOSPC" });
   endings[1]?.();
   await write();
 });
 
-it("names the leader for a fault that is aimed at it", { timeout: 60_000 }, async () => {
-  const trace = await traceOf(1, { faults: ["hastyRivals"], operations: 100 });
-  const strokes = trace.filter(({ kind }) => kind === "fault:hastyRivals");
-  expect(strokes.length).toBeGreaterThan(2);
-  for (const { time, node } of strokes)
+it("attributes a fault that targets the leader to the leader", { timeout: 60_000 }, async () => {
+  const trace = await runTraced(1, { faults: ["leaseRace"], operations: 100 });
+  const injections = trace.filter(({ kind }) => kind === "fault:leaseRace");
+  expect(injections.length).toBeGreaterThan(2);
+  for (const { time, node } of injections)
     expect(
       trace.find((record) => record.time === time && record.kind === "net:fault")?.detail,
     ).toContain(`isolate ${node}`);

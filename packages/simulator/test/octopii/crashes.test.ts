@@ -1,15 +1,15 @@
 import { describe } from "vitest";
 import type { ClusterPlan } from "../../src/index.js";
-import { planOf } from "../../src/index.js";
+import { createPlan } from "../../src/index.js";
 import { testScenarios } from "./scenario.js";
 
-const { tuning } = planOf({ seed: 1 });
-/** A snapshot after every 10 entries, and no log behind it: whoever was away gets one. */
+const { tuning } = createPlan({ seed: 1 });
+/** Snapshots every 10 entries with no trailing log, so a lagging node needs a snapshot. */
 const snapshots: Partial<ClusterPlan> = {
-  tuning: { ...tuning, snapshotEntries: 10, tailEntries: 0, snapshotBytesPerSecond: 0 },
+  tuning: { ...tuning, snapshotThreshold: 10, trailingEntries: 0, snapshotBytesPerSecond: 0 },
 };
 
-describe("as Octopii's simulated clusters that crash", () => {
+describe("Octopii scenarios: crashes", () => {
   testScenarios({
     "one at a time": { seeds: 50, operations: 1_000, plan: { faults: ["power", "kill"] } },
     "several at once": {
@@ -17,19 +17,19 @@ describe("as Octopii's simulated clusters that crash", () => {
       operations: 1_000,
       plan: { nodes: 5, faults: ["blackout", "powerAtElection", "powerAtCommit"] },
     },
-    // Any oftener, and three nodes are without a quorum for so long that not every operation is made in time.
-    "again while they recover": {
+    // With more frequent faults, three nodes lack a quorum too long to finish all operations.
+    "again during recovery": {
       seeds: 50,
       operations: 1_000,
       plan: { faults: ["crashLoop"], meanMsBetweenFaults: 1_000 },
     },
-    "behind snapshots, which bring them up": {
+    "with catch-up by snapshot": {
       seeds: 50,
       operations: 1_000,
       plan: { faults: ["power", "isolate"], meanMsBetweenFaults: 1_000, ...snapshots },
       reached: ({ reached }) => reached["snapshots restored"] ?? 0,
     },
-    "with everything else": {
+    "combined with network and disk faults": {
       seeds: 10,
       operations: 500,
       plan: {

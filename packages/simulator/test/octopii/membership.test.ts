@@ -1,7 +1,7 @@
 import { describe } from "vitest";
 import { testScenarios } from "./scenario.js";
 
-describe("as Octopii's simulated clusters whose members change", () => {
+describe("Octopii scenarios: membership changes", () => {
   const plan = { spares: 4, meanMsBetweenChanges: 150 } as const;
   testScenarios({
     "learners that are added and promoted": {

@@ -1,24 +1,24 @@
 import { describe } from "vitest";
 import { testScenarios } from "./scenario.js";
 
-describe("as Octopii's simulated clusters on a broken network", () => {
+describe("Octopii scenarios: network faults", () => {
   testScenarios({
     "partitions that come and go": {
       seeds: 50,
       operations: 1_000,
       plan: { nodes: 5, faults: ["halves", "bridge", "chain", "majorityRing"] },
     },
-    "leaders that are cut off": {
+    "isolated leaders": {
       seeds: 50,
       operations: 1_000,
-      plan: { faults: ["isolate", "deaf", "mute"] },
+      plan: { faults: ["isolate", "dropInbound", "dropOutbound"] },
     },
     "links that flap": {
       seeds: 50,
       operations: 1_000,
       plan: { faults: ["clog", "swizzleClog", "lateLeader", "resetStream", "halfOpen"] },
     },
-    "all of it, with failing disks": {
+    "combined with disk faults": {
       seeds: 50,
       operations: 1_000,
       plan: {

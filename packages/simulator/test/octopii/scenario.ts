@@ -1,21 +1,21 @@
 import { afterAll, describe, expect, it } from "vitest";
 import { type ClusterPlan, type ClusterRunResult, runCluster } from "../../src/index.js";
 
-/** What Octopii's simulated tests do, at their seeds and operations. */
+/** Long mode uses as many seeds and operations as the simulation tests of Octopii in Rust. */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
-/** `pnpm test` runs one seed of each scenario, with so many operations at most. */
+/** `pnpm test` runs one seed of each scenario, with at most this many operations. */
 const shortOperations = 80;
 
-/** One of its scenarios. */
+/** A scenario ported from Octopii in Rust. */
 export interface Scenario {
   readonly seeds: number;
   readonly operations: number;
   readonly plan: Partial<ClusterPlan>;
-  /** What must have come about, over all seeds together. */
+  /** Counts the situation under test. Its sum over all seeds must be positive. */
   readonly reached?: (result: ClusterRunResult) => number;
 }
 
-/** Fixed members, no faults but those that a scenario names, and enough keys for the checker to judge thousands of operations. */
+/** The base plan: fixed membership, no faults, and enough keys to check thousands of operations. */
 const quiet: Partial<ClusterPlan> = {
   nodes: 3,
   spares: 0,
@@ -32,14 +32,14 @@ const quiet: Partial<ClusterPlan> = {
   mixed: false,
 };
 
-/** Faults that struck, and changes of membership that took effect. */
+/** Counts the faults and membership changes that took effect. */
 function events({ faults, reached }: ClusterRunResult): number {
   return Object.values(faults).reduce((sum, count) => sum + count, reached.configurations ?? 0);
 }
 
 /**
- * Declares a test for each seed of each: every promise of the simulator's oracles holds, every operation was made, and the faults have struck.
- * A long run is done in pieces by the seeds' names: `-t "seed [1-9]$"`.
+ * Declares one test per scenario and seed. All checks must pass, all operations must run, and the
+ * faults must take effect. To split a long run, filter by seed: `-t "seed [1-9]$"`.
  */
 export function testScenarios(scenarios: Readonly<Record<string, Scenario>>): void {
   describe.each(Object.entries(scenarios))("%s", (_name, scenario) => {
@@ -52,7 +52,7 @@ export function testScenarios(scenarios: Readonly<Record<string, Scenario>>): vo
     let came = 0;
 
     it.each(seeds)("seed %i", { timeout: 600_000 }, async (seed) => {
-      // A short run may end before what it is about has come about: then others follow, far from the long run's seeds.
+      // A short run may miss the situation under test. Then try seeds that long mode does not use.
       for (
         let next = seed;
         next === seed || (!isLong && isEventful && came === 0 && next < seed + 20_000);

@@ -1,7 +1,7 @@
 import { describe } from "vitest";
 import { testScenarios } from "./scenario.js";
 
-describe("as Octopii's simulated clusters of fixed members", () => {
+describe("Octopii scenarios: fixed membership", () => {
   testScenarios({
     "without faults, 3 nodes": { seeds: 50, operations: 1_000, plan: {} },
     "without faults, 5 nodes": { seeds: 50, operations: 1_000, plan: { nodes: 5 } },

@@ -11,18 +11,18 @@ function twice(): CommandLedger {
   return ledger;
 }
 
-it("lets equal commands be applied as often as they were proposed and did not fail", () => {
+it("allows a command to be applied only as often as it could have succeeded", () => {
   expect(() => twice().applied(1, 3, "add", "done")).toThrow(/^exactly once/);
   expect(() => twice().failed("add")).toThrow(/^failed write/);
 });
 
-it("wants an entry of its own for each answer, with that result", () => {
+it("matches each response to a distinct entry with that result", () => {
   const ledger = twice();
-  expect(() => ledger.answered("add", "other")).toThrow(/^acknowledged write/);
-  expect([ledger.answered("add", "done"), ledger.answered("add", "done")]).toEqual([2, 1]);
-  expect(() => ledger.answered("add", "done")).toThrow(/^acknowledged write/);
+  expect(() => ledger.responded("add", "other")).toThrow(/^acknowledged write/);
+  expect([ledger.responded("add", "done"), ledger.responded("add", "done")]).toEqual([2, 1]);
+  expect(() => ledger.responded("add", "done")).toThrow(/^acknowledged write/);
 });
 
-it("wants one result of an entry", () => {
+it("detects different results for one entry", () => {
   expect(() => twice().applied(3, 2, "add", "other")).toThrow(/^equal results/);
 });

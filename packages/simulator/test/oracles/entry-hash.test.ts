@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { chainHash } from "../../src/oracles/entry-hash.js";
 
-test("every bit of an entry's data counts for its hash, and so do zeros at its end", () => {
+test("hashes every bit of an entry's data, including trailing zeros", () => {
   const all: Uint8Array[] = [];
   for (let length = 0; length <= 9; length++) {
     all.push(new Uint8Array(length));

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { StateDigests } from "../../src/oracles/state-digests.js";
 
-/** Node 1 has applied entries 1, 2 and 5; the two between were for no state machine. */
-function told(): StateDigests {
+/** Node 1 has applied entries 1, 2 and 5. Entries 3 and 4 were not commands. */
+function createDigests(): StateDigests {
   const digests = new StateDigests();
   for (const [index, state] of [
     [1, "a"],
@@ -13,27 +13,27 @@ function told(): StateDigests {
   return digests;
 }
 
-describe("equal states", () => {
-  it("are what everybody holds after the same entry", () => {
-    told().applied(2, 2, "ab");
-    expect(() => told().applied(2, 2, "b")).toThrow(
-      /node 2 applied entry 2, and holds another state/,
+describe("StateDigests", () => {
+  it("detects different states after the same entry", () => {
+    createDigests().applied(2, 2, "ab");
+    expect(() => createDigests().applied(2, 2, "b")).toThrow(
+      /state of node 2 after entry 2 differs/,
     );
   });
 
-  it("are what a snapshot stands for, though its last entry was for no state machine", () => {
-    told().restored(2, 4, "ab");
-    told().restored(2, 5, "abc");
-    expect(() => told().restored(2, 4, "abc")).toThrow(
-      /node 2 took the state of a snapshot of entry 4/,
+  it("checks a restored snapshot whose last entry is not a command", () => {
+    createDigests().restored(2, 4, "ab");
+    createDigests().restored(2, 5, "abc");
+    expect(() => createDigests().restored(2, 4, "abc")).toThrow(
+      /state of node 2 after restoring a snapshot of entry 4 differs/,
     );
   });
 
-  it("are remembered for a while, not for ever", () => {
-    const digests = told();
+  it("keeps only recent digests", () => {
+    const digests = createDigests();
     digests.applied(1, 1_000, "z");
-    digests.restored(2, 2, "older than anybody remembers");
-    digests.applied(2, 2, "older than anybody remembers");
+    digests.restored(2, 2, "too old to check");
+    digests.applied(2, 2, "too old to check");
     expect(() => digests.applied(2, 1_000, "y")).toThrow(/entry 1000/);
   });
 });

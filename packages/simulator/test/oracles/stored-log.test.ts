@@ -11,25 +11,25 @@ function written(): Group {
   return group;
 }
 
-describe("what the files of a node hold", () => {
-  it("is all that it said it had written, if it was closed in good order", () => {
+describe("RaftOracle: stored logs", () => {
+  it("requires a complete log only after a clean close", () => {
     const { oracle } = written();
     oracle.checkStored(1, { compactedIndex: 0, lastIndex: 3, entries: whole }, true);
     const short = { compactedIndex: 0, lastIndex: 2, entries: whole.slice(0, 2) };
-    expect(() => oracle.checkStored(1, short, true)).toThrow(/end at entry 2, and it said 3/);
+    expect(() => oracle.checkStored(1, short, true)).toThrow(/end at entry 2, but it reported 3/);
     oracle.checkStored(1, short, false);
   });
 
-  it("is never anything that nobody wrote", () => {
+  it("detects an entry that no node appended", () => {
     const { oracle } = written();
     const other = [entry(1, 1, "a"), entry(2, 1, "x"), entry(3, 1, "c")];
     for (const isComplete of [true, false])
       expect(() =>
         oracle.checkStored(1, { compactedIndex: 0, lastIndex: 3, entries: other }, isComplete),
-      ).toThrow(/entry 2 that nobody wrote/);
+      ).toThrow(/entry 2 that no node appended/);
   });
 
-  it("is of no interest where nobody was heard of", () => {
+  it("ignores a node that emitted no events", () => {
     const { oracle } = written();
     expect([oracle.knows(1), oracle.knows(9)]).toEqual([true, false]);
     oracle.checkStored(9, { compactedIndex: 0, lastIndex: 9, entries: [] }, true);

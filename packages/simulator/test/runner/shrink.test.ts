@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
-import { type Attempt, type ClusterPlan, planOf, shrink } from "../../src/index.js";
+import { type Attempt, type ClusterPlan, createPlan, shrink } from "../../src/index.js";
 
-const drawn = planOf({
+const drawn = createPlan({
   seed: 1,
   plan: { nodes: 5, operations: 200, clients: 4, remoteClients: 0, keys: 5 },
 });
@@ -11,7 +11,7 @@ const limits = { attempts: 2_000, isOver: () => false };
 const has = (numbers: readonly number[] | null, number: number): boolean =>
   numbers?.includes(number) ?? true;
 
-/** Fails if the faults 7 and 23 and the operation 9 are done, on three nodes at least; with another oracle on a single node. */
+/** Fails if faults 7 and 23 and operation 9 are kept. On a single node, a different check fails. */
 const attempt: Attempt = async (plan: ClusterPlan) => {
   const { keep, operations, nodes } = plan;
   const isHit =
@@ -26,8 +26,8 @@ const attempt: Attempt = async (plan: ClusterPlan) => {
   };
 };
 
-describe("shrinking", () => {
-  it("finds what a failure needs, and nothing else", async () => {
+describe("shrink", () => {
+  it("keeps only the steps that the failure needs", async () => {
     const shrunk = await shrink(drawn, { oracle: "commit", message: "" }, attempt, limits);
     expect(shrunk?.plan).toMatchObject({
       nodes: 3,
@@ -36,10 +36,10 @@ describe("shrinking", () => {
       keep: { faults: [7, 23], changes: [], operations: [9] },
     });
     expect(shrunk?.plan.operations).toBeLessThan(25);
-    expect(shrunk?.trial.failure?.oracle).toBe("commit");
+    expect(shrunk?.check.failure?.oracle).toBe("commit");
   });
 
-  it("gives up on what does not fail again, and stops when it is told to", async () => {
+  it("returns null if the failure does not reproduce, and respects the attempt limit", async () => {
     expect(await shrink(drawn, { oracle: "another", message: "" }, attempt, limits)).toBeNull();
     const few = await shrink(drawn, { oracle: "commit", message: "" }, attempt, {
       ...limits,

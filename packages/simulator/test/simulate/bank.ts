@@ -2,12 +2,14 @@ import type { Replicated, StateMachine } from "@octopii/core";
 import type { Model } from "../../src/index.js";
 import type { Workload } from "../../src/service/service.js";
 
-/** A user's state machine: one account. `deposit` gives the new balance; a query gives the balance. */
+/**
+ * A user's state machine: one account. `deposit` gives the new balance; a query gives the balance.
+ */
 export class Account implements StateMachine {
   #balance = 0;
   readonly #restoreTo: (balance: number) => number;
 
-  /** @param restoreTo - what a snapshot's balance becomes: the identity in a sound one. */
+  /** @param restoreTo - maps the balance on restore, to plant a bug. Default: identity. */
   constructor(restoreTo: (balance: number) => number = (balance) => balance) {
     this.#restoreTo = restoreTo;
   }
@@ -36,7 +38,7 @@ export class Account implements StateMachine {
   }
 }
 
-/** What a client of the bank asks for. */
+/** An operation of a bank client. */
 export type BankInput = { readonly deposit: number } | "balance";
 
 const model: Model<number, BankInput, number> = {
@@ -49,7 +51,7 @@ const model: Model<number, BankInput, number> = {
   isReadOnly: (input) => input === "balance",
 };
 
-/** Deposits of different powers, so that sums tell which were made. */
+/** Deposits distinct amounts and reads the balance. */
 export const bankWorkload: Workload<BankInput, number> = {
   next: ({ random, number }) => (random.chance(1, 2) ? "balance" : { deposit: number }),
   call: async (cluster: Replicated, input, consistency) =>
@@ -71,12 +73,15 @@ function encode(amount: number): Uint8Array {
 const decode = (bytes: Uint8Array): number =>
   new DataView(bytes.buffer, bytes.byteOffset).getFloat64(0);
 
-/** Clients of a bank that must refuse these deposits, and no others. */
-export function refusable(isRefused: (amount: number) => boolean): Workload<BankInput, number> {
-  const refused = -1;
+/** A workload whose model expects exactly these deposits to be rejected. */
+export function createRejectingWorkload(
+  shouldReject: (amount: number) => boolean,
+): Workload<BankInput, number> {
+  const rejected = -1;
   const step: typeof model.step = (balance, input, output) => {
-    if (input === "balance" || !isRefused(input.deposit)) return model.step(balance, input, output);
-    return output === undefined || output === refused ? balance : null;
+    if (input === "balance" || !shouldReject(input.deposit))
+      return model.step(balance, input, output);
+    return output === undefined || output === rejected ? balance : null;
   };
-  return { ...bankWorkload, model: { ...model, step }, outputOfRefusal: () => refused };
+  return { ...bankWorkload, model: { ...model, step }, rejectionToOutput: () => rejected };
 }

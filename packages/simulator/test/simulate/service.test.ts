@@ -1,7 +1,7 @@
 import { type ApplyContext, CoreError, Rejection } from "@octopii/core";
 import { describe, expect, it } from "vitest";
 import { type SimulateOptions, simulate } from "../../src/index.js";
-import { Account, type BankInput, bankWorkload, refusable } from "./bank.js";
+import { Account, type BankInput, bankWorkload, createRejectingWorkload } from "./bank.js";
 
 const options: SimulateOptions<BankInput, number> = {
   seed: 1,
@@ -13,13 +13,13 @@ const options: SimulateOptions<BankInput, number> = {
   workload: bankWorkload,
 };
 
-/** Clients of a cluster that refuses whatever `isRefused` says. */
-const refusing = (isRefused: (input: BankInput) => boolean): typeof options => ({
+/** Returns options whose workload fails as unavailable for the matching inputs. */
+const failingWhen = (shouldReject: (input: BankInput) => boolean): typeof options => ({
   ...options,
   workload: {
     ...bankWorkload,
     call: async (cluster, input, consistency) => {
-      if (isRefused(input))
+      if (shouldReject(input))
         throw new CoreError("OCTOPII_CORE_UNAVAILABLE", "Come back tomorrow.", {
           outcome: "failed",
         });
@@ -28,22 +28,22 @@ const refusing = (isRefused: (input: BankInput) => boolean): typeof options => (
   },
 });
 
-describe("a cluster that elects a leader and agrees on everything", { timeout: 120_000 }, () => {
-  it("is no good if it serves no writes once it is healed", async () => {
-    const { failure } = await simulate(refusing((input) => input !== "balance"));
+describe("a converged cluster", { timeout: 120_000 }, () => {
+  it("fails liveness if it serves no writes after healing", async () => {
+    const { failure } = await simulate(failingWhen((input) => input !== "balance"));
     expect(failure?.oracle).toBe("liveness");
     expect(failure?.message).toMatch(/service.*: a write .*Come back tomorrow/);
   });
 
-  it("is no good if it serves no reads", async () => {
-    const { failure } = await simulate(refusing((input) => input === "balance"));
+  it("fails liveness if it serves no reads", async () => {
+    const { failure } = await simulate(failingWhen((input) => input === "balance"));
     expect(failure?.oracle).toBe("liveness");
     expect(failure?.message).toMatch(/service.*: "balance" .*Come back tomorrow/);
   });
 });
 
-describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
-  it("in a workload's call is a failure, with its stack and its seed", async () => {
+describe("mistakes in a workload", { timeout: 120_000 }, () => {
+  it("reports an error from call() with its stack and seed", async () => {
     const call: typeof bankWorkload.call = async (_cluster, input) => {
       if (input === "balance") throw new TypeError("cannot read the balance");
       return 0;
@@ -60,7 +60,7 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
     expect(seed).toBe(3);
   });
 
-  it("in what a workload draws is one, too", async () => {
+  it("reports an error from next() with its stack and seed", async () => {
     const next = (): never => {
       throw new TypeError("nothing to draw");
     };
@@ -71,7 +71,7 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
     });
   });
 
-  it("that lets nothing succeed makes no good run", async () => {
+  it("fails a run in which no write succeeds", async () => {
     class Closed extends Account {
       override apply(): never {
         throw new Rejection("The bank is closed.");
@@ -79,11 +79,11 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
     }
     const { failure } = await simulate({ ...options, stateMachine: () => new Closed() });
     expect(failure?.message).toBe(
-      "nothing acknowledged: no write ever succeeded, so this run shows nothing: Rejection: The bank is closed.",
+      "nothing acknowledged: no write succeeded, so this run tested nothing: Rejection: The bank is closed.",
     );
   });
 
-  it("is not suspected of who only reads", async () => {
+  it("accepts a read-only workload", async () => {
     const { failure, acknowledged } = await simulate({
       ...options,
       workload: { ...bankWorkload, next: (): BankInput => "balance" },
@@ -93,8 +93,8 @@ describe("a mistake of whoever simulates", { timeout: 120_000 }, () => {
   });
 });
 
-describe("an answer", () => {
-  it("that is a refusal without a reason is found out", async () => {
+describe("responses", () => {
+  it("detects a rejection that the model does not expect", async () => {
     class Moody extends Account {
       override apply(command: Uint8Array, context?: ApplyContext): Uint8Array {
         if ((context?.index ?? 0) % 2 === 1) throw new Rejection("No funds.");
@@ -103,14 +103,15 @@ describe("an answer", () => {
     }
     const moody = { ...options, stateMachine: () => new Moody() };
     expect((await simulate(moody)).failure?.message).toMatch(
-      /^refusal: .*No funds.*outputOfRefusal/,
+      /^unmodeled rejection: .*No funds.*rejectionToOutput/,
     );
-    expect((await simulate({ ...moody, workload: refusable(() => false) })).failure?.oracle).toBe(
-      "linearizability",
-    );
+    expect(
+      (await simulate({ ...moody, workload: createRejectingWorkload(() => false) })).failure
+        ?.oracle,
+    ).toBe("linearizability");
   });
 
-  it("may be stale if it was asked for so", async () => {
+  it("allows stale results for stale reads", async () => {
     const call: typeof bankWorkload.call = (cluster, input) =>
       bankWorkload.call(cluster, input, "stale");
     const plan = { remoteClients: 0, clients: 6, meanDelayMs: 5, operations: 100 };

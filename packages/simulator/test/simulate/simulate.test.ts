@@ -19,7 +19,7 @@ const bank = (seed: number, stateMachine: () => Account): SimulateOptions<BankIn
 });
 
 /** Each deposit has a unique amount, which serves as its write ID. */
-const marks = {
+const writeIds = {
   getInputWriteId: (input: BankInput) => (input === "balance" ? null : String(input.deposit)),
   getCommandWriteId: (bytes: Uint8Array) => {
     const amount = bytes.slice(-8);
@@ -30,7 +30,7 @@ const marks = {
 /** Rejects odd amounts. */
 class PickyAccount extends Account {
   override apply(command: Uint8Array): Uint8Array {
-    if (Number(marks.getCommandWriteId(command)) % 2 === 1)
+    if (Number(writeIds.getCommandWriteId(command)) % 2 === 1)
       throw new Rejection("No odd amounts, please.");
     return super.apply(command);
   }
@@ -91,7 +91,7 @@ describe("simulate", () => {
     for (let seed = 1; seed <= 3; seed++) {
       const result = await simulate({
         ...bank(seed, () => new PickyAccount()),
-        workload: { ...createRejectingWorkload((amount) => amount % 2 === 1), ...marks },
+        workload: { ...createRejectingWorkload((amount) => amount % 2 === 1), ...writeIds },
       });
       expect(result).toMatchObject({ seed, failure: null });
     }

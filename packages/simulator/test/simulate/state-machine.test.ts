@@ -9,11 +9,13 @@ import {
 } from "../../src/index.js";
 import { Account, type BankInput, bankWorkload } from "./bank.js";
 
-type Differing = (account: Account) => Partial<StateMachine>;
+type Overrides = (account: Account) => Partial<StateMachine>;
 
-/** An account with some methods replaced, often restored, and asked over the network by a workload without a model. */
+/**
+ * Simulates an account with some methods replaced, frequent restores, remote clients and no model.
+ */
 function run(
-  differing: Differing,
+  overrides: Overrides,
   more: Partial<SimulateOptions<BankInput, number>> = {},
 ): Promise<ClusterRunResult> {
   const stateMachine = (): StateMachine => {
@@ -23,7 +25,7 @@ function run(
       query: () => account.query(),
       snapshot: () => account.snapshot(),
       restore: (chunks) => account.restore(chunks),
-      ...differing(account),
+      ...overrides(account),
     };
     return Object.freeze(machine);
   };
@@ -31,7 +33,7 @@ function run(
     clients: 2,
     remoteClients: 2,
     meanMsBetweenFaults: 200,
-    tuning: { snapshotEntries: 3, tailEntries: 0 },
+    tuning: { snapshotThreshold: 3, trailingEntries: 0 },
   };
   const workload = { next: bankWorkload.next, call: bankWorkload.call };
   return simulate({
@@ -51,7 +53,7 @@ function oops(): never {
   throw new TypeError("oops");
 }
 
-it("finds a restore that takes a chunk for all there is, however small the state", {
+it("detects a restore that assumes a single chunk, even for a small state", {
   timeout: 60_000,
 }, async () => {
   const { failure } = await run((account) => ({
@@ -66,8 +68,8 @@ async function* only(chunk: Uint8Array): AsyncGenerator<Uint8Array, void, void> 
   yield chunk;
 }
 
-describe("of runs that go on side by side", () => {
-  it("that one fails which leaves a rejection unhandled, and that one has a mark which hit it", async () => {
+describe("concurrent runs", () => {
+  it("attributes unhandled rejections and marks to the right run", async () => {
     const listeners = process.listenerCount("unhandledRejection");
     const [stray, marked] = await Promise.all([
       run(() => ({ compact: () => void Promise.resolve().then(oops) })),
@@ -83,8 +85,8 @@ describe("of runs that go on side by side", () => {
   });
 });
 
-describe("a state machine of which nothing is known", () => {
-  it("may be frozen, and wait for promises of its own", async () => {
+describe("state machine checks without a model", () => {
+  it("accepts a frozen state machine that awaits its own promises", async () => {
     const { failure, reached } = await run(
       (account) => ({
         async *snapshot() {
@@ -98,7 +100,7 @@ describe("a state machine of which nothing is known", () => {
     expect(reached["starts from a snapshot"]).toBeGreaterThan(0);
   });
 
-  it.each<[string, Differing]>([
+  it.each<[string, Overrides]>([
     ["apply", () => ({ apply: oops })],
     ["query", () => ({ query: oops })],
     ["restore", () => ({ restore: async () => oops() })],
@@ -116,8 +118,8 @@ describe("a state machine of which nothing is known", () => {
         },
       }),
     ],
-  ])("fails with the stack of what its %s throws", async (method, differing) => {
-    const { failure } = await run(differing);
+  ])("reports the stack of an error thrown by %s", async (method, overrides) => {
+    const { failure } = await run(overrides);
     expect(failure?.message).toMatch(
       new RegExp(
         `^state machine: ${method} failed on node .: TypeError: oops\n.*state-machine.test`,
@@ -125,7 +127,7 @@ describe("a state machine of which nothing is known", () => {
     );
   });
 
-  it.each<[string, Differing]>([
+  it.each<[string, Overrides]>([
     [
       "restore",
       (account) => ({ restore: (chunks) => account.restore(chunks).then(() => sleep(1)) }),
@@ -139,25 +141,25 @@ describe("a state machine of which nothing is known", () => {
         },
       }),
     ],
-  ])("is told, the same each time, that its %s waits in real time", async (method, differing) => {
-    const { failure, hash } = await run(differing);
+  ])("deterministically reports a real-time wait in %s", async (method, overrides) => {
+    const { failure, hash } = await run(overrides);
     expect(failure?.message).toContain(`real time: ${method} on node`);
-    expect(await run(differing)).toMatchObject({ failure, hash });
+    expect(await run(overrides)).toMatchObject({ failure, hash });
   });
 
-  it("is found out by its results when it forgets a snapshot", async () => {
+  it("detects an ignored snapshot by comparing results", async () => {
     expect((await run(() => ({ restore: async () => undefined }))).failure?.oracle).toBe(
       "equal results",
     );
   });
 
-  it("has its snapshots compared only if it says that they can be", async () => {
+  it("compares snapshots only if comparesSnapshots is set", async () => {
     let taken = 0;
-    const differing: Differing = (account) => ({
+    const overrides: Overrides = (account) => ({
       snapshot: () => [account.query(), new Uint8Array([taken++])],
     });
-    expect((await run(differing)).failure).toBeNull();
-    expect((await run(differing, { comparesSnapshots: true })).failure?.oracle).toBe(
+    expect((await run(overrides)).failure).toBeNull();
+    expect((await run(overrides, { comparesSnapshots: true })).failure?.oracle).toBe(
       "equal snapshots",
     );
   });

@@ -4,10 +4,10 @@ import { chromium, visit } from "./chromium.js";
 
 if (chromium === undefined)
   process.stderr.write(
-    "The page is not tried in a browser: there is no Chromium or Chrome on the PATH.\n",
+    "Skipping the trace viewer's browser tests: no Chromium or Chrome on the PATH.\n",
   );
 
-/** A counter whose tenth answer is wrong. */
+/** A counter whose tenth result is wrong. */
 const options: SimulateOptions<"add", number> = {
   seed: 1,
   nodes: 3,
@@ -34,7 +34,7 @@ const options: SimulateOptions<"add", number> = {
   },
 };
 
-/** One visit for all, for a browser is slow to start. */
+/** All tests share one page load, because the browser is slow to start. */
 const reader = `
 const one = (selector) => document.querySelector(selector);
 const rows = () => [...document.querySelectorAll("#list li")].map((row) => row.textContent);
@@ -55,14 +55,14 @@ const [first, second] = [...document.querySelectorAll("#groups label")].map((lab
 return { ...seen, flips: rows().join(), gaps: String((second[0].left - first[1].right) / (second[1].left - second[0].right)) };
 `;
 
-describe.runIf(chromium !== undefined)("the page, in a browser", () => {
+describe.runIf(chromium !== undefined)("trace viewer in a browser", () => {
   let seen: Record<string, string> = {};
   beforeAll(async () => {
     const { page } = await explain(options, await simulate(options), 0);
     seen = await visit(page, reader);
   }, 180_000);
 
-  it("opens on the answer that nothing explains, under the number that the verdict gives it", () => {
+  it("opens on the non-linearizable response named in the failure message", () => {
     const returned = /violation linearizability.*(returned \d+)/.exec(seen.opened ?? "")?.[1];
     expect(seen.before).toMatch(new RegExp(`${returned} on n\\d: "add" -> 99`));
     expect(seen.linked).toContain(`call:invoke ${seen.link} on`);
@@ -70,22 +70,22 @@ describe.runIf(chromium !== undefined)("the page, in a browser", () => {
     expect(seen.flips).toBe("");
   });
 
-  it("writes on calls and messages what they are", () => {
+  it("labels calls and messages", () => {
     expect(seen.painted).toMatch(/"add" -> 99 on n\d/);
     expect(seen.painted).toMatch(/append \d+/);
   });
 
-  it("steps to the nearest match of a filter, from either side", () => {
+  it("steps to the nearest filter match in either direction", () => {
     expect(seen.forth).toContain("call:ok");
     expect(seen.back).toContain("member:start");
     expect([seen.forth, seen.back]).toEqual([seen.firstMatch, seen.lastMatch]);
   });
 
-  it("shows the violation whatever the filter", () => {
+  it("shows the violation regardless of the filter", () => {
     expect(seen.violation).toBe(seen.opened);
   });
 
-  it("has each box nearer to its own name than to the one before", () => {
+  it("places each checkbox closer to its own label than to the previous one", () => {
     expect(Number(seen.gaps)).toBeGreaterThan(2);
   });
 });

@@ -5,7 +5,10 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 
-/** The browser of this machine, if it has one. A snap cannot read our temporary files, and Ubuntu has a script of that name that is no browser. */
+/**
+ * The installed browser, if any. Snaps are skipped because they cannot read our temporary files.
+ * Ubuntu also ships a stub script under one of these names.
+ */
 export const chromium: string | undefined = ["chromium", "google-chrome", "chromium-browser"].find(
   (name) => {
     const { status, stdout } = spawnSync(name, ["--version"], {
@@ -16,7 +19,7 @@ export const chromium: string | undefined = ["chromium", "google-chrome", "chrom
   },
 );
 
-/** It calls nobody. As root it does not start with its sandbox. */
+/** Flags that disable background network access. */
 const quiet = [
   "--no-first-run",
   "--disable-background-networking",
@@ -24,16 +27,21 @@ const quiet = [
   "--disable-sync",
   "--disable-quic",
 ];
+/** Chromium's sandbox does not work as root. */
 const asRoot = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
 
-/** Runs before the page's own script: keeps what is thrown, and what is written on the canvas. */
+/** Runs before the page's script and records errors and the text drawn on the canvas. */
 const spy = `<script>
 const errors = [], painted = [], { fillText } = CanvasRenderingContext2D.prototype;
 addEventListener("error", ({ message }) => errors.push(message));
 CanvasRenderingContext2D.prototype.fillText = function (...all) { painted.push(all[0]); fillText.apply(this, all); };
 </script>`;
 
-/** Opens a page and runs the body of a function in it, which may look at `painted`. @returns what that returns. @throws what the page has thrown. */
+/**
+ * Opens `page` and runs `body` as a function in it. The body can read `painted`.
+ * @returns the body's return value.
+ * @throws if the page threw an error.
+ */
 export async function visit<Seen>(page: string, body: string): Promise<Seen> {
   const directory = mkdtempSync(join(tmpdir(), "octopii-page-"));
   const file = join(directory, "page.html");

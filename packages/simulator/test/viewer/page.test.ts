@@ -1,9 +1,9 @@
 import type { TraceRecord } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { type RunRecord, renderPage, runCluster } from "../../src/index.js";
-import { lanesOf } from "../../src/viewer/lanes.js";
+import { buildLanes } from "../../src/viewer/lanes.js";
 
-it("shows each node's roles from its start to its death", () => {
+it("shows each node's roles from start to crash", () => {
   const records: RunRecord[] = [
     { time: 0, node: "n2", kind: "process:start", detail: 1 },
     { time: 0, node: "n10", kind: "process:start", detail: 1 },
@@ -14,7 +14,7 @@ it("shows each node's roles from its start to its death", () => {
     { time: 9, node: "n2", kind: "process:crash", detail: 1 },
     { time: 10, node: "world", kind: "violation", detail: "commit: lost" },
   ];
-  const { nodes, spans, messages, events, end } = lanesOf(records);
+  const { nodes, spans, messages, events, end } = buildLanes(records);
   expect(nodes).toEqual(["n2", "n10"]);
   expect(spans.filter(([lane]) => lane === 0)).toEqual([
     [0, 0, 5, "follower", 0],
@@ -33,7 +33,7 @@ it("shows each node's roles from its start to its death", () => {
   expect(end).toBe(10);
 });
 
-it("shows a leader that was paused as the leader that it still takes itself for", () => {
+it("shows a resumed leader as leader again", () => {
   const at = (time: number, kind: string): TraceRecord => ({ time, node: "n1", kind, detail: 1 });
   const kinds = [
     "process:start",
@@ -45,7 +45,7 @@ it("shows a leader that was paused as the leader that it still takes itself for"
     "process:start",
     "raft:candidate",
   ];
-  const { spans } = lanesOf(kinds.map((kind, time) => at(time, kind)));
+  const { spans } = buildLanes(kinds.map((kind, time) => at(time, kind)));
   expect(spans.map(([, , , role]) => role)).toEqual([
     "follower",
     "leader",
@@ -57,7 +57,7 @@ it("shows a leader that was paused as the leader that it still takes itself for"
   ]);
 });
 
-it("tells which of several equal messages never arrived", () => {
+it("determines which of several identical messages were lost", () => {
   const sent = (time: number): RunRecord => ({
     time,
     node: "n1",
@@ -72,22 +72,22 @@ it("tells which of several equal messages never arrived", () => {
     detail: "heartbeat",
     peer: "n1",
   });
-  const { messages } = lanesOf([sent(1), sent(2), sent(3), received(4), received(5), sent(6)]);
+  const { messages } = buildLanes([sent(1), sent(2), sent(3), received(4), received(5), sent(6)]);
   expect(messages.map(([, , arrival]) => arrival)).toEqual([null, 4, 5, null]);
 });
 
-it("shows how long faults last, and what is lost to them", () => {
+it("shows fault durations and lost packets", () => {
   const story: [string, string | number][] = [
     ["net:fault", "clog n1>n2"],
     ["net:fault", "clog n1>n2"],
     ["net:heal", "clog n1>n2"],
-    ["strike:loss", 50],
-    ["strike:diskFull", 50],
-    ["strike:loss", 0],
-    ["aftermath", ""],
+    ["inject:loss", 50],
+    ["inject:diskFull", 50],
+    ["inject:loss", 0],
+    ["recovery", ""],
     ["net:lost", "n2"],
   ];
-  const { periods, events } = lanesOf(
+  const { periods, events } = buildLanes(
     story.map(([kind, detail], time) => ({ time, node: "n1", kind, detail })),
   );
   expect(periods).toEqual([
@@ -99,7 +99,7 @@ it("shows how long faults last, and what is lost to them", () => {
   expect(events.at(-1)).toEqual([7, "n1", "net:lost", "a packet from n2", "loss"]);
 });
 
-it("makes one page that nothing in it can break out of", async () => {
+it("renders a self-contained page and escapes its content", async () => {
   const records: TraceRecord[] = [];
   const options = {
     seed: 3,

@@ -3,13 +3,13 @@ import { type Model, type Operation, partitionBy } from "../model.js";
 import { type Cell, hashCell, mismatch, sameCell, show } from "./cell.js";
 import { shareInputs } from "./simplify.js";
 
-/** A call on a map of strings; a key that was never written holds the empty string. */
+/** An operation on a map of strings. A key that was never written holds the empty string. */
 export type AppendMapInput =
   | { readonly kind: "get"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
   | { readonly kind: "append"; readonly key: string; readonly value: string };
 
-/** The map's answer. */
+/** The result of an {@link AppendMapInput}. */
 export type AppendMapOutput =
   | { readonly kind: "get"; readonly value: string }
   | { readonly kind: "put" }
@@ -18,8 +18,8 @@ export type AppendMapOutput =
 const NAME = "append map";
 
 /**
- * Keys with get, put and append. Appends make the sharpest test: one read shows the whole order of writes. Partitioned by key;
- * a state is one key's value.
+ * Creates the model of a map with get, put and append. Appends give a strict test, because one read
+ * reveals the order of all writes. Partitioned by key; a state is one key's value.
  */
 export function appendMapModel(): Model<Cell<string>, AppendMapInput, AppendMapOutput> {
   return {
@@ -37,7 +37,7 @@ export function appendMapModel(): Model<Cell<string>, AppendMapInput, AppendMapO
   };
 }
 
-/** `get`, `put` and `append` with `[key value]`. */
+/** Exports `get`, `put` and `append` with `[key value]`. */
 export const appendMapJepsen: JepsenCodec<AppendMapInput, AppendMapOutput> = {
   invoke: (input) => ({
     f: input.kind,
@@ -63,13 +63,15 @@ function step(
   return { value: input.kind === "put" ? input.value : state.value + input.value };
 }
 
-/** Of one key: a value that stands in no answer was not written, or nobody looked before the next put; either way it may be left out. */
+/**
+ * Drops unknown writes whose value no read shows. They either had no effect or were overwritten.
+ */
 function simplify(
   history: readonly Operation<AppendMapInput, AppendMapOutput>[],
 ): readonly (AppendMapInput | undefined)[] {
-  const answers = new Set<string>();
-  for (const { output } of history) if (output?.kind === "get") answers.add(output.value);
-  const shown = (value: string): boolean => [...answers].some((answer) => answer.includes(value));
+  const results = new Set<string>();
+  for (const { output } of history) if (output?.kind === "get") results.add(output.value);
+  const shown = (value: string): boolean => [...results].some((result) => result.includes(value));
   return shareInputs(history, (input) => {
     if (input.kind === "get" || !shown(input.value)) return undefined;
     return JSON.stringify([input.kind, input.value]);

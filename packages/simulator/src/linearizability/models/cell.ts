@@ -1,16 +1,16 @@
-/** The state of the included models: one value, boxed because `null`, a value, is not a state. */
+/** The state of the built-in models. The value is boxed because it may be `null`. */
 export interface Cell<Value> {
   readonly value: Value;
 }
 
-/** What a register or key can hold; compared by `===`. */
+/** A value that a register or key can hold. Compared with `===`. */
 export type Scalar = number | string | boolean | null;
 
 export function sameCell(a: Cell<Scalar>, b: Cell<Scalar>): boolean {
   return a.value === b.value;
 }
 
-/** How many characters of a string are hashed, from its end: appends differ there. */
+/** Only the end of a string is hashed, because appended values differ there. */
 const hashedCharacters = 128;
 
 export function hashCell(cell: Cell<Scalar>): number {
@@ -24,18 +24,18 @@ export function hashCell(cell: Cell<Scalar>): number {
   return hash >>> 0;
 }
 
-/** As a programmer writes it: strings quoted, so that "1" and 1 differ. */
+/** Formats a value with strings quoted, so that "1" and 1 differ. */
 export function show(value: Scalar): string {
   return JSON.stringify(value);
 }
 
-/** Programs in plain JavaScript can pair a call with another call's answer; say so instead of judging nonsense. */
+/** Creates the error for an output of the wrong kind, which untyped callers can record. */
 export function mismatch(
   model: string,
   input: { readonly kind: string },
   output: { readonly kind: string },
 ): TypeError {
   return new TypeError(
-    `Model ${model}: a ${input.kind} was given the answer of a ${output.kind}; record each answer with its own call.`,
+    `Model ${model}: a ${input.kind} has the output of a ${output.kind}; record each output with its own call.`,
   );
 }

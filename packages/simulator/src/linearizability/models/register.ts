@@ -3,13 +3,13 @@ import type { Model, Operation } from "../model.js";
 import { type Cell, hashCell, mismatch, type Scalar, sameCell, show } from "./cell.js";
 import { shareInputs, unseen } from "./simplify.js";
 
-/** A call on a register. */
+/** An operation on a register. */
 export type RegisterInput =
   | { readonly kind: "read" }
   | { readonly kind: "write"; readonly value: Scalar }
   | { readonly kind: "cas"; readonly expected: Scalar; readonly value: Scalar };
 
-/** A register's answer; `swapped` says whether the compare-and-set found what it expected. */
+/** The result of a {@link RegisterInput}. `swapped` is true if the expected value matched. */
 export type RegisterOutput =
   | { readonly kind: "read"; readonly value: Scalar }
   | { readonly kind: "write" }
@@ -17,7 +17,10 @@ export type RegisterOutput =
 
 const NAME = "register";
 
-/** One register with read, write and compare-and-set, as in Jepsen's etcd test. @param initial - default: `null`. */
+/**
+ * Creates the model of a register with read, write and compare-and-set, as in Jepsen's etcd test.
+ * @param initial - the initial value. Default: `null`.
+ */
 export function registerModel(
   initial: Scalar = null,
 ): Model<Cell<Scalar>, RegisterInput, RegisterOutput> {
@@ -35,7 +38,10 @@ export function registerModel(
   };
 }
 
-/** `read`, `write` and `cas [expected value]`, as Knossos' cas-register has them. That takes a read of nil for one that saw anything: begin with another value. */
+/**
+ * Exports `read`, `write` and `cas [expected value]` for Knossos' cas-register. Knossos accepts a
+ * read of nil in any state, so use an initial value other than `null`.
+ */
 export const registerJepsen: JepsenCodec<RegisterInput, RegisterOutput> = {
   invoke: (input) => ({ f: input.kind, value: argument(input) }),
   complete: (input, output) => ({
@@ -78,7 +84,7 @@ function simplify(
   });
 }
 
-/** Unlike JSON, keeps infinity and null apart. */
+/** Unlike JSON, distinguishes Infinity from null. */
 function identity(value: Scalar): string {
   return typeof value === "string" ? JSON.stringify(value) : String(value);
 }
@@ -87,5 +93,5 @@ function describe(input: RegisterInput, output: RegisterOutput | undefined): str
   if (input.kind === "read") return `read -> ${output?.kind === "read" ? show(output.value) : "?"}`;
   if (input.kind === "write")
     return `write ${show(input.value)}${output === undefined ? " -> ?" : ""}`;
-  return `cas ${show(input.expected)} to ${show(input.value)} -> ${output?.kind === "cas" ? (output.swapped ? "swapped" : "refused") : "?"}`;
+  return `cas ${show(input.expected)} to ${show(input.value)} -> ${output?.kind === "cas" ? (output.swapped ? "swapped" : "not swapped") : "?"}`;
 }

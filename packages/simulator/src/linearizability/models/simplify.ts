@@ -1,17 +1,18 @@
 import type { Operation } from "../model.js";
 
 /**
- * Gives unknown outcomes of one kind one shared input. @param kindOf - equal strings for inputs with which nobody can tell which of them
- * took effect; `undefined` for one that cannot matter.
+ * Gives interchangeable operations with unknown outcomes one shared input.
+ * @param classify - returns equal strings for inputs whose effects cannot be distinguished, or
+ *   `undefined` for an input that cannot affect any result.
  */
 export function shareInputs<Input, Output>(
   history: readonly Operation<Input, Output>[],
-  kindOf: (input: Input) => string | undefined,
+  classify: (input: Input) => string | undefined,
 ): readonly (Input | undefined)[] {
   const shared = new Map<string, Input>();
   return history.map(({ input, output, return: end }) => {
     if (end !== Infinity || output !== undefined) return input;
-    const kind = kindOf(input);
+    const kind = classify(input);
     if (kind === undefined) return undefined;
     const first = shared.get(kind) ?? input;
     shared.set(kind, first);
@@ -19,5 +20,5 @@ export function shareInputs<Input, Output>(
   });
 }
 
-/** The kind of all writes whose value no read showed and no compare-and-set expects: one such value is as good as another. */
+/** The class of writes whose value is never read or expected. They are interchangeable. */
 export const unseen = "unseen";

@@ -3,7 +3,7 @@ import { type Model, type Operation, partitionBy } from "../model.js";
 import { type Cell, hashCell, mismatch, sameCell, show } from "./cell.js";
 import { shareInputs, unseen } from "./simplify.js";
 
-/** A call on a key-value store of strings. `null` stands for "no such key", as expected value and as new value. */
+/** An operation on a key-value store of strings. `null` means that the key is absent. */
 export type StoreInput =
   | { readonly kind: "get"; readonly key: string }
   | { readonly kind: "put"; readonly key: string; readonly value: string }
@@ -15,19 +15,22 @@ export type StoreInput =
       readonly value: string | null;
     };
 
-/** The store's answer. */
+/** The result of a {@link StoreInput}. */
 export type StoreOutput =
   | { readonly kind: "get"; readonly value: string | null }
   | { readonly kind: "put" }
-  /** `existed`: whether there was something to delete; left out if the store does not say. */
+  /** `existed` says whether the key was present. Omit it if the store does not report that. */
   | { readonly kind: "delete"; readonly existed?: boolean }
   | { readonly kind: "compare-and-set"; readonly swapped: boolean };
 
 const NAME = "store";
-/** No value of a key, in an export. */
+/** Represents an absent key in exported histories. */
 const missing = false;
 
-/** Keys with get, put, delete and compare-and-set: the store that Octopii's own clusters run. Partitioned by key. */
+/**
+ * Creates the model of a key-value store with get, put, delete and compare-and-set. Partitioned by
+ * key.
+ */
 export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput> {
   return {
     name: NAME,
@@ -45,8 +48,9 @@ export function storeModel(): Model<Cell<string | null>, StoreInput, StoreOutput
 }
 
 /**
- * As registers under independent keys, so that Knossos' `(cas-register false)` judges each. A missing key is `false`, not nil, a read of which
- * Knossos takes for one that saw anything. A delete is a write of that; whether it found something is left out.
+ * Exports each key as an independent register, to be checked with Knossos' `(cas-register false)`.
+ * An absent key is `false`, because Knossos accepts a read of nil in any state. A delete is a write
+ * of `false`, and `existed` is dropped.
  */
 export const storeJepsen: JepsenCodec<StoreInput, StoreOutput> = {
   invoke: (input) => ({ f: jepsenNames[input.kind], value: [input.key, argument(input)] }),
@@ -92,7 +96,7 @@ function step(
   }
 }
 
-/** Of one key: a delete that says whether there was something tells no two values apart. */
+/** Ignores `existed`, which cannot distinguish two values. */
 function simplify(
   history: readonly Operation<StoreInput, StoreOutput>[],
 ): readonly (StoreInput | undefined)[] {
@@ -120,12 +124,12 @@ function describe(input: StoreInput, output: StoreOutput | undefined): string {
       if (output?.kind !== "delete") return `${call} -> ?`;
       return output.existed === undefined
         ? call
-        : `${call} -> ${output.existed ? "deleted" : "nothing there"}`;
+        : `${call} -> ${output.existed ? "deleted" : "not found"}`;
     }
     case "compare-and-set": {
-      const answer =
-        output?.kind === "compare-and-set" ? (output.swapped ? "swapped" : "refused") : "?";
-      return `${call} ${show(input.expected)} to ${show(input.value)} -> ${answer}`;
+      const result =
+        output?.kind === "compare-and-set" ? (output.swapped ? "swapped" : "not swapped") : "?";
+      return `${call} ${show(input.expected)} to ${show(input.value)} -> ${result}`;
     }
   }
 }

@@ -1,58 +1,58 @@
 import { isCoreError, type MemberStatus, type NodeStatus } from "@octopii/core";
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { SeededRandom, World } from "@octopii/testing";
-import type { DamageAtlas } from "../nemesis/damage-atlas.js";
+import type { FaultAtlas } from "../nemesis/fault-atlas.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 import { OracleViolation } from "../oracles/violation.js";
-import { type ChangeKind, harmlessChanges } from "../plan/kinds.js";
+import { type ChangeKind, nonMembershipChanges } from "../plan/kinds.js";
 import { type ClusterPlan, isKept } from "../plan/plan.js";
-import { type ChurnRequest, ChurnRequests } from "./churn-request.js";
+import { type AdminRequest, AdminRequests } from "./admin-requests.js";
 import type { Fleet } from "./fleet.js";
 import type { SimulatedMember } from "./simulated-member.js";
 
-/** Longer than any call may take on a live node. */
-const patienceMs = 2_500;
-/** Requests that are under way at once. */
+/** Longer than any call may take on a running node. */
+const deadlineMs = 2_500;
+/** Maximum number of concurrent requests. */
 const maxPending = 3;
 
-/** What a churn works with. */
-export interface ChurnParts {
+/** The dependencies of an {@link Operator}. */
+export interface OperatorDependencies {
   readonly world: World;
   readonly fleet: Fleet;
   readonly plan: ClusterPlan;
   readonly oracle: RaftOracle;
-  readonly atlas: DamageAtlas;
+  readonly atlas: FaultAtlas;
   readonly onViolation: (violation: OracleViolation) => void;
 }
 
 /**
- * An operator who changes the membership, hands leadership over, and takes snapshots, through whoever leads, while the cluster is under
- * attack. It knows of the cluster only what a node's `status` says: whether a call that failed has happened all the same shows there or nowhere.
- * What a call says is done is held against the oracle.
+ * A simulated operator who changes the membership, transfers leadership and takes snapshots while
+ * faults are injected. It decides from `node.status()` alone, as a real operator would, also after
+ * a call with an unknown outcome. Every reported success is checked against the oracle.
  */
-export class Churn {
-  /** Requests by kind, and those that were done. */
+export class Operator {
+  /** Requests sent (`KIND`) and completed (`KIND done`). */
   readonly counts: Record<string, number> = {};
-  /** How many times the operator looked whether to act. */
-  acts = 0;
+  /** Number of scheduled steps so far, including those that sent nothing. */
+  steps = 0;
   readonly #world: World;
   readonly #scheduler: Scheduler;
   readonly #fleet: Fleet;
   readonly #plan: ClusterPlan;
-  readonly #atlas: DamageAtlas;
+  readonly #atlas: FaultAtlas;
   readonly #source: SeededRandom;
   readonly #delays: SeededRandom;
   #random: SeededRandom;
-  readonly #requests: ChurnRequests;
+  readonly #requests: AdminRequests;
   readonly #onViolation: (violation: OracleViolation) => void;
-  /** The applied index at which a leader last named each member. */
+  /** For each member, the latest applied index at which a leader listed it. */
   readonly #seenAt = new Map<number, number>();
   readonly #removed = new Set<number>();
   #learnersWanted: number;
   #timer: Timer | null = null;
   #pending = 0;
 
-  constructor({ world, fleet, plan, oracle, atlas, onViolation }: ChurnParts) {
+  constructor({ world, fleet, plan, oracle, atlas, onViolation }: OperatorDependencies) {
     this.#world = world;
     this.#scheduler = world.scheduler();
     this.#fleet = fleet;
@@ -61,7 +61,7 @@ export class Churn {
     this.#source = world.random.fork("churn");
     this.#delays = this.#source.fork("delays");
     this.#random = this.#source;
-    this.#requests = new ChurnRequests(oracle);
+    this.#requests = new AdminRequests(oracle);
     this.#onViolation = onViolation;
     this.#learnersWanted = plan.learners;
   }
@@ -71,7 +71,7 @@ export class Churn {
       this.#schedule();
   }
 
-  /** Asks for nothing any more; what is under way comes to its end. */
+  /** Sends no further requests. Requests in flight finish. */
   stop(): void {
     this.#timer?.cancel();
   }
@@ -84,49 +84,49 @@ export class Churn {
     this.#timer = this.#scheduler.setTimer(
       1 + this.#delays.exponential(this.#plan.meanMsBetweenChanges),
       () => {
-        this.#act();
+        this.#step();
         this.#schedule();
       },
     );
   }
 
-  #act(): void {
-    const number = ++this.acts;
+  #step(): void {
+    const number = ++this.steps;
     if (!isKept(this.#plan.keep.changes, number)) return;
-    // Each act draws from its own numbers, so that one can be left out and the others stay as they were.
+    // Each step has its own random stream, so shrinking can omit one without changing the others.
     this.#random = this.#source.fork(`act ${number}`);
     const leader = this.#fleet.leader();
     if (leader === null || this.#pending >= maxPending) return;
-    this.#see(leader.status);
+    this.#recordMembers(leader.status);
     if (this.#repair(leader)) return;
     const isLearnerDue = this.#learnersWanted > 0;
     if (!isLearnerDue && this.#plan.changes.length === 0) return;
     const kind = isLearnerDue ? "learner" : this.#random.pick(this.#plan.changes);
-    // Now and then somebody is asked who cannot do it.
-    const asked =
-      isOfAnyone(kind) || this.#random.chance(1, 12)
+    // Occasionally send the request to a node that may not be the leader.
+    const target =
+      canRunOnAnyNode(kind) || this.#random.chance(1, 12)
         ? this.#random.pick(this.#fleet.members)
         : leader.member;
     const request = this.#draw(kind, leader.status);
-    if (request === null || asked.node === null) return;
+    if (request === null || target.node === null) return;
     if (isLearnerDue) this.#learnersWanted--;
-    this.#ask(kind, request, asked);
+    this.#send(kind, request, target);
   }
 
-  /** Puts a new machine in the place of one whose log is lost. */
+  /** Replaces a member that has lost its log with a new machine. */
   #repair({ member, status }: { member: SimulatedMember; status: NodeStatus }): boolean {
     const lost = this.#plan.repairs
-      ? status.members.find(({ id }) => this.#atlas.damaged.has(id))
+      ? status.members.find(({ id }) => this.#atlas.lost.has(id))
       : undefined;
     if (lost === undefined || lost.id === member.id || this.#pending > 0) return false;
-    const newcomer = this.#newcomer(status.members, false, this.#atlas.damaged.size);
-    if (newcomer !== null) this.#ask("repair", this.#requests.replace(lost.id, newcomer), member);
-    return newcomer !== null;
+    const joining = this.#pickJoiningNode(status.members, false, this.#atlas.lost.size);
+    if (joining !== null) this.#send("repair", this.#requests.replace(lost.id, joining), member);
+    return joining !== null;
   }
 
-  #draw(kind: ChangeKind, { members }: NodeStatus): ChurnRequest | null {
+  #draw(kind: ChangeKind, { members }: NodeStatus): AdminRequest | null {
     const voters = members.filter(({ membership }) => membership === "voter");
-    // What cannot be done to a lone voter is tried now and then all the same.
+    // Occasionally try an invalid change on the only voter.
     const isLone = voters.length < 2 && !this.#random.chance(1, 10);
     const voter = isLone ? null : this.#random.pick(voters);
     switch (kind) {
@@ -145,20 +145,20 @@ export class Churn {
       default:
         break;
     }
-    const newcomer = this.#newcomer(members, kind !== "learner");
-    if (newcomer === null) return null;
-    if (kind === "learner") return this.#requests.addLearner(newcomer);
-    if (kind === "voter") return this.#requests.addVoter(newcomer);
+    const joining = this.#pickJoiningNode(members, kind !== "learner");
+    if (joining === null) return null;
+    if (kind === "learner") return this.#requests.addLearner(joining);
+    if (kind === "voter") return this.#requests.addVoter(joining);
     const replaced = voters.length === 0 ? null : this.#random.pick(voters);
-    return replaced && this.#requests.replace(replaced.id, newcomer);
+    return replaced && this.#requests.replace(replaced.id, joining);
   }
 
-  #drawRemoval(members: readonly MemberStatus[]): ChurnRequest | null {
+  #drawRemoval(members: readonly MemberStatus[]): AdminRequest | null {
     return members.length === 0 ? null : this.#requests.remove(this.#random.pick(members).id);
   }
 
-  /** A machine that may become a member: one that is there for nothing, a new one, or, if it is to vote, a learner. */
-  #newcomer(
+  /** Picks a machine to add: an unused one, a new one or, if `orLearner`, an existing learner. */
+  #pickJoiningNode(
     members: readonly MemberStatus[],
     orLearner: boolean,
     extra: number = 0,
@@ -179,10 +179,10 @@ export class Churn {
     return usable.length === 0 ? null : this.#random.pick(usable);
   }
 
-  #ask(kind: ChangeKind | "repair", request: ChurnRequest, member: SimulatedMember): void {
+  #send(kind: ChangeKind | "repair", request: AdminRequest, member: SimulatedMember): void {
     const { node } = member;
     if (node === null) return;
-    const askedAt = this.#world.now();
+    const sentAt = this.#world.now();
     this.#count(kind);
     this.#pending++;
     let over = false;
@@ -190,36 +190,36 @@ export class Churn {
       if (over) return false;
       over = true;
       this.#pending--;
-      patience.cancel();
+      deadline.cancel();
       return true;
     };
-    const patience = this.#scheduler.setTimer(patienceMs, () => {
-      if (finish() && member.undisturbedSince(askedAt))
+    const deadline = this.#scheduler.setTimer(deadlineMs, () => {
+      if (finish() && member.undisturbedSince(sentAt))
         this.#onViolation(
           new OracleViolation(
-            "settle",
-            `a ${kind} on ${member.host} did not settle, though the node ran all the while`,
+            "deadline",
+            `${kind} request on ${member.host} missed its deadline although the node kept running`,
           ),
         );
     });
-    request.ask(node).then(
-      (answer) => {
+    request.send(node).then(
+      (result) => {
         this.#world.note(member.host, "operator:ok", kind);
         this.#count(`${kind} done`);
-        if (!request.isKept(answer))
+        if (!request.tookEffect(result))
           this.#onViolation(
             new OracleViolation(
               "operator",
-              `${member.host} says that a ${kind} is done, and it is not (${String(answer)})`,
+              `${kind} request on ${member.host} succeeded but did not take effect (returned ${String(result)})`,
             ),
           );
-        // While another change is under way, what the leader names may be in effect, and not settled.
+        // While another change is in flight, the leader's member list may be applied but not final.
         if (
           finish() &&
           this.#pending === 0 &&
-          !(harmlessChanges as readonly string[]).includes(kind)
+          !(nonMembershipChanges as readonly string[]).includes(kind)
         )
-          this.#learn(node.status());
+          this.#retireRemoved(node.status());
       },
       (error: unknown) => {
         this.#world.note(member.host, "operator:fail", kind);
@@ -227,7 +227,7 @@ export class Churn {
           this.#onViolation(
             new OracleViolation(
               "operator",
-              `a ${kind} on ${member.host} failed with an error that callers do not know: ${String(error)}`,
+              `${kind} request on ${member.host} failed with an error that is not a CoreError: ${String(error)}`,
             ),
           );
         finish();
@@ -235,20 +235,20 @@ export class Churn {
     );
   }
 
-  /** Whoever a leader names is a member, or was one. */
-  #see({ members, appliedIndex }: NodeStatus): void {
+  /** Records the members that a leader lists. */
+  #recordMembers({ members, appliedIndex }: NodeStatus): void {
     for (const { id } of members)
       this.#seenAt.set(id, Math.max(appliedIndex, this.#seenAt.get(id) ?? 0));
   }
 
   /**
-   * A change has succeeded, which is when its caller may switch off whom it removed. Whoever a leader named, and does not name any more, was removed
-   * for good: its machine is switched off, or left to itself.
+   * Retires every member that a leader listed earlier and no longer lists. Call only after a change
+   * has succeeded: only then is it safe to shut down a removed node.
    */
-  #learn(status: NodeStatus): void {
+  #retireRemoved(status: NodeStatus): void {
     const { role, appliedIndex } = status;
     if (role !== "leader") return;
-    this.#see(status);
+    this.#recordMembers(status);
     for (const [id, seenAt] of this.#seenAt) {
       if (seenAt >= appliedIndex || this.#removed.has(id)) continue;
       this.#removed.add(id);
@@ -273,4 +273,4 @@ export class Churn {
   }
 }
 
-const isOfAnyone = (kind: ChangeKind): boolean => kind === "campaign" || kind === "snapshot";
+const canRunOnAnyNode = (kind: ChangeKind): boolean => kind === "campaign" || kind === "snapshot";

@@ -1,25 +1,28 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Entry, EntryKind, Index, Term } from "@octopii/raft";
 
-/** Looks at what is on the disks at this moment. */
-export interface DiskWitness {
+/** Inspects the current contents of the nodes' disks. */
+export interface DiskInspector {
   /**
-   * Whether these bytes stand in the log of `node` on stable storage, or nobody can expect that of its disk any more.
-   * @param index - of the entry that they are: the same command may stand in a log many times.
+   * Whether the log of `node` durably contains these bytes. Also true if its disk is exempt from
+   * checks, for example after injected data loss.
+   * @param index - the entry's index, needed because a log can contain the same command many times.
    */
   holds(node: NodeId, bytes: Uint8Array, index?: Index): boolean;
 }
 
 const recordVersion = 1;
-/** What stands for a kind in a record. Written down here once more, so that the code under test is not asked about itself. */
+/**
+ * The on-disk encoding of entry kinds. Duplicated here to stay independent of the code under test.
+ */
 const kindBytes: Readonly<Record<EntryKind, number>> = {
   command: 0,
   noop: 1,
   configuration: 2,
-  founding: 3,
+  bootstrap: 3,
 };
 
-/** An entry as it stands in a log. */
+/** Encodes an entry as it is stored in the log. */
 export function entryRecord({ kind, term, data }: Entry): Uint8Array {
   const bytes = new Uint8Array(10 + data.length);
   bytes[0] = recordVersion;
@@ -29,7 +32,7 @@ export function entryRecord({ kind, term, data }: Entry): Uint8Array {
   return bytes;
 }
 
-/** How a hard state with this vote begins. */
+/** Encodes the prefix of a hard state record with this term and vote. */
 export function voteRecord(term: Term, candidate: NodeId): Uint8Array {
   const bytes = new Uint8Array(17);
   bytes[0] = recordVersion;
@@ -38,7 +41,10 @@ export function voteRecord(term: Term, candidate: NodeId): Uint8Array {
   return bytes;
 }
 
-/** Little-endian, over zeros. Without a `DataView`, which would give each of these small arrays a buffer of its own. */
+/**
+ * Writes a little-endian integer into zeroed bytes. Avoids `DataView`, which would allocate a
+ * separate buffer for each small array.
+ */
 export function writeNumber(bytes: Uint8Array, from: number, value: number): void {
   for (let at = from, rest = value; rest > 0; at++, rest = Math.floor(rest / 256))
     bytes[at] = rest % 256;

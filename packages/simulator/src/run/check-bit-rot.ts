@@ -3,20 +3,22 @@ import { isWalrusError, openWalrus } from "@octopii/walrus";
 import { logDirectory, type SimulatedMember } from "../cluster/simulated-member.js";
 import { chainHash } from "../oracles/entry-hash.js";
 import { OracleViolation } from "../oracles/violation.js";
-import { readerOf, readStoredLog, type StoredLog } from "./stored-logs.js";
+import { readStoredLog, type StoredLog, startReaderProcess } from "./stored-logs.js";
 
-/** So many bits are flipped, one at a time. */
+/** Number of bits to flip, one at a time. */
 const flips = 3;
-/** The first of them is within so many bytes of the end of the log, where damage looks most like a torn write. */
+/** The first flip is this close to the end of the log, where it looks most like a torn write. */
 const endBytes = 64;
 
 /**
- * Flips bits in the log of a node that is not running any more, one at a time, and reads it: it must say that it is damaged, or hold what it
- * held. RULE 3: corruption is not a torn tail. Half of the time the log was closed properly; otherwise something small was appended since, and
- * the process died, so that all that is flipped was once durable and followed by something durable.
- * @param log - what the log holds.
+ * Flips bits in a stopped node's log, one at a time. Reading the log must then either report
+ * corruption or return the same contents (invariant: corruption is not a torn write).
+ *
+ * In half of the runs the log is cleanly closed. In the others, a small record is appended and the
+ * process killed, so that every flipped bit is still followed by durable data.
+ * @param log - the contents before any flip.
  */
-export async function probeRot(
+export async function checkBitRot(
   world: World,
   member: SimulatedMember,
   log: StoredLog,
@@ -24,9 +26,9 @@ export async function probeRot(
 ): Promise<void> {
   const { disk } = member.process;
   const before = disk.durableImage();
-  if (random.chance(1, 2)) await appendSomething(world, member);
+  if (random.chance(1, 2)) await appendAndCrash(world, member);
   const whole = disk.durableImage();
-  const places = placesIn(before, whole);
+  const places = findSegmentRanges(before, whole);
   for (let flip = 0; flip < flips && places.length > 0; flip++) {
     const { path, bytes } =
       flip === 0 ? places.reduce((a, b) => (a.path > b.path ? a : b)) : random.pick(places);
@@ -35,22 +37,22 @@ export async function probeRot(
     const found = await readStoredLog(world, member);
     disk.restore(whole);
     if (found === null) continue;
-    const [held, holds] = [outline(log), outline(found)];
+    const [held, holds] = [summarize(log), summarize(found)];
     if (held === holds) continue;
     throw new OracleViolation(
-      "rot",
-      `a bit was flipped at ${offset} of ${path} of ${member.host}, and its log of ${held} holds ${holds}`,
+      "bit rot",
+      `a flipped bit at offset ${offset} of ${path} on ${member.host} went undetected: the log changed from ${held} to ${holds}`,
     );
   }
   disk.restore(before);
 }
 
-/** The last thing that a node writes is mostly no entry, but its hard state. */
-const outline = ({ compactedIndex, lastIndex, hardState, entries }: StoredLog): string =>
+/** Includes the hard state, because that is usually the last record of a log. */
+const summarize = ({ compactedIndex, lastIndex, hardState, entries }: StoredLog): string =>
   `${compactedIndex + 1} to ${lastIndex} (hash ${entries.reduce((hash, entry) => chainHash(hash, entry), 0)}) with ${JSON.stringify(hardState)}`;
 
-/** Segments, as far as they were there before: what came after may pass for a torn write. */
-function placesIn(
+/** Returns the segment ranges that existed in `before`. Later bytes could pass as a torn write. */
+function findSegmentRanges(
   before: DiskImage,
   whole: DiskImage,
 ): { readonly path: string; readonly bytes: number }[] {
@@ -65,9 +67,9 @@ function placesIn(
     .map(([path, bytes]) => ({ path, bytes: bytes.length }));
 }
 
-/** Appends one small record that nobody reads, durably, and dies. */
-async function appendSomething(world: World, member: SimulatedMember): Promise<void> {
-  const process = readerOf(world, member);
+/** Durably appends one small record to an unused topic, then kills the process. */
+async function appendAndCrash(world: World, member: SimulatedMember): Promise<void> {
+  const process = startReaderProcess(world, member);
   const fileSystem = process.mount(member.process.disk);
   const { scheduler, random } = process;
   try {
@@ -77,7 +79,7 @@ async function appendSomething(world: World, member: SimulatedMember): Promise<v
     if (!isWalrusError(error)) throw error;
     throw new OracleViolation(
       "stored log",
-      `the log of ${member.host} cannot be opened after its close: ${error.message}`,
+      `the log of ${member.host} cannot be reopened: ${error.message}`,
     );
   } finally {
     process.kill();

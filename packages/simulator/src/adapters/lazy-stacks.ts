@@ -1,17 +1,19 @@
 import type { ClusterRunResult } from "../run/options.js";
 
 /**
- * Does a run whose errors capture no stacks: under faults there are hundreds, and nobody reads them. A run that fails for an unexpected error is
- * repeated with stacks, which changes nothing else of it. Only for a thread that does nothing else meanwhile.
+ * Executes a run with stack capture disabled, because faults cause hundreds of expected errors. If
+ * the run fails with an unexpected error, it is repeated with stacks enabled.
+ *
+ * Changes `Error.stackTraceLimit`, so nothing else may run on this thread meanwhile.
  */
-export async function sparingStacks<Result extends Pick<ClusterRunResult, "failure">>(
+export async function runWithLazyStacks<Result extends Pick<ClusterRunResult, "failure">>(
   run: () => Promise<Result>,
 ): Promise<Result> {
   const first = await withoutStacks(run);
   if (first.failure?.oracle !== "error" && first.failure?.oracle !== "unhandled rejection")
     return first;
   const second = await run();
-  // A failure that does not come again is a failure all the same.
+  // Report the first failure even if it does not reproduce.
   return second.failure === null ? first : second;
 }
 

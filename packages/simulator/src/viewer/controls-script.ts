@@ -1,5 +1,5 @@
-/** The half of the page's script that listens. Plain JavaScript for browsers: it knows nothing but the data that the page carries. */
-export const script: string = `
+/** The input-handling half of the page's script, as plain browser JavaScript. */
+export const controlsScript: string = `
 const byId = (id) => document.getElementById(id);
 const make = (tag, properties) => Object.assign(document.createElement(tag), properties);
 const { nodes, events, spans, messages, calls, periods, culprit, end } = JSON.parse(byId("data").textContent).lanes;
@@ -13,24 +13,24 @@ let from = 0, to = 1, now = -1, drag = null, shown = [], isShown = [];
 for (const group of groups) {
   const box = make("input", { type: "checkbox", name: group, checked: chosen.has(group) });
   box.onchange = () => { if (box.checked) chosen.add(group); else chosen.delete(group); choose(); refresh(); };
-  // The boxes are the legend as well.
+  // The checkboxes double as the legend.
   box.style.accentColor = "var(--" + tints[group] + ")";
   byId("groups").appendChild(make("label")).append(box, group);
 }
 
-// Each operation that the verdict names leads to its call.
+// Link each operation in the failure message to its call.
 const why = document.querySelector("#why pre");
 why?.replaceChildren(...why.textContent.split(/(called [0-9]+)/).map((part) => {
   const call = calls.find(([called]) => events[called][3].split(/:| on /)[0] === part);
   return call === undefined ? part : make("a", { textContent: part, onclick: () => reveal(call[0]) });
 }));
 
-// Where the state came from that gave the wrong answer: that may be long ago.
+// Link to the responding node's last restart or restore, which may be the distant cause.
 const rebuilt = events.findLastIndex(([, node, kind], at) => at < culprit && node === events[violationAt][1] && /^node:restored?$/.test(kind));
 if (rebuilt >= 0) {
   const [time, node, kind] = events[rebuilt];
   const textContent = (kind === "node:restored" ? "restored a snapshot" : "started") + " at " + Math.round(time) + " ms";
-  why?.prepend("Answered by " + node + ", which last ", make("a", { id: "rebuilt", textContent, onclick: () => reveal(rebuilt) }), ".", make("br"));
+  why?.prepend("Response from " + node + ", which last ", make("a", { id: "rebuilt", textContent, onclick: () => reveal(rebuilt) }), ".", make("br"));
 }
 
 function choose() {
@@ -40,16 +40,16 @@ function choose() {
   shown = events.flatMap((_, at) => (isShown[at] ? [at] : []));
 }
 
-const wordsOf = ([, , kind, detail]) => (kind.startsWith("sent:") ? detail : kind + " " + detail);
+const formatDetail = ([, , kind, detail]) => (kind.startsWith("sent:") ? detail : kind + " " + detail);
 
 function refresh() {
-  // Whoever searches, searches the whole run.
+  // A filter searches the whole run, not only the visible range.
   const visible = filter.value === "" ? shown.filter((at) => isInView(events[at][0])) : shown;
   const center = Math.max(0, visible.findLastIndex((at) => at <= now));
   list.replaceChildren(...visible.slice(Math.max(0, center - 250), center + 500).map((at) => {
     const [time, node, , , group] = events[at];
     const item = make("li", { className: (at === now ? "now " : "") + (at === violationAt || at === culprit ? "bad" : ""), onclick: () => go(at) });
-    item.append(...[["time", time.toFixed(3)], ["b", node], ["span", wordsOf(events[at])]].map(([tag, textContent]) => make(tag, { textContent })));
+    item.append(...[["time", time.toFixed(3)], ["b", node], ["span", formatDetail(events[at])]].map(([tag, textContent]) => make(tag, { textContent })));
     item.style.borderColor = "var(--" + tints[group] + ")";
     return item;
   }));
@@ -67,7 +67,7 @@ function go(at) {
   refresh();
 }
 
-// Goes to an event, whatever has hidden it.
+// Selects an event, clearing any filter that hides it.
 function reveal(at) {
   const group = events[at][4];
   if (!isShown[at]) filter.value = "";
@@ -90,7 +90,7 @@ function zoom(factor, around = now >= 0 && isInView(events[now][0]) ? events[now
 
 function all() { [from, to] = [0, Math.max(end * 1.01, 1)]; refresh(); }
 
-// Shows all of the call that is to blame, and about as many messages before the violation as can be read.
+// Shows the whole offending call and about 40 messages before the violation.
 function toViolation() {
   if (violationAt < 0) return;
   const time = events[violationAt][0];
@@ -101,7 +101,7 @@ function toViolation() {
   reveal(violationAt);
 }
 
-// The event whose dot, bar or arrow is under the pointer, if any.
+// Returns the event whose dot, bar or arrow is under the pointer, if any.
 function pointedAt({ offsetX, offsetY }) {
   let best, least = 8;
   for (const [at, x1, y1, x2, y2] of targets) {
@@ -113,13 +113,13 @@ function pointedAt({ offsetX, offsetY }) {
   return best;
 }
 
-const shareOf = ({ offsetX }) => (offsetX - margin) / (wide - margin);
-canvas.onwheel = (event) => { event.preventDefault(); zoom(event.deltaY > 0 ? 1.25 : 0.8, from + shareOf(event) * (to - from)); };
+const pointerFraction = ({ offsetX }) => (offsetX - margin) / (wide - margin);
+canvas.onwheel = (event) => { event.preventDefault(); zoom(event.deltaY > 0 ? 1.25 : 0.8, from + pointerFraction(event) * (to - from)); };
 canvas.onpointerdown = (event) => { drag = { px: event.offsetX, from, to, moved: false }; canvas.setPointerCapture(event.pointerId); };
 canvas.onpointermove = (event) => {
   if (drag === null) {
     const pointed = events[pointedAt(event)];
-    canvas.title = pointed === undefined ? "" : pointed[1] + " " + wordsOf(pointed);
+    canvas.title = pointed === undefined ? "" : pointed[1] + " " + formatDetail(pointed);
     return;
   }
   const shift = ((event.offsetX - drag.px) / (wide - margin)) * (drag.to - drag.from);
@@ -130,7 +130,7 @@ canvas.onpointermove = (event) => {
 canvas.onpointerup = (event) => {
   const clicked = drag !== null && !drag.moved, at = clicked ? pointedAt(event) : undefined;
   drag = null;
-  if (clicked && event.offsetY < overview) centerOn(shareOf(event) * end);
+  if (clicked && event.offsetY < overview) centerOn(pointerFraction(event) * end);
   if (at === undefined) refresh(); else go(at);
 };
 filter.oninput = () => { choose(); refresh(); };

@@ -1,11 +1,14 @@
-/** The half of the page's script that paints; it reads the state that the other half keeps. Plain JavaScript for browsers. */
-export const drawing: string = `
+/**
+ * The rendering half of the page's script, as plain browser JavaScript. Reads the state that
+ * `controlsScript` maintains.
+ */
+export const canvasScript: string = `
 const canvas = document.querySelector("canvas"), pen = canvas.getContext("2d");
 const margin = 58, overview = 22, axis = 42, row = 16, callRows = 6;
 const tints = { client: "message", fault: "fault", loss: "bad", process: "ink", role: "ink", vote: "candidate", append: "append", heartbeat: "faint",
   request: "request", snapshot: "snapshot", commit: "leader", log: "follower", operator: "message", audit: "faint", other: "faint", violation: "bad" };
 const roleTints = { leader: "leader", candidate: "candidate", preCandidate: "candidate", follower: "follower", paused: "fault" };
-// Of the picture that is being made: its size, its words, and what can be clicked as [event, x, y, x, y].
+// State of the current frame: size, labels, and click targets as [event, x1, y1, x2, y2].
 let wide = 0, high = 0, colors = {}, labels = [], targets = [];
 const color = (name) => (colors[name] ??= getComputedStyle(document.documentElement).getPropertyValue("--" + name).trim());
 const faultRows = () => Math.max(1, Math.min(5, periods.length));
@@ -23,7 +26,7 @@ function line(x1, y1, x2, y2, width = 1, dash = []) {
 }
 function cross(px, py) { line(px - 3, py - 3, px + 3, py + 3); line(px - 3, py + 3, px + 3, py - 3); }
 function dot(px, py, radius) { pen.beginPath(); pen.arc(px, py, radius, 0, 7); pen.fill(); }
-// Where there is no room for all, the lower rank is written. Each has some places to choose from.
+// Lower ranks win when space is short. Each label has a list of candidate positions.
 function label(rank, words, tint, ...places) { labels.push({ rank, words, tint, places }); }
 
 function draw() {
@@ -48,12 +51,12 @@ function drawAxis() {
   }
 }
 
-// Puts a bar into the first row that is free of bars and words, or else into the one whose bars end soonest.
+// Draws a bar in the first row without bars or labels, or else in the row that frees up first.
 function bar(rows, top, begin, finish, words) {
   const left = Math.max(margin, x(begin)), right = Math.max(left + 3, Math.min(wide, x(finish))), length = pen.measureText(words).width + 10;
   const free = rows.find((one) => Math.max(one.bars, one.words) <= left) ?? rows.reduce((a, b) => (b.bars < a.bars ? b : a));
   const start = right - left > 30 ? left + 4 : right + 3, middle = top + (rows.indexOf(free) + 0.5) * row;
-  // Words that would run over this bar would seem to be about it.
+  // Drop a label that would overlap this bar and appear to belong to it.
   if (free.words - 10 > left) free.places.length = 0;
   Object.assign(free, { bars: Math.max(free.bars, right + 2), words: start + length, places: [[start, middle]] });
   pen.fillRect(left, middle - 7, right - left, 14);
@@ -112,20 +115,20 @@ function drawCalls() {
   for (const [called, returned, node, what] of calls) {
     const [begin, client] = events[called], [finish, , kind] = events[returned] ?? [end];
     if (!(isShown[called] || isShown[returned]) || !isInView(begin, finish)) continue;
-    const isCulprit = returned >= 0 && returned === culprit, stands = isCulprit || called === now || (now >= 0 && returned === now);
+    const isCulprit = returned >= 0 && returned === culprit, isHighlighted = isCulprit || called === now || (now >= 0 && returned === now);
     const tint = isCulprit ? "bad" : { "call:ok": "message", "call:fail": "faint" }[kind] ?? "candidate";
-    const words = (stands ? client + ": " : "") + cut(what.replace(/[?] [(].*/s, kind === "call:fail" ? "failed" : "?"), 44) + (node === "" ? "" : " on " + node);
-    ink(tint, stands ? 0.5 : 0.3);
+    const words = (isHighlighted ? client + ": " : "") + cut(what.replace(/[?] [(].*/s, kind === "call:fail" ? "failed" : "?"), 44) + (node === "" ? "" : " on " + node);
+    ink(tint, isHighlighted ? 0.5 : 0.3);
     const { left, right, middle, places } = bar(rows, lanesBottom() + 4, begin, finish, words);
-    if (stands) label(-1, words, isCulprit ? "bad" : "message", ...places, [wide - pen.measureText(words).width - 4, middle]);
+    if (isHighlighted) label(-1, words, isCulprit ? "bad" : "message", ...places, [wide - pen.measureText(words).width - 4, middle]);
     else labels.push({ rank: 2, words, tint: "ink", places });
     targets.push([isShown[returned] ? returned : called, left, middle, right, middle]);
     ink(tint);
-    if (stands && node !== "") for (const time of [begin, finish]) line(x(time), middle - 7, x(time), y(node) + 7, 1, [4, 3]);
+    if (isHighlighted && node !== "") for (const time of [begin, finish]) line(x(time), middle - 7, x(time), y(node) + 7, 1, [4, 3]);
   }
 }
 
-// What is worth words beside its dot, and how much.
+// Events that get a caption next to their dot, as [pattern, replacement, rank].
 const captions = [[/^fault:(.*) .*/, "$1", 1], [/^node:restored /, "restored ", 1], [/^node:restore .*/, "starts", 2], [/^node:(truncate [^:]*).*/, "$1", 2],
   [/^raft:snapshot-available/, "snapshot", 5], [/^operator:ok /, "", 5], [/^raft:(commit|configuration)/, "$1", 6]];
 

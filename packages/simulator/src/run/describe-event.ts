@@ -1,12 +1,14 @@
 import type { NodeEvent } from "@octopii/core";
 
-/** What a node said, in a few words for people; null for what would only be noise. Beside the trace's hash. */
-export function detailOf(event: NodeEvent): string | null {
+/**
+ * Summarises a node event for the trace, or returns null to omit it. Not part of the trace hash.
+ */
+export function describeEvent(event: NodeEvent): string | null {
   switch (event.type) {
     case "restore":
       return `term ${event.hardState.currentTerm}, vote ${event.hardState.votedFor}, log to ${event.lastIndex}`;
     case "leader":
-      return event.leaderId === 0 ? "nobody" : `n${event.leaderId} in term ${event.term}`;
+      return event.leaderId === 0 ? "none" : `n${event.leaderId} in term ${event.term}`;
     case "campaign":
       return `${event.ballot} of term ${event.term} after a ${event.kind}`;
     case "vote":
@@ -21,7 +23,7 @@ export function detailOf(event: NodeEvent): string | null {
         : `${first.index} to ${last.index} of term ${last.term}`;
     }
     case "truncate":
-      return `from ${event.index}: term ${event.existingTerm} gives way to ${event.newTerm}`;
+      return `from ${event.index}: term ${event.existingTerm} replaced by ${event.newTerm}`;
     case "applied":
       return event.entries.length === 0
         ? null
@@ -34,8 +36,8 @@ export function detailOf(event: NodeEvent): string | null {
       return `${event.phase} to n${event.target}`;
     case "changeProposed":
       return `at ${event.index}`;
-    case "changeRefused":
-      return event.refusal;
+    case "changeRejected":
+      return event.rejection;
     case "stalled":
       return event.part;
     case "quorumLost":

@@ -3,25 +3,28 @@ import type { TraceRecord } from "@octopii/testing";
 import { show, type Target } from "../cluster/operations.js";
 import type { HistoryEvent } from "../linearizability/index.js";
 import type { Workload } from "../service/service.js";
-import { messageDetail } from "./message-detail.js";
+import { describeMessage } from "./describe-message.js";
 
-/** A line of a run's trace. */
+/** One record of a run's trace. */
 export interface RunRecord extends TraceRecord {
-  /** The other end of a message; the node that a client has asked, or was answered by. */
+  /** The other end of a message, or the node that handled a client call. */
   readonly peer?: string;
-  /** The place in the clients' history: what "called 20, returned 21" speaks of. */
+  /** The position in the client history, as in "called 20, returned 21". */
   readonly index?: number;
 }
 
-/** So much of an operation is told, in characters. */
-const maxTold = 200;
+/** Maximum number of characters shown of an operation. */
+const maxShown = 200;
 
-/** Adds to a trace what people need and its hash does not. Only a run that is traced has one, and it does nothing but look on. */
-export class Narrator<Input, Output> {
+/**
+ * Adds Raft messages and client calls to the trace, outside its hash. Exists only in traced runs
+ * and does not affect them.
+ */
+export class Tracer<Input, Output> {
   readonly #sink: (record: RunRecord) => void;
   readonly #now: () => number;
   readonly #model: Workload<Input, Output>["model"];
-  /** The last packet that has reached a client's machine. */
+  /** The last packet that reached a client's machine. */
   #arrival: TraceRecord | null = null;
 
   constructor(
@@ -34,8 +37,8 @@ export class Narrator<Input, Output> {
     this.#model = model;
   }
 
-  /** Passes on what the world records. */
-  readonly hear = (record: TraceRecord): void => {
+  /** Forwards a record of the simulated world. */
+  readonly forward = (record: TraceRecord): void => {
     if (record.kind === "net:arrival" && !/^n\d/.test(record.node)) this.#arrival = record;
     this.#sink(record);
   };
@@ -43,27 +46,27 @@ export class Narrator<Input, Output> {
   readonly message = (direction: "sent" | "received", message: Message): void => {
     const [node, peer] =
       direction === "sent" ? [message.from, message.to] : [message.to, message.from];
-    this.tell(`n${node}`, `${direction}:${message.type}`, messageDetail(message), {
+    this.emit(`n${node}`, `${direction}:${message.type}`, describeMessage(message), {
       peer: `n${peer}`,
     });
   };
 
-  /** A client has called, or was answered. */
+  /** Traces a client's invocation or completion. */
   readonly call = (event: HistoryEvent<Input, Output>, target: Target | null): void => {
     const { process, type, index } = event;
-    // A remote client chooses by itself whom it asks: an answer is from whoever sent the packet that has just come.
+    // A remote client picks its own node, so attribute the response to the last packet's sender.
     const sender =
       type === "ok" && this.#arrival?.time === this.#now()
         ? String(this.#arrival.detail)
         : undefined;
     const peer = target?.member?.host ?? sender;
-    this.tell(`client${process}`, `call:${type}`, this.#describe(event), {
+    this.emit(`client${process}`, `call:${type}`, this.#describe(event), {
       index,
       ...(peer !== undefined && { peer }),
     });
   };
 
-  tell(
+  emit(
     node: string,
     kind: string,
     detail: string | number,
@@ -78,13 +81,13 @@ export class Narrator<Input, Output> {
         this.#model?.describe?.(input, output) ??
         `${show(input)} -> ${type === "ok" ? show(output) : "?"}`;
       const what =
-        whole.length > maxTold
-          ? `${whole.slice(0, maxTold / 2)}…${whole.slice(-maxTold / 2)}`
+        whole.length > maxShown
+          ? `${whole.slice(0, maxShown / 2)}…${whole.slice(-maxShown / 2)}`
           : whole;
       return error === undefined ? what : `${what} (${error})`;
     } catch (thrown) {
-      // Thrown on, it would make a run that is traced differ from one that is not.
-      return `cannot be shown: ${String(thrown)}`;
+      // Rethrowing would make traced and untraced runs differ.
+      return `cannot be formatted: ${String(thrown)}`;
     }
   }
 }

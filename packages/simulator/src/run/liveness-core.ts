@@ -3,38 +3,39 @@ import type { Fleet } from "../cluster/fleet.js";
 import type { SimulatedMember } from "../cluster/simulated-member.js";
 import type { RaftOracle } from "../oracles/raft-oracle.js";
 
-/** Members that must get along alone. */
-export interface Core {
+/** A subset of the members that contains a quorum and must make progress without the others. */
+export interface LivenessCore {
   readonly members: readonly SimulatedMember[];
-  /** Whether it needs every one of its voters. */
+  /** Whether it has exactly a quorum of voters. */
   readonly isMinimal: boolean;
   /**
-   * The one of them that the others still reach, if there is one. Any of those may lead then, unheard by the rest of the core: so it is the
-   * bridge alone that must keep up and serve.
+   * The only core member that the other nodes can still reach, if any. An outside node may then
+   * lead without reaching the rest of the core, so only the bridge must catch up and serve.
    */
   readonly bridge: SimulatedMember | null;
-  /** Keeps all others out. @returns what ends that. */
-  seclude(): () => void;
+  /** Cuts off all other nodes. @returns a function that undoes it. */
+  isolate(): () => void;
 }
 
-/** How a member is kept out. */
-type Absence = "dead" | "paused" | "isolate" | "deaf" | "mute";
+/** How a member is kept out of the core. */
+type Absence = "dead" | "paused" | "isolate" | "dropInbound" | "dropOutbound";
 
 /**
- * Draws a core: a quorum of the voters, and sometimes more. All others stay as the faults have left them at this moment, dead, paused or cut
- * off; who is well is broken too. Source: VOPR's liveness phase. Null where there is nobody to keep out.
+ * Draws a core with at least a quorum of the voters. Other nodes stay dead, paused or partitioned
+ * as the faults left them, and healthy ones get a new fault. Returns null if no node can be
+ * excluded. Source: the liveness phase of TigerBeetle's VOPR.
  */
 export function drawCore(
   world: World,
   fleet: Fleet,
   oracle: RaftOracle,
   random: SeededRandom,
-): Core | null {
+): LivenessCore | null {
   const { voters, learners, votersOutgoing } = oracle.configuration.configuration;
   const sound = (ids: readonly number[]): SimulatedMember[] =>
     ids
       .flatMap((id) => fleet.find(id) ?? [])
-      .filter(({ outOfService }) => outOfService !== "damaged");
+      .filter(({ outOfService }) => outOfService !== "dataLost");
   const quorum = Math.floor(voters.length / 2) + 1;
   const candidates = random.shuffle(sound(voters));
   if (votersOutgoing.length > 0 || candidates.length < quorum) return null;
@@ -49,34 +50,34 @@ export function drawCore(
   const others = fleet.members.filter((member) => !members.includes(member));
   if (others.length === 0) return null;
   const isMinimal = chosen.length === quorum;
-  const isAnybodyThere = others.some(({ isUp, process }) => isUp && process.state === "running");
-  if (isAnybodyThere && chosen.length > 1 && random.chance(1, 5)) {
+  const isAnyOtherRunning = others.some(({ isUp, process }) => isUp && process.state === "running");
+  if (isAnyOtherRunning && chosen.length > 1 && random.chance(1, 5)) {
     const bridge = random.pick(chosen);
     const near = members.filter((member) => member !== bridge);
-    return { members, isMinimal, bridge, seclude: () => part(world, near, others) };
+    return { members, isMinimal, bridge, isolate: () => part(world, near, others) };
   }
-  const hows: Absence[] = ["dead", "isolate", "deaf", "mute", "paused"];
+  const absenceKinds: Absence[] = ["dead", "isolate", "dropInbound", "dropOutbound", "paused"];
   const absences = others.map((member) => ({
     member,
-    how: absenceOf(world, member, members) ?? random.pick(hows),
+    how: findAbsence(world, member, members) ?? random.pick(absenceKinds),
   }));
-  const seclude = (): (() => void) => {
+  const isolate = (): (() => void) => {
     const releases = absences.map(({ member, how }) => keepOut(world, member, how));
     return () => {
       for (const release of releases) release();
     };
   };
-  return { members, isMinimal, bridge: null, seclude };
+  return { members, isMinimal, bridge: null, isolate };
 }
 
-/** @returns what joins them again. */
+/** Partitions the sides. @returns a function that heals the partition. */
 function part({ network }: World, ...sides: readonly (readonly SimulatedMember[])[]): () => void {
   const fault = network.partition(...sides.map((side) => side.map(({ host }) => host)));
   return () => fault.heal();
 }
 
-/** What keeps a member from the core already; null for nothing. */
-function absenceOf(
+/** Returns the fault that already separates a member from the core, or null. */
+function findAbsence(
   { network }: World,
   { isUp, process, host }: SimulatedMember,
   core: readonly SimulatedMember[],
@@ -88,11 +89,11 @@ function absenceOf(
     : "isolate";
 }
 
-/** @returns what lets it in again. */
+/** Keeps a member out of the core. @returns a function that undoes it. */
 export function keepOut(world: World, member: SimulatedMember, how: Absence): () => void {
   if (how === "dead") {
     member.kill();
-    // A fault that killed it before may yet have somebody start it again.
+    // Block restarts that earlier faults have scheduled.
     const service = member.outOfService;
     member.outOfService ??= "held";
     return () => {
@@ -109,7 +110,7 @@ export function keepOut(world: World, member: SimulatedMember, how: Absence): ()
   }
   const fault = world.network.isolate(
     member.host,
-    how === "deaf" ? "in" : how === "mute" ? "out" : "both",
+    how === "dropInbound" ? "in" : how === "dropOutbound" ? "out" : "both",
   );
   return () => fault.heal();
 }

@@ -1,5 +1,5 @@
-/** JSON for people, also of what JSON has no form for. */
-export function textOf(value: unknown): string {
+/** Formats a value as JSON for messages, including bigints, maps and sets. */
+export function formatValue(value: unknown): string {
   return JSON.stringify(value, (_, part: unknown) => plain(part)) ?? String(value);
 }
 

@@ -1,21 +1,21 @@
 import type { AppendEntries, Message } from "@octopii/raft";
 
-/** A message in a few words; what stands before the first comma is enough for a label. */
-export const messageDetail = (message: Message): string =>
-  `${wordsOf(message)}, term ${message.term}`;
+/** Summarises a Raft message. The viewer uses the text before the first comma as a label. */
+export const describeMessage = (message: Message): string =>
+  `${formatDetail(message)}, term ${message.term}`;
 
-function wordsOf(message: Message): string {
+function formatDetail(message: Message): string {
   switch (message.type) {
     case "AppendEntries":
-      return `append ${rangeOf(message)}, after ${message.prevLogIndex} of term ${message.prevLogTerm}, commit ${message.leaderCommit}`;
+      return `append ${formatRange(message)}, after ${message.prevLogIndex} of term ${message.prevLogTerm}, commit ${message.leaderCommit}`;
     case "AppendEntriesResponse":
       return message.rejected
-        ? `refuses ${message.index}, try ${message.hintIndex}`
-        : `has ${message.index}`;
+        ? `rejects ${message.index}, try ${message.hintIndex}`
+        : `ack ${message.index}`;
     case "Heartbeat":
       return `heartbeat, commit ${message.commitIndex}, round ${message.readRound}`;
     case "HeartbeatResponse":
-      return `alive, round ${message.readRound}`;
+      return `heartbeat ack, round ${message.readRound}`;
     case "RequestVote":
       return `vote?, log to ${message.lastLogIndex} of term ${message.lastLogTerm}`;
     case "PreVote":
@@ -29,11 +29,11 @@ function wordsOf(message: Message): string {
     case "ReadIndex":
       return `read?, request ${message.requestId}`;
     case "ReadIndexResponse":
-      return `${message.refusal ?? `read at ${message.index}`}, request ${message.requestId}`;
+      return `${message.rejection ?? `read at ${message.index}`}, request ${message.requestId}`;
     case "ForwardProposals":
       return `propose ×${message.commands.length}, request ${message.requestId}`;
     case "ForwardProposalsResponse":
-      return `${message.refusal ?? `proposed at ${message.firstIndex}`}, request ${message.requestId}`;
+      return `${message.rejection ?? `proposed at ${message.firstIndex}`}, request ${message.requestId}`;
     default:
       return message.type;
   }
@@ -41,7 +41,7 @@ function wordsOf(message: Message): string {
 
 const yesOrNo = (granted: boolean): string => (granted ? "yes" : "no");
 
-function rangeOf({ prevLogIndex, entries: { length } }: AppendEntries): string {
-  if (length === 0) return "nothing";
+function formatRange({ prevLogIndex, entries: { length } }: AppendEntries): string {
+  if (length === 0) return "empty";
   return length === 1 ? String(prevLogIndex + 1) : `${prevLogIndex + 1}–${prevLogIndex + length}`;
 }

@@ -8,10 +8,11 @@ import { isQuorum } from "./quorum.js";
 import { OracleViolation } from "./violation.js";
 
 /**
- * A process begins with what its disk has kept: entries that others, or it itself, made known before, and all that the group counted on.
- * @param replicas - the others as they are, and this one as it was.
+ * Checks the state that a node recovered from disk, and returns its new observed state. The log may
+ * contain only entries that were appended before, and must contain those that the group relies on.
+ * @param replicas - the current state of the other nodes, and this node's state before the restart.
  */
-export function wakeUp(
+export function checkRestart(
   id: NodeId,
   { hardState, lastIndex, terms }: TraceEvent & { readonly type: "restore" },
   replicas: ReadonlyMap<NodeId, ObservedReplica>,
@@ -20,10 +21,10 @@ export function wakeUp(
 ): ObservedReplica {
   const log = readLog(id, lastIndex, terms, history);
   const before = replicas.get(id);
-  if (before !== undefined) elections.wokeUp(before, hardState.currentTerm, hardState.votedFor);
+  if (before !== undefined) elections.restarted(before, hardState.currentTerm, hardState.votedFor);
   checkKept(id, log, replicas, history);
   checkCommitIndex(id, hardState, log, history);
-  const { founding } = history.configurations;
+  const { initial } = history.configurations;
   return {
     id,
     log,
@@ -33,14 +34,20 @@ export function wakeUp(
     commitIndex: Math.max(log.base, hardState.commitIndex),
     appliedIndex: 0,
     snapshotIndex: 0,
-    // Whoever joined later knows of nobody until it has applied the founding.
-    taken: founding.configuration.voters.includes(id)
-      ? founding
-      : { index: 0, configuration: nobody },
+    // A node that joined later knows no members until it applies the bootstrap entry.
+    active: initial.configuration.voters.includes(id)
+      ? initial
+      : { index: 0, configuration: emptyConfiguration },
   };
 }
 
-const nobody = { voters: [], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false };
+const emptyConfiguration = {
+  voters: [],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
+  autoLeave: false,
+};
 
 function readLog(
   id: NodeId,
@@ -53,23 +60,26 @@ function readLog(
   for (let index = compactedIndex + 1, run = 0; index <= lastIndex; index++) {
     while ((runs[run + 1]?.firstIndex ?? Number.POSITIVE_INFINITY) <= index) run++;
     const { term } = runs[run] as TermRun;
-    const hash = history.hashOf(index, term);
+    const hash = history.getHash(index, term);
     if (hash === undefined)
       throw new OracleViolation(
-        "phantom",
-        `node ${id} woke up with entry ${index} of term ${term}, which nobody ever appended`,
+        "phantom entry",
+        `node ${id} restarted with entry ${index} of term ${term}, which no node appended`,
       );
     if (!history.follows(hash, log.hashAt(index - 1) as number))
       throw new OracleViolation(
-        "phantom",
-        `node ${id} woke up with entry ${index} of term ${term} behind another than it was written behind`,
+        "phantom entry",
+        `node ${id} restarted with entry ${index} of term ${term} after the wrong predecessor`,
       );
     log.append(term, hash);
   }
   return log;
 }
 
-/** What was committed is still held by a quorum of those with whom it was committed: otherwise somebody promised what was not on its disk. */
+/**
+ * Checks that the quorum that committed the latest entry still holds it. Otherwise a node
+ * acknowledged an entry that was not on its disk.
+ */
 function checkKept(
   id: NodeId,
   log: ObservedLog,
@@ -85,7 +95,7 @@ function checkKept(
   if (holds(id) || isQuorum(configuration, holds)) return;
   throw new OracleViolation(
     "durability",
-    `node ${id} woke up without entry ${index}, which was committed with its help`,
+    `node ${id} restarted without entry ${index}, whose commit depended on its acknowledgement`,
   );
 }
 
@@ -100,6 +110,6 @@ function checkCommitIndex(
   if (hash === undefined || !log.holds(commitIndex, hash))
     throw new OracleViolation(
       "commit",
-      `node ${id} woke up with commit index ${commitIndex}, and its log does not hold that committed entry`,
+      `node ${id} restarted with commit index ${commitIndex}, but its log lacks that committed entry`,
     );
 }

@@ -1,0 +1,143 @@
+import type { Node, NodeEvent } from "@octopii/core";
+import type { SimulatedProcess, World } from "@octopii/testing";
+import { getHost, type SimulatedMember } from "../cluster/simulated-member.js";
+import type { ClusterPlan } from "../plan/plan.js";
+import { getCauseCodes, isInjectedDiskError } from "./expected-errors.js";
+
+/** How long a checked node may run during the fault phase. */
+const maxRunMs = 1_500;
+/** How long it keeps running after a verdict, so that clients can reach it. */
+const lingerMs = 200;
+
+/** A coverage mark if the node behaved correctly, a message if it did not, or null if undecided. */
+export type Verdict = { readonly mark: string } | { readonly wrong: string } | null;
+
+/** Starts a node on a disk that lacks acknowledged data, and specifies how it must behave. */
+export interface BadDiskCheck {
+  readonly member: SimulatedMember;
+  /** Describes the disk in messages. */
+  readonly what: string;
+  /** Whether it runs on a new machine, alongside the member's own node. */
+  readonly isDuplicate?: boolean;
+  /**
+   * The members that must detect the problem. The node is partitioned from all other members, for
+   * which there is no guarantee. Clients can always reach it.
+   */
+  peers(): readonly SimulatedMember[];
+  /** Whether a verdict is required on a healed cluster. Default: true. */
+  requiresVerdict?(peers: readonly SimulatedMember[]): boolean;
+  /** Called while the machine is off, just before the node starts. */
+  prepare?(): void;
+  started(node: Node): Verdict;
+  /** Called if the node failed to start or stopped. */
+  failed(error: unknown): Verdict;
+}
+
+/** One execution of a {@link BadDiskCheck}. */
+export interface BadDiskRun {
+  isOver(): boolean;
+  end(): void;
+}
+
+/** The part of `FaultContext` that the checks need. */
+interface CheckContext {
+  readonly world: World;
+  readonly plan: ClusterPlan;
+  undo(durationMs: number, work: () => void): void;
+  later(afterMs: number, work: () => void): void;
+  violate(oracle: string, message: string): void;
+}
+
+/**
+ * Runs nodes on wiped, corrupt and stale disks. A check that other faults interrupt is repeated on
+ * the healed cluster.
+ */
+export class BadDiskChecks {
+  /** Checks without a verdict. */
+  readonly open: Set<BadDiskCheck> = new Set();
+  readonly #context: () => CheckContext;
+  readonly #mark: (name: string) => void;
+  readonly #duplicateHosts: string[] = [];
+
+  constructor(context: () => CheckContext, mark: (name: string) => void) {
+    this.#context = context;
+    this.#mark = mark;
+  }
+
+  schedule(check: BadDiskCheck, afterMs: number): void {
+    const context = this.#context();
+    if (check.isDuplicate !== true) this.open.add(check);
+    context.later(afterMs, () => context.undo(maxRunMs, this.run(check).end));
+  }
+
+  run(check: BadDiskCheck): BadDiskRun {
+    const context = this.#context();
+    const { member, isDuplicate = false } = check;
+    const host = isDuplicate
+      ? `${member.host}-double${this.#duplicateHosts.length + 1}`
+      : member.host;
+    if (isDuplicate) this.#duplicateHosts.push(host);
+    else member.crash();
+    check.prepare?.();
+    const peers = check.peers();
+    const fence = context.world.network.partition([host], this.#getOtherHosts(host, peers));
+    let isEnded = false;
+    const end = (): void => {
+      if (isEnded) return;
+      isEnded = true;
+      (isDuplicate ? process : member).crash();
+      fence.heal();
+    };
+    const record = (verdict: Verdict): void => {
+      if (this.#record(check, process, verdict)) context.later(lingerMs, end);
+    };
+    const failed = (error: unknown): void => {
+      if (isInjectedDiskError(member, getCauseCodes(error))) context.undo(0, end);
+      else record(check.failed(error));
+    };
+    const { node, process } = member.createImpostor(host, (event) => {
+      if (event.type === "stopped" || event.type === "halted") failed(event.error);
+      else if (isParticipating(event)) record({ wrong: `participated in Raft (${event.type})` });
+    });
+    node.start().then(() => record(check.started(node)), failed);
+    return {
+      end,
+      isOver: () =>
+        !this.open.has(check) ||
+        process.state === "dead" ||
+        check.requiresVerdict?.(peers) === false,
+    };
+  }
+
+  /** @returns whether there is a verdict. */
+  #record(check: BadDiskCheck, process: SimulatedProcess, verdict: Verdict): boolean {
+    if (verdict === null || process.state === "dead") return false;
+    this.open.delete(check);
+    if ("mark" in verdict) this.#mark(verdict.mark);
+    else
+      this.#context().violate(
+        "lost disk",
+        `node ${check.member.id} on ${check.what} ${verdict.wrong}`,
+      );
+    return true;
+  }
+
+  /**
+   * Returns the hosts to partition from `host`. Includes machines that do not exist yet: the spares
+   * and one replacement for each initial member.
+   */
+  #getOtherHosts(host: string, peers: readonly SimulatedMember[]): string[] {
+    const { nodes, spares } = this.#context().plan;
+    const machines = Array.from({ length: 2 * nodes + spares }, (_, at) => getHost(at + 1));
+    return [...machines, ...this.#duplicateHosts].filter(
+      (other) => other !== host && !peers.some((peer) => peer.host === other),
+    );
+  }
+}
+
+function isParticipating(event: NodeEvent): boolean {
+  return (
+    event.type === "append" ||
+    ((event.type === "role" || event.type === "leader") && event.leaderId !== 0)
+  );
+}

@@ -1,0 +1,46 @@
+import type { SimulatedMember } from "../cluster/simulated-member.js";
+
+/**
+ * Tracks the members whose logs are lost or corrupt. It limits them to a minority of the initial
+ * members, so that a quorum of disks stays intact. Source: TigerBeetle's fault atlas.
+ */
+export class FaultAtlas {
+  readonly #initialSize: number;
+  readonly #lost = new Set<number>();
+
+  /** @param initialSize - the number of initial members, whose IDs start at 1. */
+  constructor(initialSize: number) {
+    this.#initialSize = initialSize;
+  }
+
+  get lost(): ReadonlySet<number> {
+    return this.#lost;
+  }
+
+  has({ id }: SimulatedMember): boolean {
+    return this.#lost.has(id);
+  }
+
+  /**
+   * Whether the cluster can afford to lose this member's data. Members that are out of service are
+   * excluded, because a check may be watching their disk for changes.
+   */
+  mayLoseData(member: SimulatedMember): boolean {
+    const most = Math.floor((this.#initialSize - 1) / 2);
+    return (
+      member.id <= this.#initialSize &&
+      member.outOfService === null &&
+      !this.has(member) &&
+      this.#lost.size < most
+    );
+  }
+
+  /**
+   * Permanently marks a member's data as lost. Its current node may keep running. Any later start
+   * on this disk is a `BadDiskCheck`.
+   */
+  markLost(member: SimulatedMember): void {
+    this.#lost.add(member.id);
+    member.outOfService ??= "dataLost";
+  }
+}

@@ -1,0 +1,167 @@
+import type { NodeEvent, StateMachine } from "@octopii/core";
+import type { TraceRecord, World } from "@octopii/testing";
+import type { Clients } from "../cluster/clients.js";
+import type { Fleet } from "../cluster/fleet.js";
+import type { Shipments } from "../cluster/shipments.js";
+import type { MemberObserver } from "../cluster/simulated-member.js";
+import { isExpectedError } from "../nemesis/expected-errors.js";
+import type { Nemesis } from "../nemesis/nemesis.js";
+import type { RaftOracle } from "../oracles/raft-oracle.js";
+import { SnapshotContents } from "../oracles/snapshot-contents.js";
+import { StateDigests } from "../oracles/state-digests.js";
+import { getStack, OracleViolation } from "../oracles/violation.js";
+import type { WriteLedger } from "../oracles/write-ledger.js";
+import type { ServiceGuard } from "../service/service-guard.js";
+import { describeEvent } from "./describe-event.js";
+import type { Marks } from "./marks.js";
+
+/** The dependencies of {@link createMemberObserver}. */
+export interface ObserverDependencies {
+  readonly world: World;
+  readonly oracle: RaftOracle;
+  readonly ledger: WriteLedger;
+  readonly marks: Marks;
+  readonly guard: ServiceGuard | undefined;
+  /** Null if states are not compared. */
+  readonly digest: ((machine: StateMachine) => string) | null;
+  /** Whether equal states give equal snapshots. */
+  readonly comparesSnapshots: boolean;
+  /** Getters, because the fleet is constructed with the observer and so does not exist yet. */
+  readonly fleet: () => Fleet;
+  readonly nemesis: () => Nemesis;
+  readonly clients: () => Pick<Clients<unknown, unknown>, "observe">;
+  readonly shipments: () => Shipments;
+  readonly record: (violation: OracleViolation) => void;
+  readonly onTrace: ((record: TraceRecord) => void) | null;
+}
+
+/**
+ * Creates the observer that passes node events to the oracles, marks, trace, nemesis and clients.
+ */
+export function createMemberObserver(deps: ObserverDependencies): MemberObserver {
+  const { oracle, ledger, marks, fleet, nemesis, record } = deps;
+  const digests = new StateDigests();
+  const snapshots = new SnapshotContents();
+  const withDigest = (id: number, use: (state: string) => void): void => {
+    const machine = fleet().find(id)?.stateMachine;
+    if (deps.digest !== null && machine !== undefined) use(deps.digest(machine));
+  };
+  const checkEvent = (id: number, event: NodeEvent): void => {
+    oracle.observe(id, event);
+    marks.observe(event);
+    updateLedger(ledger, id, event);
+    if (event.type === "restored")
+      withDigest(id, (state) => digests.restored(id, event.snapshot.index, state));
+    if (deps.comparesSnapshots) compareSnapshot(snapshots, fleet(), id, event);
+    if (event.type === "applied" && event.entries.some((entry) => ledger.isRepetition(entry)))
+      marks.sometimes("commands resent");
+  };
+  return {
+    guarded: (id, machine) => deps.guard?.machine(id, machine) ?? machine,
+    applied: (id, command, index) =>
+      runCheck(deps, () => {
+        ledger.applied(id, command, index);
+        withDigest(id, (state) => digests.applied(id, index, state));
+      }),
+    event: (id, event) => {
+      if (event.type === "stopped") return handleFailure(deps, id, event.error, "stop");
+      if (event.type === "halted") {
+        const message = `node ${id} halted at entry ${event.index}: ${describe(event.error)}`;
+        return record(new OracleViolation("stop", message));
+      }
+      runCheck(deps, () => checkEvent(id, event));
+      traceEvent(deps, id, event);
+      nemesis().observe(id, event);
+      deps.clients().observe(id, event);
+    },
+    sent: (message) => runCheck(deps, () => oracle.sent(message)),
+    started: (id, { appliedIndex }) =>
+      runCheck(deps, () => {
+        oracle.started(id, appliedIndex);
+        if (appliedIndex === 0) return;
+        ledger.restored(id, appliedIndex);
+        withDigest(id, (state) => digests.restored(id, appliedIndex, state));
+      }),
+    startFailed: (id, error) => handleFailure(deps, id, error, "start"),
+    closeFailed: (id, error) => {
+      const member = fleet().find(id);
+      if (member === undefined || !isExpectedError(member, error))
+        record(new OracleViolation("close", `node ${id} failed to close: ${describe(error)}`));
+      else nemesis().scheduleRestart(member);
+    },
+    offered: (id, offer) => deps.shipments().receive(id, offer),
+  };
+}
+
+/** Records anything that `check` throws, so that it does not propagate into the node. */
+function runCheck({ record }: ObserverDependencies, check: () => void): void {
+  try {
+    check();
+  } catch (error) {
+    record(
+      error instanceof OracleViolation ? error : new OracleViolation("error", getStack(error)),
+    );
+  }
+}
+
+/**
+ * Restarts a node that stopped or failed to start if a disk fault explains it, or fails the run.
+ */
+function handleFailure(
+  deps: ObserverDependencies,
+  id: number,
+  error: unknown,
+  phase: "start" | "stop",
+): void {
+  deps.onTrace?.({
+    time: deps.world.now(),
+    node: `n${id}`,
+    kind: "member:stopped",
+    detail: describe(error),
+  });
+  const member = deps.fleet().find(id);
+  if (member === undefined || !isExpectedError(member, error))
+    return deps.record(new OracleViolation(phase, `node ${id}: ${describe(error)}`));
+  deps.marks.sometimes(
+    phase === "stop" ? "disk fault stopped a node" : "disk fault prevented a start",
+  );
+  deps.nemesis().scheduleRestart(member);
+}
+
+function compareSnapshot(
+  snapshots: SnapshotContents,
+  fleet: Fleet,
+  id: number,
+  event: NodeEvent,
+): void {
+  if (event.type !== "snapshot") return;
+  if (event.phase !== "available" && event.phase !== "restored") return;
+  const { index } = event.snapshot;
+  const content = fleet.find(id)?.readSnapshotFile(index) ?? null;
+  if (content !== null) snapshots.written(id, index, content);
+}
+
+function updateLedger(ledger: WriteLedger, id: number, event: NodeEvent): void {
+  if (event.type === "restore") ledger.started(id);
+  if (event.type === "restored") ledger.restored(id, event.snapshot.index);
+}
+
+function traceEvent({ world, onTrace }: ObserverDependencies, id: number, event: NodeEvent): void {
+  const node = `n${id}`;
+  if (event.type === "role") world.note(node, `raft:${event.role}`, event.term);
+  else if (event.type === "commit" || event.type === "configuration" || event.type === "compact")
+    world.note(node, `raft:${event.type}`, event.index);
+  else if (event.type === "snapshot")
+    world.note(node, `raft:snapshot-${event.phase}`, event.snapshot.index);
+  else if (onTrace !== null) {
+    const detail = describeEvent(event);
+    if (detail !== null) onTrace({ time: world.now(), node, kind: `node:${event.type}`, detail });
+  }
+}
+
+function describe(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause === undefined
+    ? String(error)
+    : `${String(error)}; caused by: ${describe(error.cause)}`;
+}

@@ -1,0 +1,341 @@
+import type { StateMachine } from "@octopii/core";
+import { membersOf } from "@octopii/raft";
+import type { World } from "@octopii/testing";
+import type { Clients } from "../cluster/clients.js";
+import type { Fleet } from "../cluster/fleet.js";
+import type { ServiceProbe } from "../cluster/service-probe.js";
+import type { Shipments } from "../cluster/shipments.js";
+import type { SimulatedMember } from "../cluster/simulated-member.js";
+import { isExpectedError } from "../nemesis/expected-errors.js";
+import type { Nemesis } from "../nemesis/nemesis.js";
+import type { RaftOracle } from "../oracles/raft-oracle.js";
+import { OracleViolation } from "../oracles/violation.js";
+import type { WriteLedger } from "../oracles/write-ledger.js";
+import type { ClusterPlan } from "../plan/plan.js";
+import { checkBitRot } from "./check-bit-rot.js";
+import { ensureRunning, finalMembers, hasConverged } from "./convergence.js";
+import { drawCore, type LivenessCore } from "./liveness-core.js";
+import type { Marks } from "./marks.js";
+import { readStoredLog, type StoredLog } from "./stored-logs.js";
+
+/** Virtual time allowed for a healed cluster to converge, and again for it to serve clients. */
+const convergenceLimitMs = 60_000;
+/** The same limit in election timeouts. The longer of the two applies. */
+const convergenceLimitTimeouts = 30;
+/** Longer than any client waits for one operation. */
+const operationLimitMs = 6_000;
+/** Virtual time within which every node must be closed. */
+const closeLimitMs = 20_000;
+/** Convergence is expensive to check, so it is checked only at this interval. */
+const eventsBetweenChecks = 32;
+/**
+ * An idle node has a few pending timers, transfers and messages per peer. More indicates a leak.
+ */
+const maxPending = 200;
+/** Packets lost before healing stay pending for up to two seconds, until they are retransmitted. */
+const drainMs = 2_500;
+/**
+ * Open files allowed besides the segments: snapshots, the lock and temporary files. More indicates
+ * a leak.
+ */
+const maxOpenFiles = 32;
+
+/** The dependencies of the {@link RecoveryPhase}. */
+export interface RecoveryDependencies {
+  readonly world: World;
+  readonly plan: ClusterPlan;
+  readonly fleet: Fleet;
+  readonly oracle: RaftOracle;
+  readonly nemesis: Nemesis;
+  readonly clients: Pick<Clients<unknown, unknown>, "close" | "finish" | "isDone">;
+  readonly probe: Pick<
+    ServiceProbe<unknown, unknown>,
+    "start" | "stop" | "isServed" | "pendingSummary"
+  >;
+  readonly shipments: Shipments;
+  readonly ledger: WriteLedger;
+  readonly marks: Marks;
+  readonly digest: ((machine: StateMachine) => string) | null;
+  /**
+   * Waits for `goal`, which `what` names in the failure message.
+   * @throws {OracleViolation} `liveness` on timeout, or the first violation that occurs meanwhile.
+   */
+  until(what: string | (() => string), goal: () => boolean, withinMs: number): Promise<void>;
+}
+
+/**
+ * The checks that follow the fault phase (Jepsen's "final" phase):
+ *
+ * 1. A core of nodes must make progress without the others.
+ * 2. All nodes that still have their logs are healed. They must converge, serve clients and hold
+ *    every acknowledged write.
+ * 3. Every node must close, and its log files must match what it reported.
+ */
+export class RecoveryPhase {
+  readonly #deps: RecoveryDependencies;
+  readonly #limitMs: number;
+  /** Members that closed cleanly, so their logs must be complete. */
+  readonly #closed = new Set<SimulatedMember>();
+
+  constructor(deps: RecoveryDependencies) {
+    this.#deps = deps;
+    const { tickMs = 0, electionTicks = 0 } = deps.plan.tuning;
+    const timeoutMs = tickMs * (2 * electionTicks + Math.max(...deps.plan.electionDelays));
+    this.#limitMs = Math.max(convergenceLimitMs, convergenceLimitTimeouts * timeoutMs);
+  }
+
+  async run(): Promise<void> {
+    const { nemesis, fleet, oracle, plan } = this.#deps;
+    const core = oracle.isSettled ? this.#drawCore("core") : null;
+    const isOpen = !oracle.isSettled;
+    // No event runs between here and isolating the core, so the other nodes never get to recover.
+    nemesis.stop();
+    const isProven = core === null ? !isOpen : await this.#checkCore(core);
+    for (const member of fleet.members) this.#heal(member);
+    if (plan.coreFirst && !isProven) await this.#checkCoreAfterChange();
+    await this.#runBadDiskChecks();
+    await this.#checkWholeCluster();
+    await this.#shipments();
+    await this.#close();
+    await this.#checkStoredLogs();
+  }
+
+  #heal(member: SimulatedMember): void {
+    if (member.process.state === "paused") member.process.resume();
+    if (member.hasFailed && member.outOfService === null) member.kill();
+    if (member.process.state === "dead") member.start();
+  }
+
+  #drawCore(streamName: string): LivenessCore | null {
+    const { world, fleet, plan, oracle } = this.#deps;
+    return plan.coreFirst ? drawCore(world, fleet, oracle, world.random.fork(streamName)) : null;
+  }
+
+  /**
+   * @returns false if the membership changed meanwhile, because the core may no longer be a quorum.
+   */
+  async #checkCore(core: LivenessCore): Promise<boolean> {
+    const { fleet, oracle, marks, probe } = this.#deps;
+    const { configuration } = oracle;
+    const isObsolete = (): boolean => oracle.configuration !== configuration;
+    const release = core.isolate();
+    for (const member of core.members) this.#heal(member);
+    const [served, leaders] =
+      core.bridge === null ? [core.members, core.members] : [[core.bridge], fleet.members];
+    const members = (): readonly SimulatedMember[] => {
+      for (const member of core.members) ensureRunning(member);
+      return served;
+    };
+    await this.#converge("convergence of a core", members, leaders, isObsolete);
+    if (!isObsolete()) await this.#serve("service by a core", served, isObsolete);
+    probe.stop();
+    release();
+    if (isObsolete()) return false;
+    marks.sometimes("core converged");
+    if (core.bridge !== null) marks.sometimes("core served over a bridge");
+    else if (core.isMinimal) marks.sometimes("minimal core converged");
+    return true;
+  }
+
+  /**
+   * A change in progress may need both old and new voters. Finishes it with all nodes healed, then
+   * tests a core.
+   */
+  async #checkCoreAfterChange(): Promise<void> {
+    const { fleet, oracle } = this.#deps;
+    await this.#converge("convergence", () => finalMembers(fleet, oracle), fleet.members);
+    const core = this.#drawCore("core after a change");
+    if (core !== null) await this.#checkCore(core);
+    for (const member of fleet.members) this.#heal(member);
+  }
+
+  /** Repeats the undecided bad-disk checks, now that no fault can interrupt them. */
+  async #runBadDiskChecks(): Promise<void> {
+    const { nemesis, until } = this.#deps;
+    for (const check of [...nemesis.badDiskChecks.open]) {
+      const { isOver, end } = nemesis.badDiskChecks.run(check);
+      await until(`a verdict for node ${check.member.id} on ${check.what}`, isOver, this.#limitMs);
+      end();
+    }
+  }
+
+  async #checkWholeCluster(): Promise<void> {
+    const { fleet, oracle, ledger, clients, plan, until } = this.#deps;
+    const members = (): readonly SimulatedMember[] => finalMembers(fleet, oracle);
+    // Any machine may be the leader, including one that has lost data without noticing.
+    await this.#converge("convergence", members, fleet.members);
+    clients.finish(members());
+    await until(
+      "the rest of the workload",
+      () => clients.isDone,
+      this.#limitMs + plan.operations * operationLimitMs,
+    );
+    await this.#serve("service", members());
+    await this.#converge("convergence", members, fleet.members);
+    this.#checkEqualStates(members());
+    await this.#checkQueues();
+    const { lost } = this.#deps.nemesis.atlas;
+    ledger.check(membersOf(oracle.configuration.configuration).filter((id) => !lost.has(id)));
+  }
+
+  async #shipments(): Promise<void> {
+    const { shipments, marks, until } = this.#deps;
+    await until("all file transfers to end", () => shipments.isDone, this.#limitMs);
+    shipments.check();
+    if (shipments.delivered > 0) marks.sometimes("files shipped");
+  }
+
+  #converge(
+    what: string,
+    members: () => readonly SimulatedMember[],
+    leaders: readonly SimulatedMember[],
+    isObsolete?: () => boolean,
+  ): Promise<void> {
+    const { world, oracle, until } = this.#deps;
+    let nextCheck = 0;
+    const isReached = (): boolean => {
+      if (isObsolete?.() === true) return true;
+      if (world.events < nextCheck) return false;
+      nextCheck = world.events + eventsBetweenChecks;
+      const those = members();
+      for (const member of those)
+        checkHandles(member, maxOpenFiles + member.process.disk.fileCount);
+      return hasConverged(those, leaders, oracle);
+    };
+    return until(what, isReached, this.#limitMs);
+  }
+
+  /** Waits for a write and then all final reads to succeed. */
+  #serve(
+    what: string,
+    members: readonly SimulatedMember[],
+    isObsolete?: () => boolean,
+  ): Promise<void> {
+    const { probe, until } = this.#deps;
+    probe.start(members, what);
+    return until(
+      () => `${what}: ${probe.pendingSummary}`,
+      () => probe.isServed || isObsolete?.() === true,
+      this.#limitMs,
+    );
+  }
+
+  #checkEqualStates(members: readonly SimulatedMember[]): void {
+    const { digest } = this.#deps;
+    if (digest === null) return;
+    const [first, ...others] = members.map(({ id, stateMachine }) => ({
+      id,
+      content: digest(stateMachine),
+    }));
+    for (const other of others) {
+      if (other.content !== first?.content)
+        throw new OracleViolation(
+          "equal state",
+          `nodes ${String(first?.id)} and ${other.id} applied the same entries but have different states`,
+        );
+    }
+  }
+
+  /** Checks that the work queued during the faults has drained. */
+  async #checkQueues(): Promise<void> {
+    const { world, until } = this.#deps;
+    const findBacklog = (): [string, number] | undefined =>
+      [...world.pendingByProcess()].find(([, count]) => count > maxPending);
+    const drainedAt = world.now() + drainMs;
+    if (findBacklog() !== undefined)
+      await until(
+        "queues to drain",
+        () => world.now() >= drainedAt || findBacklog() === undefined,
+        2 * drainMs,
+      );
+    const [name, count] = findBacklog() ?? [];
+    if (name !== undefined)
+      throw new OracleViolation("queues", `${name} is idle but has ${count} pending events`);
+  }
+
+  /** Checks that every running node closes, even if it is busy, and leaves no file open. */
+  async #close(): Promise<void> {
+    const { fleet, clients, until } = this.#deps;
+    const open = new Set<SimulatedMember>();
+    let areClientsOpen = true;
+    let violation: OracleViolation | null = null;
+    for (const member of fleet.members) {
+      const { id, node } = member;
+      if (node === null) continue;
+      open.add(member);
+      node.close().then(
+        () => {
+          open.delete(member);
+          if (!member.hasFailed) this.#closed.add(member);
+        },
+        (error: unknown) => {
+          if (isExpectedError(member, error)) open.delete(member);
+          else
+            violation = new OracleViolation(
+              "close",
+              `node ${id} failed to close: ${String(error)}`,
+            );
+        },
+      );
+    }
+    void clients.close().then(() => {
+      areClientsOpen = false;
+    });
+    // A node that was already leaving exits once closed, so this close() may never settle.
+    const isOver = (): boolean =>
+      !areClientsOpen && [...open].every(({ process }) => process.state === "dead");
+    await until("all nodes to close", () => isOver() || violation !== null, closeLimitMs);
+    if (violation !== null) throw violation;
+    for (const member of fleet.members) {
+      checkHandles(member, 0);
+      // Block restarts that earlier faults have scheduled.
+      member.outOfService ??= "held";
+      member.kill();
+    }
+  }
+
+  /** Checks that each log on disk has exactly the entries that its node reported. */
+  async #checkStoredLogs(): Promise<void> {
+    const { world, fleet, oracle, nemesis, marks } = this.#deps;
+    const sound: { member: SimulatedMember; stored: StoredLog }[] = [];
+    for (const member of fleet.members) {
+      if (!oracle.knows(member.id)) continue;
+      const stored = await this.#read(world, member);
+      const hasLostData = nemesis.atlas.has(member);
+      if (hasLostData) marks.sometimes("corrupt log read");
+      if (stored === null && !hasLostData)
+        throw new OracleViolation("stored log", `the log of node ${member.id} is corrupt`);
+      if (stored === null) continue;
+      // A killed node may not have written its last appends.
+      const isComplete = this.#closed.has(member) && !hasLostData;
+      oracle.checkStored(member.id, stored, isComplete);
+      if (isComplete) sound.push({ member, stored });
+    }
+    if (sound.length === 0) return;
+    const random = world.random.fork("rot");
+    const { member, stored } = random.pick(sound);
+    await world.runUntilSettled(checkBitRot(world, member, stored, random), {
+      withinMs: closeLimitMs,
+    });
+  }
+
+  async #read(world: World, member: SimulatedMember): ReturnType<typeof readStoredLog> {
+    try {
+      return await world.runUntilSettled(readStoredLog(world, member), { withinMs: closeLimitMs });
+    } catch (error) {
+      throw new OracleViolation(
+        "stored log",
+        `the log of node ${member.id} cannot be read: ${String(error)}`,
+      );
+    }
+  }
+}
+
+function checkHandles({ id, process }: SimulatedMember, most: number): void {
+  const { openFiles } = process.disk;
+  if (openFiles > most)
+    throw new OracleViolation(
+      "file handles",
+      `node ${id} has ${openFiles} open files, expected at most ${most}`,
+    );
+}
