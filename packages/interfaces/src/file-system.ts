@@ -1,72 +1,92 @@
-/** How a file is opened. */
+/** Options of {@link FileSystem.open}. */
 export interface OpenOptions {
   /**
-   * `read`: must exist, reading only. `readWrite`: must exist. `create`: must not exist (`EEXIST` otherwise), reading and writing.
+   * - `read`: opens an existing file read-only.
+   * - `readWrite`: opens an existing file for reading and writing.
+   * - `create`: creates a file for reading and writing; fails with `EEXIST` if it exists.
    */
   readonly mode: "read" | "readWrite" | "create";
   /**
-   * Every `write` returns only when its bytes are on stable storage (`O_DSYNC`, or write and sync where that is missing).
-   * Default false: bytes are safe after the next `sync`.
+   * If true, each `write()` resolves only once its bytes are on stable storage (`O_DSYNC`, or a
+   * write followed by fsync). Default: false, so bytes are durable after the next `sync()`.
    */
   readonly durableWrites?: boolean;
 }
 
-/** An open file. Operations on one file may overlap; those that touch the same bytes must not. */
+/** An open file. Operations may run concurrently unless they touch the same bytes. */
 export interface File {
   /**
-   * Writes `buffers` back to back at `position`. Resolves when all bytes are written; a short count is retried or rejected,
-   * never passed over. The caller leaves the buffers alone until it settles.
+   * Writes `buffers` consecutively, starting at byte offset `position`. Resolves once every byte is
+   * written: a short write is retried or causes a rejection. Do not modify the buffers until the
+   * promise settles.
    */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>;
-  /** Fills `buffer` from `position`; resolves with the number of bytes read, below `buffer.length` only at the end of the file. */
+  /**
+   * Reads into `buffer` from byte offset `position`. Resolves with the number of bytes read, which
+   * is less than `buffer.length` only at the end of the file.
+   */
   read(buffer: Uint8Array, position: number): Promise<number>;
-  /** Resolves when everything written before the call, and the size, is on stable storage. A rejection is final: see RULE 4 of the design. */
+  /**
+   * Resolves once all earlier writes and the file size are on stable storage. Do not retry after a
+   * rejection: the kernel may have dropped the data (invariant: a failed fsync is fatal).
+   */
   sync(): Promise<void>;
-  /** Cuts or extends (with zeros) to `size` bytes. Durable after the next `sync`. */
+  /**
+   * Shrinks the file, or extends it with zeros, to `size` bytes. Durable after the next `sync()`.
+   */
   truncate(size: number): Promise<void>;
-  /** The size in bytes. */
+  /** Returns the file size in bytes. */
   size(): Promise<number>;
-  /** Releases the handle. Does not sync. Repeating the call does nothing. */
+  /** Closes the file without syncing it. Idempotent. */
   close(): Promise<void>;
 }
 
 /**
- * An exclusive claim to a directory. It excludes everybody else from the start, and is provisional until it is confirmed: whoever finds
- * that the directory is not what it should be releases it, and leaves everything as it was, what dead owners left included.
+ * An exclusive lock on a directory.
+ *
+ * The lock excludes other owners immediately, but is provisional until `confirm()`. A caller that
+ * finds the directory unusable can therefore release the lock and leave the directory unchanged,
+ * including stale lock files.
  */
 export interface FileLock {
   /**
-   * Makes the claim final: from now on the lock file is this owner's, and what dead owners left is gone. To be called before the first
-   * change in the directory. Repeating the call does nothing. Rejects with `EBADF` once the claim was given up.
+   * Makes the lock final: takes over the lock file and removes stale ones. Call this before the
+   * first change to the directory. Idempotent. Rejects with `EBADF` after `release()`.
    */
   confirm(): Promise<void>;
   /**
-   * Gives the claim up. A provisional one leaves the names and bytes that {@link FileSystem.lock} found; a confirmed one leaves no lock
-   * file. Repeating the call does nothing.
+   * Releases the lock. Releasing a provisional lock restores the files that {@link FileSystem.lock}
+   * found. Releasing a confirmed lock removes the lock file. Idempotent.
    */
   release(): Promise<void>;
 }
 
 /**
- * The files under a package's data directory. Errors carry the operating system's `code`: `ENOENT`, `EEXIST`, `ENOSPC`, `EIO`, …
- * Paths are absolute or relative to the process; separators are `/`.
+ * File access for a package's data directory. Errors carry the operating system's `code`, such as
+ * `ENOENT`, `EEXIST`, `ENOSPC` or `EIO`. Paths use `/` and are absolute or relative to the working
+ * directory.
  */
 export interface FileSystem {
   open(path: string, options: OpenOptions): Promise<File>;
-  /** The names in a directory, sorted by code unit. */
+  /** Lists the names in a directory, sorted by UTF-16 code unit. */
   readDirectory(path: string): Promise<string[]>;
-  /** Replaces `to` atomically. Durable after `syncDirectory` on the parent. */
+  /** Renames a file, atomically replacing `to`. Durable after `syncDirectory()` on the parent. */
   rename(from: string, to: string): Promise<void>;
   /** Removes a file. Durable after `syncDirectory` on the parent. */
   remove(path: string): Promise<void>;
-  /** Makes a directory and its missing parents; fine if it exists. Durable after `syncDirectory` on the parents. */
+  /**
+   * Creates a directory and any missing parents. Succeeds if the directory exists. Durable after
+   * `syncDirectory()` on the parents.
+   */
   makeDirectory(path: string): Promise<void>;
   /** Resolves when the entries of the directory are on stable storage. */
   syncDirectory(path: string): Promise<void>;
   /**
-   * Claims the directory at `path` through a lock file in it. Rejects with code `ELOCKED` and the owner's pid in the message
-   * while a live process, this one included, holds it. A lock left by a dead process, or from before a reboot, does not stand in the
-   * way; its file stays as it is until the new claim is confirmed. A rejected call leaves the directory as it was.
+   * Locks the directory at `path` with a lock file inside it.
+   *
+   * Rejects with code `ELOCKED`, naming the owner's pid, if a running process (including this one)
+   * holds the lock. The directory is then unchanged. A stale lock, left by a dead process or from
+   * before a reboot, does not block the call; its file remains until the new lock is confirmed.
    */
   lock(path: string): Promise<FileLock>;
 }

@@ -1,5 +1,5 @@
 /**
- * A node's number: a safe integer above 0, unique in its cluster for all time. A removed node's id is never given out again.
- * Eight bytes, unsigned and little-endian, on the wire and on disk.
+ * Identifies a node: a positive safe integer, unique within its cluster. Do not reuse the ID of a
+ * removed node. Encoded on the wire and on disk as an unsigned little-endian 64-bit integer.
  */
 export type NodeId = number;

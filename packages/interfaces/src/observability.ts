@@ -1,35 +1,38 @@
-/** Takes structured log lines, in pino's shape: fields first, then one sentence. Silence is a valid implementation. */
+/** A structured logger with pino's signature: fields first, then the message. */
 export interface Logger {
   trace(fields: Readonly<Record<string, unknown>>, message: string): void;
   debug(fields: Readonly<Record<string, unknown>>, message: string): void;
   info(fields: Readonly<Record<string, unknown>>, message: string): void;
   warn(fields: Readonly<Record<string, unknown>>, message: string): void;
   error(fields: Readonly<Record<string, unknown>>, message: string): void;
-  /** A logger that adds `bindings` to every line. */
+  /** Returns a logger that adds `bindings` to every record. */
   child?(bindings: Readonly<Record<string, unknown>>): Logger;
 }
 
-/** Counts events; never goes down. */
+/** A metric that only increases. */
 export interface Counter {
   add(amount: number): void;
 }
 
-/** Holds the latest value. */
+/** A metric that holds the most recently set value. */
 export interface Gauge {
   set(value: number): void;
 }
 
-/** Collects a distribution. */
+/** A metric that records a distribution of values. */
 export interface Histogram {
   record(value: number): void;
 }
 
-/** Label values of one instrument; fixed when the instrument is made, so that recording allocates nothing. */
+/**
+ * The labels of one instrument. They are fixed at creation, so recording a value does not allocate.
+ */
 export type MetricLabels = Readonly<Record<string, string>>;
 
 /**
- * Makes instruments. Names follow the Prometheus conventions with base units, such as `octopii_raft_commit_latency_seconds`.
- * Asking twice for the same name and labels gives the same instrument.
+ * Creates metric instruments. Names follow the Prometheus conventions and use base units, for
+ * example `octopii_raft_commit_latency_seconds`. The same name and labels always return the same
+ * instrument.
  */
 export interface Metrics {
   counter(name: string, labels?: MetricLabels): Counter;

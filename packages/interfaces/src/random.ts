@@ -1,12 +1,12 @@
-/** A source of random numbers: the system's, or a seeded one in simulation. */
+/** A random number generator: the operating system's, or a seeded one in simulation. */
 export interface Random {
-  /** A uniform integer in `[0, 2^32)`. */
+  /** Returns a uniformly distributed integer in `[0, 2^32)`. */
   uint32(): number;
-  /** `length` fresh bytes. The caller owns them. */
+  /** Returns `length` random bytes in a new array that the caller owns. */
   bytes(length: number): Uint8Array;
   /**
-   * An independent source named `name`. A seeded source gives the same fork for the same name, whatever else was drawn,
-   * so taking numbers in one part does not shift them in another.
+   * Returns an independent generator. With a seeded generator, the fork depends only on the seed
+   * and `name`, so drawing numbers in one component does not change those of another.
    */
   fork(name: string): Random;
 }

@@ -1,24 +1,35 @@
-/** A source of time. Libraries never read the system's clocks themselves, so a simulated clock can stand in. */
+/**
+ * A source of time. Library code reads time only through this interface, so tests can simulate it.
+ */
 export interface Clock {
-  /** Monotonic milliseconds since an arbitrary start; fractions allowed. Never steps back. For durations and deadlines. */
+  /**
+   * Returns monotonic milliseconds, possibly fractional, since an arbitrary origin. Use it for
+   * durations and deadlines.
+   */
   now(): number;
-  /** Milliseconds since 1970-01-01 UTC. May step either way. Only for certificates, for the age of files, and for people. */
+  /**
+   * Returns milliseconds since the Unix epoch. The value can jump in either direction, so use it
+   * only for certificate validity, file ages and display.
+   */
   wallTime(): number;
 }
 
-/** One pending callback of a {@link Scheduler}. */
+/** A callback scheduled with {@link Scheduler.setTimer}. */
 export interface Timer {
-  /** Drops the callback if it has not run. Repeating the call, or calling it after the callback ran, does nothing. */
+  /** Cancels the callback. Does nothing if it has already run or been cancelled. */
   cancel(): void;
 }
 
-/** Runs callbacks later. Callbacks must not throw: a throw is a bug and ends the process. */
+/** Runs callbacks later. Callbacks must not throw: an exception terminates the process. */
 export interface Scheduler {
-  /** Runs `callback` once, `delayMs` from now or a little later. Zero and negative delays mean the next turn. */
+  /**
+   * Runs `callback` once, after at least `delayMs`. A zero or negative delay means the next event
+   * loop turn.
+   */
   setTimer(delayMs: number, callback: () => void): Timer;
   /**
-   * Runs `callback` after everything that is due now, input and output included, has been handled.
-   * This is the batching point of the house: work that arrives in one turn is handled as one batch.
+   * Runs `callback` after all currently pending timers and I/O, like `setImmediate`. Components use
+   * this to process all work from one event loop turn as a single batch.
    */
   nextTurn(callback: () => void): void;
 }

@@ -1,203 +1,251 @@
 import type { NodeId } from "./node-id.js";
 
-/** Who is at the other end of a connection, as its certificate says. */
+/** The authenticated identity of a connection's peer, taken from its certificate. */
 export interface PeerIdentity {
-  /** The name for logs and errors; unique in the cluster. */
+  /** The name used in logs and errors. Unique within the cluster. */
   readonly name: string;
-  /** The cluster that the certificate was issued for; null where the transport knows of none. */
+  /**
+   * The cluster that the certificate was issued for, or null if the transport has no such concept.
+   */
   readonly cluster: string | null;
-  /** The node's id; null for a client that is not a member. */
+  /** The peer's node ID, or null for a client. */
   readonly nodeId: NodeId | null;
 }
 
-/** What an {@link Identify} function says of a certificate chain. */
+/** The result of an {@link Identify} function. */
 export type Identification =
   | { readonly accepted: true; readonly peer: PeerIdentity }
   | {
-      readonly accepted: false /** One sentence that names what is wrong. */;
+      readonly accepted: false;
+      /** One sentence that explains the rejection. */
       readonly reason: string;
     };
 
 /**
- * That a connection did not come about because one side does not accept the other's identity: a certificate that an unknown authority
- * signed, or that has expired, or belongs to another cluster. Waiting does not help; somebody has to mend a configuration.
+ * Describes a connection attempt that failed because one side rejected the other's certificate: for
+ * example, it has expired, has an unknown issuer or belongs to another cluster. Retrying does not
+ * help until the configuration is fixed.
  */
-export interface IdentityRefusal {
-  /** `local`: this side does not accept the peer. `remote`: the peer does not accept this side. */
+export interface IdentityRejection {
+  /** `local`: this side rejected the peer. `remote`: the peer rejected this side. */
   readonly by: "local" | "remote";
-  /** What was wrong, for people, without a full stop. */
+  /** A human-readable cause, without a trailing full stop. */
   readonly reason: string;
 }
 
 /**
- * Judges a peer's certificate chain, leaf first, each certificate in DER. The transport has already checked the signatures and the
- * validity period against the given authority; this decides who the peer is and whether it may talk to us. Must not throw.
+ * Derives a peer's identity from its certificate chain (DER, leaf first), and accepts or rejects
+ * the peer. The transport has already verified the signatures and validity periods against the
+ * trusted authorities. Must not throw.
  */
 export type Identify = (chain: readonly Uint8Array[]) => Identification;
 
-/** What proves our own identity, and what a peer's must be signed by. All PEM. */
+/** The local TLS identity and the trusted certificate authorities, all PEM-encoded. */
 export interface TlsCredentials {
-  /** Our certificate, followed by intermediates if there are any. */
+  /** The local certificate, followed by any intermediate certificates. */
   readonly certificate: string;
-  /** The private key of our certificate (PKCS #8). */
+  /** The private key of `certificate` (PKCS #8). */
   readonly privateKey: string;
-  /** The authorities whose signature on a peer's certificate we accept, one or more. */
+  /** One or more CA certificates. A peer's certificate must chain to one of them. */
   readonly authorities: string;
 }
 
-/** A way to reach peers: authenticated connections that carry many independent byte streams each. */
+/** Provides authenticated connections, each of which multiplexes independent byte streams. */
 export interface Transport {
-  /** Starts to accept connections. Rejects with code `EADDRINUSE` in the cause if the address is taken. */
+  /**
+   * Starts accepting connections. If the address is in use, rejects with an error whose `cause` has
+   * code `EADDRINUSE`.
+   */
   listen(options: ListenOptions): Promise<Listener>;
   /**
-   * Opens a connection. Rejects when the peer cannot be reached, does not prove its identity, or `signal` or the deadline ends the wait.
-   * A connection that the peer closes at once, by a code of its own, comes all the same: its `closed` tells of that.
-   * Where an identity was refused, on either side, the error carries an {@link IdentityRefusal} as `details.refusal`; in no other case.
-   * @param address - `host:port`, with an IPv6 host in brackets, or what the transport defines.
+   * Opens a connection. Rejects if the peer is unreachable, authentication fails, the timeout
+   * expires or `signal` aborts. The error carries an {@link IdentityRejection} in
+   * `details.rejection` if, and only if, either side rejected the other's identity.
+   *
+   * If the peer accepts the connection and immediately closes it with an application code, the call
+   * still resolves, and {@link Connection.closed} reports the code.
+   *
+   * @param address - `host:port` (an IPv6 host in brackets), or a format that the transport
+   *   defines.
    */
   connect(address: string, options?: ConnectOptions): Promise<Connection>;
-  /** Closes all listeners and connections, and releases every handle. Repeating the call gives the same promise. */
+  /**
+   * Closes all listeners and connections and releases all handles. Repeated calls return the same
+   * promise.
+   */
   close(): Promise<void>;
 }
 
 /** A {@link Transport} whose credentials can be replaced while it runs. */
 export interface RotatingTransport extends Transport {
   /**
-   * Uses `credentials` for every connection from now on, dialed or accepted; those that are open live on. Rejects, and changes nothing, if
-   * they cannot work: not PEM, or a key of another certificate.
+   * Rotates the TLS credentials for new incoming and outgoing connections. Open connections keep
+   * the old ones. Rejects without changing anything if the credentials are not valid PEM or the key
+   * does not match the certificate.
    */
   replaceCredentials(credentials: TlsCredentials): Promise<void>;
 }
 
 /** Options of {@link Transport.listen}. */
 export interface ListenOptions {
-  /** Where to listen: `host:port`; port 0 picks a free one. */
+  /** The `host:port` to listen on. Port 0 selects a free port. */
   readonly address: string;
-  /** Called for each connection whose peer has been identified, before any of its streams is delivered. What it returns is not looked at. */
+  /**
+   * Called for each authenticated connection, before any of its streams is delivered. The return
+   * value is ignored.
+   */
   readonly onConnection: (connection: Connection) => void;
 }
 
-/** A place where connections are accepted. */
+/** A listening socket. */
 export interface Listener {
-  /** The address in use, with the real port. */
+  /** The bound address, with the actual port. */
   readonly address: string;
-  /** Stops accepting; open connections live on. Repeating the call does nothing. */
+  /** Stops accepting connections. Existing connections stay open. Idempotent. */
   close(): Promise<void>;
 }
 
 /** Options of {@link Transport.connect}. */
 export interface ConnectOptions {
-  /** Ends the wait; the connection attempt is dropped. */
+  /** Aborts the connection attempt. */
   readonly signal?: AbortSignal;
-  /** How long to wait for the handshake. Default: the transport's, which is finite. */
+  /** The handshake timeout. Default: the transport's connect timeout. */
   readonly timeoutMs?: number;
 }
 
-/** Why and by whom a connection was closed. */
+/** Describes how a connection was closed. */
 export interface ConnectionClose {
-  /** `local` and `remote`: somebody called `close`. `timeout`: the peer fell silent. `error`: the protocol or the network failed. */
+  /**
+   * `local` or `remote`: that side called `close()`. `timeout`: the idle timeout expired. `error`:
+   * a protocol or network error occurred.
+   */
   readonly by: "local" | "remote" | "timeout" | "error";
-  /** The application's code from `close`, or the transport's error code. */
+  /** The application code passed to `close()`, or the transport's error code. */
   readonly code: number;
-  /** The closer's words; for people only. */
+  /** A human-readable reason. Do not parse it. */
   readonly reason: string;
 }
 
-/** Numbers of one connection, since it opened. */
+/** Statistics of a connection since it was opened. */
 export interface ConnectionStats {
   readonly bytesSent: number;
   readonly bytesReceived: number;
-  /** The smoothed round-trip time; null where it was not measured yet. */
+  /** The smoothed round-trip time, or null before the first measurement. */
   readonly roundTripMs: number | null;
-  /** Streams that are open now. */
+  /** The number of currently open streams. */
   readonly openStreams: number;
 }
 
 /** Options of {@link Connection.openStream}. */
 export interface OpenStreamOptions {
-  /** The peer gets a stream that it can only read. Default false. */
+  /** If true, the peer can only read from the stream. Default: false. */
   readonly unidirectional?: boolean;
 }
 
 /**
- * An open connection to one identified peer.
+ * An open connection to an authenticated peer.
  *
- * Callbacks are properties, set by the owner and called synchronously, one at a time, never from inside a call that the owner makes.
+ * Callbacks are properties that the owner assigns. The transport calls them one at a time, and
+ * never from within one of the owner's own calls.
  */
 export interface Connection {
   readonly peer: PeerIdentity;
-  /** The address of the other end, for logs. */
+  /** The peer's address, for logging. */
   readonly remoteAddress: string;
   /**
-   * Opens a stream at once, without waiting for the peer. Streams beyond the peer's limit hold their bytes back until it gives credit.
-   * @param protocol - 1 to 64 printable ASCII characters, such as `octopii/raft/1`; the peer's `onStream` sees it.
-   * @throws if the connection is closed, or too many streams wait for credit.
+   * Opens a stream without waiting for the peer. A stream beyond the peer's stream limit buffers
+   * its writes until the peer grants credit.
+   *
+   * @param protocol - 1 to 64 printable ASCII characters, such as `octopii/raft/1`. The peer reads
+   *   it from {@link Stream.protocol}.
+   * @throws if the connection is closed, or too many streams are waiting for credit.
    */
   openStream(protocol: string, options?: OpenStreamOptions): Stream;
   /**
-   * Called with each stream that the peer opens. While it is null, new streams are refused: set it in {@link ListenOptions.onConnection}, or as
-   * soon as `connect` has resolved, before anything else is awaited.
+   * Called for each stream that the peer opens. While it is null, incoming streams are rejected.
+   * Set it in {@link ListenOptions.onConnection}, or directly after `connect()` resolves and before
+   * any other `await`.
    */
   onStream: ((stream: Stream) => void) | null;
-  /** Closes all streams at once and tells the peer. @param code - 0 to 2^32-1; 0 means no error. */
+  /**
+   * Closes the connection and all its streams immediately, and notifies the peer.
+   *
+   * @param code - An application code from 0 to 2^32-1. 0 means no error.
+   */
   close(code: number, reason: string): void;
-  /** Settles when the connection is gone; never rejects. */
+  /** Resolves once the connection is closed. Never rejects. */
   readonly closed: Promise<ConnectionClose>;
   stats(): ConnectionStats;
 }
 
-/** How a stream ended. */
+/** Describes how a stream was closed. */
 export interface StreamClose {
-  /** Null: both directions came to their ordinary end. Otherwise why it was cut short. */
+  /** Null if both directions ended normally; otherwise, why the stream was aborted. */
   readonly error: null | {
-    /** `reset`: the peer gave up sending. `stopped`: the peer gave up reading. `connection`: the connection closed. `local`: we did it. */
+    /**
+     * `reset`: the peer aborted sending. `stopped`: the peer aborted reading. `connection`: the
+     * connection closed. `local`: this side aborted the stream.
+     */
     readonly by: "reset" | "stopped" | "connection" | "local";
     readonly code: number;
   };
 }
 
 /**
- * A byte stream, ordered and reliable, with back-pressure. Message boundaries are not kept.
+ * An ordered, reliable byte stream with back-pressure. It does not preserve message boundaries.
  *
- * Reading is by pull: when `onReadable` is called, call `read` until it gives null. Bytes that are not read fill the stream's window,
- * and then the peer's `write` gives false.
+ * Reading is pull-based: when `onReadable` fires, call `read()` until it returns null. Unread bytes
+ * fill the flow control window, after which the peer's `write()` returns false.
  */
 export interface Stream {
-  /** The name that the opener gave. */
+  /** The protocol name passed to {@link Connection.openStream}. */
   readonly protocol: string;
   /**
-   * Queues bytes. They belong to the stream from now on: do not change them.
-   * @returns false when the send buffer is full: stop, and go on at `onDrain`. The bytes were taken all the same.
-   * @throws TypeError for anything but a Uint8Array.
-   * @throws if this direction is ended or reset, if the peer stopped it, or if the buffer is far over its limit because earlier falses were
-   * ignored. Where the direction was cut short, `details.error` of what is thrown says why, as {@link StreamClose.error} does for the stream.
+   * Queues bytes for sending. The stream takes ownership of them: do not modify them afterwards.
+   *
+   * @returns false if the send buffer is full. The bytes are still queued, but the caller should
+   *   wait for `onDrain` before writing more.
+   * @throws TypeError if `bytes` is not a Uint8Array.
+   * @throws if the sending side has been ended, reset or stopped by the peer, or if the caller
+   *   ignored back-pressure and exceeded the hard buffer limit. For an aborted stream,
+   *   `details.error` has the shape of {@link StreamClose.error}.
    */
   write(bytes: Uint8Array): boolean;
   /**
-   * Called once after `write` gave false, when there is room again, or when the peer has stopped reading and `write` would throw. Whoever has
-   * reset the direction is not called.
+   * Called once after `write()` returned false, when the buffer has room again or when the peer has
+   * stopped reading (so that `write()` would throw). Not called after a local `reset()`.
    */
   onDrain: (() => void) | null;
   /**
-   * The next bytes, or null if there are none now. The caller owns them, but not all of the memory that they lie in, which other pieces may share: copy
-   * what is to be transferred to another thread.
+   * Returns the next chunk, or null if none is available. The caller owns the chunk, but its
+   * underlying `ArrayBuffer` may be shared with other chunks: copy it before transferring it to
+   * another thread.
    */
   read(): Uint8Array | null;
-  /** True once the peer ended its direction and all its bytes were read. False for the opener of a unidirectional stream. */
+  /**
+   * True once the peer has ended its sending side and all bytes have been read. False for the
+   * opener of a unidirectional stream.
+   */
   readonly ended: boolean;
   /**
-   * The code with which the peer gave its direction up, or refused the stream; null while it has not. What was not read until then is gone,
-   * and `read` gives null for ever. Our own direction lives on until it is ended or reset.
+   * The code with which the peer reset or rejected the stream, or null. After a reset, unread bytes
+   * are discarded and `read()` always returns null. The local sending side stays open until `end()`
+   * or `reset()`.
    */
   readonly resetCode: number | null;
-  /** Called when `read` has something new to give, `ended` has become true, or `resetCode` is no longer null. */
+  /** Called when new bytes are available, `ended` becomes true, or `resetCode` is set. */
   onReadable: (() => void) | null;
-  /** Ends our direction after the queued bytes. `end`, `reset` and `stop` never throw; on a finished direction they do nothing. */
+  /**
+   * Ends the sending side after the queued bytes. `end()`, `reset()` and `stop()` never throw, and
+   * do nothing if that side is already finished.
+   */
   end(): void;
-  /** Gives our direction up: queued bytes may be dropped and the peer sees a reset with `code`. */
+  /**
+   * Aborts the sending side. Queued bytes may be dropped, and the peer sees a reset with `code`.
+   */
   reset(code: number): void;
-  /** Gives reading up: the peer is asked to stop sending, with `code`. */
+  /** Aborts the receiving side, and requests with `code` that the peer stop sending. */
   stop(code: number): void;
-  /** Called once, when both directions are over. */
+  /** Called once, when both directions are finished. */
   onClose: ((close: StreamClose) => void) | null;
 }

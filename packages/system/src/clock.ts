@@ -1,6 +1,6 @@
 import type { Clock } from "@octopii/interfaces";
 
-/** The system's clocks. */
+/** The monotonic and wall clocks of the process. */
 export const systemClock: Clock = {
   now: () => performance.now(),
   wallTime: () => Date.now(),

@@ -4,7 +4,10 @@ import type { Random } from "@octopii/interfaces";
 const pool = new Uint32Array(256);
 let next = pool.length;
 
-/** The operating system's cryptographic randomness. Its forks are itself: nothing about it can be repeated. */
+/**
+ * The operating system's cryptographically secure generator. It has no seed, so `fork()` returns
+ * the same generator.
+ */
 export const systemRandom: Random = {
   uint32: () => {
     if (next === pool.length) {

@@ -1,7 +1,7 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 
-/** Node.js counts a timer in 32 bits, and runs one that does not fit at once. */
-const longestDelayMs = 2 ** 31 - 1;
+/** Node.js stores a delay in 32 bits, and fires a timer with a longer delay immediately. */
+const maxDelayMs = 2 ** 31 - 1;
 
 class SystemTimer implements Timer {
   #handle: NodeJS.Timeout | null;
@@ -12,7 +12,7 @@ class SystemTimer implements Timer {
         this.#handle = null;
         callback();
       },
-      Math.min(delayMs, longestDelayMs),
+      Math.min(delayMs, maxDelayMs),
     );
   }
 
@@ -23,7 +23,10 @@ class SystemTimer implements Timer {
   }
 }
 
-/** Node's timers and event loop. A delay beyond 24.8 days counts as that long. A pending timer keeps the process alive, so whoever sets one cancels it on close. */
+/**
+ * The `Scheduler` implementation on Node's event loop. Delays are capped at 24.8 days. A pending
+ * timer keeps the process alive, so its owner must cancel it on close.
+ */
 export const systemScheduler: Scheduler = {
   setTimer: (delayMs, callback) => new SystemTimer(delayMs, callback),
   nextTurn: (callback) => {

@@ -2,10 +2,8 @@ import { AsyncLocalStorage } from "node:async_hooks";
 import type { FileLock } from "@octopii/interfaces";
 import { expect, test, vi } from "vitest";
 
-/*
- * Processes that claim one directory in memory, their file operations interleaved in an order that a seed gives, and killed between any
- * two of them. What the claims do to one another depends on nothing else.
- */
+// Simulates processes that compete for one in-memory directory. A seed decides how their file
+// operations interleave and where they are killed.
 
 interface Claimant {
   readonly pid: number;
@@ -36,10 +34,10 @@ class Sandbox {
     return ((mixed ^ (mixed >>> 14)) >>> 0) % bound;
   }
 
-  /** Carries `run` out when it is this operation's turn; never, if its process is dead by then. */
+  /** Runs `run` when the scheduler picks this operation, unless its process has been killed. */
   step<T>(run: () => T): Promise<T> {
     const claimant = self.getStore();
-    if (claimant === undefined) throw new Error("an operation of nobody");
+    if (claimant === undefined) throw new Error("file operation outside a simulated process");
     return new Promise<T>((resolve, reject) => {
       const settle = (): void => {
         try {
@@ -52,7 +50,10 @@ class Sandbox {
     });
   }
 
-  /** Runs operations one by one until none is waiting. @param onStep - sees the claimant whose operation is next. */
+  /**
+   * Runs operations until none is pending. `onStep` receives the process of each operation before
+   * it runs.
+   */
   async run(onStep: (next: Claimant) => void): Promise<void> {
     for (;;) {
       await new Promise((resolve) => setImmediate(resolve));
@@ -77,7 +78,8 @@ vi.mock("node:fs/promises", () => {
     box().files.set(name(path), text);
   };
   return {
-    // Each process has a name of its own for the directory, since they share this one's table of what it holds.
+    // Each simulated process sees a different path, because they all share the module's set of held
+    // directories.
     realpath: async () => `/directory/${self.getStore()?.pid}`,
     readdir: () => box().step(() => [...box().files.keys()]),
     readFile: (path: string) => box().step(() => get(path)),
@@ -111,14 +113,17 @@ vi.mock("../src/file-system/process-identity.js", () => ({
 const { lockDirectory } = await import("../src/file-system/directory-lock.js");
 
 interface Outcome {
-  held: number;
-  refused: number;
+  heldDirectories: number;
+  rejected: number;
   killed: number;
   restored: number;
 }
 
-/** Claims, perhaps confirms, and releases, a few times over. `holders` are those that were told that the directory is theirs. */
-async function live(
+/**
+ * Locks, sometimes confirms, and releases three times. `holders` contains the processes that
+ * currently hold the lock.
+ */
+async function runClaimant(
   box: Sandbox,
   claimant: Claimant,
   holders: Set<Claimant>,
@@ -133,11 +138,11 @@ async function live(
         code: "ELOCKED",
         message: expect.stringMatching(/process \d+/),
       });
-      outcome.refused++;
+      outcome.rejected++;
       continue;
     }
     holders.add(claimant);
-    outcome.held++;
+    outcome.heldDirectories++;
     if (box.below(2) === 0) {
       await lock.confirm();
       expect(JSON.parse(box.files.get("lock") ?? "null")).toMatchObject({ pid: claimant.pid });
@@ -152,21 +157,21 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
   const box = new Sandbox(seed);
   sandbox.current = box;
   const holders = new Set<Claimant>();
-  const lives: Promise<void>[] = [];
+  const runs: Promise<void>[] = [];
   const begin = (pid: number): void => {
     const claimant = { pid, alive: true };
     box.living.add(pid);
-    lives.push(self.run(claimant, () => live(box, claimant, holders, outcome)));
+    runs.push(self.run(claimant, () => runClaimant(box, claimant, holders, outcome)));
   };
   const dead = { version: 1, bootId: null, startTime: null };
   if (seed % 3 > 0) box.files.set("lock", JSON.stringify({ ...dead, pid: 1, nonce: "a" }));
   if (seed % 3 > 1)
     box.files.set("lock.takeover.a", JSON.stringify({ ...dead, pid: 2, nonce: "b" }));
-  // Pids are never used again: a killed one would still be in the shared table.
+  // Pids are unique across seeds, because a killed process stays in the set of held directories.
   const pids = [1, 2, 3].map((at) => 100 * seed + at);
   for (const pid of pids) begin(pid);
   const failures: unknown[] = [];
-  for (const one of lives) one.catch((error: unknown) => failures.push(error));
+  for (const one of runs) one.catch((error: unknown) => failures.push(error));
   let kills = seed % 4;
   await box.run((next) => {
     if (kills > 0 && box.below(25) === 0) {
@@ -179,10 +184,10 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
     expect(holders.size, "holders at the same time").toBeLessThan(2);
   });
   expect(failures).toEqual([]);
-  // Who lives to the end clears up.
+  // Surviving processes leave no files.
   for (const pid of box.living)
     expect([...box.files.values()].join()).not.toContain(`"pid":${pid},`);
-  // Whatever is left, the next process can have the directory, and leaves it as it was or clean.
+  // The next process can always lock the directory, and leaves it either unchanged or clean.
   box.living.clear();
   for (const isConfirmed of [false, true]) {
     const before = new Map(box.files);
@@ -194,17 +199,17 @@ async function race(seed: number, outcome: Outcome): Promise<void> {
       await lock.release();
     });
     await Promise.all([box.run(() => undefined), done]);
-    // A claim that its process never got to write names nobody, stands in nobody's way, and stays.
+    // An empty claim file, from a process killed while writing it, blocks no one and may remain.
     if (isConfirmed) expect([...box.files.values()].filter((text) => text !== "")).toEqual([]);
     else expect(new Map(box.files)).toEqual(before);
     outcome.restored++;
   }
 }
 
-test("however their steps interleave, and wherever they are killed, no two processes hold a directory", {
+test("never grants the lock to two processes under any interleaving or kill", {
   timeout: 60_000,
 }, async () => {
-  const outcome: Outcome = { held: 0, refused: 0, killed: 0, restored: 0 };
+  const outcome: Outcome = { heldDirectories: 0, rejected: 0, killed: 0, restored: 0 };
   for (let seed = 1; seed <= 400; seed++) {
     await race(seed, outcome).catch((error: unknown) => {
       throw new Error(`seed ${seed}: ${error instanceof Error ? error.message : String(error)}`, {
@@ -212,7 +217,7 @@ test("however their steps interleave, and wherever they are killed, no two proce
       });
     });
   }
-  expect(outcome.held).toBeGreaterThan(500);
-  expect(outcome.refused).toBeGreaterThan(500);
+  expect(outcome.heldDirectories).toBeGreaterThan(500);
+  expect(outcome.rejected).toBeGreaterThan(500);
   expect(outcome.killed).toBeGreaterThan(200);
 });

@@ -24,12 +24,12 @@ async function writeClaim(name: string, fields: Record<string, unknown>): Promis
   );
 }
 
-/** The pid of a process that is no more. */
+/** Returns the pid of a process that has exited. */
 function deadPid(): number {
   return spawnSync(process.execPath, ["--version"]).pid;
 }
 
-/** All names in the directory with their bytes and inodes. */
+/** Returns the inode and contents of each file in the directory, by name. */
 async function snapshot(): Promise<Record<string, string>> {
   const names = await readdir(directory);
   const pairs = names.map(async (name) => {
@@ -43,7 +43,7 @@ async function ownerPid(): Promise<unknown> {
   return (JSON.parse(await readFile(`${directory}/lock`, "utf8")) as { pid: unknown }).pid;
 }
 
-test("a directory is held once, released, and taken again", async () => {
+test("locks a directory exclusively, and again after release", async () => {
   const lock = await fileSystem.lock(directory);
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({
     code: "ELOCKED",
@@ -63,7 +63,7 @@ test("a directory is held once, released, and taken again", async () => {
   expect(await readdir(directory)).toEqual(["same"]);
 });
 
-test("a release waits for the confirmation before it", async () => {
+test("release() waits for a pending confirm()", async () => {
   await writeClaim("lock", { pid: deadPid() });
   const lock = await fileSystem.lock(directory);
   await Promise.all([lock.confirm(), lock.release()]);
@@ -71,14 +71,14 @@ test("a release waits for the confirmation before it", async () => {
   await (await fileSystem.lock(directory)).release();
 });
 
-test("a live process's lock is respected, and nothing is written beside it", async () => {
+test("rejects without writing when a live process holds the lock", async () => {
   await writeClaim("lock", {});
   const before = await stat(directory, { bigint: true });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
   await writeClaim("lock", { pid: 1, startTime: null, thread: null });
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({
     code: "ELOCKED",
-    message: expect.stringContaining("process 1;"),
+    message: expect.stringContaining("process 1."),
   });
   expect(await readdir(directory)).toEqual(["lock"]);
   expect((await stat(directory, { bigint: true })).mtimeNs).toBe(before.mtimeNs);
@@ -86,36 +86,33 @@ test("a live process's lock is respected, and nothing is written beside it", asy
 
 test.each<[string, () => Record<string, unknown>]>([
   ["a dead process", () => ({ pid: deadPid() })],
-  ["a process whose pid another has now", () => ({ startTime: "1" })],
-  ["a time before the last boot", () => ({ bootId: "another boot" })],
-])(
-  "the lock of %s stays until the new one is confirmed, and then makes room for it",
-  async (_, fields) => {
-    await writeClaim("lock", fields());
-    const before = await snapshot();
-    for (let round = 0; round < 2; round++) {
-      const refused = await fileSystem.lock(directory);
-      expect(await snapshot()).toMatchObject(before);
-      await expect(fileSystem.lock(directory)).rejects.toMatchObject({
-        code: "ELOCKED",
-        message: expect.stringContaining(`${process.pid}`),
-      });
-      await refused.release();
-      expect(await snapshot()).toEqual(before);
-    }
-    const lock = await fileSystem.lock(directory);
-    await lock.confirm();
-    expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
-      ...ownIdentity(),
-      version: 1,
+  ["a process whose pid was reused", () => ({ startTime: "1" })],
+  ["a previous boot", () => ({ bootId: "another boot" })],
+])("keeps the stale lock of %s until the new lock is confirmed", async (_, fields) => {
+  await writeClaim("lock", fields());
+  const before = await snapshot();
+  for (let round = 0; round < 2; round++) {
+    const rejected = await fileSystem.lock(directory);
+    expect(await snapshot()).toMatchObject(before);
+    await expect(fileSystem.lock(directory)).rejects.toMatchObject({
+      code: "ELOCKED",
+      message: expect.stringContaining(`${process.pid}`),
     });
-    expect(await readdir(directory)).toEqual(["lock"]);
-    await lock.release();
-    expect(await readdir(directory)).toEqual([]);
-  },
-);
+    await rejected.release();
+    expect(await snapshot()).toEqual(before);
+  }
+  const lock = await fileSystem.lock(directory);
+  await lock.confirm();
+  expect(JSON.parse(await readFile(`${directory}/lock`, "utf8"))).toMatchObject({
+    ...ownIdentity(),
+    version: 1,
+  });
+  expect(await readdir(directory)).toEqual(["lock"]);
+  await lock.release();
+  expect(await readdir(directory)).toEqual([]);
+});
 
-test("a lock that cannot be read is respected, and the message says what to do", async () => {
+test("treats an unreadable lock file as held and names it in the error", async () => {
   for (const text of [
     "",
     "{",
@@ -132,7 +129,7 @@ test("a lock that cannot be read is respected, and the message says what to do",
   }
 });
 
-test("what killed claimants left stays too until the lock is confirmed", async () => {
+test("keeps the claims of killed processes until the lock is confirmed", async () => {
   const pid = deadPid();
   await writeClaim("lock", { pid, nonce: "aa" });
   await writeClaim("lock.takeover.aa", { pid, nonce: "bb" });
@@ -152,7 +149,7 @@ test("what killed claimants left stays too until the lock is confirmed", async (
   expect(await readdir(directory)).toEqual([]);
 });
 
-test("of more killed claimants than are kept only the lock itself stays, and a circle of them is refused", async () => {
+test("shortens a long chain of stale claims and rejects a cyclic one", async () => {
   const pid = deadPid();
   await writeClaim("lock", { pid, nonce: "0" });
   for (let at = 0; at < 20; at++)
@@ -168,11 +165,11 @@ test("of more killed claimants than are kept only the lock itself stays, and a c
   expect(await readdir(directory)).toEqual(["lock", "lock.takeover.0"]);
 });
 
-test("a directory that does not exist is refused", async () => {
+test("rejects a missing directory with ENOENT", async () => {
   await expect(fileSystem.lock(`${directory}/none`)).rejects.toMatchObject({ code: "ENOENT" });
 });
 
-/** A process that does with the directory's lock as it is told. */
+/** A child process that runs lock commands from its standard input. */
 class Locker {
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #lines: AsyncGenerator<string>;
@@ -182,20 +179,20 @@ class Locker {
     const config = fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url));
     const env = { ...process.env, TSX_TSCONFIG_PATH: config };
     this.#child = spawn(process.execPath, ["--import", "tsx", script, directory], { env });
-    this.#lines = linesOf(this.#child);
+    this.#lines = readLines(this.#child);
   }
 
   get pid(): number | undefined {
     return this.#child.pid;
   }
 
-  async answer(): Promise<unknown> {
+  async readResponse(): Promise<unknown> {
     return (await this.#lines.next()).value;
   }
 
-  tell(line: string): Promise<unknown> {
+  send(line: string): Promise<unknown> {
     this.#child.stdin.write(`${line}\n`);
-    return this.answer();
+    return this.readResponse();
   }
 
   async kill(): Promise<void> {
@@ -205,7 +202,7 @@ class Locker {
   }
 }
 
-async function* linesOf(child: { readonly stdout: Readable }): AsyncGenerator<string> {
+async function* readLines(child: { readonly stdout: Readable }): AsyncGenerator<string> {
   let rest = "";
   for await (const chunk of child.stdout) {
     const parts = `${rest}${chunk}`.split("\n");
@@ -216,47 +213,47 @@ async function* linesOf(child: { readonly stdout: Readable }): AsyncGenerator<st
 
 async function startLockers(count: number): Promise<Locker[]> {
   const lockers = Array.from({ length: count }, () => new Locker());
-  for (const locker of lockers) expect(await locker.answer()).toBe("ready");
+  for (const locker of lockers) expect(await locker.readResponse()).toBe("ready");
   return lockers;
 }
 
-test("of many processes that want a dead one's directory at the same time one gets it", {
+test("lets exactly one of several processes take over a stale lock", {
   timeout: 30_000,
 }, async () => {
   const lockers = await startLockers(4);
   for (let round = 0; round < 30; round++) {
     await writeClaim("lock", { pid: deadPid(), nonce: `${round}` });
     const before = await snapshot();
-    const results = await Promise.all(lockers.map((locker) => locker.tell("lock")));
+    const results = await Promise.all(lockers.map((locker) => locker.send("lock")));
     expect(results.toSorted()).toEqual(["ELOCKED", "ELOCKED", "ELOCKED", "locked"]);
     const winner = lockers[results.indexOf("locked")] ?? expect.fail();
     const isConfirmed = round % 3 !== 0;
     if (isConfirmed) {
-      // The others try again all the while, at any step of it.
+      // The other processes keep trying while the winner confirms.
       const [confirmed, ...others] = await Promise.all([
-        winner.tell("confirm"),
-        ...lockers.map((locker) => locker.tell("lock")),
+        winner.send("confirm"),
+        ...lockers.map((locker) => locker.send("lock")),
       ]);
       expect([confirmed, ...new Set(others)]).toEqual(["confirmed", "ELOCKED"]);
       expect(await ownerPid()).toBe(winner.pid);
     }
-    for (const locker of lockers) expect(await locker.tell("release")).toBe("released");
+    for (const locker of lockers) expect(await locker.send("release")).toBe("released");
     expect(await snapshot()).toEqual(isConfirmed ? {} : before);
   }
   await Promise.all(lockers.map((locker) => locker.kill()));
 });
 
-test("a process that is killed before or after it confirmed leaves what the next one can take or leave", {
+test("takes over from a process killed before or after confirm()", {
   timeout: 30_000,
 }, async () => {
   const [first, second] = await startLockers(2);
-  expect([await first?.tell("lock"), await first?.tell("confirm")]).toEqual([
+  expect([await first?.send("lock"), await first?.send("confirm")]).toEqual([
     "locked",
     "confirmed",
   ]);
   await first?.kill();
   expect(await readdir(directory)).toEqual(["lock"]);
-  expect(await second?.tell("lock")).toBe("locked");
+  expect(await second?.send("lock")).toBe("locked");
   await second?.kill();
   const before = await snapshot();
   expect(Object.keys(before)).toHaveLength(2);
@@ -268,7 +265,7 @@ test("a process that is killed before or after it confirmed leaves what the next
   await lock.release();
 });
 
-test("a worker thread's directory is refused to the others of its process, and free once the thread has ended", {
+test("holds a worker thread's lock until the thread exits", {
   timeout: 30_000,
 }, async () => {
   const locker = new URL("./support/child/locker.ts", import.meta.url).href;
@@ -276,7 +273,7 @@ test("a worker thread's directory is refused to the others of its process, and f
     ...process.env,
     TSX_TSCONFIG_PATH: fileURLToPath(new URL("./support/child/tsconfig.json", import.meta.url)),
   };
-  // A worker does not take over the loader of TypeScript by `--import`.
+  // A worker does not inherit the TypeScript loader from `--import`.
   const program = `import("tsx/esm/api").then(({ register }) => { register(); return import(${JSON.stringify(locker)}); })`;
   const worker = new Worker(program, {
     eval: true,
@@ -285,18 +282,18 @@ test("a worker thread's directory is refused to the others of its process, and f
     stdout: true,
     env,
   });
-  const lines = linesOf(worker);
-  const tell = async (line: string): Promise<unknown> => {
+  const lines = readLines(worker);
+  const send = async (line: string): Promise<unknown> => {
     worker.stdin?.write(`${line}\n`);
     return (await lines.next()).value;
   };
   expect((await lines.next()).value).toBe("ready");
-  expect([await tell("lock"), await tell("confirm")]).toEqual(["locked", "confirmed"]);
+  expect([await send("lock"), await send("confirm")]).toEqual(["locked", "confirmed"]);
   const message = expect.stringContaining(`another thread of this process, ${process.pid}`);
   await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED", message });
   await worker.terminate();
   if (process.platform !== "linux") {
-    process.stderr.write("Whether the thread of a lock has ended is known on Linux alone.\n");
+    process.stderr.write("Skipped: thread exit can be detected only on Linux.\n");
     return;
   }
   const lock = await fileSystem.lock(directory);
@@ -305,23 +302,20 @@ test("a worker thread's directory is refused to the others of its process, and f
   expect(await readdir(directory)).toEqual([]);
 });
 
-test.runIf(process.platform === "linux")(
-  "the lock of a process that was killed is taken over before its parent has waited for it",
-  async () => {
-    // The shell becomes a program that never waits for its child.
-    const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
-    const statOf = (pid: number | undefined) =>
-      expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
-    try {
-      const pid = Number(String(await once(parent.stdout, "data")));
-      await statOf(parent.pid).toContain("(sleep)");
-      await writeClaim("lock", { pid, startTime: null, thread: null });
-      await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
-      process.kill(pid, "SIGKILL");
-      await statOf(pid).toContain(") Z ");
-      await (await fileSystem.lock(directory)).release();
-    } finally {
-      parent.kill();
-    }
-  },
-);
+test.runIf(process.platform === "linux")("takes over the lock of a zombie process", async () => {
+  // The shell execs a program that never reaps its child.
+  const parent = spawn("sh", ["-c", "sleep 60 & echo $!; exec sleep 60"]);
+  const pollStat = (pid: number | undefined) =>
+    expect.poll(() => readFile(`/proc/${pid}/stat`, "utf8"), { interval: 5, timeout: 10_000 });
+  try {
+    const pid = Number(String(await once(parent.stdout, "data")));
+    await pollStat(parent.pid).toContain("(sleep)");
+    await writeClaim("lock", { pid, startTime: null, thread: null });
+    await expect(fileSystem.lock(directory)).rejects.toMatchObject({ code: "ELOCKED" });
+    process.kill(pid, "SIGKILL");
+    await pollStat(pid).toContain(") Z ");
+    await (await fileSystem.lock(directory)).release();
+  } finally {
+    parent.kill();
+  }
+});

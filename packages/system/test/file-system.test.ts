@@ -3,7 +3,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import type { File } from "@octopii/interfaces";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { firstPart, remainder } from "../src/file-system/node-file.js";
+import { skipBytes, takeWritablePrefix } from "../src/file-system/node-file.js";
 import { blockingFileSystem, nodeFileSystem as fileSystem } from "../src/index.js";
 
 let directory: string;
@@ -23,7 +23,7 @@ async function readAll(file: File): Promise<string> {
 }
 
 describe("files", () => {
-  test("are made only if they are missing, and opened only if they are there", async () => {
+  test("creates only missing files and opens only existing ones", async () => {
     const path = `${directory}/file`;
     await expect(fileSystem.open(path, { mode: "readWrite" })).rejects.toMatchObject({
       code: "ENOENT",
@@ -39,16 +39,16 @@ describe("files", () => {
   });
 
   test.each([fileSystem, blockingFileSystem])(
-    "refuse a position that is no whole number, which Node.js would take for none",
+    "rejects a position that is not a non-negative integer",
     async (system) => {
       const file = await system.open(`${directory}/file`, { mode: "create" });
       await file.write([bytes("head")], 0);
       for (const position of [0.5, Number.NaN, -1]) {
         await expect(file.write([bytes("x")], position)).rejects.toThrow(
-          `A file has no offset ${position}`,
+          `File position must be a non-negative integer, not ${position}`,
         );
         await expect(file.read(new Uint8Array(1), position)).rejects.toThrow(
-          `A file has no offset ${position}`,
+          `File position must be a non-negative integer, not ${position}`,
         );
       }
       expect(await readAll(file)).toBe("head");
@@ -57,7 +57,7 @@ describe("files", () => {
   );
 
   test.each([false, true])(
-    "write back to back, read at any place, are cut and extended (durable writes: %s)",
+    "writes, reads, truncates and extends (durable writes: %s)",
     async (durableWrites) => {
       const file = await fileSystem.open(`${directory}/file`, { mode: "create", durableWrites });
       await file.write([bytes("hello"), bytes(""), bytes(" world")], 2);
@@ -78,8 +78,8 @@ describe("files", () => {
   test.each([
     ["asynchronous", fileSystem],
     ["blocking", blockingFileSystem],
-  ])("take more bytes than one %s write of Node.js does", async (_, { open }) => {
-    // Nobody touches these bytes, so they take no memory; and the device takes them without looking.
+  ])("writes more bytes than one %s Node.js write accepts", async (_, { open }) => {
+    // The pages are never touched, and /dev/null does not read them, so this uses no memory.
     const long = new Uint8Array(2 ** 31 + 5);
     const file = await open("/dev/null", { mode: "readWrite" });
     await file.write([long], 0);
@@ -87,7 +87,7 @@ describe("files", () => {
     await file.close();
   });
 
-  test("take more buffers than one vectored write does", async () => {
+  test("writes more buffers than one writev accepts", async () => {
     const file = await fileSystem.open(`${directory}/file`, { mode: "create" });
     const parts = Array.from({ length: 3000 }, (_, at) => bytes(`${at},`));
     await file.write(parts, 0);
@@ -95,15 +95,15 @@ describe("files", () => {
     await file.close();
   });
 
-  test("go on after a short count where it ended", () => {
+  test("resumes after a short write", () => {
     const parts = ["abc", "", "de", "f"].map(bytes);
     const rest = Array.from({ length: 7 }, (_, written) =>
-      Buffer.concat(remainder(parts, written)).toString(),
+      Buffer.concat(skipBytes(parts, written)).toString(),
     );
     expect(rest).toEqual(["abcdef", "bcdef", "cdef", "def", "ef", "f", ""]);
   });
 
-  test("may be closed twice, and refuse everything afterwards", async () => {
+  test("allows a second close() and rejects other calls after it", async () => {
     const file = await fileSystem.open(`${directory}/file`, { mode: "create" });
     await file.close();
     await file.close();
@@ -115,40 +115,37 @@ describe("files", () => {
     await expect(file.size()).rejects.toMatchObject(closed);
   });
 
-  test.runIf(process.platform === "linux")(
-    "with durable writes carry O_DSYNC, and others do not",
-    async () => {
-      const flagsOf = async (path: string): Promise<number | null> => {
-        for (const descriptor of await readdir("/proc/self/fdinfo")) {
-          const target = spawnSync("readlink", [`/proc/${process.pid}/fd/${descriptor}`], {
-            encoding: "utf8",
-          }).stdout.trim();
-          if (target !== path) continue;
-          return Number.parseInt(
-            /flags:\s+(\d+)/.exec(await readFile(`/proc/self/fdinfo/${descriptor}`, "utf8"))?.[1] ??
-              "",
-            8,
-          );
-        }
-        return null;
-      };
-      const durable = await fileSystem.open(`${directory}/durable`, {
-        mode: "create",
-        durableWrites: true,
-      });
-      const plain = await fileSystem.open(`${directory}/plain`, { mode: "create" });
-      expect((await flagsOf(`${directory}/durable`)) ?? 0).toSatisfy(
-        (flags: number) => (flags & 0o10000) !== 0,
-      );
-      expect((await flagsOf(`${directory}/plain`)) ?? 0o10000).toSatisfy(
-        (flags: number) => (flags & 0o10000) === 0,
-      );
-      await durable.close();
-      await plain.close();
-    },
-  );
+  test.runIf(process.platform === "linux")("sets O_DSYNC only for durable writes", async () => {
+    const readOpenFlags = async (path: string): Promise<number | null> => {
+      for (const descriptor of await readdir("/proc/self/fdinfo")) {
+        const target = spawnSync("readlink", [`/proc/${process.pid}/fd/${descriptor}`], {
+          encoding: "utf8",
+        }).stdout.trim();
+        if (target !== path) continue;
+        return Number.parseInt(
+          /flags:\s+(\d+)/.exec(await readFile(`/proc/self/fdinfo/${descriptor}`, "utf8"))?.[1] ??
+            "",
+          8,
+        );
+      }
+      return null;
+    };
+    const durable = await fileSystem.open(`${directory}/durable`, {
+      mode: "create",
+      durableWrites: true,
+    });
+    const plain = await fileSystem.open(`${directory}/plain`, { mode: "create" });
+    expect((await readOpenFlags(`${directory}/durable`)) ?? 0).toSatisfy(
+      (flags: number) => (flags & 0o10000) !== 0,
+    );
+    expect((await readOpenFlags(`${directory}/plain`)) ?? 0o10000).toSatisfy(
+      (flags: number) => (flags & 0o10000) === 0,
+    );
+    await durable.close();
+    await plain.close();
+  });
 
-  test.runIf(process.platform === "linux")("report a full disk", async () => {
+  test.runIf(process.platform === "linux")("reports a full disk with ENOSPC", async () => {
     const file = await fileSystem.open("/dev/full", { mode: "readWrite" });
     await expect(file.write([bytes("x")], 0)).rejects.toMatchObject({ code: "ENOSPC" });
     await file.close();
@@ -157,7 +154,7 @@ describe("files", () => {
 
 describe("directories", () => {
   test.runIf(process.platform === "linux")(
-    "fail to be made where none can be, rather than to return never",
+    "rejects instead of hanging when a directory cannot be created",
     async () => {
       await expect(fileSystem.makeDirectory("/proc/octopii/data")).rejects.toMatchObject({
         code: "ENOENT",
@@ -169,7 +166,7 @@ describe("directories", () => {
     },
   );
 
-  test("are made with their parents, listed in order, and flushed", async () => {
+  test("creates parents, lists names in order, and syncs", async () => {
     await fileSystem.makeDirectory(`${directory}/a/b/c`);
     await fileSystem.makeDirectory(`${directory}/a/b/c`);
     for (const name of ["b", "a", "B", "ä", "10", "9"])
@@ -203,15 +200,15 @@ describe("directories", () => {
   });
 });
 
-test("a long write is done in parts that together are all of it", () => {
+test("splits a large write into parts that cover all bytes", () => {
   const long = new Uint8Array(2 ** 30 + 7);
   const buffers = [bytes("a"), long, bytes("b"), long];
   const lengths: number[] = [];
   for (let rest: readonly Uint8Array[] = buffers; rest.length > 0; ) {
-    const length = firstPart(rest).reduce((sum, part) => sum + part.length, 0);
+    const length = takeWritablePrefix(rest).reduce((sum, part) => sum + part.length, 0);
     lengths.push(length);
-    rest = remainder(rest, length);
+    rest = skipBytes(rest, length);
   }
   expect(lengths).toEqual([2 ** 30, 2 ** 30, 16]);
-  expect(firstPart(buffers.slice(0, 1))).toEqual([bytes("a")]);
+  expect(takeWritablePrefix(buffers.slice(0, 1))).toEqual([bytes("a")]);
 });

@@ -12,16 +12,17 @@ import type { File, OpenOptions } from "@octopii/interfaces";
 import {
   accessFlags,
   checkPosition,
+  createZeroWriteError,
   durableFlags,
-  firstPart,
-  flushesByFlag,
-  remainder,
-  stalled,
+  skipBytes,
+  supportsDsync,
+  takeWritablePrefix,
 } from "./node-file.js";
 
 /**
- * Opens a file whose operations block the thread until they are done, and then resolve at once: no hand-over to the thread pool and back,
- * which on a fast disk is a good part of a small flush. For worker threads that have nothing else to do.
+ * Opens a file whose operations block the calling thread. This avoids the round trip to the thread
+ * pool, which on a fast disk is a large share of a small fsync. Intended for dedicated worker
+ * threads.
  */
 export async function openBlockingFile(path: string, options: OpenOptions): Promise<File> {
   const durable = options.durableWrites === true && options.mode !== "read";
@@ -30,7 +31,7 @@ export async function openBlockingFile(path: string, options: OpenOptions): Prom
     accessFlags[options.mode] | (durable ? durableFlags : 0),
     0o644,
   );
-  return new BlockingFile(path, descriptor, durable && !flushesByFlag);
+  return new BlockingFile(path, descriptor, durable && !supportsDsync);
 }
 
 class BlockingFile implements File {
@@ -46,18 +47,18 @@ class BlockingFile implements File {
   }
 
   async write(buffers: readonly Uint8Array[], position: number): Promise<void> {
-    this.#check();
+    this.#assertOpen();
     checkPosition(position);
     let at = position;
     for (let rest = buffers; rest.length > 0; ) {
-      const part = firstPart(rest);
+      const part = takeWritablePrefix(rest);
       const only = part[0];
       const count =
         part.length === 1 && only !== undefined
           ? writeSync(this.#descriptor, only, 0, only.length, at)
           : writevSync(this.#descriptor, part, at);
-      const left = remainder(rest, count);
-      if (count === 0 && left.length > 0) throw stalled(this.#path);
+      const left = skipBytes(rest, count);
+      if (count === 0 && left.length > 0) throw createZeroWriteError(this.#path);
       at += count;
       rest = left;
     }
@@ -65,7 +66,7 @@ class BlockingFile implements File {
   }
 
   async read(buffer: Uint8Array, position: number): Promise<number> {
-    this.#check();
+    this.#assertOpen();
     checkPosition(position);
     let filled = 0;
     while (filled < buffer.length) {
@@ -83,17 +84,17 @@ class BlockingFile implements File {
   }
 
   async sync(): Promise<void> {
-    this.#check();
+    this.#assertOpen();
     fdatasyncSync(this.#descriptor);
   }
 
   async truncate(size: number): Promise<void> {
-    this.#check();
+    this.#assertOpen();
     ftruncateSync(this.#descriptor, size);
   }
 
   async size(): Promise<number> {
-    this.#check();
+    this.#assertOpen();
     return fstatSync(this.#descriptor).size;
   }
 
@@ -103,9 +104,11 @@ class BlockingFile implements File {
     closeSync(this.#descriptor);
   }
 
-  #check(): void {
+  #assertOpen(): void {
     if (!this.#isClosed) return;
-    const error: NodeJS.ErrnoException = new Error(`EBADF: ${this.#path} is closed; open it again`);
+    const error: NodeJS.ErrnoException = new Error(
+      `EBADF: ${this.#path} is closed. Reopen the file.`,
+    );
     error.code = "EBADF";
     throw error;
   }

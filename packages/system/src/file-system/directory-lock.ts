@@ -2,84 +2,93 @@ import { randomUUID } from "node:crypto";
 import { constants } from "node:fs";
 import { copyFile, link, readdir, realpath, rename, unlink } from "node:fs/promises";
 import type { FileLock } from "@octopii/interfaces";
+import { errnoCode } from "./callbacks.js";
 import {
+  createLockedError,
+  createOwner,
   ignoreMissing,
-  locked,
-  newOwner,
   type Owner,
   readOwner,
   writeOwner,
 } from "./lock-owner.js";
 import { isAlive } from "./process-identity.js";
-import { errnoCode } from "./settle.js";
 
 /*
- * The protocol. A directory is held by whoever has put a claim at `lock`, or, where a dead owner's claim stands in the way, at
- * `lock.takeover.<that claim's nonce>`; if another dead owner's claim is there, then at the name that goes with that one, and so on. A
- * claim appears in one step, only where nothing is, and then stands for its owner only if all that was in its way is still there.
+ * Locking protocol. A process holds the directory by creating a claim file at `lock`. If a dead
+ * owner's claim is there, it uses `lock.takeover.<nonce of that claim>` instead, and so on along
+ * the chain of stale claims. A claim is created atomically and only at a free path. It is valid
+ * only if every stale claim before it in the chain is still unchanged afterwards.
  *
- * A dead owner's claim is replaced only by whoever holds the name that goes with it, so nobody can take for the dead one's a place that
- * somebody else has just taken: its name would not be free, or would lead to nothing. Until a claim is confirmed nothing that was there
- * before is touched. Confirming moves it up the chain by renaming it over the dead ones, each step of which is atomic.
+ * Only the holder of `lock.takeover.<nonce>` may replace the stale claim with that nonce, so two
+ * processes cannot both take over from one dead owner. An unconfirmed claim changes no existing
+ * file. Confirming moves the claim up the chain with one atomic rename per stale claim.
  */
 
-/** Enough for any race that ends; more would mean that claims come and go faster than we can read them. */
+/** Bounds the retries when other processes keep acquiring and releasing the lock. */
 const maxAttempts = 20;
 
-/** So many claims of processes that were killed before they confirmed are left as they are; beyond it, all but `lock` make room. */
-const maxKeptRemains = 16;
+/**
+ * How many stale claims a provisional lock leaves in place. Beyond this, all but `lock` are
+ * removed.
+ */
+const maxKeptStaleClaims = 16;
 
-/** No chain gets this long by itself: somebody made it, perhaps into a circle. */
-const maxRemains = 64;
+/** The protocol never creates a longer chain, so one indicates edited files or a cycle. */
+const maxChainLength = 64;
 
-/** The directories that this process holds, so that a second claim is refused whatever the files say. */
-const held = new Set<string>();
+/**
+ * The directories that this process has locked. A second lock fails even if the files were removed.
+ */
+const heldDirectories = new Set<string>();
 
 /** A dead owner's claim. */
-interface Remains {
+interface StaleClaim {
   readonly path: string;
   readonly nonce: string;
 }
 
-/** Where a claim belongs, and the dead ones in its way, outermost first. */
-interface Place {
-  readonly remains: Remains[];
+/** The free path for a new claim, and the stale claims that precede it, starting with `lock`. */
+interface ClaimChain {
+  readonly staleClaims: StaleClaim[];
   readonly path: string;
 }
 
-function nameOf({ pid }: Owner): string {
+function describeOwner({ pid }: Owner): string {
   return pid === process.pid ? `another thread of this process, ${pid}` : `process ${pid}`;
 }
 
-async function findPlace(directory: string): Promise<Place> {
-  const remains: Remains[] = [];
+async function readClaimChain(directory: string): Promise<ClaimChain> {
+  const staleClaims: StaleClaim[] = [];
   let path = `${directory}/lock`;
-  while (remains.length <= maxRemains) {
+  while (staleClaims.length <= maxChainLength) {
     const owner = await readOwner(directory, path);
-    if (owner === null) return { remains, path };
+    if (owner === null) return { staleClaims, path };
     if (isAlive(owner))
-      throw locked(
+      throw createLockedError(
         directory,
-        `${nameOf(owner)}; stop it first, or give each log a directory of its own`,
+        `${describeOwner(owner)}. Stop it first, or use a separate directory for each log.`,
       );
-    remains.push({ path, nonce: owner.nonce });
+    staleClaims.push({ path, nonce: owner.nonce });
     path = `${directory}/lock.takeover.${owner.nonce}`;
   }
-  throw locked(
+  throw createLockedError(
     directory,
-    "too many dead owners; remove its files lock and lock.* once you are sure that no process uses the directory",
+    "too many stale claims. Make sure that no process uses the directory, then remove its files lock and lock.*",
   );
 }
 
-/** Whether all that was found in a claim's way is still there. */
-async function isUnchanged(directory: string, remains: readonly Remains[]): Promise<boolean> {
-  for (const { path, nonce } of remains) {
+/** Returns whether each of the stale claims is still in place. */
+async function isUnchanged(
+  directory: string,
+  staleClaims: readonly StaleClaim[],
+): Promise<boolean> {
+  for (const { path, nonce } of staleClaims) {
     if ((await readOwner(directory, path))?.nonce !== nonce) return false;
   }
   return true;
 }
 
-/** How file systems say that they have no hard links. */
+/** The error codes of file systems that do not support hard links. */
 const noLinkCodes: ReadonlySet<string | undefined> = new Set([
   "EPERM",
   "ENOTSUP",
@@ -89,8 +98,8 @@ const noLinkCodes: ReadonlySet<string | undefined> = new Set([
 ]);
 
 /**
- * Makes `to` a whole copy of `from`; false if something is there. Without hard links a reader may see it before it is whole, and then
- * takes the directory as held.
+ * Creates `to` with the contents of `from`. Returns false if `to` exists. Without hard links the
+ * copy is not atomic: a reader that sees a partial file treats the directory as locked.
  */
 async function publish(from: string, to: string): Promise<boolean> {
   try {
@@ -105,38 +114,44 @@ async function publish(from: string, to: string): Promise<boolean> {
   }
 }
 
-/** Puts the claim in the file `own` where it belongs; null if somebody was faster. */
-async function tryClaim(directory: string, own: string): Promise<Place | null> {
-  const place = await findPlace(directory);
-  if (!(await publish(own, place.path))) return null;
+/**
+ * Publishes the claim file `own` at the end of the chain. Returns null if another process won the
+ * race.
+ */
+async function tryClaim(directory: string, own: string): Promise<ClaimChain | null> {
+  const chain = await readClaimChain(directory);
+  if (!(await publish(own, chain.path))) return null;
   let isOurs = false;
   try {
-    isOurs = await isUnchanged(directory, place.remains);
-    return isOurs ? place : null;
+    isOurs = await isUnchanged(directory, chain.staleClaims);
+    return isOurs ? chain : null;
   } finally {
-    if (!isOurs) await unlink(place.path);
+    if (!isOurs) await unlink(chain.path);
   }
 }
 
-async function claimDirectory(directory: string, owner: Owner): Promise<Place> {
-  // Whoever is refused because of a live owner writes nothing at all.
-  await findPlace(directory);
+async function claimDirectory(directory: string, owner: Owner): Promise<ClaimChain> {
+  // Check first, so that nothing is written to a directory that has a live owner.
+  await readClaimChain(directory);
   const own = `${directory}/lock.claim.${owner.nonce}`;
   try {
     await writeOwner(own, owner);
     for (let attempt = 0; attempt < maxAttempts; attempt++) {
-      const place = await tryClaim(directory, own);
-      if (place !== null) return place;
+      const chain = await tryClaim(directory, own);
+      if (chain !== null) return chain;
     }
-    throw locked(directory, "processes that claim and release it all the time; try again later");
+    throw createLockedError(
+      directory,
+      "other processes that keep locking and unlocking it. Try again later.",
+    );
   } finally {
-    // Harmless if it stays; it is swept when its owner is dead.
+    // A leftover file is harmless: a later owner removes it.
     await unlink(own).catch(() => undefined);
   }
 }
 
-/** Removes what processes left behind that died while they claimed the directory. Only the holder of a confirmed claim does this. */
-async function sweep(directory: string): Promise<void> {
+/** Removes the claim files of dead processes. Only the holder of a confirmed lock may call this. */
+async function removeStaleClaims(directory: string): Promise<void> {
   for (const name of await readdir(directory)) {
     if (!name.startsWith("lock.")) continue;
     const owner = await readOwner(directory, `${directory}/${name}`).catch(() => null);
@@ -148,16 +163,16 @@ async function sweep(directory: string): Promise<void> {
 class DirectoryLock implements FileLock {
   readonly #directory: string;
   readonly #nonce: string;
-  readonly #remains: Remains[];
+  readonly #staleClaims: StaleClaim[];
   #path: string;
   #confirmed: Promise<void> | null = null;
   #released: Promise<void> | null = null;
 
-  constructor(directory: string, nonce: string, place: Place) {
+  constructor(directory: string, nonce: string, chain: ClaimChain) {
     this.#directory = directory;
     this.#nonce = nonce;
-    this.#remains = place.remains;
-    this.#path = place.path;
+    this.#staleClaims = chain.staleClaims;
+    this.#path = chain.path;
   }
 
   confirm(): Promise<void> {
@@ -177,22 +192,22 @@ class DirectoryLock implements FileLock {
     return this.#released;
   }
 
-  /** Puts the claim in the place of the dead ones until no more than `count` are left. */
-  async replaceRemains(count: number): Promise<void> {
+  /** Renames this claim over stale claims until at most `count` of them remain. */
+  async replaceStaleClaims(count: number): Promise<void> {
     for (
-      let dead = this.#remains.at(-1);
-      dead !== undefined && this.#remains.length > count;
-      dead = this.#remains.at(-1)
+      let dead = this.#staleClaims.at(-1);
+      dead !== undefined && this.#staleClaims.length > count;
+      dead = this.#staleClaims.at(-1)
     ) {
       await rename(this.#path, dead.path);
       this.#path = dead.path;
-      this.#remains.pop();
+      this.#staleClaims.pop();
     }
   }
 
   async #confirm(): Promise<void> {
-    await this.replaceRemains(0);
-    await sweep(this.#directory).catch(() => undefined);
+    await this.replaceStaleClaims(0);
+    await removeStaleClaims(this.#directory).catch(() => undefined);
   }
 
   async #release(): Promise<void> {
@@ -200,13 +215,14 @@ class DirectoryLock implements FileLock {
     try {
       if (await this.#isOurs()) await unlink(this.#path);
     } finally {
-      held.delete(this.#directory);
+      heldDirectories.delete(this.#directory);
     }
   }
 
   /**
-   * Whether the lock file still holds our claim, as it does unless somebody removed it by hand. Without a descriptor to read it with, it is taken
-   * for ours: left there, it would keep everybody out.
+   * Returns whether the lock file still holds this claim; an operator may have removed it. Assumes
+   * that it does when the process is out of file descriptors, because a leftover file would block
+   * other owners.
    */
   async #isOurs(): Promise<boolean> {
     try {
@@ -218,23 +234,23 @@ class DirectoryLock implements FileLock {
   }
 }
 
-/** Claims a directory for this process, as the `FileSystem` port asks. */
+/** Implements `FileSystem.lock()`. */
 export async function lockDirectory(path: string): Promise<FileLock> {
   const directory = await realpath(path);
-  if (held.has(directory)) {
-    const remedy = "close() what it has open there first, or give each log a directory of its own";
-    throw locked(directory, `process ${process.pid}, which is this one; ${remedy}`);
+  if (heldDirectories.has(directory)) {
+    const remedy = "Close the log that is open there, or use a separate directory for each log.";
+    throw createLockedError(directory, `this process (${process.pid}). ${remedy}`);
   }
-  held.add(directory);
-  const owner = newOwner(randomUUID());
+  heldDirectories.add(directory);
+  const owner = createOwner(randomUUID());
   try {
-    const place = await claimDirectory(directory, owner);
-    const isCrowded = place.remains.length > maxKeptRemains;
-    const lock = new DirectoryLock(directory, owner.nonce, place);
-    if (isCrowded) await lock.replaceRemains(1);
+    const chain = await claimDirectory(directory, owner);
+    const isTooLong = chain.staleClaims.length > maxKeptStaleClaims;
+    const lock = new DirectoryLock(directory, owner.nonce, chain);
+    if (isTooLong) await lock.replaceStaleClaims(1);
     return lock;
   } catch (error) {
-    held.delete(directory);
+    heldDirectories.delete(directory);
     throw error;
   }
 }

@@ -1,21 +1,21 @@
 import { open, readFile } from "node:fs/promises";
+import { errnoCode } from "./callbacks.js";
 import { ownIdentity, type ProcessIdentity } from "./process-identity.js";
-import { errnoCode } from "./settle.js";
 
-/** What a lock file says. */
+/** The contents of a lock file. */
 export interface Owner extends ProcessIdentity {
   readonly version: 1;
-  /** Tells one claim from every other that was ever made. */
+  /** Uniquely identifies this claim. */
   readonly nonce: string;
 }
 
-/** A claim of this process. */
-export function newOwner(nonce: string): Owner {
+/** Returns the lock file contents for a claim by the current thread. */
+export function createOwner(nonce: string): Owner {
   return { version: 1, ...ownIdentity(), nonce };
 }
 
-/** The refusal of a directory that is taken. */
-export function locked(directory: string, by: string): NodeJS.ErrnoException {
+/** Creates the `ELOCKED` error. `by` describes the owner and the remedy. */
+export function createLockedError(directory: string, by: string): NodeJS.ErrnoException {
   const error: NodeJS.ErrnoException = new Error(`ELOCKED: ${directory} is in use by ${by}`);
   error.code = "ELOCKED";
   return error;
@@ -48,7 +48,7 @@ function isThread(value: unknown): boolean {
   return Number.isSafeInteger(id) && typeof startTime === "string";
 }
 
-/** Whose claim the file at `path` is; null if it is not there. */
+/** Reads the lock file at `path`. Returns null if it does not exist. */
 export async function readOwner(directory: string, path: string): Promise<Owner | null> {
   let text: string;
   try {
@@ -61,15 +61,18 @@ export async function readOwner(directory: string, path: string): Promise<Owner 
     const value: unknown = JSON.parse(text);
     if (isOwner(value)) return value;
   } catch {
-    // Falls through: what cannot be read cannot be judged.
+    // Invalid JSON is reported below, like any other unreadable claim.
   }
-  throw locked(
+  throw createLockedError(
     directory,
-    `an owner that ${path} does not name; remove that file once you are sure that no process uses the directory`,
+    `an unknown owner: ${path} is not a valid lock file. Make sure that no process uses the directory, then remove that file.`,
   );
 }
 
-/** Writes a claim to a new file, and its bytes to stable storage: a lock file that a power cut emptied could not be judged. */
+/**
+ * Writes a new claim file and fsyncs it. Otherwise a power loss could leave an empty file, which
+ * would block later owners.
+ */
 export async function writeOwner(path: string, owner: Owner): Promise<void> {
   const file = await open(path, "wx");
   try {

@@ -1,10 +1,10 @@
 import { mkdir, stat } from "node:fs";
 import { dirname } from "node:path";
-import { errnoCode, settleValue, settleVoid } from "./settle.js";
+import { callForValue, callVoid, errnoCode } from "./callbacks.js";
 
 /**
- * Makes a directory and its missing parents. Node's own recursive `mkdir` never returns where a file system answers that something is
- * missing although the parent is there, as `/proc` does.
+ * Creates a directory and any missing parents. Node's recursive `mkdir` loops forever on file
+ * systems such as `/proc`, which return `ENOENT` although the parent exists.
  */
 export async function makeDirectory(path: string): Promise<void> {
   try {
@@ -19,7 +19,7 @@ export async function makeDirectory(path: string): Promise<void> {
 
 async function makeOne(path: string): Promise<void> {
   try {
-    await settleVoid((done) => mkdir(path, done));
+    await callVoid((done) => mkdir(path, done));
   } catch (error) {
     if (errnoCode(error) === "EEXIST" && (await isDirectory(path))) return;
     throw error;
@@ -27,5 +27,5 @@ async function makeOne(path: string): Promise<void> {
 }
 
 async function isDirectory(path: string): Promise<boolean> {
-  return (await settleValue<{ isDirectory(): boolean }>((done) => stat(path, done))).isDirectory();
+  return (await callForValue<{ isDirectory(): boolean }>((done) => stat(path, done))).isDirectory();
 }

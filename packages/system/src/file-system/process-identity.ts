@@ -1,18 +1,21 @@
 import { existsSync, readFileSync, readlinkSync } from "node:fs";
-import { errnoCode } from "./settle.js";
+import { errnoCode } from "./callbacks.js";
 
-/** What tells one thread of one process from every other that ever had its numbers. Null stands where the system does not say. */
+/**
+ * Identifies a process and thread even after their IDs are reused. A field is null if the platform
+ * does not provide it.
+ */
 export interface ProcessIdentity {
   readonly pid: number;
   /** Changes at every boot. */
   readonly bootId: string | null;
   /** When the process started, in clock ticks since boot. */
   readonly startTime: string | null;
-  /** The thread: a worker may end, and leave the process to go on without it. */
+  /** Recorded because a worker thread can exit while its process continues. */
   readonly thread?: ThreadIdentity | null;
 }
 
-/** A thread by its number and when it started. */
+/** A thread's ID and start time. */
 export interface ThreadIdentity {
   readonly id: number;
   readonly startTime: string;
@@ -30,32 +33,41 @@ function readOrNull(path: string): string | null {
   }
 }
 
-/** A field of a `stat` in `/proc` by its number in proc(5), counted after the command's name, which may itself hold spaces and parentheses. */
+/**
+ * Reads a field of a `/proc` stat file by its number in proc(5). Parsing starts after the command
+ * name, which may contain spaces and parentheses.
+ */
 function statField(path: string, field: number): string | null {
   const stat = readOrNull(path);
   if (stat === null) return null;
   return stat.slice(stat.lastIndexOf(")") + 2).split(" ")[field - 3] ?? null;
 }
 
-function startTimeIn(path: string): string | null {
+function readStartTime(path: string): string | null {
   return statField(path, startTimeField);
 }
 
-/** It has ended, and its parent has not waited for it yet. The state is that of the first thread alone: others may still be in a write. */
+/**
+ * Returns whether the process has exited but has not been reaped. The state field covers only the
+ * main thread, so this also checks that no other thread could still be writing.
+ */
 function isZombie(pid: number): boolean {
   const path = `/proc/${pid}/stat`;
   return statField(path, stateField) === "Z" && statField(path, threadCountField) === "1";
 }
 
-function startTimeOf(pid: number): string | null {
-  return startTimeIn(`/proc/${pid}/stat`);
+function readProcessStartTime(pid: number): string | null {
+  return readStartTime(`/proc/${pid}/stat`);
 }
 
 function threadStartTime(pid: number, thread: number): string | null {
-  return startTimeIn(`/proc/${pid}/task/${thread}/stat`);
+  return readStartTime(`/proc/${pid}/task/${thread}/stat`);
 }
 
-/** The thread that runs this. Linux says so by a link that each thread sees differently, which only a blocking call follows. */
+/**
+ * Identifies the current thread. `/proc/thread-self` must be read synchronously, or it would name a
+ * thread pool thread.
+ */
 function ownThread(): ThreadIdentity | null {
   try {
     const id = Number(readlinkSync("/proc/thread-self").split("/").at(-1));
@@ -70,34 +82,37 @@ function bootId(): string | null {
   return readOrNull("/proc/sys/kernel/random/boot_id")?.trim() ?? null;
 }
 
-/** The identity of this process and thread. */
+/** Returns the identity of the current process and thread. */
 export function ownIdentity(): ProcessIdentity {
   return {
     pid: process.pid,
     bootId: bootId(),
-    startTime: startTimeOf(process.pid),
+    startTime: readProcessStartTime(process.pid),
     thread: ownThread(),
   };
 }
 
-/** Whether the thread that `identity` was taken from still runs. When in doubt it does: taking a live owner's lock costs data. */
+/**
+ * Returns whether the identified thread is still running. Returns true if that cannot be
+ * determined, because taking over a live owner's lock would lose data.
+ */
 export function isAlive(identity: ProcessIdentity): boolean {
   const boot = bootId();
   if (identity.bootId !== null && boot !== null && identity.bootId !== boot) return false;
   try {
     process.kill(identity.pid, 0);
   } catch (error) {
-    // EPERM: it is there and belongs to somebody else.
+    // EPERM means that the process exists and belongs to another user.
     if (errnoCode(error) === "ESRCH") return false;
   }
   if (isZombie(identity.pid)) return false;
-  const startTime = startTimeOf(identity.pid);
+  const startTime = readProcessStartTime(identity.pid);
   if (startTime === null) return true;
   if (identity.startTime !== null && startTime !== identity.startTime) return false;
   const { thread = null } = identity;
   if (thread === null) return true;
   const threadStart = threadStartTime(identity.pid, thread.id);
-  // To read may fail for want of a descriptor; to ask whether it is there takes none.
+  // The read may have failed with EMFILE. Checking for existence needs no file descriptor.
   return threadStart === null
     ? existsSync(`/proc/${identity.pid}/task/${thread.id}`)
     : threadStart === thread.startTime;

@@ -1,26 +1,29 @@
 import { close, fsync, open } from "node:fs";
-import { errnoCode, settleValue, settleVoid } from "./settle.js";
+import { callForValue, callVoid, errnoCode } from "./callbacks.js";
 
-/** Windows cannot open or flush a directory; its file system journals names by itself. Nowhere else is such a failure harmless. */
-function ignorable(error: unknown): boolean {
+/**
+ * Windows cannot open or fsync a directory, and journals directory entries itself. On other
+ * platforms the error is real.
+ */
+function isUnsupportedOnWindows(error: unknown): boolean {
   const code = errnoCode(error);
   return process.platform === "win32" && (code === "EPERM" || code === "EISDIR");
 }
 
-/** Puts the entries of the directory at `path` on stable storage. */
+/** Fsyncs the directory at `path`, which makes its entries durable. */
 export async function syncDirectory(path: string): Promise<void> {
   let descriptor: number;
   try {
-    descriptor = await settleValue<number>((done) => open(path, "r", done));
+    descriptor = await callForValue<number>((done) => open(path, "r", done));
   } catch (error) {
-    if (ignorable(error)) return;
+    if (isUnsupportedOnWindows(error)) return;
     throw error;
   }
   try {
-    await settleVoid((done) => fsync(descriptor, done));
+    await callVoid((done) => fsync(descriptor, done));
   } catch (error) {
-    if (!ignorable(error)) throw error;
+    if (!isUnsupportedOnWindows(error)) throw error;
   } finally {
-    await settleVoid((done) => close(descriptor, done));
+    await callVoid((done) => close(descriptor, done));
   }
 }

@@ -1,5 +1,5 @@
-/** Turns one of node:fs's callback calls without a result into a promise. */
-export function settleVoid(
+/** Wraps a callback-style `node:fs` call that has no result in a promise. */
+export function callVoid(
   call: (done: (error: NodeJS.ErrnoException | null) => void) => void,
 ): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -10,8 +10,8 @@ export function settleVoid(
   });
 }
 
-/** Turns one of node:fs's callback calls with a result into a promise. */
-export function settleValue<T>(
+/** Wraps a callback-style `node:fs` call that has a result in a promise. */
+export function callForValue<T>(
   call: (done: (error: NodeJS.ErrnoException | null, value: T) => void) => void,
 ): Promise<T> {
   return new Promise((resolve, reject) => {
@@ -22,7 +22,7 @@ export function settleValue<T>(
   });
 }
 
-/** The operating system's code of a failure, or undefined if it has none. */
+/** Returns the `code` of a system error, or undefined if it has none. */
 export function errnoCode(error: unknown): string | undefined {
   return typeof error === "object" &&
     error !== null &&

@@ -1,0 +1,86 @@
+import type { Logger } from "./observability.js";
+import type { Random } from "./random.js";
+import type { Clock, Scheduler } from "./time.js";
+import type { Identify, TlsCredentials } from "./transport.js";
+
+/**
+ * The options that the QUIC and TCP transports share, with the same meaning and defaults. An option
+ * set to `undefined` takes its default.
+ */
+export interface TlsTransportOptions {
+  /** The local certificate and key, and the trusted authorities. Both sides always authenticate. */
+  readonly credentials: TlsCredentials;
+  /** Derives a peer's identity from its certificates, and accepts or rejects the peer. */
+  readonly identify: Identify;
+  /**
+   * The DNS name that a node's certificate must contain, regardless of the address dialed. Default:
+   * `node.octopii.internal`.
+   */
+  readonly serverName?: string;
+  /**
+   * The default timeout of `connect()`, including name resolution and handshake. Default: 5,000.
+   */
+  readonly connectTimeoutMs?: number;
+  /** How long an incoming connection may take to authenticate. Default: 5,000. */
+  readonly handshakeTimeoutMs?: number;
+  /**
+   * How long a connection may receive nothing before it is closed. Keep-alives are sent at a third
+   * of this interval. Detection can take up to a third longer on TCP, and two thirds longer on
+   * QUIC, where a keep-alive can restart the timer (RFC 9000 §10.1). Default: 10,000.
+   */
+  readonly idleTimeoutMs?: number;
+  /**
+   * The maximum number of incoming connections per listen address, including those still in the
+   * handshake, and separately the maximum number of outgoing connections. Beyond it, incoming
+   * attempts are dropped and `connect()` rejects. Default: 1,024.
+   */
+  readonly maxConnections?: number;
+  /**
+   * The maximum number of unauthenticated incoming connections per listen address. Beyond it, the
+   * oldest is dropped. Default: 128.
+   */
+  readonly maxPendingHandshakes?: number;
+  /**
+   * How many streams of each kind (bidirectional, unidirectional) the peer may have open on one
+   * connection. Default: 4,096.
+   */
+  readonly maxIncomingStreams?: number;
+  /**
+   * How many local streams of each kind may wait for the peer's credit on one connection. Beyond
+   * it, `openStream()` throws. Default: 4,096.
+   */
+  readonly maxWaitingStreams?: number;
+  /** `write()` returns false once a stream has this many unsent bytes. Default: 256 KiB. */
+  readonly sendBufferBytes?: number;
+  /** `write()` throws once a stream has more than this many unsent bytes. Default: 16 MiB. */
+  readonly maxSendBufferBytes?: number;
+  /**
+   * The flow control window of a stream: how many unread bytes the peer may send. Default: 1 MiB.
+   */
+  readonly streamWindowBytes?: number;
+  /**
+   * The flow control window shared by all streams of a connection. If unread streams use it up, the
+   * other streams of that connection stall too. Default: 64 MiB.
+   */
+  readonly connectionWindowBytes?: number;
+  /**
+   * A file to append TLS secrets to, so that tools such as Wireshark can decrypt captured traffic.
+   * For debugging only: it exposes every connection. Default: none.
+   */
+  readonly insecureKeyLogFile?: string;
+}
+
+/** The dependencies that the QUIC and TCP transports share. Tests and simulations replace them. */
+export interface TransportDependencies {
+  /** Default: the system clock. */
+  readonly clock?: Clock;
+  /** Runs timers, and the event loop turn in which writes are batched. Default: the system's. */
+  readonly scheduler?: Scheduler;
+  /**
+   * Generates connection IDs, token keys and keep-alive probes, so it must be unpredictable to
+   * peers. Default: the system's secure generator.
+   */
+  readonly random?: Random;
+  /** Default: discards all messages. */
+  readonly logger?: Logger;
+}
