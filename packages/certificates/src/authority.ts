@@ -18,38 +18,42 @@ import {
   type NodeCertificateOptions,
 } from "./options.js";
 
-/** What issuing needs from outside. The keys themselves always come from the system's cryptography. */
-export interface CertificatePorts {
-  /** Tells the date. Default: the system's clock. */
+/**
+ * Injectable dependencies for issuing certificates. Keys always come from the system's
+ * cryptography.
+ */
+export interface CertificateDependencies {
+  /** Provides the current date. Default: the system clock. */
   readonly clock?: Clock;
-  /** Makes serial numbers. Default: the system's. */
+  /** Generates serial numbers. Default: the system's secure generator. */
   readonly random?: Random;
 }
 
 const dayMs = 24 * 60 * 60 * 1000;
-/** Certificates are valid from an hour ago, so that a peer whose clock is behind accepts them at once. */
+/** Certificates are backdated so that a peer with a slow clock accepts them immediately. */
 const backdateMs = 60 * 60 * 1000;
 const serialNumberBytes = 16;
 
 type Validity = Pick<CertificateRequest, "serialNumber" | "notBeforeMs" | "notAfterMs">;
 
-function validity(days: number, ports: CertificatePorts): Validity {
-  const now = (ports.clock ?? systemClock).wallTime();
+function createValidity(days: number, dependencies: CertificateDependencies): Validity {
+  const now = (dependencies.clock ?? systemClock).wallTime();
   return {
-    serialNumber: (ports.random ?? systemRandom).bytes(serialNumberBytes),
+    serialNumber: (dependencies.random ?? systemRandom).bytes(serialNumberBytes),
     notBeforeMs: now - backdateMs,
     notAfterMs: now + days * dayMs,
   };
 }
 
 /**
- * Makes a cluster's authority: a key pair (ECDSA P-256) and a certificate for it that it signs itself. Keep the private key where only
- * the operator can read it: whoever has it can join the cluster.
- * @throws RangeError if an option is wrong.
+ * Creates a cluster's certificate authority: an ECDSA P-256 key pair and a self-signed certificate.
+ * Keep the private key secret, because it can issue certificates that join the cluster.
+ *
+ * @throws RangeError if an option is invalid.
  */
 export async function createAuthority(
   options: AuthorityOptions,
-  ports: CertificatePorts = {},
+  dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
   const { cluster, validityDays = certificateDefaults.authorityValidityDays } = options;
   checkOptions("authority", { cluster, validityDays });
@@ -60,23 +64,30 @@ export async function createAuthority(
     authority: true,
     serverUse: false,
     clientUse: false,
-    ...validity(validityDays, ports),
+    ...createValidity(validityDays, dependencies),
   });
 }
 
 /**
- * Makes a key pair and a certificate for one node. It can prove both a server and a client, and carries {@link nodeServerName}.
- * @throws RangeError if an option is wrong.
- * @throws {CertificatesError} if the authority cannot sign it: any of the codes.
+ * Issues a key pair and a certificate for a node. The certificate is valid for server and client
+ * authentication, and contains the DNS name {@link nodeServerName}.
+ *
+ * @throws RangeError if an option is invalid.
+ * @throws {CertificatesError} if `authority` cannot sign it; see {@link CertificatesErrorCode}.
  */
 export async function issueNodeCertificate(
   authority: IssuedCertificate,
   options: NodeCertificateOptions,
-  ports: CertificatePorts = {},
+  dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
   const { cluster, nodeId, name, validityDays = certificateDefaults.nodeValidityDays } = options;
   checkOptions("node certificate", { cluster, nodeId, name, validityDays });
-  const within = checkAuthority(authority, cluster, validity(validityDays, ports), ports);
+  const period = checkAuthority(
+    authority,
+    cluster,
+    createValidity(validityDays, dependencies),
+    dependencies,
+  );
   return issueSigned(
     {
       commonName: name,
@@ -85,25 +96,32 @@ export async function issueNodeCertificate(
       authority: false,
       serverUse: true,
       clientUse: true,
-      ...within,
+      ...period,
     },
     authority,
   );
 }
 
 /**
- * Makes a key pair and a certificate for a client that is no member. It can prove a client only.
- * @throws RangeError if an option is wrong.
- * @throws {CertificatesError} if the authority cannot sign it: any of the codes.
+ * Issues a key pair and a certificate for a client. The certificate is valid for client
+ * authentication only.
+ *
+ * @throws RangeError if an option is invalid.
+ * @throws {CertificatesError} if `authority` cannot sign it; see {@link CertificatesErrorCode}.
  */
 export async function issueClientCertificate(
   authority: IssuedCertificate,
   options: ClientCertificateOptions,
-  ports: CertificatePorts = {},
+  dependencies: CertificateDependencies = {},
 ): Promise<IssuedCertificate> {
   const { cluster, name, validityDays = certificateDefaults.clientValidityDays } = options;
   checkOptions("client certificate", { cluster, name, validityDays });
-  const within = checkAuthority(authority, cluster, validity(validityDays, ports), ports);
+  const period = checkAuthority(
+    authority,
+    cluster,
+    createValidity(validityDays, dependencies),
+    dependencies,
+  );
   return issueSigned(
     {
       commonName: name,
@@ -112,32 +130,35 @@ export async function issueClientCertificate(
       authority: false,
       serverUse: false,
       clientUse: true,
-      ...within,
+      ...period,
     },
     authority,
   );
 }
 
-/** Checks that `authority` can sign for `cluster` now, and cuts the validity to the authority's own. */
+/**
+ * Checks that `authority` can sign for `cluster` now. Returns `wanted`, clamped to the authority's
+ * validity period.
+ */
 function checkAuthority(
   authority: IssuedCertificate,
   cluster: string,
   wanted: Validity,
-  ports: CertificatePorts,
+  dependencies: CertificateDependencies,
 ): Validity {
   const info = readCertificate(authority.certificate);
   if (info.kind !== "authority") {
-    const message = `The certificate of ${info.subject} is not an Octopii authority's; use the one that 'createAuthority' made.`;
+    const message = `The certificate of ${info.subject} is not an Octopii certificate authority. Use one from createAuthority().`;
     throw new CertificatesError("OCTOPII_CERTIFICATES_NOT_AN_AUTHORITY", message);
   }
   if (info.cluster !== cluster) {
-    const message = `This authority signs for cluster '${info.cluster}', not '${cluster}'; use the authority of '${cluster}'.`;
+    const message = `This authority signs for cluster '${info.cluster}', not '${cluster}'. Use the authority of '${cluster}'.`;
     throw new CertificatesError("OCTOPII_CERTIFICATES_WRONG_CLUSTER", message, {
       details: { cluster: info.cluster },
     });
   }
   checkKey(authority);
-  checkAuthorityValidity(info, (ports.clock ?? systemClock).wallTime());
+  checkAuthorityValidity(info, (dependencies.clock ?? systemClock).wallTime());
   return {
     ...wanted,
     notBeforeMs: Math.max(wanted.notBeforeMs, info.notBeforeMs),
@@ -160,14 +181,14 @@ function checkKey(authority: IssuedCertificate): void {
   if (matches) return;
   throw new CertificatesError(
     "OCTOPII_CERTIFICATES_KEY_MISMATCH",
-    "The authority's private key belongs to another certificate; give the pair that was made together.",
+    "The authority's private key does not match its certificate. Pass the key that was created with it.",
   );
 }
 
 function checkAuthorityValidity(info: CertificateInfo, now: number): void {
   if (now >= info.notBeforeMs && now <= info.notAfterMs) return;
   const problem = now > info.notAfterMs ? "has expired" : "is not valid yet";
-  const message = `The authority of cluster '${info.cluster}' ${problem}; check this machine's clock, or make a new authority.`;
+  const message = `The authority of cluster '${info.cluster}' ${problem}. Check this machine's clock, or create a new authority.`;
   throw new CertificatesError("OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED", message, {
     details: { notBeforeMs: info.notBeforeMs, notAfterMs: info.notAfterMs },
   });

@@ -4,13 +4,15 @@ import { parseValidity } from "./adapters/validity.js";
 import { CertificatesError } from "./errors.js";
 import { type CertificateSubject, isName, parseSubject, uriScheme } from "./names.js";
 
-/** What a certificate says. */
+/** The parsed fields of a certificate. */
 export interface CertificateInfo {
-  /** `other`: it does not name one Octopii subject, so no cluster accepts it. */
+  /**
+   * `other`: the certificate does not name exactly one Octopii subject, so no cluster accepts it.
+   */
   readonly kind: "authority" | "node" | "client" | "other";
   /** The cluster it was issued for; null for `other`. */
   readonly cluster: string | null;
-  /** The node's id; null for all but `node`. */
+  /** The node ID; null unless `kind` is `node`. */
   readonly nodeId: NodeId | null;
   /** The name of the node or client; null for the other kinds. */
   readonly name: string | null;
@@ -18,24 +20,27 @@ export interface CertificateInfo {
   readonly serialNumber: string;
   readonly subject: string;
   readonly issuer: string;
-  /** First and last moment of validity, in milliseconds since 1970. */
+  /** The validity period, inclusive, in milliseconds since the Unix epoch. */
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
-  /** SHA-256 of the DER form: hexadecimal pairs, separated by colons. */
+  /** The SHA-256 hash of the DER encoding, as colon-separated hexadecimal bytes. */
   readonly fingerprint: string;
   readonly dnsNames: readonly string[];
   readonly uris: readonly string[];
-  /** Whether its extended key usage lets it prove a server. */
+  /** Whether the extended key usage includes `serverAuth`. */
   readonly serverUse: boolean;
-  /** Whether its extended key usage lets it prove a client. */
+  /** Whether the extended key usage includes `clientAuth`. */
   readonly clientUse: boolean;
 }
 
 const serverAuthOid = "1.3.6.1.5.5.7.3.1";
 const clientAuthOid = "1.3.6.1.5.5.7.3.2";
 
-/** Entries of one type in Node's text form. It quotes an entry that holds anything unusual; our names never do, so such an entry is none. */
-function alternativeNames(text: string | undefined, prefix: "DNS:" | "URI:"): string[] {
+/**
+ * Extracts one type of name from Node's `subjectAltName` text. Skips entries that Node quoted for
+ * containing special characters, which Octopii names never do.
+ */
+function parseAlternativeNames(text: string | undefined, prefix: "DNS:" | "URI:"): string[] {
   if (text === undefined) return [];
   return text
     .split(", ")
@@ -43,21 +48,21 @@ function alternativeNames(text: string | undefined, prefix: "DNS:" | "URI:"): st
     .map((entry) => entry.slice(prefix.length));
 }
 
-function soleSubject(uris: readonly string[]): CertificateSubject | null {
+function findSubject(uris: readonly string[]): CertificateSubject | null {
   const ours = uris.filter((uri) => uri.startsWith(uriScheme));
   const [uri] = ours;
   return ours.length === 1 && uri !== undefined ? parseSubject(uri) : null;
 }
 
-function commonName(subject: string): string | null {
+function parseCommonName(subject: string): string | null {
   const name = subject.startsWith("CN=") ? subject.slice("CN=".length) : null;
   return isName(name) ? name : null;
 }
 
 function describe(certificate: X509Certificate): CertificateInfo {
-  const uris = alternativeNames(certificate.subjectAltName, "URI:");
-  const named = soleSubject(uris);
-  // A certificate that claims to be an authority in one place only is neither one nor a peer.
+  const uris = parseAlternativeNames(certificate.subjectAltName, "URI:");
+  const named = findSubject(uris);
+  // The URI and the basic constraints must agree on whether this is an authority.
   const subject = named !== null && (named.kind === "authority") === certificate.ca ? named : null;
   const usages = (certificate.keyUsage as string[] | undefined) ?? [];
   return {
@@ -68,7 +73,7 @@ function describe(certificate: X509Certificate): CertificateInfo {
       subject?.kind === "client"
         ? subject.name
         : subject?.kind === "node"
-          ? commonName(certificate.subject)
+          ? parseCommonName(certificate.subject)
           : null,
     serialNumber: certificate.serialNumber,
     subject: certificate.subject.replaceAll("\n", ", "),
@@ -76,7 +81,7 @@ function describe(certificate: X509Certificate): CertificateInfo {
     notBeforeMs: parseValidity(certificate.validFrom),
     notAfterMs: parseValidity(certificate.validTo),
     fingerprint: certificate.fingerprint256,
-    dnsNames: alternativeNames(certificate.subjectAltName, "DNS:"),
+    dnsNames: parseAlternativeNames(certificate.subjectAltName, "DNS:"),
     uris,
     serverUse: usages.includes(serverAuthOid),
     clientUse: usages.includes(clientAuthOid),
@@ -84,9 +89,10 @@ function describe(certificate: X509Certificate): CertificateInfo {
 }
 
 /**
- * Reads the first certificate in `certificate`. It checks no signature and no date: it says what stands there.
- * @param certificate - PEM text, or the DER bytes.
- * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE`.
+ * Parses the first certificate in `certificate`. Does not verify its signature or validity period.
+ *
+ * @param certificate - PEM text or DER bytes.
+ * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if it cannot be parsed.
  */
 export function readCertificate(certificate: string | Uint8Array): CertificateInfo {
   return describe(parseCertificate(certificate));
@@ -99,7 +105,7 @@ export function parseCertificate(certificate: string | Uint8Array): X509Certific
   } catch (cause) {
     throw new CertificatesError(
       "OCTOPII_CERTIFICATES_UNREADABLE",
-      "This is not a PEM or DER certificate; give the file that was issued.",
+      "The input is not a PEM or DER certificate. Pass the contents of a certificate file.",
       {
         cause,
       },

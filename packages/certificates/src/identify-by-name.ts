@@ -1,27 +1,34 @@
 import type { Identify } from "@octopii/interfaces";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 
-/** Whom {@link identifyByName} accepts. */
+/** Options of {@link identifyByName}. */
 export interface IdentifyByNameOptions {
-  /** DNS names and URIs, of which a peer's certificate has to carry one exactly. Default: every certificate of the authority will do. */
+  /**
+   * The accepted DNS names and URIs. A peer's certificate must contain one of them exactly.
+   * Default: any name is accepted.
+   */
   readonly names?: readonly string[];
 }
 
 /**
- * Makes the function by which a transport learns who a peer is, for clients and servers whose certificates come from an authority of your
- * own and name no cluster. The peer's name is the first DNS name or URI of its certificate that is accepted; its common name does not count
- * (RFC 9525). The transport has checked signature and dates. It never throws: whatever cannot be read is refused.
- * @throws RangeError if `names` is empty, as nobody could connect.
+ * Creates a transport's `identify` function for certificates that come from your own authority and
+ * name no cluster.
+ *
+ * The peer's name is the first accepted DNS name or URI in its certificate. The common name is
+ * ignored (RFC 9525). The returned function never throws: it rejects a certificate that it cannot
+ * parse.
+ *
+ * @throws RangeError if `names` is empty.
  */
 export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
   const names = options.names === undefined ? null : new Set(options.names);
   if (names?.size === 0)
     throw new RangeError(
-      "Identify: names must hold a name, or be left out to accept every certificate.",
+      "identifyByName: names must not be empty. Omit it to accept every certificate.",
     );
   return (chain) => {
     const [leaf] = chain;
-    if (leaf === undefined) return { accepted: false, reason: "the peer showed no certificate" };
+    if (leaf === undefined) return { accepted: false, reason: "the peer presented no certificate" };
     let info: CertificateInfo;
     try {
       info = readCertificate(leaf);
@@ -34,7 +41,7 @@ export function identifyByName(options: IdentifyByNameOptions = {}): Identify {
     const reason =
       own.length === 0
         ? "has no DNS name or URI"
-        : `is for ${own.join(", ")}, and none of these may connect here`;
+        : `is for ${own.join(", ")}, which is not in the list of accepted names`;
     return { accepted: false, reason: `the certificate of '${info.subject}' ${reason}` };
   };
 }

@@ -2,58 +2,67 @@ import type { Identification, Identify, PeerIdentity } from "@octopii/interfaces
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 import { isClusterName } from "./names.js";
 
-/** Whom {@link identifyForCluster} accepts. */
+/** Options of {@link identifyForCluster}. */
 export interface IdentifyOptions {
   /** The cluster whose members and clients are accepted. */
   readonly cluster: string;
-  /** Which kinds of peers. Default: both. Between nodes alone, give `["node"]`. */
+  /** The kinds of peer to accept. Default: both. Pass `["node"]` to exclude clients. */
   readonly accept?: readonly ("node" | "client")[];
 }
 
 /**
- * Makes the function by which a transport learns who a peer is. It accepts a certificate of the given cluster whose extended key usage
- * fits its kind: a node's proves server and client, a client's proves a client only. The transport has checked signature and dates.
- * It never throws: whatever cannot be read is refused.
- * @throws RangeError if an option is wrong.
+ * Creates a transport's `identify` function that accepts the nodes and clients of one cluster.
+ *
+ * The extended key usage must match the kind of peer: `serverAuth` and `clientAuth` for a node,
+ * only `clientAuth` for a client. The returned function never throws: it rejects a certificate that
+ * it cannot parse.
+ *
+ * @throws RangeError if `cluster` is not a valid cluster name.
  */
 export function identifyForCluster(options: IdentifyOptions): Identify {
   const { cluster, accept = ["node", "client"] } = options;
   if (!isClusterName(cluster))
-    throw new RangeError(`Identify: cluster must be a cluster's name, not '${cluster}'.`);
+    throw new RangeError(
+      `identifyForCluster: cluster must be a valid cluster name, not '${cluster}'.`,
+    );
   return (chain) => {
     const [leaf] = chain;
-    if (leaf === undefined) return refuse("the peer showed no certificate");
+    if (leaf === undefined) return reject("the peer presented no certificate");
     let info: CertificateInfo;
     try {
       info = readCertificate(leaf);
     } catch {
-      return refuse("the peer's certificate cannot be read");
+      return reject("the peer's certificate cannot be read");
     }
-    return judge(info, cluster, accept);
+    return verifyPeer(info, cluster, accept);
   };
 }
 
-function refuse(reason: string): Identification {
+function reject(reason: string): Identification {
   return { accepted: false, reason };
 }
 
-function judge(info: CertificateInfo, cluster: string, accept: readonly string[]): Identification {
+function verifyPeer(
+  info: CertificateInfo,
+  cluster: string,
+  accept: readonly string[],
+): Identification {
   if (info.kind !== "node" && info.kind !== "client") {
-    return refuse(
+    return reject(
       `the certificate of '${info.subject}' names neither a node nor a client of a cluster`,
     );
   }
   if (info.name === null)
-    return refuse(`the certificate of '${info.subject}' has no usable common name`);
+    return reject(`the certificate of '${info.subject}' has no usable common name`);
   if (info.cluster !== cluster)
-    return refuse(`'${info.name}' belongs to cluster '${info.cluster}', not '${cluster}'`);
+    return reject(`'${info.name}' belongs to cluster '${info.cluster}', not '${cluster}'`);
   if (!info.clientUse || info.serverUse !== (info.kind === "node")) {
-    return refuse(
-      `the certificate of '${info.name}' may not be used as a ${info.kind}'s: its extended key usage is wrong`,
+    return reject(
+      `the certificate of '${info.name}' has the wrong extended key usage for a ${info.kind}`,
     );
   }
   if (!accept.includes(info.kind))
-    return refuse(
+    return reject(
       `'${info.name}' is a ${info.kind}, and only a ${accept.join(" or ")} may connect here`,
     );
   const peer: PeerIdentity = { name: info.name, cluster, nodeId: info.nodeId };

@@ -1,11 +1,12 @@
 /**
- * A cluster authority, certificates for its nodes and clients, and the check of a peer's chain.
+ * Creates a cluster's certificate authority, issues node and client certificates, and identifies
+ * peers.
  *
  * @packageDocumentation
  */
 export type { IssuedCertificate } from "./adapters/issue.js";
 export {
-  type CertificatePorts,
+  type CertificateDependencies,
   createAuthority,
   issueClientCertificate,
   issueNodeCertificate,

@@ -1,12 +1,13 @@
 import type { NodeId } from "@octopii/interfaces";
 
 /**
- * The DNS name that every node certificate carries, and the server name to dial with. TLS checks it against the certificate, so a
- * node can be dialed at any address; who it is stands in the URI beside it. The `internal` domain never resolves on the Internet.
+ * The DNS name in every node certificate, and the TLS server name that transports connect with. A
+ * fixed name lets a node be reached at any address; the certificate's URI identifies the node. The
+ * `internal` domain never resolves on the Internet.
  */
 export const nodeServerName: string = "node.octopii.internal";
 
-/** Whom a certificate speaks for, as its URI says. */
+/** The identity encoded in a certificate's URI. */
 export type CertificateSubject =
   | { readonly kind: "authority"; readonly cluster: string }
   | { readonly kind: "node"; readonly cluster: string; readonly nodeId: NodeId }
@@ -23,17 +24,23 @@ const uriPattern = new RegExp(
 /** The scheme of the URIs that name subjects. */
 export const uriScheme: string = "octopii://";
 
-/** Whether `text` can name a cluster: 1 to 63 of `a-z`, `0-9` and `-`, with a letter or digit at both ends, as @octopii/core has it. */
+/**
+ * Returns whether `text` is a valid cluster name: 1 to 63 of `a-z`, `0-9` and `-`, starting and
+ * ending with a letter or digit. Must match the rule in `@octopii/core`.
+ */
 export function isClusterName(text: unknown): text is string {
   return typeof text === "string" && wholeCluster.test(text);
 }
 
-/** Whether `text` can name a node or client: 1 to 63 letters, digits, `.`, `_` and `-`, with a letter or digit at both ends. */
+/**
+ * Returns whether `text` is a valid node or client name: 1 to 63 letters, digits, `.`, `_` and `-`,
+ * starting and ending with a letter or digit.
+ */
 export function isName(text: unknown): text is string {
   return typeof text === "string" && wholeName.test(text);
 }
 
-/** Whether `value` can be a node's id. */
+/** Returns whether `value` is a positive safe integer. */
 export function isNodeId(value: unknown): value is NodeId {
   return Number.isSafeInteger(value) && (value as number) > 0;
 }
@@ -51,7 +58,7 @@ export function formatSubject(subject: CertificateSubject): string {
   }
 }
 
-/** The subject that a URI names; null for any other text. */
+/** Parses a subject URI. Returns null for any other text. */
 export function parseSubject(uri: string): CertificateSubject | null {
   const [, cluster, authority, id, name] = uriPattern.exec(uri) ?? [];
   if (cluster === undefined) return null;

@@ -1,33 +1,36 @@
 import { integer, OptionValidator, positive, rule } from "@octopii/common";
 import { isClusterName, isName } from "./names.js";
 
-/** What {@link createAuthority} makes. */
+/** Options of {@link createAuthority}. */
 export interface AuthorityOptions {
   /** The cluster's name: 1 to 63 of `a-z`, `0-9` and `-`, with a letter or digit at both ends. */
   readonly cluster: string;
-  /** How long the authority can sign, in days from now. Default {@link certificateDefaults}. */
+  /** The authority's lifetime in days. Default: 3,650. */
   readonly validityDays?: number;
 }
 
-/** What {@link issueNodeCertificate} makes. */
+/** Options of {@link issueNodeCertificate}. */
 export interface NodeCertificateOptions {
   /** Must be the authority's cluster. */
   readonly cluster: string;
-  /** The node's id: a safe integer above 0. */
+  /** The node ID: a positive safe integer. */
   readonly nodeId: number;
-  /** The node's name for logs and errors: 1 to 63 letters, digits, `.`, `_` and `-`, with a letter or digit at both ends. */
+  /**
+   * The node's name for logs and errors: 1 to 63 letters, digits, `.`, `_` and `-`, with a letter
+   * or digit at both ends.
+   */
   readonly name: string;
-  /** How long it is valid, in days from now, and never longer than its authority. Default {@link certificateDefaults}. */
+  /** The lifetime in days, capped at the authority's expiry. Default: 365. */
   readonly validityDays?: number;
 }
 
-/** What {@link issueClientCertificate} makes. */
+/** Options of {@link issueClientCertificate}. */
 export interface ClientCertificateOptions {
   /** Must be the authority's cluster. */
   readonly cluster: string;
-  /** The client's name, unique in the cluster; the same characters as a node's. */
+  /** The client's name, unique in the cluster. The rules for node names apply. */
   readonly name: string;
-  /** How long it is valid, in days from now, and never longer than its authority. Default {@link certificateDefaults}. */
+  /** The lifetime in days, capped at the authority's expiry. Default: 365. */
   readonly validityDays?: number;
 }
 
@@ -38,18 +41,18 @@ export const certificateDefaults: {
   readonly clientValidityDays: number;
   readonly warnBeforeDays: number;
 } = {
-  /** Ten years: to replace an authority, every node must first be taught to trust the new one. */
+  /** Long, because replacing an authority requires reconfiguring every node. */
   authorityValidityDays: 3_650,
-  /** One year: rotation is one command, and a lost key stops being useful within it. */
+  /** Limits how long a leaked key is usable. */
   nodeValidityDays: 365,
   clientValidityDays: 365,
-  /** A month: long enough for a weekly look to catch it. */
+  /** Long enough for a weekly check to notice. */
   warnBeforeDays: 30,
 };
 
-const longestValidityDays = 36_500;
+const maxValidityDays = 36_500;
 
-interface Checked {
+interface CertificateOptions {
   readonly cluster: string;
   readonly name?: string;
   readonly nodeId?: number;
@@ -57,7 +60,7 @@ interface Checked {
 }
 
 /** @throws {RangeError} listing every invalid option. */
-export function checkOptions(subject: string, options: Checked): void {
+export function checkOptions(subject: string, options: CertificateOptions): void {
   const ends = "with a letter or digit at both ends";
   new OptionValidator()
     .check(options, {
@@ -66,7 +69,7 @@ export function checkOptions(subject: string, options: Checked): void {
         name: rule(`1 to 63 letters, digits, '.', '_' or '-', ${ends}`, isName),
       }),
       ...("nodeId" in options && { nodeId: integer(1) }),
-      validityDays: positive(longestValidityDays),
+      validityDays: positive(maxValidityDays),
     })
     .throwIfInvalid(subject);
 }

@@ -3,18 +3,18 @@ import { systemClock } from "@octopii/system";
 import { type CertificateInfo, readCertificate } from "./certificate-info.js";
 import { certificateDefaults } from "./options.js";
 
-/** Where a certificate stands in its life. */
+/** The result of {@link checkValidity}. */
 export interface ValidityReport {
   readonly state: "notYetValid" | "valid" | "expiring" | "expired";
   /** Milliseconds until it expires; negative afterwards. */
   readonly remainingMs: number;
-  /** One sentence for the operator; what to do where something is to be done. */
+  /** A message for the operator, with a remedy if one is needed. */
   readonly message: string;
 }
 
 /** Options of {@link checkValidity}. */
 export interface ValidityOptions {
-  /** From how many days before the end it counts as expiring. Default {@link certificateDefaults}. */
+  /** How many days before expiry the state becomes `expiring`. Default: 30. */
   readonly warnBeforeDays?: number;
   /** Default: the system's clock. */
   readonly clock?: Clock;
@@ -23,8 +23,9 @@ export interface ValidityOptions {
 const dayMs = 24 * 60 * 60 * 1000;
 
 /**
- * Says whether a certificate is valid now, and whether it will soon cease to be.
- * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if `certificate` is text or bytes that are none.
+ * Reports whether a certificate is currently valid and whether it expires soon.
+ *
+ * @throws {CertificatesError} `OCTOPII_CERTIFICATES_UNREADABLE` if `certificate` cannot be parsed.
  */
 export function checkValidity(
   certificate: CertificateInfo | string | Uint8Array,

@@ -39,7 +39,7 @@ describe("certificates", () => {
     client = await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" });
   });
 
-  it("says what each kind is for", () => {
+  it("sets the subject and key usage for each kind of certificate", () => {
     expect(readCertificate(authority.certificate)).toMatchObject({
       kind: "authority",
       cluster: "reef",
@@ -68,7 +68,7 @@ describe("certificates", () => {
     });
   });
 
-  it("signs so that the chain verifies, with the key that was given out", () => {
+  it("issues certificates that verify against their authority", () => {
     const root = new X509Certificate(authority.certificate);
     for (const issued of [node, client]) {
       const leaf = new X509Certificate(issued.certificate);
@@ -82,7 +82,7 @@ describe("certificates", () => {
     expect(new X509Certificate(node.certificate).checkHost(nodeServerName)).toBe(nodeServerName);
   });
 
-  it("takes the date and the serial number from its ports", async () => {
+  it("uses the injected clock and random generator", async () => {
     const now = Date.UTC(2030, 0, 15);
     const random: Random = {
       uint32: () => 0,
@@ -111,7 +111,7 @@ describe("certificates", () => {
     await expect(late).rejects.toMatchObject({ code: "OCTOPII_CERTIFICATES_AUTHORITY_EXPIRED" });
   });
 
-  it("refuses to sign what is not its own to sign", async () => {
+  it("rejects an authority that cannot sign the certificate", async () => {
     const wrongCluster = issueNodeCertificate(authority, {
       cluster: "lagoon",
       nodeId: 1,
@@ -134,7 +134,7 @@ describe("certificates", () => {
     expect(isCertificatesError(new Error("x"))).toBe(false);
   });
 
-  it("lists every wrong option at once", async () => {
+  it("lists all invalid options in one error", async () => {
     const issued = issueNodeCertificate(authority, {
       cluster: "no spaces",
       nodeId: 0,
@@ -146,7 +146,7 @@ describe("certificates", () => {
     expect(() => identifyForCluster({ cluster: "" })).toThrow(RangeError);
   });
 
-  it("identifies members and clients of its cluster, and refuses the rest in a sentence", async () => {
+  it("identifies the cluster's nodes and clients and rejects other peers", async () => {
     const identify = identifyForCluster({ cluster: "reef" });
     expect(identify([der(node)])).toEqual({
       accepted: true,
@@ -156,18 +156,18 @@ describe("certificates", () => {
       accepted: true,
       peer: { name: "dashboard", cluster: "reef", nodeId: null },
     });
-    const stranger = await issueNodeCertificate(other, {
+    const foreignNode = await issueNodeCertificate(other, {
       cluster: "lagoon",
       nodeId: 7,
       name: "alpha",
     });
-    const refusals: [readonly Uint8Array[], RegExp][] = [
-      [[der(stranger)], /belongs to cluster 'lagoon', not 'reef'/],
+    const rejections: [readonly Uint8Array[], RegExp][] = [
+      [[der(foreignNode)], /belongs to cluster 'lagoon', not 'reef'/],
       [[der(authority)], /names neither a node nor a client/],
-      [[], /showed no certificate/],
+      [[], /presented no certificate/],
       [[new Uint8Array([1, 2, 3])], /cannot be read/],
     ];
-    for (const [chain, reason] of refusals) {
+    for (const [chain, reason] of rejections) {
       expect(identify(chain)).toEqual({ accepted: false, reason: expect.stringMatching(reason) });
     }
     const nodesOnly = identifyForCluster({ cluster: "reef", accept: ["node"] });
@@ -178,7 +178,7 @@ describe("certificates", () => {
     });
   });
 
-  it("warns before the end", () => {
+  it("reports a certificate as expiring 30 days before its expiry", () => {
     const info = readCertificate(node.certificate);
     const at = (wallTimeMs: number) => checkValidity(info, { clock: clockAt(wallTimeMs) }).state;
     expect(at(info.notBeforeMs - 1)).toBe("notYetValid");
@@ -190,7 +190,7 @@ describe("certificates", () => {
     expect(() => checkValidity("not a certificate")).toThrow(/not a PEM/);
   });
 
-  it("reads back every subject it writes, and no other text", () => {
+  it("round-trips subject URIs and rejects malformed ones", () => {
     const name = fc.stringMatching(/^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/);
     const cluster = fc.stringMatching(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/);
     const subject = fc.oneof(
@@ -217,7 +217,7 @@ describe("certificates", () => {
       expect(isName(text)).toBe(false);
     expect(parseSubject("octopii://reef/node/9007199254740993")).toBeNull();
     expect(parseSubject("octopii://reef/node/07")).toBeNull();
-    // What the core would not take as a cluster's name, no certificate bears.
+    // Cluster names that @octopii/core rejects are invalid here too.
     for (const text of ["Shop_1", "shop_1", "Shop", "a.b", "-a", "a".repeat(64)])
       expect(isClusterName(text)).toBe(false);
     expect(parseSubject("octopii://Shop_1/node/1")).toBeNull();

@@ -16,7 +16,7 @@ const node = der(
 const client = der(await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" }));
 const known = (name: string) => ({ accepted: true, peer: { name, cluster: null, nodeId: null } });
 
-it("knows a peer by the names in its certificate", () => {
+it("identifies a peer by a DNS name or URI in its certificate", () => {
   expect(identifyByName()([node])).toEqual(known("node.octopii.internal"));
   expect(identifyByName()([client])).toEqual(known("octopii://reef/client/dashboard"));
   expect(identifyByName({ names: ["octopii://reef/node/7"] })([node])).toEqual(
@@ -24,7 +24,7 @@ it("knows a peer by the names in its certificate", () => {
   );
 });
 
-it("refuses every other name, the common name too, and what is no certificate", () => {
+it("rejects other names, the common name and unreadable certificates", () => {
   const identify = identifyByName({ names: ["dashboard", "octopii://reef/client/dash"] });
   expect(identify([client])).toMatchObject({
     accepted: false,

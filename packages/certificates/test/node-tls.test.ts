@@ -16,7 +16,9 @@ interface Outcome {
   readonly client: string | null;
 }
 
-/** One handshake over TLS 1.3, both sides verifying: who each side saw, or null where it refused. */
+/**
+ * Runs a mutual TLS 1.3 handshake. Returns the peer name that each side saw, or null if it failed.
+ */
 async function handshake(
   serverSide: IssuedCertificate,
   clientSide: IssuedCertificate,
@@ -77,11 +79,11 @@ describe("certificates with node:tls", () => {
     beta = await issueNodeCertificate(authority, { cluster: "reef", nodeId: 2, name: "beta" });
   });
 
-  it("let two nodes prove themselves to each other", async () => {
+  it("authenticates two nodes to each other", async () => {
     expect(await handshake(alpha, beta, authority)).toEqual({ server: "beta", client: "alpha" });
   });
 
-  it("let a client connect, and not serve", async () => {
+  it("allows a client certificate to connect but not to serve", async () => {
     const client = await issueClientCertificate(authority, { cluster: "reef", name: "dashboard" });
     expect(await handshake(alpha, client, authority)).toEqual({
       server: "dashboard",
@@ -90,7 +92,7 @@ describe("certificates with node:tls", () => {
     expect(await handshake(client, alpha, authority)).toEqual({ server: null, client: null });
   });
 
-  it("are worth nothing under another authority", async () => {
+  it("rejects certificates from another authority", async () => {
     const other = await createAuthority({ cluster: "reef" });
     const intruder = await issueNodeCertificate(other, {
       cluster: "reef",

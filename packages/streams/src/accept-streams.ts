@@ -5,47 +5,55 @@ import { StreamError } from "./errors.js";
 
 /** Options of {@link acceptStreams}. */
 export interface AcceptStreamsOptions {
-  /** How many streams may wait for the loop; those beyond are refused. Default 64: a loop that hands streams on never has so many. */
+  /**
+   * How many incoming streams may be queued for the iterator. Further ones are rejected. Default:
+   * 64.
+   */
   readonly maxWaiting?: number;
-  /** The code that the opener of a refused stream sees, 0 to 2^32-1. Default 0. */
-  readonly refusalCode?: number;
+  /** The code with which rejected streams are reset, from 0 to 2^32-1. Default: 0. */
+  readonly rejectionCode?: number;
 }
 
 /**
- * The streams that the peer opens, in order and taken over by {@link asyncStream} as they come; sets `onStream`. The iteration ends when the connection does. Leaving the loop refuses what
- * waits, and every stream from then on. For one loop at a time.
+ * Iterates over the streams that the peer opens, in order, each wrapped by {@link asyncStream}. The
+ * iteration ends when the connection closes. Leaving the loop rejects queued and future streams.
+ *
+ * Sets `connection.onStream`, so only one iterator can be active per connection.
  */
 export function acceptStreams(
   connection: Connection,
   options: AcceptStreamsOptions = {},
 ): AsyncIterable<AsyncStream> {
-  const { maxWaiting = 64, refusalCode = 0 } = options;
+  const { maxWaiting = 64, rejectionCode = 0 } = options;
   new OptionValidator()
     .check(
-      { maxWaiting, refusalCode },
-      { maxWaiting: integer(1), refusalCode: integer(0, 2 ** 32 - 1) },
+      { maxWaiting, rejectionCode },
+      { maxWaiting: integer(1), rejectionCode: integer(0, 2 ** 32 - 1) },
     )
     .throwIfInvalid("acceptStreams");
-  return { [Symbol.asyncIterator]: () => new StreamAcceptor(connection, maxWaiting, refusalCode) };
+  return {
+    [Symbol.asyncIterator]: () => new StreamAcceptor(connection, maxWaiting, rejectionCode),
+  };
 }
 
 class StreamAcceptor implements AsyncIterator<AsyncStream, void, void> {
   readonly #connection: Connection;
   readonly #maxWaiting: number;
-  readonly #refusalCode: number;
+  readonly #rejectionCode: number;
   readonly #waiting: AsyncStream[] = [];
-  #isOver = false;
+  #isClosed = false;
   readonly #waiters: (() => void)[] = [];
 
-  constructor(connection: Connection, maxWaiting: number, refusalCode: number) {
+  constructor(connection: Connection, maxWaiting: number, rejectionCode: number) {
     if (connection.onStream !== null) {
-      const message = "Somebody takes the streams of this connection already; one owner can.";
+      const message =
+        "connection.onStream is already set. A connection can have only one owner of incoming streams.";
       throw new StreamError("OCTOPII_STREAM_BUSY", message, { details: { protocol: "" } });
     }
     this.#connection = connection;
     this.#maxWaiting = maxWaiting;
-    this.#refusalCode = refusalCode;
-    connection.onStream = (stream) => this.#arrive(asyncStream(stream));
+    this.#rejectionCode = rejectionCode;
+    connection.onStream = (stream) => this.#enqueue(asyncStream(stream));
     void connection.closed.then(() => this.#end());
   }
 
@@ -53,32 +61,32 @@ class StreamAcceptor implements AsyncIterator<AsyncStream, void, void> {
     for (;;) {
       const stream = this.#waiting.shift();
       if (stream !== undefined) return { done: false, value: stream };
-      if (this.#isOver) return { done: true, value: undefined };
+      if (this.#isClosed) return { done: true, value: undefined };
       await new Promise<void>((resolve) => this.#waiters.push(resolve));
     }
   }
 
   return(): Promise<IteratorResult<AsyncStream, void>> {
-    // After the end, or a first call, somebody else may have the connection's streams.
-    if (!this.#isOver) this.#connection.onStream = null;
-    for (const stream of this.#waiting.splice(0)) this.#refuse(stream);
+    // On a repeated call, onStream may already belong to another iterator.
+    if (!this.#isClosed) this.#connection.onStream = null;
+    for (const stream of this.#waiting.splice(0)) this.#reject(stream);
     this.#end();
     return Promise.resolve({ done: true, value: undefined });
   }
 
-  #arrive(stream: AsyncStream): void {
-    if (this.#waiting.length >= this.#maxWaiting) return this.#refuse(stream);
+  #enqueue(stream: AsyncStream): void {
+    if (this.#waiting.length >= this.#maxWaiting) return this.#reject(stream);
     this.#waiting.push(stream);
     this.#waiters.shift()?.();
   }
 
-  #refuse(stream: AsyncStream): void {
-    stream.reset(this.#refusalCode);
-    stream.stop(this.#refusalCode);
+  #reject(stream: AsyncStream): void {
+    stream.reset(this.#rejectionCode);
+    stream.stop(this.#rejectionCode);
   }
 
   #end(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     for (const wake of this.#waiters.splice(0)) wake();
   }
 }

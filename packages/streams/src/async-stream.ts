@@ -1,50 +1,66 @@
 import type { Stream, StreamClose } from "@octopii/interfaces";
-import { errorOfClose, StreamError } from "./errors.js";
-import { Waiter } from "./waiting.js";
+import { StreamError, toStreamError } from "./errors.js";
+import { Waiter } from "./waiter.js";
 
-/** Options of whatever waits. */
+/** Options of {@link AsyncStream.read} and {@link AsyncStream.write}. */
 export interface WaitOptions {
-  /** Ends the wait, which rejects with the signal's reason. The stream lives on, and nothing is lost: read or write again. */
+  /**
+   * Aborts the call, which rejects with the signal's reason. The stream stays usable and no data is
+   * lost.
+   */
   readonly signal?: AbortSignal;
 }
 
-/** A stream, read and written with promises. Made by {@link asyncStream}. */
+/** A stream with a promise API. Created by {@link asyncStream}. */
 export interface AsyncStream extends AsyncIterable<Uint8Array> {
-  /** The name that the opener gave. */
+  /** The protocol name that the stream was opened with. */
   readonly protocol: string;
   /**
-   * The next bytes, as soon as there are any; null once the peer has ended its direction and all was read. They are the caller's.
-   * @throws {StreamError} `RESET`, `CONNECTION_CLOSED` or `GIVEN_UP`, then and at every later read. `BUSY` while another read waits.
+   * Resolves with the next chunk, which the caller owns, or with null at the end of the stream.
+   *
+   * @throws {StreamError} `RESET`, `CONNECTION_CLOSED` or `CLOSED_LOCALLY`, on this and every later
+   *   read. `BUSY` if another read is pending.
    */
   read(options?: WaitOptions): Promise<Uint8Array | null>;
   /**
-   * Waits until the send buffer has room, and queues the bytes; they belong to the stream from the call on. Writes keep the order of their
-   * calls. Where a signal ended the wait, the bytes were not taken. Resolving says nothing of the peer: its answer does.
-   * @throws {StreamError} `STOPPED`, `CONNECTION_CLOSED`, or `GIVEN_UP` where this side has ended or reset the direction.
+   * Waits for room in the send buffer and queues the bytes, in call order. Do not modify them after
+   * the call. If the signal aborts first, they are not sent. Resolving does not mean that the peer
+   * has received them.
+   *
+   * @throws {StreamError} `STOPPED`, `CONNECTION_CLOSED`, or `CLOSED_LOCALLY` after `end()` or
+   *   `reset()`.
    */
   write(bytes: Uint8Array, options?: WaitOptions): Promise<void>;
-  /** Ends our direction after everything that was written before this call. */
+  /** Ends the sending side after all earlier writes. */
   end(): void;
-  /** Gives our direction up: what waits is rejected with `GIVEN_UP`, queued bytes may be dropped. @param code - 0 to 2^32-1. */
+  /**
+   * Aborts the sending side with `code` (0 to 2^32-1). Pending writes reject with `CLOSED_LOCALLY`,
+   * and queued bytes may be dropped.
+   */
   reset(code: number): void;
-  /** Gives reading up: a read that waits is rejected with `GIVEN_UP`. @param code - 0 to 2^32-1. */
+  /**
+   * Aborts the receiving side with `code` (0 to 2^32-1). A pending read rejects with
+   * `CLOSED_LOCALLY`.
+   */
   stop(code: number): void;
-  /** Settles when both directions are over; never rejects. */
+  /** Resolves when both directions are finished. Never rejects. */
   readonly closed: Promise<StreamClose>;
-  /** Iterates over {@link read}. Leaving the loop early stops the peer with code 0. */
+  /** Iterates over {@link read}. Leaving the loop early calls `stop(0)`. */
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array, void, void>;
 }
 
 /**
- * Takes a stream over: its callbacks are this view's from now on, and only its methods are to be called. Call it where you get the stream,
- * in the same turn of the event loop. It holds no bytes of its own, so the transport's limits and back-pressure are those of the view.
+ * Wraps a transport stream in a promise API. The wrapper takes over the stream's callbacks, so do
+ * not use `stream` directly afterwards. Call this in the same event loop turn in which you receive
+ * the stream. The wrapper buffers no data, so the transport's limits and back-pressure apply
+ * unchanged.
  */
 export function asyncStream(stream: Stream): AsyncStream {
   return new StreamView(stream);
 }
 
-interface Writing {
-  /** Null: the end of the direction. */
+interface PendingWrite {
+  /** Null for a queued `end()`. */
   readonly bytes: Uint8Array | null;
   readonly waiter: Waiter<void> | null;
 }
@@ -54,20 +70,20 @@ class StreamView implements AsyncStream {
   readonly closed: Promise<StreamClose>;
   readonly #stream: Stream;
   #reader: Waiter<Uint8Array | null> | null = null;
-  readonly #writers: Writing[] = [];
+  readonly #writers: PendingWrite[] = [];
   #isFull = false;
   #isEnding = false;
-  /** Why nothing more can be read, or written. */
+  /** Once set, later reads or writes reject with this error. */
   #readFailure: StreamError | null = null;
   #writeFailure: StreamError | null = null;
   #closedBy: StreamClose | null = null;
-  #tellClosed: (close: StreamClose) => void = () => undefined;
+  #resolveClosed: (close: StreamClose) => void = () => undefined;
 
   constructor(stream: Stream) {
     this.protocol = stream.protocol;
     this.#stream = stream;
     this.closed = new Promise((resolve) => {
-      this.#tellClosed = resolve;
+      this.#resolveClosed = resolve;
     });
     stream.onReadable = () => this.#readable();
     stream.onDrain = () => {
@@ -82,7 +98,7 @@ class StreamView implements AsyncStream {
     if (this.#reader !== null) {
       throw new StreamError(
         "OCTOPII_STREAM_BUSY",
-        `The stream '${this.protocol}' is being read already; await that read first.`,
+        `Stream '${this.protocol}' already has a pending read. Await it before reading again.`,
         {
           details: {
             protocol: this.protocol,
@@ -101,17 +117,16 @@ class StreamView implements AsyncStream {
 
   async write(bytes: Uint8Array, options: WaitOptions = {}): Promise<void> {
     options.signal?.throwIfAborted();
-    if (!(bytes instanceof Uint8Array))
-      throw new TypeError("A stream takes bytes: give write() a Uint8Array.");
+    if (!(bytes instanceof Uint8Array)) throw new TypeError("write() requires a Uint8Array.");
     if (this.#writeFailure !== null) throw this.#writeFailure;
-    if (this.#isEnding) throw this.#givenUp("was ended on this side");
+    if (this.#isEnding) throw this.#createLocalError("was ended locally");
     if (this.#writers.length === 0 && !this.#isFull) return this.#write(bytes);
     const waiter = new Waiter<void>(options.signal, () => {
       this.#writers.splice(this.#writers.indexOf(writing), 1);
-      // The end that came after it may have waited for nothing else.
+      // A queued end() may have been waiting only for this write.
       this.#flush();
     });
-    const writing: Writing = { bytes, waiter };
+    const writing: PendingWrite = { bytes, waiter };
     this.#writers.push(writing);
     return waiter.promise;
   }
@@ -126,15 +141,13 @@ class StreamView implements AsyncStream {
   reset(code: number): void {
     this.#stream.reset(code);
     this.#isEnding = true;
-    this.#failWriters(this.#givenUp(`was given up on this side, with code ${code}`, code));
+    this.#failWriters(this.#createLocalError(`was reset locally with code ${code}`, code));
   }
 
   stop(code: number): void {
     this.#stream.stop(code);
     if (this.#stream.ended) return;
-    this.#failReader(
-      this.#givenUp(`is not read on this side any more, which said code ${code}`, code),
-    );
+    this.#failReader(this.#createLocalError(`was stopped locally with code ${code}`, code));
   }
 
   [Symbol.asyncIterator](): AsyncIterator<Uint8Array, void, void> {
@@ -150,18 +163,18 @@ class StreamView implements AsyncStream {
     };
   }
 
-  /** What a read gives now; undefined if it has to wait. */
+  /** Returns the result of a read, or undefined if the read must wait. */
   #next(): Uint8Array | null | undefined {
     const bytes = this.#stream.read();
     if (bytes !== null) return bytes;
     if (this.#stream.ended) return null;
     const { resetCode } = this.#stream;
     if (resetCode !== null)
-      this.#readFailure ??= errorOfClose(this.protocol, { by: "reset", code: resetCode });
+      this.#readFailure ??= toStreamError(this.protocol, { by: "reset", code: resetCode });
     const closedBy = this.#closedBy?.error ?? null;
-    if (closedBy !== null) this.#readFailure ??= this.#lost(closedBy);
+    if (closedBy !== null) this.#readFailure ??= this.#createConnectionError(closedBy);
     if (this.#readFailure !== null) throw this.#readFailure;
-    // Both directions came to their ordinary end, and this one never was: the stream could only be written.
+    // A write-only stream that closed normally reads as ended.
     return this.#closedBy === null ? undefined : null;
   }
 
@@ -184,15 +197,15 @@ class StreamView implements AsyncStream {
     try {
       this.#isFull = !this.#stream.write(bytes);
     } catch (error) {
-      this.#writeFailure = this.#whyNoWrite(error);
+      this.#writeFailure = this.#toWriteError(error);
       throw this.#writeFailure;
     }
   }
 
-  /** Hands on what waits, as far as there is room; all of it, to be refused, once the direction is over. */
+  /** Passes queued writes to the stream while it has room. After a failure, rejects all of them. */
   #flush(): void {
     while (this.#writers.length > 0) {
-      const first = this.#writers[0] as Writing;
+      const first = this.#writers[0] as PendingWrite;
       if (first.bytes !== null && this.#isFull && this.#writeFailure === null) return;
       this.#writers.shift();
       if (first.bytes === null) this.#stream.end();
@@ -223,34 +236,41 @@ class StreamView implements AsyncStream {
 
   #close(close: StreamClose): void {
     this.#closedBy = close;
-    // Bytes and the end that are here already are still given.
+    // Deliver any data that arrived before the close.
     this.#readable();
-    // The transport says to each that waits why its direction is over, which need not be why the other one is.
+    // Let each pending write fail in the transport, because the two directions can fail for
+    // different reasons.
     this.#isFull = false;
     this.#flush();
-    this.#tellClosed(close);
+    this.#resolveClosed(close);
   }
 
-  /** Reading that neither the peer nor this side has ended was ended by the connection. */
-  #lost({ by, code }: NonNullable<StreamClose["error"]>): StreamError {
-    return errorOfClose(this.protocol, { by: "connection", code: by === "connection" ? code : 0 });
+  /**
+   * Creates the read error for a stream that closed without a reset or local stop, which means that
+   * its connection closed.
+   */
+  #createConnectionError({ by, code }: NonNullable<StreamClose["error"]>): StreamError {
+    return toStreamError(this.protocol, { by: "connection", code: by === "connection" ? code : 0 });
   }
 
-  /** The transport threw, which it does only for a direction that is over: its error may say why. A reset is of the other direction. */
-  #whyNoWrite(cause: unknown): StreamError {
+  /**
+   * Converts an error from `Stream.write()`. A reset is ignored here because it concerns the
+   * receiving side.
+   */
+  #toWriteError(cause: unknown): StreamError {
     const { details } = cause as { readonly details?: { readonly error?: StreamClose["error"] } };
     const error = details?.error ?? this.#closedBy?.error ?? null;
-    if (error !== null && error.by !== "reset") return errorOfClose(this.protocol, error, cause);
-    const message = `The stream '${this.protocol}' takes no bytes from this side: it was ended, or can only be read.`;
-    return new StreamError("OCTOPII_STREAM_GIVEN_UP", message, {
+    if (error !== null && error.by !== "reset") return toStreamError(this.protocol, error, cause);
+    const message = `Stream '${this.protocol}' is not writable: it was ended or is read-only.`;
+    return new StreamError("OCTOPII_STREAM_CLOSED_LOCALLY", message, {
       details: { protocol: this.protocol },
       cause,
     });
   }
 
-  #givenUp(what: string, streamCode?: number): StreamError {
+  #createLocalError(what: string, streamCode?: number): StreamError {
     const details = { protocol: this.protocol, ...(streamCode !== undefined && { streamCode }) };
-    return new StreamError("OCTOPII_STREAM_GIVEN_UP", `The stream '${this.protocol}' ${what}.`, {
+    return new StreamError("OCTOPII_STREAM_CLOSED_LOCALLY", `Stream '${this.protocol}' ${what}.`, {
       details,
     });
   }

@@ -7,23 +7,24 @@ import type {
 } from "@octopii/interfaces";
 
 /**
- * - `RESET`: the peer gave its direction up. What it had sent and was not read yet is gone.
- * - `STOPPED`: the peer reads no more.
- * - `CONNECTION_CLOSED`: the connection went, and both directions with it.
- * - `GIVEN_UP`: this side reset or stopped the direction itself.
- * - `BUSY`: two reads at once; the second one was refused.
+ * The codes of {@link StreamError}:
+ * - `RESET`: the peer aborted sending. Unread data is discarded.
+ * - `STOPPED`: the peer stopped reading.
+ * - `CONNECTION_CLOSED`: the connection closed.
+ * - `CLOSED_LOCALLY`: this side ended, reset or stopped that direction.
+ * - `BUSY`: another read is pending, or the connection's streams already have an owner.
  */
 export type StreamErrorCode =
   | "OCTOPII_STREAM_RESET"
   | "OCTOPII_STREAM_STOPPED"
   | "OCTOPII_STREAM_CONNECTION_CLOSED"
-  | "OCTOPII_STREAM_GIVEN_UP"
+  | "OCTOPII_STREAM_CLOSED_LOCALLY"
   | "OCTOPII_STREAM_BUSY";
 
-/** Why reading or writing a stream ended before its ordinary end. Test it with {@link isStreamError}. */
+/** A read or write failed. Check for it with {@link isStreamError}. */
 export interface StreamError extends CodedError {
   readonly code: StreamErrorCode;
-  /** `streamCode`: the code that came with a reset, stop or close, where one did. */
+  /** `streamCode` is the application code of the reset, stop or close, if there was one. */
   readonly details: { readonly protocol: string; readonly streamCode?: number };
 }
 
@@ -38,37 +39,37 @@ export const isStreamError: CodedErrorGuard<StreamError> = defineErrorGuard({
   codePrefix: "OCTOPII_STREAM_",
 });
 
-/** The error for what a stream said of its end. */
-export function errorOfClose(
+/** Converts a stream's close reason to a {@link StreamError}. */
+export function toStreamError(
   protocol: string,
   error: NonNullable<StreamClose["error"]>,
   cause?: unknown,
 ): StreamError {
   const details = { protocol, streamCode: error.code };
-  const name = `The stream '${protocol}'`;
+  const name = `Stream '${protocol}'`;
   switch (error.by) {
     case "reset":
       return new StreamError(
         "OCTOPII_STREAM_RESET",
-        `${name} was given up by its sender, with code ${error.code}.`,
+        `${name} was reset by the peer with code ${error.code}.`,
         { details, cause },
       );
     case "stopped":
       return new StreamError(
         "OCTOPII_STREAM_STOPPED",
-        `${name} is not read by the peer any more, which said code ${error.code}.`,
+        `${name} was stopped by the peer with code ${error.code}.`,
         { details, cause },
       );
     case "connection":
       return new StreamError(
         "OCTOPII_STREAM_CONNECTION_CLOSED",
-        `${name} went with its connection; connect again.`,
+        `${name} failed because its connection closed. Reconnect and open a new stream.`,
         { details, cause },
       );
     case "local":
       return new StreamError(
-        "OCTOPII_STREAM_GIVEN_UP",
-        `${name} was given up on this side, with code ${error.code}.`,
+        "OCTOPII_STREAM_CLOSED_LOCALLY",
+        `${name} was aborted locally with code ${error.code}.`,
         { details, cause },
       );
   }

@@ -5,34 +5,41 @@ import {
 } from "node:stream/web";
 import type { AsyncStream } from "./async-stream.js";
 
-/** The two directions of a stream, as the web platform has them. Made by {@link webStreams}. */
+/** The two directions of a stream as web streams. Created by {@link webStreams}. */
 export interface WebStreams {
-  /** The peer's direction. `cancel` stops the peer. A reset, or the loss of the connection, is its error. */
+  /**
+   * The receiving side. `cancel()` stops the stream. It errors on a reset or a closed connection.
+   */
   readonly readable: ReadableStream<Uint8Array>;
-  /** Our direction. `close` ends it, `abort` resets it. Once the peer reads no more, it is errored at the next write. */
+  /**
+   * The sending side. `close()` ends the stream and `abort()` resets it. If the peer stops reading,
+   * the next write errors.
+   */
   readonly writable: WritableStream<Uint8Array>;
 }
 
 /** Options of {@link webStreams}. */
 export interface WebStreamsOptions {
-  /** The code that the peer sees after `cancel` and `abort`, 0 to 2^32-1. Default 0: the web platform's reasons do not travel. */
-  readonly giveUpCode?: number;
+  /**
+   * The code that the peer receives on `cancel()` and `abort()`, from 0 to 2^32-1. Their `reason`
+   * is not transmitted. Default: 0.
+   */
+  readonly abortCode?: number;
 }
 
 /**
- * Both directions of a stream for whatever reads and writes web streams: `pipeThrough`, `Response`, compression.
- * Neither side keeps bytes: nothing is read
- * ahead, and a write is done when the stream has taken it. Errors are `StreamError`s.
+ * Exposes a stream as a `ReadableStream` and a `WritableStream`. Neither buffers data: nothing is
+ * read ahead, and a write completes when the transport has queued it. Errors are `StreamError`s.
  */
 export function webStreams(view: AsyncStream, options: WebStreamsOptions = {}): WebStreams {
-  const { giveUpCode = 0 } = options;
-  if (!(Number.isInteger(giveUpCode) && giveUpCode >= 0 && giveUpCode < 2 ** 32)) {
-    throw new RangeError(`giveUpCode must be an integer from 0 to 2^32-1, not ${giveUpCode}.`);
+  const { abortCode = 0 } = options;
+  if (!(Number.isInteger(abortCode) && abortCode >= 0 && abortCode < 2 ** 32)) {
+    throw new RangeError(`abortCode must be an integer from 0 to 2^32-1, not ${abortCode}.`);
   }
-  return { readable: readableOf(view, giveUpCode), writable: writableOf(view, giveUpCode) };
+  return { readable: createReadable(view, abortCode), writable: createWritable(view, abortCode) };
 }
 
-function readableOf(view: AsyncStream, giveUpCode: number): ReadableStream<Uint8Array> {
+function createReadable(view: AsyncStream, abortCode: number): ReadableStream<Uint8Array> {
   return new ReadableStream<Uint8Array>(
     {
       async pull(controller) {
@@ -40,32 +47,39 @@ function readableOf(view: AsyncStream, giveUpCode: number): ReadableStream<Uint8
         if (bytes === null) controller.close();
         else controller.enqueue(bytes);
       },
-      cancel: () => view.stop(giveUpCode),
+      cancel: () => view.stop(abortCode),
     },
     { highWaterMark: 0 },
   );
 }
 
-function writableOf(view: AsyncStream, giveUpCode: number): WritableStream<Uint8Array> {
+function createWritable(view: AsyncStream, abortCode: number): WritableStream<Uint8Array> {
   const failWith = (controller: WritableStreamDefaultController): void => {
     void view.closed.then(async ({ error }) => {
       if (error === null) return;
-      // Which of the two directions that tells of, only a write finds out; of one that was ended in good order it changes nothing.
+      // An empty write reveals whether the error concerns the sending side, and has no other
+      // effect.
       await view.write(new Uint8Array(0)).catch((reason: unknown) => controller.error(reason));
     });
   };
   return new WritableStream<Uint8Array>({
     start(controller) {
       failWith(controller);
-      // The sink's own `abort` comes only when the write under way is done, and a peer that does not read never lets it be.
-      signalOf(controller).addEventListener("abort", () => view.reset(giveUpCode), { once: true });
+      // The sink's `abort` callback waits for the current write, which never completes if the peer
+      // is not reading.
+      getAbortSignal(controller).addEventListener("abort", () => view.reset(abortCode), {
+        once: true,
+      });
     },
-    write: (bytes, controller) => view.write(bytes, { signal: signalOf(controller) }),
+    write: (bytes, controller) => view.write(bytes, { signal: getAbortSignal(controller) }),
     close: () => view.end(),
   });
 }
 
-/** Fires when the writer aborts. The platform has it; its types for this release of Node.js do not. */
-function signalOf(controller: WritableStreamDefaultController): AbortSignal {
+/**
+ * Returns the signal that fires on `writer.abort()`. It exists at run time but is missing from
+ * `@types/node` 20.
+ */
+function getAbortSignal(controller: WritableStreamDefaultController): AbortSignal {
   return (controller as WritableStreamDefaultController & { readonly signal: AbortSignal }).signal;
 }

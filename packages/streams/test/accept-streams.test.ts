@@ -2,8 +2,8 @@ import { describe, expect, it } from "vitest";
 import { acceptStreams, asyncStream } from "../src/index.js";
 import { bytes, readAll, reason, withPair } from "./support.js";
 
-describe("streams that the peer opens", () => {
-  it("come in order, with what they brought, until the connection ends", () =>
+describe("acceptStreams", () => {
+  it("yields streams in order until the connection closes", () =>
     withPair(async ({ client, server }) => {
       const names = ["a/1", "b/1", "c/1"];
       for (const name of names) {
@@ -20,9 +20,9 @@ describe("streams that the peer opens", () => {
       expect(seen).toEqual(["a/1 of a/1", "b/1 of b/1", "c/1 of c/1"]);
     }));
 
-  it("are refused beyond the limit, and when the loop is left", () =>
+  it("rejects streams beyond maxWaiting and after the loop exits", () =>
     withPair(async ({ client, server }) => {
-      const loop = acceptStreams(server, { maxWaiting: 2, refusalCode: 11 })[
+      const loop = acceptStreams(server, { maxWaiting: 2, rejectionCode: 11 })[
         Symbol.asyncIterator
       ]();
       const opened = [1, 2, 3].map((i) => asyncStream(client.openStream(`s/${i}`)));
@@ -42,17 +42,17 @@ describe("streams that the peer opens", () => {
       ]);
     }));
 
-  it("have one owner, and options that make sense", () =>
+  it("rejects a second owner and invalid options", () =>
     withPair(async ({ server }) => {
       acceptStreams(server)[Symbol.asyncIterator]();
       expect(() => acceptStreams(server)[Symbol.asyncIterator]()).toThrow("one owner");
-      expect(() => acceptStreams(server, { maxWaiting: 0, refusalCode: -1 })).toThrow(
-        /maxWaiting .* 0; refusalCode .* -1/,
+      expect(() => acceptStreams(server, { maxWaiting: 0, rejectionCode: -1 })).toThrow(
+        /maxWaiting .* 0; rejectionCode .* -1/,
       );
     }));
 });
 
-it("two waits for a stream both end when the connection does, and leaving twice takes nobody's streams away", () =>
+it("settles all pending next() calls, and a second return() leaves a new owner alone", () =>
   withPair(async ({ client, server }) => {
     const loop = acceptStreams(server)[Symbol.asyncIterator]();
     const waits = [loop.next(), loop.next()];

@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { asyncStream, isStreamError } from "../src/index.js";
-import { bytes, HandStream, openPair, readAll, reason, text, withPair } from "./support.js";
+import { bytes, FakeStream, openPair, readAll, reason, text, withPair } from "./support.js";
 
-describe("a stream with promises", () => {
-  it("carries a question and its answer, half-closed in between", () =>
+describe("asyncStream", () => {
+  it("carries a request and a response over a half-closed stream", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       await near.write(bytes("question"));
@@ -19,7 +19,7 @@ describe("a stream with promises", () => {
       ]);
     }));
 
-  it("makes a writer wait for a reader, and loses nothing", () =>
+  it("applies back-pressure to the writer without losing data", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       let written = 0;
@@ -40,7 +40,7 @@ describe("a stream with promises", () => {
       expect(received).toBe(16 * 1024 * 1024);
     }));
 
-  it("gives a reset to a reader whose own direction goes on", () =>
+  it("rejects reads after a reset while writes continue", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       const reading = reason(far.read());
@@ -53,11 +53,11 @@ describe("a stream with promises", () => {
       await far.write(bytes("still here"));
       expect(text(await near.read())).toBe("still here");
       expect(await reason(near.write(bytes("x")))).toMatchObject({
-        code: "OCTOPII_STREAM_GIVEN_UP",
+        code: "OCTOPII_STREAM_CLOSED_LOCALLY",
       });
     }));
 
-  it("gives a stop to a writer that waits", () =>
+  it("rejects a pending write when the peer stops reading", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       const writing = reason(
@@ -68,12 +68,12 @@ describe("a stream with promises", () => {
       for await (const chunk of far) if (chunk.length > 0) break;
       expect(await writing).toMatchObject({ code: "OCTOPII_STREAM_STOPPED" });
       expect(await reason(far.read())).toMatchObject({
-        code: "OCTOPII_STREAM_GIVEN_UP",
+        code: "OCTOPII_STREAM_CLOSED_LOCALLY",
         details: { streamCode: 0 },
       });
     }));
 
-  it("settles everything when the connection goes", () =>
+  it("settles all pending calls when the connection closes", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       const waits = [reason(near.read()), reason(far.read())];
@@ -90,9 +90,9 @@ describe("a stream with promises", () => {
     }));
 });
 
-describe("a read", () => {
-  it("ends by its signal, and loses nothing", async () => {
-    const stream = new HandStream();
+describe("read()", () => {
+  it("aborts on its signal without losing data", async () => {
+    const stream = new FakeStream();
     const view = asyncStream(stream);
     const controller = new AbortController();
     const reading = reason(view.read({ signal: controller.signal }));
@@ -107,8 +107,8 @@ describe("a read", () => {
     expect(text(await again)).toBe("late");
   });
 
-  it("is refused while another waits, which goes on", async () => {
-    const stream = new HandStream();
+  it("rejects with BUSY while another read is pending", async () => {
+    const stream = new FakeStream();
     const view = asyncStream(stream);
     const first = view.read();
     expect(await reason(view.read())).toMatchObject({ code: "OCTOPII_STREAM_BUSY" });
@@ -117,8 +117,8 @@ describe("a read", () => {
     expect(await first).toBeNull();
   });
 
-  it("gives what came before the close, and then why there is no more", async () => {
-    const stream = new HandStream();
+  it("returns data received before the close, then throws", async () => {
+    const stream = new FakeStream();
     const view = asyncStream(stream);
     const waiting = view.read();
     stream.readable.push(bytes("a"), bytes("b"));
@@ -128,9 +128,9 @@ describe("a read", () => {
   });
 });
 
-describe("writes", () => {
-  it("keep their order, with the end after them, and go when there is room", async () => {
-    const stream = new HandStream();
+describe("write()", () => {
+  it("preserves call order, including end(), under back-pressure", async () => {
+    const stream = new FakeStream();
     const view = asyncStream(stream);
     stream.hasRoom = false;
     await view.write(bytes("1"));
@@ -148,11 +148,13 @@ describe("writes", () => {
       ["write 1", "write 2", "write 3", "end"],
       ["2", "3"],
     ]);
-    expect(await reason(view.write(bytes("4")))).toMatchObject({ code: "OCTOPII_STREAM_GIVEN_UP" });
+    expect(await reason(view.write(bytes("4")))).toMatchObject({
+      code: "OCTOPII_STREAM_CLOSED_LOCALLY",
+    });
   });
 
-  it("that a signal ends are not taken, and hold up neither others nor the end", async () => {
-    const stream = new HandStream();
+  it("drops an aborted write without blocking a queued end()", async () => {
+    const stream = new FakeStream();
     const view = asyncStream(stream);
     stream.hasRoom = false;
     await view.write(bytes("1"));
@@ -164,15 +166,15 @@ describe("writes", () => {
     expect(stream.calls).toEqual(["write 1", "end"]);
   });
 
-  it("that wait are refused by a reset and by the close", async () => {
+  it("rejects pending writes on reset and on close", async () => {
     for (const [cut, code] of [
-      [(view: ReturnType<typeof asyncStream>) => view.reset(5), "OCTOPII_STREAM_GIVEN_UP"],
+      [(view: ReturnType<typeof asyncStream>) => view.reset(5), "OCTOPII_STREAM_CLOSED_LOCALLY"],
       [
-        (_: unknown, stream: HandStream) => stream.close({ by: "stopped", code: 5 }),
+        (_: unknown, stream: FakeStream) => stream.close({ by: "stopped", code: 5 }),
         "OCTOPII_STREAM_STOPPED",
       ],
     ] as const) {
-      const stream = new HandStream();
+      const stream = new FakeStream();
       const view = asyncStream(stream);
       stream.hasRoom = false;
       await view.write(bytes("1"));
@@ -184,9 +186,9 @@ describe("writes", () => {
     }
   });
 
-  it("of what is no bytes are refused", async () => {
+  it("rejects a value that is not a Uint8Array", async () => {
     expect(
-      await reason(asyncStream(new HandStream()).write("text" as unknown as Uint8Array)),
+      await reason(asyncStream(new FakeStream()).write("text" as unknown as Uint8Array)),
     ).toBeInstanceOf(TypeError);
   });
 });

@@ -3,7 +3,7 @@ import { createSimulation, type World } from "@octopii/testing";
 import { expect } from "vitest";
 import { type AsyncStream, acceptStreams, asyncStream } from "../src/index.js";
 
-/** A connection in a simulated world, with the server's end. */
+/** Both ends of a simulated connection. */
 export interface Pair {
   readonly world: World;
   readonly client: Connection;
@@ -39,7 +39,7 @@ export async function withPair(body: (pair: Pair) => Promise<void>): Promise<voi
   await world.runUntilSettled(run());
 }
 
-/** A stream that the client opened, as both ends see it; the server's end as the first that its loop gives. */
+/** Opens a stream and returns the client's end (`near`) and the server's end (`far`). */
 export async function openPair({
   client,
   server,
@@ -47,7 +47,7 @@ export async function openPair({
   const incoming = acceptStreams(server)[Symbol.asyncIterator]();
   const near = asyncStream(client.openStream("test/1"));
   const { value: far } = await incoming.next();
-  if (far === undefined) throw new Error("The connection ended before the stream came.");
+  if (far === undefined) throw new Error("The connection closed before the stream arrived.");
   return { near, far };
 }
 
@@ -55,7 +55,7 @@ export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text
 export const text = (chunk: Uint8Array | null): string | null =>
   chunk === null ? null : new TextDecoder().decode(chunk);
 
-/** Everything up to the end, as text. */
+/** Reads all chunks as text. */
 export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<string> {
   const decoder = new TextDecoder();
   let all = "";
@@ -63,7 +63,7 @@ export async function readAll(chunks: AsyncIterable<Uint8Array>): Promise<string
   return all;
 }
 
-/** What a promise rejects with. */
+/** Returns the rejection reason of `promise`, and fails if it resolves. */
 export async function reason(promise: Promise<unknown>): Promise<unknown> {
   return promise.then(
     (value) => expect.fail(`It resolved with ${String(value)}.`),
@@ -71,21 +71,20 @@ export async function reason(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-/** A stream whose far end is the test: what it is told is written down, and its state set by hand. */
-export class HandStream implements Stream {
+/** A stream that records calls and whose state the test sets directly. */
+export class FakeStream implements Stream {
   readonly protocol = "by-hand/1";
   readonly calls: string[] = [];
   readonly readable: Uint8Array[] = [];
   ended = false;
   resetCode: number | null = null;
   hasRoom = true;
-  /** Why it takes no more. */
+  /** If set, `write()` throws with this error. */
   cut: StreamClose["error"] = null;
   onDrain: (() => void) | null = null;
   onReadable: (() => void) | null = null;
   onClose: Stream["onClose"] = null;
 
-  /** Both directions are over. */
   close(error: StreamClose["error"]): void {
     this.cut = error;
     this.onClose?.({ error });
@@ -93,7 +92,7 @@ export class HandStream implements Stream {
 
   write(chunk: Uint8Array): boolean {
     if (this.cut !== null)
-      throw Object.assign(new Error("It takes no more."), { details: { error: this.cut } });
+      throw Object.assign(new Error("The stream is closed."), { details: { error: this.cut } });
     this.calls.push(`write ${text(chunk)}`);
     return this.hasRoom;
   }

@@ -13,7 +13,7 @@ import { asyncStream, webStreams } from "../src/index.js";
 import {
   bytes,
   connect,
-  HandStream,
+  FakeStream,
   openPair,
   readAll,
   reason,
@@ -21,8 +21,8 @@ import {
   withPair,
 } from "./support.js";
 
-describe("a stream as web streams", () => {
-  it("goes through pipes, and comes to its end in both directions", () =>
+describe("webStreams", () => {
+  it("pipes data in both directions and closes normally", () =>
     withPair(async (pair) => {
       const { near, far } = await openPair(pair);
       const echoing = (async () => {
@@ -47,8 +47,8 @@ describe("a stream as web streams", () => {
       expect(await near.closed).toEqual({ error: null });
     }));
 
-  it("reads nothing that nobody asked for", async () => {
-    const stream = new HandStream();
+  it("does not read ahead", async () => {
+    const stream = new FakeStream();
     stream.readable.push(bytes("a"), bytes("b"));
     const reader = webStreams(asyncStream(stream)).readable.getReader();
     await new Promise((resolve) => setImmediate(resolve));
@@ -57,17 +57,17 @@ describe("a stream as web streams", () => {
     expect(stream.readable.length).toBe(1);
   });
 
-  it("tells the peer of cancel and abort by the code that was chosen", async () => {
-    const stream = new HandStream();
-    const { readable, writable } = webStreams(asyncStream(stream), { giveUpCode: 21 });
+  it("sends abortCode on cancel() and abort()", async () => {
+    const stream = new FakeStream();
+    const { readable, writable } = webStreams(asyncStream(stream), { abortCode: 21 });
     await readable.cancel("no interest");
     await writable.abort("no more");
     expect(stream.calls).toEqual(["stop 21", "reset 21"]);
-    expect(() => webStreams(asyncStream(stream), { giveUpCode: 2 ** 32 })).toThrow("giveUpCode");
+    expect(() => webStreams(asyncStream(stream), { abortCode: 2 ** 32 })).toThrow("abortCode");
   });
 
-  it("errors both directions when the connection goes, also where nobody waits", async () => {
-    const stream = new HandStream();
+  it("errors both directions when the connection closes, even if idle", async () => {
+    const stream = new FakeStream();
     const { readable, writable } = webStreams(asyncStream(stream));
     const writer = writable.getWriter();
     const idle = reason(writer.closed);
@@ -82,9 +82,9 @@ describe("over a real transport", () => {
   it.each([
     ["quic", createQuicTransport],
     ["tcp", createTcpTransport],
-  ] as const)("a stream of a %s connection is piped back, whole", async (_, create) => {
+  ] as const)("echoes a compressed stream over %s", async (_, create) => {
     const authority = await createAuthority({ cluster: "orders" });
-    const transportOf = async (nodeId: number): Promise<Transport> => {
+    const createTransport = async (nodeId: number): Promise<Transport> => {
       const node = await issueNodeCertificate(authority, {
         cluster: "orders",
         nodeId,
@@ -95,7 +95,7 @@ describe("over a real transport", () => {
         identify: identifyForCluster({ cluster: "orders" }),
       });
     };
-    const [server, client] = await Promise.all([transportOf(1), transportOf(2)]);
+    const [server, client] = await Promise.all([createTransport(1), createTransport(2)]);
     try {
       const pair = await connect(server, client, "127.0.0.1:0");
       const { near, far } = await openPair(pair);
@@ -115,23 +115,23 @@ describe("over a real transport", () => {
   });
 });
 
-describe("a peer that reads nothing", () => {
-  it("does not keep a writer from giving up, and hears of it", async () => {
-    const stream = new HandStream();
+describe("with a peer that is not reading", () => {
+  it("aborts a pending write and resets the stream", async () => {
+    const stream = new FakeStream();
     stream.hasRoom = false;
-    const writer = webStreams(asyncStream(stream), { giveUpCode: 4 }).writable.getWriter();
+    const writer = webStreams(asyncStream(stream), { abortCode: 4 }).writable.getWriter();
     await writer.write(bytes("taken"));
     const waiting = reason(writer.write(bytes("waits")));
     await writer.abort(new Error("no more"));
     expect(stream.calls).toEqual(["write taken", "reset 4"]);
     expect(await waiting).toMatchObject({
-      code: "OCTOPII_STREAM_GIVEN_UP",
+      code: "OCTOPII_STREAM_CLOSED_LOCALLY",
       details: { streamCode: 4 },
     });
   });
 
-  it("is told apart from one that gave up sending", async () => {
-    const stream = new HandStream();
+  it("reports STOPPED on the writable even if the peer also reset its side", async () => {
+    const stream = new FakeStream();
     const { writable } = webStreams(asyncStream(stream));
     const closed = reason(writable.getWriter().closed);
     stream.resetCode = 5;

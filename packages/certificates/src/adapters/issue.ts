@@ -1,6 +1,6 @@
 import { createPrivateKey, webcrypto } from "node:crypto";
 
-/** Everything about a certificate to be made that its caller decides. */
+/** The fields of a certificate to issue. */
 export interface CertificateRequest {
   /** The common name of the subject. */
   readonly commonName: string;
@@ -10,7 +10,7 @@ export interface CertificateRequest {
   readonly authority: boolean;
   readonly serverUse: boolean;
   readonly clientUse: boolean;
-  /** 16 bytes; the sign bit is cleared here. */
+  /** 16 random bytes. The sign bit is cleared before use. */
   readonly serialNumber: Uint8Array;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
@@ -27,20 +27,24 @@ const signingAlgorithm = { name: "ECDSA", hash: "SHA-256" };
 
 type X509 = typeof import("@peculiar/x509");
 
-/** Loaded when the first certificate is made: the library needs a global Reflect polyfill, which mere readers of certificates are spared. */
+/**
+ * Loads the X.509 library lazily, because it needs a global Reflect polyfill that reading
+ * certificates does not.
+ */
 async function loadX509(): Promise<X509> {
   await import("reflect-metadata");
   return import("@peculiar/x509");
 }
 
-function serialNumberText(bytes: Uint8Array): string {
+function formatSerialNumber(bytes: Uint8Array): string {
   const positive = Uint8Array.from(bytes);
-  // RFC 5280 section 4.1.2.2: positive, at most 20 octets. A set second bit keeps the length fixed.
+  // RFC 5280 section 4.1.2.2: positive and at most 20 octets. Setting the second bit fixes the
+  // length.
   positive[0] = ((positive[0] ?? 0) & 0x7f) | 0x40;
   return Buffer.from(positive).toString("hex");
 }
 
-async function extensionsOf(
+async function createExtensions(
   x509: X509,
   request: CertificateRequest,
   publicKey: webcrypto.CryptoKey,
@@ -57,7 +61,7 @@ async function extensionsOf(
     ...(request.clientUse ? [x509.ExtendedKeyUsage.clientAuth] : []),
   ];
   return [
-    // A path length of 0: this authority signs leaves only.
+    // Path length 0: the authority cannot sign intermediate authorities.
     request.authority
       ? new x509.BasicConstraintsExtension(true, 0, true)
       : new x509.BasicConstraintsExtension(false, undefined, true),
@@ -80,7 +84,7 @@ async function build(
   const subject = [{ CN: [request.commonName] }];
   const certificate = await x509.X509CertificateGenerator.create(
     {
-      serialNumber: serialNumberText(request.serialNumber),
+      serialNumber: formatSerialNumber(request.serialNumber),
       subject,
       issuer: issuer?.name ?? subject,
       notBefore: new Date(request.notBeforeMs),
@@ -88,7 +92,7 @@ async function build(
       signingAlgorithm,
       publicKey: keys.publicKey,
       signingKey: signer.privateKey,
-      extensions: await extensionsOf(x509, request, keys.publicKey, signer.publicKey),
+      extensions: await createExtensions(x509, request, keys.publicKey, signer.publicKey),
     },
     crypto,
   );
@@ -102,12 +106,15 @@ async function build(
   };
 }
 
-/** Makes a key pair and a certificate for it that it signs itself. */
+/** Generates a key pair and a self-signed certificate. */
 export function issueSelfSigned(request: CertificateRequest): Promise<IssuedCertificate> {
   return build(request, null);
 }
 
-/** Makes a key pair and a certificate for it that `authority` signs. The authority's key and certificate must belong together. */
+/**
+ * Generates a key pair and a certificate signed by `authority`, whose key must match its
+ * certificate.
+ */
 export async function issueSigned(
   request: CertificateRequest,
   authority: IssuedCertificate,

@@ -1,4 +1,6 @@
-/** The milliseconds since 1970 of a certificate's `validFrom` or `validTo`, which OpenSSL writes as `Nov 22 19:26:00 2026 GMT`. */
+/**
+ * Converts an OpenSSL date such as `Nov 22 19:26:00 2026 GMT` to milliseconds since the Unix epoch.
+ */
 export function parseValidity(text: string): number {
   return Date.parse(text);
 }

@@ -1,4 +1,4 @@
-/** Somebody who waits, and may give up by a signal. */
+/** A pending promise that an `AbortSignal` can reject. */
 export class Waiter<Value> {
   readonly promise: Promise<Value>;
   #resolve: (value: Value) => void = () => undefined;
@@ -6,15 +6,15 @@ export class Waiter<Value> {
   readonly #signal: AbortSignal | undefined;
   readonly #onAbort: () => void;
 
-  /** @param gaveUp - called when the signal ended the wait, and nothing else will. */
-  constructor(signal: AbortSignal | undefined, gaveUp: () => void) {
+  /** @param onAbort - Called if the signal aborts before the promise settles. */
+  constructor(signal: AbortSignal | undefined, onAbort: () => void) {
     this.promise = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
     });
     this.#signal = signal;
     this.#onAbort = () => {
-      gaveUp();
+      onAbort();
       this.reject(signal?.reason);
     };
     signal?.addEventListener("abort", this.#onAbort, { once: true });
