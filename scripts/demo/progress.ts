@@ -1,4 +1,4 @@
-/** Tells on stderr how the demonstration goes: lines that stay, and in a terminal a bar below them. */
+/** Prints progress messages and, on a terminal, a progress bar below them. */
 export class Progress {
   readonly #stream: NodeJS.WriteStream;
   readonly #isTerminal: boolean;
@@ -11,14 +11,14 @@ export class Progress {
     this.#isTerminal = stream.isTTY === true && process.env.TERM !== "dumb";
   }
 
-  /** A line that stays. */
+  /** Prints a message with the elapsed time. */
   line(text: string): void {
     const time = ((performance.now() - this.#started) / 1000).toFixed(1).padStart(5);
     this.#clearBar();
     this.#stream.write(`${time} s  ${text}\n`);
   }
 
-  /** A bar that the next line takes away. */
+  /** Draws a progress bar, which the next message erases. */
   bar(label: string, done: number, all: number): void {
     const now = performance.now();
     if (!this.#isTerminal || (done < all && now - this.#barAt < 50)) return;
@@ -41,7 +41,7 @@ export class Progress {
   }
 }
 
-/** A number with commas, as its digits are hard to count. */
-export function grouped(value: number): string {
+/** Rounds a number and adds thousands separators. */
+export function formatNumber(value: number): string {
   return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ",");
 }

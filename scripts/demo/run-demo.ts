@@ -2,44 +2,44 @@ import { setMaxListeners } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type DevCluster, openDevCluster, repeatUntilDone } from "../../packages/cli/dist/index.js";
+import { type DevCluster, openDevCluster, retry } from "../../packages/cli/dist/index.js";
 import {
   type Client,
   type KeyValueClient,
   keyValueClient,
 } from "../../packages/core/dist/index.js";
-import { type Comparison, compareNode } from "./comparing.js";
-import { grouped, Progress } from "./progress.js";
-import { type Repetitions, storeAll } from "./storing.js";
-import { type TrackedFile, trackedFiles } from "./tracked-files.js";
+import { type Comparison, compareNode } from "./compare-node.js";
+import { formatNumber, Progress } from "./progress.js";
+import { type RetryCounts, storeAll } from "./store-all.js";
+import { readTrackedFiles, type TrackedFile } from "./tracked-files.js";
 
-/** What the demonstration came to. */
+/** The result of the demo. */
 export interface DemoOutcome {
-  readonly verdict: string;
+  readonly summary: string;
   readonly exitCode: number;
   readonly json: object;
 }
 
-/** What is known of the leader's death. */
+/** The id of the killed leader, and how long the cluster was unavailable. */
 interface Failover {
   readonly killed: number;
   readonly withoutLeaderMs: number;
 }
 
 const nodes = 3;
-/** Everything together, on a machine that is much slower than any we know. */
-const timeLimitMs = 5 * 60_000;
+/** The timeout of the whole demo, generous enough for a very slow machine. */
+const timeoutMs = 5 * 60_000;
 const stepTimeoutMs = 60_000;
 const pollMs = 20;
 
-/** Runs it all. It never rejects; nothing is left behind, whether it succeeds, fails, or is interrupted. */
+/** Runs the demo. Never rejects, and always removes its processes and files. */
 export async function runDemo(root: string): Promise<DemoOutcome> {
   const directory = mkdtempSync(join(tmpdir(), "octopii-demo-"));
   const guard = new Guard(directory);
   const progress = new Progress(process.stderr);
   let cluster: DevCluster | null = null;
   try {
-    const files = trackedFiles(root);
+    const files = readTrackedFiles(root);
     cluster = await openDevCluster({
       directory,
       nodes,
@@ -51,8 +51,8 @@ export async function runDemo(root: string): Promise<DemoOutcome> {
     return await new Demo(files, cluster, progress, guard.signal).run();
   } catch (error) {
     const reason = guard.signal.aborted ? guard.signal.reason : error;
-    const why = reason instanceof Error ? reason.message : String(reason);
-    return { verdict: `failed: ${why}`, exitCode: guard.exitCode, json: { failed: why } };
+    const message = reason instanceof Error ? reason.message : String(reason);
+    return { summary: `failed: ${message}`, exitCode: guard.exitCode, json: { failed: message } };
   } finally {
     progress.end();
     await cluster?.close();
@@ -81,89 +81,86 @@ class Demo {
   }
 
   async run(): Promise<DemoOutcome> {
-    const began = performance.now();
-    await this.#settle();
-    const { failover, repetitions } = await this.#storeThroughFailover();
+    const startedAt = performance.now();
+    await this.#waitForFirstLeader();
+    const { failover, retries } = await this.#storeThroughFailover();
     const catchUpMs = await this.#restart(failover.killed);
     const comparison = await this.#compare();
-    return this.#judge(failover, comparison, {
-      ...repetitions,
+    return this.#summarize(failover, comparison, {
+      ...retries,
       catchUpMs,
-      elapsedMs: performance.now() - began,
+      elapsedMs: performance.now() - startedAt,
     });
   }
 
-  async #settle(): Promise<void> {
+  async #waitForFirstLeader(): Promise<void> {
     const pids = this.#cluster.report().map(({ id, pid }) => `node ${id} is process ${pid}`);
-    this.#progress.line(`${pids.join(", ")}; their data lie in ${this.#cluster.directory}`);
+    this.#progress.line(`${pids.join(", ")}; data directory: ${this.#cluster.directory}`);
     const leader = await this.#cluster.waitForLeader({
       timeoutMs: stepTimeoutMs,
       signal: this.#signal,
     });
-    this.#progress.line(`node ${leader} leads in term ${this.#termOf(leader)}`);
+    this.#progress.line(`node ${leader} is the leader in term ${this.#getTerm(leader)}`);
   }
 
-  async #storeThroughFailover(): Promise<{ failover: Failover; repetitions: Repetitions }> {
+  async #storeThroughFailover(): Promise<{ failover: Failover; retries: RetryCounts }> {
     const count = this.#files.length;
-    this.#progress.line(
-      `storing ${grouped(count)} files, ${grouped(this.#bytes)} bytes, several at a time`,
-    );
-    const kill = new Kill(this.#cluster, this.#progress, this.#signal);
+    this.#progress.line(`storing ${formatNumber(count)} files, ${formatNumber(this.#bytes)} bytes`);
+    const killer = new LeaderKiller(this.#cluster, this.#progress, this.#signal);
     let stored = 0;
-    const onStored = (begunAt: number): void => {
+    const onStored = (startedAt: number): void => {
       stored += 1;
       this.#progress.bar("storing", stored, count);
-      kill.written(begunAt);
-      if (stored >= count / 2) kill.begin(stored);
+      killer.onWrite(startedAt);
+      if (stored >= count / 2) killer.start(stored);
     };
-    const repetitions: Repetitions = { repeated: 0, unknown: 0 };
-    await storeAll(this.#files, this.#cluster.client, onStored, repetitions, this.#signal);
-    const { repeated, unknown } = repetitions;
-    const doubts = unknown === 0 ? "" : ` (${grouped(unknown)} of them after an unknown outcome)`;
+    const retries: RetryCounts = { repeated: 0, unknown: 0 };
+    await storeAll(this.#files, this.#cluster.client, onStored, retries, this.#signal);
+    const { repeated, unknown } = retries;
+    const unknownNote =
+      unknown === 0 ? "" : ` (${formatNumber(unknown)} of them after an unknown outcome)`;
     this.#progress.line(
-      `all ${grouped(count)} files are acknowledged; ${grouped(repeated)} attempts had to be repeated${doubts}`,
+      `all ${formatNumber(count)} files are acknowledged; ${formatNumber(repeated)} attempts were retried${unknownNote}`,
     );
-    // With very few files, all of them may have been on their way before the leader was gone.
+    // With very few files, every write may have started before the leader exited.
     const again = this.#files.slice(0, 1);
-    while (!kill.isOver)
+    while (!killer.isDone)
       await storeAll(
         again,
         this.#cluster.client,
-        (at) => kill.written(at),
-        repetitions,
+        (at) => killer.onWrite(at),
+        retries,
         this.#signal,
       );
-    return { failover: await kill.over, repetitions };
+    return { failover: await killer.done, retries };
   }
 
   async #restart(id: number): Promise<number> {
-    this.#progress.line(`node ${id} is started again`);
-    const began = performance.now();
+    this.#progress.line(`restarting node ${id}`);
+    const startedAt = performance.now();
     await this.#cluster.start(id);
-    // A linearizable read: from here on, the leader's commit index covers every write that was acknowledged.
+    // After a linearizable read, the leader's commit index covers every acknowledged write.
     const kv = keyValueClient(this.#cluster.client);
     const read = (timeoutMs: number) =>
       kv.get(this.#files[0]?.path ?? "", { timeoutMs, signal: this.#signal });
-    await repeatUntilDone(read, {
+    await retry(read, {
       timeoutMs: stepTimeoutMs,
       attemptTimeoutMs: 1_000,
       effect: "none",
       signal: this.#signal,
     });
-    const deadline = began + stepTimeoutMs;
+    const deadline = startedAt + stepTimeoutMs;
     while (!(await this.#isCaughtUp())) {
       if (performance.now() > deadline)
         throw new Error(`the nodes did not catch up with their leader within ${stepTimeoutMs} ms`);
       await new Promise((next) => setTimeout(next, pollMs));
     }
-    const elapsedMs = performance.now() - began;
-    this.#progress.line(
-      `all nodes have applied what the leader has committed, ${grouped(elapsedMs)} ms later`,
-    );
+    const elapsedMs = performance.now() - startedAt;
+    this.#progress.line(`all nodes caught up with the leader after ${formatNumber(elapsedMs)} ms`);
     return elapsedMs;
   }
 
-  /** Asks the nodes anew: an index from before the read would prove nothing. */
+  /** Fetches fresh statuses, because an index from before the read could be too low. */
   async #isCaughtUp(): Promise<boolean> {
     this.#signal.throwIfAborted();
     const { members, client } = this.#cluster;
@@ -176,12 +173,17 @@ class Demo {
   }
 
   async #compare(): Promise<Comparison> {
-    this.#progress.line("every file is read back from each node, and compared byte for byte");
+    this.#progress.line("comparing every file on every node, byte for byte");
     const { members, client } = this.#cluster;
     const results: Comparison[] = [];
     for (const member of members) {
       results.push(
-        await compareNode(this.#files, storeAt(client, member.address), member.id, this.#signal),
+        await compareNode(
+          this.#files,
+          createNodeReader(client, member.address),
+          member.id,
+          this.#signal,
+        ),
       );
       this.#progress.bar("comparing", results.length, members.length);
     }
@@ -191,7 +193,7 @@ class Demo {
     };
   }
 
-  #judge(
+  #summarize(
     failover: Failover,
     { compared, differences }: Comparison,
     more: Readonly<Record<string, number>>,
@@ -199,8 +201,8 @@ class Demo {
     for (const difference of differences.slice(0, 20)) this.#progress.line(difference);
     const files = this.#files.length;
     const withoutLeaderMs = Math.round(failover.withoutLeaderMs);
-    const counts = `stored ${grouped(files)} files, ${grouped(this.#bytes)} bytes`;
-    const verdict = `${counts}; ${grouped(withoutLeaderMs)} ms without a leader; ${grouped(compared)} compared on ${nodes} nodes; ${differences.length} lost`;
+    const counts = `stored ${formatNumber(files)} files, ${formatNumber(this.#bytes)} bytes`;
+    const summary = `${counts}; ${formatNumber(withoutLeaderMs)} ms without a leader; ${formatNumber(compared)} compared on ${nodes} nodes; ${differences.length} lost`;
     const rounded = Object.fromEntries(
       Object.entries(more).map(([name, value]) => [name, Math.round(value)]),
     );
@@ -214,25 +216,25 @@ class Demo {
       differences,
       ...rounded,
     };
-    return { verdict, exitCode: differences.length === 0 ? 0 : 1, json };
+    return { summary, exitCode: differences.length === 0 ? 0 : 1, json };
   }
 
-  #termOf(id: number): number {
+  #getTerm(id: number): number {
     return this.#cluster.report().find((report) => report.id === id)?.status?.term ?? 0;
   }
 }
 
-/** The store of one node alone, for reading. */
-function storeAt(client: Client, address: string): KeyValueClient {
+/** Returns a read-only client that queries only the node at `address`. */
+function createNodeReader(client: Client, address: string): KeyValueClient {
   return keyValueClient({
-    propose: () => Promise.reject(new Error("Comparing changes nothing.")),
+    propose: () => Promise.reject(new Error("This client is read-only.")),
     query: (request, options) => client.queryAt(address, request, options),
   });
 }
 
-/** The death of the leader, and what came after it. */
-class Kill {
-  readonly over: Promise<Failover>;
+/** Kills the leader and measures the failover. */
+class LeaderKiller {
+  readonly done: Promise<Failover>;
   readonly #cluster: DevCluster;
   readonly #progress: Progress;
   readonly #signal: AbortSignal;
@@ -241,38 +243,38 @@ class Kill {
   #killed = 0;
   #killedAt = 0;
   #goneAt = Number.POSITIVE_INFINITY;
-  isOver = false;
+  isDone = false;
 
   constructor(cluster: DevCluster, progress: Progress, signal: AbortSignal) {
     this.#cluster = cluster;
     this.#progress = progress;
     this.#signal = signal;
-    this.over = new Promise((resolve, reject) => {
+    this.done = new Promise((resolve, reject) => {
       this.#resolve = resolve;
       this.#reject = reject;
     });
-    this.over.catch(() => undefined);
+    this.done.catch(() => undefined);
     signal.addEventListener("abort", () => this.#fail(signal.reason), { once: true });
   }
 
-  /** Kills the leader, once. */
-  begin(stored: number): void {
-    if (this.#killed !== 0 || this.isOver) return;
+  /** Kills the leader. Later calls have no effect. */
+  start(stored: number): void {
+    if (this.#killed !== 0 || this.isDone) return;
     const leader = this.#cluster.leader();
     if (leader === null)
       return this.#fail(
-        new Error("the leader was lost before it was killed; this machine is too busy"),
+        new Error("the cluster lost its leader before the kill; retry on a less busy machine"),
       );
     const pid = this.#cluster.report().find(({ id }) => id === leader)?.pid;
     this.#progress.line(
-      `${grouped(stored)} are acknowledged; node ${leader}, the leader, is killed by SIGKILL (process ${pid})`,
+      `${formatNumber(stored)} files acknowledged; sending SIGKILL to the leader, node ${leader} (process ${pid})`,
     );
     this.#killed = leader;
     this.#killedAt = performance.now();
-    this.#end(leader).catch((error: unknown) => this.#fail(error));
+    this.#killAndAwaitElection(leader).catch((error: unknown) => this.#fail(error));
   }
 
-  async #end(leader: number): Promise<void> {
+  async #killAndAwaitElection(leader: number): Promise<void> {
     await this.#cluster.kill(leader);
     this.#goneAt = performance.now();
     const next = await this.#cluster.waitForLeader({
@@ -280,28 +282,28 @@ class Kill {
       signal: this.#signal,
     });
     this.#progress.line(
-      `node ${next} leads, seen ${grouped(performance.now() - this.#killedAt)} ms after the kill`,
+      `node ${next} is the new leader, ${formatNumber(performance.now() - this.#killedAt)} ms after the kill`,
     );
   }
 
-  /** A write was acknowledged. It counts if it began when the old leader's process was gone for certain. */
-  written(begunAt: number): void {
-    if (this.isOver || begunAt < this.#goneAt) return;
+  /** Records an acknowledged write. It ends the failover if it started after the leader exited. */
+  onWrite(startedAt: number): void {
+    if (this.isDone || startedAt < this.#goneAt) return;
     const withoutLeaderMs = performance.now() - this.#killedAt;
     this.#progress.line(
-      `the first write after that is acknowledged, ${grouped(withoutLeaderMs)} ms after the kill`,
+      `first new write acknowledged ${formatNumber(withoutLeaderMs)} ms after the kill`,
     );
-    this.isOver = true;
+    this.isDone = true;
     this.#resolve({ killed: this.#killed, withoutLeaderMs });
   }
 
   #fail(reason: unknown): void {
-    this.isOver = true;
+    this.isDone = true;
     this.#reject(reason);
   }
 }
 
-/** Ends the demonstration on a signal or when it takes too long, and sees to it that the directory goes in every case. */
+/** Aborts the demo on a signal or a timeout, and always removes its directory. */
 class Guard {
   readonly #controller = new AbortController();
   readonly #directory: string;
@@ -311,11 +313,11 @@ class Guard {
 
   constructor(directory: string) {
     this.#directory = directory;
-    // As many calls listen to it as are in flight.
+    // Every in-flight call adds a listener.
     setMaxListeners(0, this.#controller.signal);
     this.#limit = setTimeout(
-      () => this.#controller.abort(new Error(`it took longer than ${timeLimitMs} ms`)),
-      timeLimitMs,
+      () => this.#controller.abort(new Error(`timed out after ${timeoutMs} ms`)),
+      timeoutMs,
     );
     process.on("SIGINT", this.#onInterrupt);
     process.on("SIGTERM", this.#onTerminate);
@@ -339,6 +341,6 @@ class Guard {
 
   #stop(signal: string, exitCode: number): void {
     this.exitCode = exitCode;
-    this.#controller.abort(new Error(`it was interrupted by ${signal}`));
+    this.#controller.abort(new Error(`interrupted by ${signal}`));
   }
 }

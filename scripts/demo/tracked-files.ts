@@ -2,14 +2,17 @@ import { execFileSync } from "node:child_process";
 import { lstatSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 
-/** A file's path in its repository, with forward slashes, and what stands in it. */
+/** A file's repository-relative path, with forward slashes, and its contents. */
 export interface TrackedFile {
   readonly path: string;
   readonly bytes: Uint8Array;
 }
 
-/** Every file that git tracks, as it is in the working tree, in git's order. A symbolic link's bytes are its target. */
-export function trackedFiles(root: string): TrackedFile[] {
+/**
+ * Reads every tracked file from the working tree, in git's order. The contents of a symbolic link
+ * are its target path.
+ */
+export function readTrackedFiles(root: string): TrackedFile[] {
   const listing = execFileSync("git", ["ls-files", "-z"], {
     cwd: root,
     encoding: "utf8",
@@ -24,7 +27,7 @@ export function trackedFiles(root: string): TrackedFile[] {
     });
 }
 
-/** Null for what is deleted in the working tree, and for the directory of a submodule. */
+/** Returns null for a deleted file and for a submodule. */
 function read(path: string): Uint8Array | null {
   const stats = lstatSync(path, { throwIfNoEntry: false });
   if (stats?.isSymbolicLink()) return Buffer.from(readlinkSync(path));

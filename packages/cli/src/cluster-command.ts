@@ -1,13 +1,13 @@
 import type { Client } from "@octopii/core";
 import type { Command } from "commander";
+import { integerParser } from "./argument-parsers.js";
 import type { Io } from "./command.js";
 import {
   type ClientConfig,
-  clientConfigDefault,
   connect,
+  defaultClientConfigPath,
   readClientConfig,
 } from "./config/client-config.js";
-import { integerParser } from "./operator-arguments.js";
 
 /** A cluster client and the options shared by all commands that use one. */
 export interface ClusterCall {
@@ -22,7 +22,7 @@ export interface ClusterCall {
 /** Adds `--config`, `--timeout` and `--json`, which {@link withCluster} reads. */
 export function addClusterOptions(command: Command, defaultTimeoutMs: number): Command {
   return command
-    .option("--config <file>", "client configuration", clientConfigDefault)
+    .option("--config <file>", "client configuration", defaultClientConfigPath)
     .option(
       "--timeout <seconds>",
       `how long to wait for the cluster (default: ${defaultTimeoutMs / 1_000})`,

@@ -1,6 +1,6 @@
 /**
- * The `octopii` command as a function, and the development clusters that it runs: each node a process of its own, over QUIC with mutual
- * TLS, to be killed and restarted by tests and tools.
+ * The `octopii` command as a function, and development clusters whose nodes run in separate
+ * processes, so that tests and tools can kill and restart them.
  *
  * @packageDocumentation
  */
@@ -12,4 +12,4 @@ export type { ProcessState } from "./dev/node-process.js";
 export type { NodeReport } from "./dev/node-watch.js";
 export { CliError, type CliErrorCode, isCliError } from "./errors.js";
 export { run } from "./program.js";
-export { type RepeatOptions, repeatUntilDone } from "./repeat.js";
+export { type RetryOptions, retry } from "./retry.js";

@@ -1,27 +1,31 @@
 import { inspect } from "node:util";
 import type { Logger } from "@octopii/interfaces";
 
-/** From the most to the least talkative. */
+/** From most to minLevel verbose. */
 export const logLevels = ["trace", "debug", "info", "warn", "error"] as const;
 export type LogLevel = (typeof logLevels)[number];
 
 type Fields = Readonly<Record<string, unknown>>;
 type Format = (time: string, level: LogLevel, message: string, fields: Fields) => string;
 
-/** For people: time, level, sentence, and the fields as `name=value`. */
+/** The text format: time, level, message, and the fields as `name=value`. */
 export const textLine: Format = (time, level, message, fields) =>
   `${time} ${level.padEnd(5)} ${message}${formatFields(fields)}`;
 
-/** For programs: one JSON object, in which no field can pass for the time, the level or the sentence. */
+/** The JSON format: one object per line. Fields cannot override `time`, `level` or `message`. */
 export const jsonLine: Format = (time, level, message, fields) =>
   JSON.stringify({ ...fields, time, level, message }, (_name, value: unknown) => {
     if (value instanceof Error) return { ...value, message: value.message };
     return typeof value === "bigint" ? String(value) : value;
   });
 
-/** Writes a line per event. @param write - gets whole lines. */
-export function lineLogger(write: (line: string) => void, least: LogLevel, format: Format): Logger {
-  const from = logLevels.indexOf(least);
+/** Creates a logger that calls `write` with one complete line per event. */
+export function createLineLogger(
+  write: (line: string) => void,
+  minLevel: LogLevel,
+  format: Format,
+): Logger {
+  const from = logLevels.indexOf(minLevel);
   const method = (level: LogLevel) => {
     if (logLevels.indexOf(level) < from) return () => undefined;
     return (fields: Fields, message: string): void =>

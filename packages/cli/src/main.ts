@@ -1,11 +1,11 @@
 #!/usr/bin/env node
-import { standardOutput } from "./output.js";
+import { openStdout } from "./output.js";
 import { run } from "./program.js";
 
 const { stdin, stderr, env } = process;
 process.exitCode = await run(process.argv.slice(2), {
   stdin,
-  stdout: standardOutput(),
+  stdout: openStdout(),
   stderr,
   env,
 });

@@ -3,8 +3,11 @@ import { Writable } from "node:stream";
 
 const stdoutDescriptor = 1;
 
-/** This process's stdout. Where that is a file, Node.js's own stream takes no notice of a short write, as on a disk that fills up; this one does. */
-export function standardOutput(): NodeJS.WriteStream {
+/**
+ * Returns the process's stdout. If it is a file, returns a stream that reports short writes (for
+ * example on a full disk), which Node's own stream ignores.
+ */
+export function openStdout(): NodeJS.WriteStream {
   if (!fstatSync(stdoutDescriptor).isFile()) return process.stdout;
   const write = (chunk: Uint8Array, _encoding: unknown, done: (error?: Error) => void): void => {
     try {
@@ -14,18 +17,19 @@ export function standardOutput(): NodeJS.WriteStream {
     }
     done();
   };
-  // Like Node.js's own for a file, it has nothing of a terminal.
+  // Like Node's own stream for a file, it has no TTY methods.
   return new Writable({ write }) as NodeJS.WriteStream;
 }
 
-/** A reader such as `head` has had enough. */
-export function isReaderGone(error: unknown): boolean {
+/** Whether the reader, such as `head`, has closed the pipe. */
+export function isBrokenPipe(error: unknown): boolean {
   return (error as NodeJS.ErrnoException).code === "EPIPE";
 }
 
 /**
- * Takes the errors of an output, so that they end no process.
- * @returns what tells why something that was written is lost; null if nothing is, or if nobody wanted it: its reader or its terminal is gone.
+ * Handles the errors of an output stream, so that they do not crash the process.
+ * @returns A function that returns the first write error. It returns null if there was none, or if
+ *   the reader or terminal was closed.
  */
 export function watchOutput(output: NodeJS.WriteStream): () => Error | null {
   let first: Error | null = null;
@@ -33,8 +37,8 @@ export function watchOutput(output: NodeJS.WriteStream): () => Error | null {
     first ??= error;
   });
   return () => {
-    // The event comes a tick after the write.
+    // The `error` event is emitted a tick after the write, so also check `errored`.
     const error = first ?? output.errored;
-    return error === null || isReaderGone(error) || output.isTTY === true ? null : error;
+    return error === null || isBrokenPipe(error) || output.isTTY === true ? null : error;
   };
 }

@@ -15,7 +15,7 @@ import { addSnapshotCommand } from "./commands/snapshot.js";
 import { addStatusCommand } from "./commands/status.js";
 import { addTransferCommand } from "./commands/transfer.js";
 import { addWalCommand } from "./commands/wal.js";
-import { describeError, exitCodeOf, oneLine } from "./errors.js";
+import { describeError, getExitCode, oneLine } from "./errors.js";
 import { watchOutput } from "./output.js";
 
 /** In the order in which the help lists them. */
@@ -62,7 +62,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     return Math.max(code, 1);
   } catch (error) {
     io.stderr.write(`octopii: ${describeError(error)}\n`);
-    return exitCodeOf(error);
+    return getExitCode(error);
   }
 }
 

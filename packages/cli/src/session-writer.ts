@@ -8,21 +8,23 @@ import {
   type Session,
 } from "@octopii/core";
 
-/** How long to wait until the cluster has forgotten a session. If it takes longer, the session goes when others come. */
-const closeMs = 1_000;
+/**
+ * How long to wait for a session to close. A session left open is eventually evicted by newer ones.
+ */
+const closeTimeoutMs = 1_000;
 
-/** Limits of one change. */
 interface Limits {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
 }
 
-/** What is to be changed. Its options are what is left of the time. */
+/** A write operation. `options` carries the remaining timeout. */
 export type KeyValueChange<Value> = (kv: KeyValueClient, options: CallOptions) => Promise<Value>;
 
 /**
- * Writes to the key-value store of a cluster in a session: a change is sent until there is an answer, and happens once. The session is opened with
- * the first change, and anew when the cluster has forgotten it.
+ * Writes to a cluster's key-value store in a session, so that each write is retried until the
+ * cluster responds and is applied at most once. Opens the session on the first write, and again
+ * after it expires.
  */
 export class SessionWriter {
   readonly #client: Client;
@@ -32,7 +34,10 @@ export class SessionWriter {
     this.#client = client;
   }
 
-  /** @throws {CoreError} with an `outcome` of `unknown` only if time has run out: then it has happened once, or not at all, or will. */
+  /**
+   * @throws A `CoreError`. If its outcome is `unknown`, the write may have been applied or may be
+   *   applied later, but at most once.
+   */
   async write<Value>({ timeoutMs, signal }: Limits, change: KeyValueChange<Value>): Promise<Value> {
     const deadline = performance.now() + timeoutMs;
     const left = (): CallOptions => ({
@@ -51,20 +56,23 @@ export class SessionWriter {
 
   async close(): Promise<void> {
     const session = await this.#session?.catch(() => null);
-    await session?.close({ timeoutMs: closeMs }).catch(() => undefined);
+    await session?.close({ timeoutMs: closeTimeoutMs }).catch(() => undefined);
   }
 
   #open(options: CallOptions): Promise<Session> {
     this.#session ??= this.#client.openSession(options).catch((error: unknown) => {
       this.#session = null;
-      throw nothingChanged(error);
+      throw toDefiniteFailure(error);
     });
     return this.#session;
   }
 }
 
-/** Whether the session was opened may be in doubt; that nothing was written in it is not. */
-function nothingChanged(error: unknown): unknown {
+/**
+ * Opening a session may have an unknown outcome, but the write was never sent, so it definitely
+ * failed.
+ */
+function toDefiniteFailure(error: unknown): unknown {
   if (!isCoreError(error) || error.outcome === "failed") return error;
   return new CoreError(error.code, error.message, { cause: error, details: error.details });
 }

@@ -1,7 +1,7 @@
 import type { NodeStatus } from "@octopii/core";
-import { lagOf, leaderCommitOf, type NodeRow } from "./dev/table.js";
+import { getLag, getLeaderCommitIndex, type NodeRow } from "./dev/table.js";
 
-/** One node in `--json` output. What is not known is null. */
+/** One node in the `--json` output. Unknown values are null. */
 export interface NodeJson {
   readonly id: number | null;
   readonly address: string;
@@ -11,9 +11,9 @@ export interface NodeJson {
   readonly term: number | null;
   readonly commitIndex: number | null;
   readonly appliedIndex: number | null;
-  /** What its leader has committed and it has not applied. */
+  /** The number of entries that the leader has committed and this node has not applied. */
   readonly lag: number | null;
-  /** The entry at which its state machine has stopped, and why. */
+  /** The entry at which the node's state machine halted, and why. */
   readonly halted: NodeStatus["halted"];
 }
 
@@ -24,8 +24,8 @@ export interface ClusterJson {
   readonly nodes: readonly NodeJson[];
 }
 
-export function statusJson(cluster: string, rows: readonly NodeRow[]): ClusterJson {
-  const commit = leaderCommitOf(rows);
+export function toStatusJson(cluster: string, rows: readonly NodeRow[]): ClusterJson {
+  const commit = getLeaderCommitIndex(rows);
   const leaders = rows
     .filter(({ status }) => status?.role === "leader")
     .sort((a, b) => (b.status?.term ?? 0) - (a.status?.term ?? 0));
@@ -41,7 +41,7 @@ export function statusJson(cluster: string, rows: readonly NodeRow[]): ClusterJs
       term: row.status?.term ?? null,
       commitIndex: row.status?.commitIndex ?? null,
       appliedIndex: row.status?.appliedIndex ?? null,
-      lag: lagOf(row, commit),
+      lag: getLag(row, commit),
       halted: row.status?.halted ?? null,
     })),
   };

@@ -1,13 +1,13 @@
-/** Words to append to "there is no such thing": what was probably meant, if anything is close. @param prefix - such as `--`. */
-export function suggestion(word: string, known: readonly string[], prefix = ""): string {
+/** Returns " (did you mean NAME?)" for the known name closest to `word`, or "" if none is close. */
+export function suggest(word: string, known: readonly string[]): string {
   const [best] = known
     .map((name) => ({ name, distance: editDistance(word.toLowerCase(), name) }))
     .filter(({ name, distance }) => distance <= Math.max(1, Math.floor(name.length / 3)))
     .sort((a, b) => a.distance - b.distance);
-  return best === undefined ? "" : ` (did you mean ${prefix}${best.name}?)`;
+  return best === undefined ? "" : ` (did you mean ${best.name}?)`;
 }
 
-/** Levenshtein's distance, with a swap of neighbours as one step. Words are short, so a table will do. */
+/** The Levenshtein distance, counting a swap of adjacent characters as one edit. */
 function editDistance(a: string, b: string): number {
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, column) => column)];
   const at = (row: number, column: number): number =>

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { suggestion } from "../src/suggest.js";
+import { suggest } from "../src/suggest.js";
 import { octopii } from "./support/in-process.js";
 
 const commands = [
@@ -124,7 +124,7 @@ describe("octopii", () => {
       code: 2,
       stdout: "",
       stderr:
-        "octopii: The configuration cannot be read: /nowhere.json does not exist; give the path of a JSON file.\n",
+        "octopii: Cannot read the configuration: /nowhere.json does not exist. Pass the path of a JSON file.\n",
     });
   });
 });
@@ -139,6 +139,6 @@ describe("suggestion", () => {
     ["banana", ""],
     ["", ""],
   ])("maps %j to %j", (word, expected) => {
-    expect(suggestion(word, known)).toBe(expected);
+    expect(suggest(word, known)).toBe(expected);
   });
 });

@@ -8,16 +8,16 @@ import { temporaryDirectory } from "./support/directories.js";
 
 const directory = temporaryDirectory();
 const config = join(directory, "node.json");
-const shown: string[] = [];
+const loaded: string[] = [];
 const warnings: string[] = [];
-let refusal: Error | null = null;
+let failure: Error | null = null;
 let watch: CredentialsWatch;
 
 const put = (certificate: string) => writeFileSync(join(directory, "own.crt"), certificate);
 const node = {
   replaceCredentials: async ({ certificate }: TlsCredentials) => {
-    if (refusal !== null) throw refusal;
-    shown.push(certificate);
+    if (failure !== null) throw failure;
+    loaded.push(certificate);
   },
 };
 const nothing = () => undefined;
@@ -26,13 +26,13 @@ const logger: Logger = {
   debug: nothing,
   info: nothing,
   error: nothing,
-  warn: (_fields, message) => warnings.push(message),
+  warn: (fields, message) => warnings.push(`${message}: ${fields.error}`),
 };
-const looks = (count: number) => vi.advanceTimersByTimeAsync(count * 2_000);
+const advancePolls = (count: number) => vi.advanceTimersByTimeAsync(count * 2_000);
 
 beforeEach(() => {
   vi.useFakeTimers();
-  [shown.length, warnings.length, refusal] = [0, 0, null];
+  [loaded.length, warnings.length, failure] = [0, 0, null];
   writeFileSync(
     config,
     JSON.stringify({ certificate: "own.crt", privateKey: "own.key", authorities: "authority.crt" }),
@@ -47,35 +47,35 @@ afterEach(() => {
   vi.useRealTimers();
 });
 
-it("has the node show what its files hold, once", async () => {
-  await looks(2);
-  expect(shown).toEqual([]);
+it("loads a changed certificate exactly once", async () => {
+  await advancePolls(2);
+  expect(loaded).toEqual([]);
   put("second");
-  await looks(3);
-  expect(shown).toEqual(["second"]);
+  await advancePolls(3);
+  expect(loaded).toEqual(["second"]);
   expect(warnings).toEqual([]);
 });
 
-it("tries the same certificate again after it could not be used, and complains once of each reason", async () => {
-  refusal = new Error("too many open files");
+it("retries a certificate that failed to load, and warns once per cause", async () => {
+  failure = new Error("too many open files");
   put("second");
-  await looks(3);
-  expect(shown).toEqual([]);
+  await advancePolls(3);
+  expect(loaded).toEqual([]);
   expect(warnings).toEqual([expect.stringContaining("too many open files")]);
-  refusal = null;
-  await looks(2);
-  expect(shown).toEqual(["second"]);
+  failure = null;
+  await advancePolls(2);
+  expect(loaded).toEqual(["second"]);
 });
 
-it("tries again after a file could not be read", async () => {
+it("retries after a file could not be read", async () => {
   rmSync(join(directory, "own.crt"));
-  await looks(3);
+  await advancePolls(3);
   expect(warnings).toEqual([expect.stringContaining("own.crt")]);
   put("second");
-  await looks(2);
-  expect(shown).toEqual(["second"]);
-  // The next time is news again.
+  await advancePolls(2);
+  expect(loaded).toEqual(["second"]);
+  // The same error is logged again once a poll has succeeded in between.
   rmSync(join(directory, "own.crt"));
-  await looks(1);
+  await advancePolls(1);
   expect(warnings).toHaveLength(2);
 });

@@ -45,15 +45,15 @@ describe("octopii kv put --file", () => {
   it("rejects an unreadable file with a one-line error", async () => {
     const folder = join(directory, "folder");
     mkdirSync(folder);
-    const sentence = (path: string, reason: string): object => ({
+    const expected = (path: string, reason: string): object => ({
       code: 2,
       stdout: "",
       stderr: `octopii: ${path} ${reason}. Pass a readable file to --file.\n`,
     });
     expect(await put(join(directory, "gone"))).toEqual(
-      sentence(join(directory, "gone"), "does not exist"),
+      expected(join(directory, "gone"), "does not exist"),
     );
-    expect(await put(folder)).toEqual(sentence(folder, "is a directory"));
+    expect(await put(folder)).toEqual(expected(folder, "is a directory"));
   });
 
   it("rejects an oversized file without loading it into memory", async () => {
@@ -121,7 +121,7 @@ describe("octopii kv without a cluster", () => {
     try {
       const { code, stderr } = await octopii("kv", "get", "key");
       expect(stderr).toBe(
-        "octopii: The configuration cannot be read: .octopii/dev/client.json does not exist; run octopii dev in this directory, or give --config FILE.\n",
+        'octopii: Cannot read the configuration: .octopii/dev/client.json does not exist. Run "octopii dev" in this directory, or pass --config.\n',
       );
       expect(code).toBe(2);
     } finally {

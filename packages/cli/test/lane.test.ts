@@ -7,19 +7,19 @@ import { beforeAll, describe, expect, it, vi } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { findFreePorts } from "../src/dev/ports.js";
 import { openInbox } from "../src/lane/inbox.js";
-import { size } from "../src/lane/progress.js";
+import { formatSize } from "../src/lane/progress.js";
 import { run } from "../src/program.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
-const house = temporaryDirectory();
-const path = (...names: string[]): string => join(house, ...names);
+const root = temporaryDirectory();
+const path = (...names: string[]): string => join(root, ...names);
 const sha256 = (bytes: Uint8Array): string => createHash("sha256").update(bytes).digest("hex");
 const small = new TextEncoder().encode("hello");
 const large = new Uint8Array(3_000_000).map((_, at) => (at * 7) >> 2);
 
-/** A configuration that names who we are. */
+/** Writes a configuration with the given certificate and returns its path. */
 function configure(name: string, certificate: string, changes: object = {}): string {
   const files = {
     certificate: `${certificate}.pem`,
@@ -40,7 +40,7 @@ beforeAll(async () => {
   ] as const) {
     await octopii("certs", "init", "--cluster", cluster, "--authority", path(authority));
   }
-  await octopii("certs", "issue", "--node", "9", "--authority", path("authority"), "--out", house);
+  await octopii("certs", "issue", "--node", "9", "--authority", path("authority"), "--out", root);
   await octopii(
     "certs",
     "issue",
@@ -49,26 +49,26 @@ beforeAll(async () => {
     "--authority",
     path("authority"),
     "--out",
-    house,
+    root,
   );
   await octopii(
     "certs",
     "issue",
     "--client",
-    "stranger",
+    "outsider",
     "--authority",
     path("other"),
     "--out",
-    house,
+    root,
   );
   configure("receiver", "node-9");
   configure("client", "laptop");
-  configure("stranger", "stranger", { cluster: "shoal", authorities: "other/authority.pem" });
+  configure("outsider", "outsider", { cluster: "shoal", authorities: "other/authority.pem" });
   writeFileSync(path("small.txt"), small);
   writeFileSync(path("large.bin"), large);
 });
 
-/** Runs `octopii receive` in this process, and gives its address once it has told it. */
+/** Runs `octopii receive` in this process and waits until it prints its address. */
 async function receive(...args: string[]) {
   const streams = {
     stdout: new PassThrough(),
@@ -90,7 +90,9 @@ async function receive(...args: string[]) {
       const [, found] = /"event":"listening","address":"([^"]+)"/.exec(output.stdout) ?? [];
       if (found !== undefined) resolve(found);
     });
-    void ended.then((code) => reject(new Error(`It ended with ${code}: ${output.stderr}`)));
+    void ended.then((code) =>
+      reject(new Error(`octopii receive exited with ${code}: ${output.stderr}`)),
+    );
   });
   const events = (): unknown[] =>
     output.stdout
@@ -103,7 +105,7 @@ async function receive(...args: string[]) {
 const send = (...args: string[]) => octopii("send", "--config", path("client.json"), ...args);
 
 describe("octopii send and octopii receive", () => {
-  it("bring files from one to the other, and end when they should", async () => {
+  it("transfer files and exit after --count files", async () => {
     const inbox = path("inbox");
     const receiver = await receive("--directory", inbox, "--count", "3");
     const first = await send(path("small.txt"), path("large.bin"), "--to", receiver.address);
@@ -112,7 +114,7 @@ describe("octopii send and octopii receive", () => {
       stdout: `${sha256(small)}  small.txt\n${sha256(large)}  large.bin\n`,
     });
     expect(first.stderr).toMatch(
-      /^small\.txt is at node-9: 5 B in .* s\nlarge\.bin is at node-9: 2\.9 MiB in .* s\n$/,
+      /^Sent small\.txt to node-9: 5 B in .* s\nSent large\.bin to node-9: 2\.9 MiB in .* s\n$/,
     );
     const second = await send(
       path("small.txt"),
@@ -123,8 +125,8 @@ describe("octopii send and octopii receive", () => {
       "--json",
     );
     expect(second.code).toBe(0);
-    const told = JSON.parse(second.stdout) as object;
-    expect(told).toEqual({
+    const printed = JSON.parse(second.stdout) as object;
+    expect(printed).toEqual({
       id: expect.stringMatching(/^[0-9a-f]{32}$/),
       name: "again.txt",
       resumedBytes: 0,
@@ -135,7 +137,7 @@ describe("octopii send and octopii receive", () => {
       durationMs: expect.any(Number),
     });
     expect(await receiver.ended).toBe(0);
-    // What still waited would keep the process alive.
+    // A pending timer would keep the process alive.
     expect(process.getActiveResourcesInfo()).not.toContain("Timeout");
     expect(readdirSync(inbox).sort()).toEqual(["again.txt", "large.bin", "small.txt"]);
     expect(sha256(readFileSync(join(inbox, "large.bin")))).toBe(sha256(large));
@@ -151,10 +153,10 @@ describe("octopii send and octopii receive", () => {
         }),
       ),
     ]);
-    expect(receiver.output.stderr).toContain("again.txt came from laptop: 5 B");
+    expect(receiver.output.stderr).toContain("Received again.txt from laptop: 5 B");
   });
 
-  it("say on both sides why a file is not taken, with exit code 1, and go on", async () => {
+  it("report a rejected file on both sides, exit with 1 and continue", async () => {
     const inbox = path("strict");
     mkdirSync(inbox);
     writeFileSync(join(inbox, "small.txt"), "mine");
@@ -185,7 +187,7 @@ describe("octopii send and octopii receive", () => {
     expect(readFileSync(join(inbox, "small.txt"), "utf8")).toBe("mine");
   });
 
-  it("get past the files that an interrupted send has delivered, and name them", async () => {
+  it("skip and list the files that an interrupted send already delivered", async () => {
     const inbox = path("again");
     mkdirSync(inbox);
     writeFileSync(join(inbox, "large.bin"), large);
@@ -205,7 +207,7 @@ describe("octopii send and octopii receive", () => {
     expect(await receiver.ended).toBe(0);
   });
 
-  it("replace files when told to", async () => {
+  it("overwrite files with --replace", async () => {
     const inbox = path("replacing");
     mkdirSync(inbox);
     writeFileSync(join(inbox, "small.txt"), "old");
@@ -215,34 +217,34 @@ describe("octopii send and octopii receive", () => {
     expect(readFileSync(join(inbox, "small.txt"), "utf8")).toBe("hello");
   });
 
-  it("end with 2 for bad input, and with 1 when nobody is there", async () => {
+  it("exit with 2 for invalid input and with 1 for an unreachable receiver", async () => {
     const [port = 0] = await findFreePorts(1);
-    const nobody = await send(path("small.txt"), "--to", `127.0.0.1:${port}`);
-    expect(nobody).toMatchObject({
+    const unreachable = await send(path("small.txt"), "--to", `127.0.0.1:${port}`);
+    expect(unreachable).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining(`Nobody answers at 127.0.0.1:${port}; see that`),
+      stderr: expect.stringContaining(`Cannot connect to 127.0.0.1:${port}. Check that`),
     });
     expect(await send(path("small.txt"), "--to", "nonsense")).toMatchObject({ code: 2 });
-    // Said before anybody is dialled, and before anything is sent.
+    // A missing file is reported before connecting or sending anything.
     const missing = await send(path("small.txt"), path("missing"), "--to", `127.0.0.1:${port}`);
     expect(missing).toMatchObject({
       code: 2,
-      stderr: `octopii: ${path("missing")} does not exist; nothing was sent.\n`,
+      stderr: `octopii: ${path("missing")} does not exist. Nothing was sent.\n`,
     });
-    expect(await send(house, "--to", `127.0.0.1:${port}`)).toMatchObject({
+    expect(await send(root, "--to", `127.0.0.1:${port}`)).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("is a directory; "),
+      stderr: expect.stringContaining("is a directory. "),
     });
     const receiver = await receive("--directory", path("unused"), "--count", "1");
-    const stranger = await octopii(
+    const outsider = await octopii(
       "send",
       path("small.txt"),
       "--to",
       receiver.address,
       "--config",
-      path("stranger.json"),
+      path("outsider.json"),
     );
-    expect(stranger.code).toBe(2);
+    expect(outsider.code).toBe(2);
     expect(
       await octopii(
         "send",
@@ -264,7 +266,7 @@ describe("octopii send and octopii receive", () => {
     );
     expect(second).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining(`Another program listens on ${receiver.address} already`),
+      stderr: expect.stringContaining(`The address ${receiver.address} is in use`),
     });
     const asClient = await octopii(
       "receive",
@@ -277,7 +279,7 @@ describe("octopii send and octopii receive", () => {
     );
     expect(asClient).toMatchObject({
       code: 2,
-      stderr: expect.stringContaining("certificate must be a node's"),
+      stderr: expect.stringContaining("certificate must be a node certificate"),
     });
     const notADirectory = ["--listen", "127.0.0.1:0", "--directory", path("small.txt")];
     expect(
@@ -287,7 +289,7 @@ describe("octopii send and octopii receive", () => {
     expect(await receiver.ended).toBe(0);
   });
 
-  it("work with a live node that has an inbox", async () => {
+  it("deliver a file to a running node that has an inbox", async () => {
     const [port = 0] = await findFreePorts(1);
     const config = configure("node", "node-9", {
       id: 9,
@@ -311,14 +313,14 @@ describe("octopii send and octopii receive", () => {
   });
 });
 
-describe("sizes for people", () => {
+describe("formatSize", () => {
   it.each([
     [0, "0 B"],
     [1_023, "1023 B"],
     [1_024, "1.0 KiB"],
     [150_000, "146 KiB"],
     [68_719_476_736, "64.0 GiB"],
-  ])("%i is %s", (bytes, text) => {
-    expect(size(bytes)).toBe(text);
+  ])("formats %i as %s", (bytes, text) => {
+    expect(formatSize(bytes)).toBe(text);
   });
 });

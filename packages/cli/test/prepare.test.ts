@@ -2,17 +2,17 @@ import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from "node:
 import { join } from "node:path";
 import { readCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it } from "vitest";
-import { layoutOf } from "../src/dev/layout.js";
+import { createLayout } from "../src/dev/layout.js";
 import { findFreePorts } from "../src/dev/ports.js";
 import { prepareCluster } from "../src/dev/prepare.js";
-import { hashOf, temporaryDirectory } from "./support/directories.js";
+import { hashDirectory, temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
 
 type Json = Record<string, unknown>;
 
 const request = { cluster: "dev", nodes: 2 };
 const directory = temporaryDirectory();
-const layout = layoutOf(directory);
+const layout = createLayout(directory);
 const out = temporaryDirectory();
 
 const read = (path: string): Json => JSON.parse(readFileSync(path, "utf8")) as Json;
@@ -23,8 +23,8 @@ beforeAll(async () => {
   expect((await prepareCluster(layout, request)).updates).toBeNull();
 });
 
-describe("preparing a development cluster again", () => {
-  it("leaves an authority by which octopii certs issues more certificates", async () => {
+describe("prepareCluster on an existing directory", () => {
+  it("leaves an authority that octopii certs can issue from", async () => {
     const issued = await octopii(
       "certs",
       "issue",
@@ -42,24 +42,24 @@ describe("preparing a development cluster again", () => {
     });
   });
 
-  it("changes nothing where nothing differs", async () => {
-    const before = hashOf(directory);
+  it("writes nothing if nothing differs", async () => {
+    const before = hashDirectory(directory);
     const written = statSync(layout.node(1).config).mtimeMs;
     expect((await prepareCluster(layout, request)).updates).toBeNull();
-    expect(hashOf(directory)).toBe(before);
+    expect(hashDirectory(directory)).toBe(before);
     expect(statSync(layout.node(1).config).mtimeMs).toBe(written);
   });
 
-  it("keeps what an operator has added and changed", async () => {
+  it("keeps the user's edits", async () => {
     edit(layout.node(1).config, { electionTicks: 20, tickMs: 50 });
     edit(layout.node(2).config, { maxEntryBytes: 1_048_576 });
     edit(layout.client.config, { connectTimeoutMs: 1_500 });
-    const before = hashOf(directory);
+    const before = hashDirectory(directory);
     expect((await prepareCluster(layout, request)).updates).toBeNull();
-    expect(hashOf(directory)).toBe(before);
+    expect(hashDirectory(directory)).toBe(before);
   });
 
-  it("updates what it decides, says so, and keeps the rest", async () => {
+  it("updates and reports the managed fields, and keeps the others", async () => {
     edit(layout.node(1).config, { electionTicks: 20, directory: "elsewhere" });
     const [basePort = 0] = await findFreePorts(2);
     const { members, updates } = await prepareCluster(layout, { ...request, basePort });
@@ -83,12 +83,12 @@ describe("preparing a development cluster again", () => {
     expect((await prepareCluster(layout, request)).updates).toBeNull();
   });
 
-  it("says so in a line of a terminal where only the ports have changed", async () => {
+  it("reports a port change in one short line", async () => {
     const { updates } = await prepareCluster(layout, { ...request, basePort: "auto" });
     expect(updates).toBe("Updated members in node-{1,2}/config.json; addresses in client.json.");
   });
 
-  it("writes anew what was removed", async () => {
+  it("regenerates removed files", async () => {
     rmSync(layout.node(2).config);
     rmSync(layout.client.config);
     expect((await prepareCluster(layout, request)).updates).toBeNull();
@@ -100,28 +100,25 @@ describe("preparing a development cluster again", () => {
     [
       "node-2/config.json",
       '{ "id": 2,',
-      /it is not JSON.*; mend it, or remove it to have it written anew\.$/,
+      /invalid JSON.*\. Fix the file, or remove it to have it regenerated\.$/,
     ],
     [
       "client.json",
       "[]",
-      /it must hold one JSON object; mend it, or remove it to have it written anew\.$/,
+      /must contain a JSON object\. Fix the file, or remove it to have it regenerated\.$/,
     ],
-  ])(
-    "refuses %s that it cannot read, and leaves everything alone",
-    async (name, text, sentence) => {
-      const path = join(directory, name);
-      const good = readFileSync(path);
-      writeFileSync(path, text);
-      const before = hashOf(directory);
-      const error: unknown = await prepareCluster(layout, { ...request, basePort: "auto" }).catch(
-        (reason: unknown) => reason,
-      );
-      expect(error).toMatchObject({ code: "OCTOPII_CLI_CONFIGURATION_INVALID" });
-      expect((error as Error).message).toMatch(sentence);
-      expect((error as Error).message).toContain(path);
-      expect(hashOf(directory)).toBe(before);
-      writeFileSync(path, good);
-    },
-  );
+  ])("rejects a malformed %s and changes nothing", async (name, text, expected) => {
+    const path = join(directory, name);
+    const good = readFileSync(path);
+    writeFileSync(path, text);
+    const before = hashDirectory(directory);
+    const error: unknown = await prepareCluster(layout, { ...request, basePort: "auto" }).catch(
+      (reason: unknown) => reason,
+    );
+    expect(error).toMatchObject({ code: "OCTOPII_CLI_CONFIGURATION_INVALID" });
+    expect((error as Error).message).toMatch(expected);
+    expect((error as Error).message).toContain(path);
+    expect(hashDirectory(directory)).toBe(before);
+    writeFileSync(path, good);
+  });
 });

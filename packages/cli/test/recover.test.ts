@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { readNodeConfig } from "../src/config/node-config.js";
 import { temporaryDirectory } from "./support/directories.js";
 import { octopii } from "./support/in-process.js";
-import { createLoneNode } from "./support/lone-node.js";
+import { createSingleNode } from "./support/single-node.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
@@ -16,12 +16,12 @@ async function started(config: string): Promise<Node> {
 }
 
 it("rejects a running node, inspects a stopped one and recovers it with its data", async () => {
-  const lone = await createLoneNode(join(temporaryDirectory(), "lone"));
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const untouched = await octopii("recover", "--config", config);
   expect(untouched).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining("holds nothing that a cluster could go on with"),
+    stderr: expect.stringContaining("contains no log to recover from"),
   });
   const node = await started(config);
   await keyValueClient(node).put("colour", bytes("green"));
@@ -51,7 +51,7 @@ it("rejects a running node, inspects a stopped one and recovers it with its data
 });
 
 it("reports the entries lost in a log repair and recovers from the snapshot", async () => {
-  const lone = await createLoneNode(join(temporaryDirectory(), "lone"));
+  const lone = await createSingleNode(join(temporaryDirectory(), "lone"));
   const config = lone.configure("node", {});
   const node = await started(config);
   const kv = keyValueClient(node);

@@ -3,7 +3,7 @@ import { Screen } from "../src/dev/screen.js";
 import { plain } from "../src/dev/text.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
-// Readline edits lines only where the terminal can.
+// Readline disables line editing if TERM is "dumb".
 beforeEach(() => void vi.stubEnv("TERM", "xterm"));
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -22,8 +22,8 @@ function open(columns = 40, rows = 12) {
   return { terminal, keyboard, screen, line, interrupt, type };
 }
 
-describe("the screen", () => {
-  it("keeps the block in place while it changes", () => {
+describe("Screen", () => {
+  it("redraws the block in place", () => {
     const { terminal, screen } = open();
     screen.show(["node 1", "node 2"]);
     screen.show(["node 1 leads", "node 2"]);
@@ -42,7 +42,7 @@ describe("the screen", () => {
     screen.close();
   });
 
-  it("makes each change in one write, and none where nothing changed", () => {
+  it("writes once per change, and not at all if nothing changed", () => {
     const { terminal, screen } = open();
     screen.show(["block"]);
     const before = terminal.writes;
@@ -53,18 +53,18 @@ describe("the screen", () => {
     screen.close();
   });
 
-  it("leaves what is being typed alone", async () => {
+  it("preserves the input being typed", async () => {
     const { terminal, screen, type } = open();
     screen.show(["block"]);
     await type("put a");
     screen.show(["changed"]);
-    screen.print(["news"]);
-    expect(terminal.text).toBe("news\nchanged\noctopii> put a");
+    screen.print(["event"]);
+    expect(terminal.text).toBe("event\nchanged\noctopii> put a");
     expect(terminal.cursor).toEqual({ row: 2, column: "octopii> put a".length });
     screen.close();
   });
 
-  it("moves an entered line into history, above the block", async () => {
+  it("moves an entered line into the scrollback above the block", async () => {
     const { terminal, screen, line, type } = open();
     screen.show(["block"]);
     await type("get colour\r");
@@ -75,7 +75,7 @@ describe("the screen", () => {
     screen.close();
   });
 
-  it("knows how many rows a long line takes, typed and entered", async () => {
+  it("handles input that wraps over several rows", async () => {
     const { terminal, screen, type } = open(20);
     const long = `put key ${"x".repeat(45)}`;
     screen.show(["block"]);
@@ -88,7 +88,7 @@ describe("the screen", () => {
     screen.close();
   });
 
-  it("scrolls into the terminal's history when its room is used up", () => {
+  it("scrolls when the terminal is full", () => {
     const { terminal, screen } = open(40, 5);
     screen.show(["block", "of two"]);
     for (let i = 1; i <= 20; i++) screen.print([`line ${i}`]);
@@ -97,14 +97,14 @@ describe("the screen", () => {
     screen.close();
   });
 
-  it("shows the end of a block that is too high", () => {
+  it("shows the last lines of a block that is taller than the terminal", () => {
     const { terminal, screen } = open(40, 4);
     screen.show(["1", "2", "3", "4", "5"]);
     expect(terminal.text).toBe("4\n5\noctopii>");
     screen.close();
   });
 
-  it("reports Ctrl-C once and closes quietly", async () => {
+  it("reports Ctrl-C once and restores the terminal on close", async () => {
     const { terminal, keyboard, screen, interrupt, type } = open();
     screen.show(["block"]);
     await type("half a li\x03");
@@ -116,7 +116,7 @@ describe("the screen", () => {
     expect(interrupt).toHaveBeenCalledTimes(1);
   });
 
-  it("takes Ctrl-D for a wish to leave", async () => {
+  it("treats Ctrl-D as an interrupt", async () => {
     const { screen, interrupt, type } = open();
     screen.show(["block"]);
     await type("\x04");

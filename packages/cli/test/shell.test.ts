@@ -8,7 +8,7 @@ import { createLiveView } from "../src/dev/view.js";
 import { CliError } from "../src/errors.js";
 import { Keyboard, Terminal } from "./support/terminal.js";
 
-// Readline edits lines only where the terminal can.
+// Readline disables line editing if TERM is "dumb".
 beforeEach(() => void vi.stubEnv("TERM", "xterm"));
 afterEach(() => {
   vi.useRealTimers();
@@ -18,7 +18,7 @@ afterEach(() => {
 const nothingStored = new Uint8Array([0]);
 const found = (text: string): Uint8Array => new Uint8Array([1, ...new TextEncoder().encode(text)]);
 
-/** A shell in a terminal, with a cluster that exists in name only. */
+/** Opens a shell on a fake terminal with a stub cluster. */
 function open(columns: number, client: object = {}, more: object = {}) {
   const terminal = new Terminal(columns, 24);
   const reports = [1, 2, 3].map(
@@ -28,8 +28,8 @@ function open(columns: number, client: object = {}, more: object = {}) {
       state: "up",
       pid: 20_000 + id,
       status: null,
-      lastWords: null,
-      endedBy: null,
+      lastLogLine: null,
+      exitCause: null,
       log: `/a/rather/long/path/to/node-${id}/log.txt`,
     }),
   );
@@ -57,16 +57,19 @@ function open(columns: number, client: object = {}, more: object = {}) {
   return { terminal, view, shell, reports, rows };
 }
 
-const failed = new CoreError("OCTOPII_CORE_UNAVAILABLE", "Nobody leads.");
-const unknown = new CoreError("OCTOPII_CORE_TIMEOUT", "No answer.", { outcome: "unknown" });
+const failed = new CoreError("OCTOPII_CORE_UNAVAILABLE", "No leader.");
+const unknown = new CoreError("OCTOPII_CORE_TIMEOUT", "No response.", { outcome: "unknown" });
 
 describe("restart", () => {
-  it("leaves it to the news to tell that the node refused", async () => {
-    const refusal = new CliError("OCTOPII_CLI_NODE_REFUSED", "Node 2 did not start: no.");
+  it("leaves reporting a failed start to the view", async () => {
+    const failure = new CliError(
+      "OCTOPII_CLI_NODE_REJECTED",
+      "Node 2 failed to start: invalid configuration.",
+    );
     const { shell, rows, view } = open(
       80,
       {},
-      { stop: async () => undefined, start: () => Promise.reject(refusal) },
+      { stop: async () => undefined, start: () => Promise.reject(failure) },
     );
     await shell.execute("restart 2");
     expect(rows()).toEqual([""]);
@@ -74,14 +77,14 @@ describe("restart", () => {
   });
 });
 
-describe("keys and values", () => {
+describe("argument parsing", () => {
   it.each([
     ["put colour light green", "colour", "light green"],
     ['put colour "light green"', "colour", "light green"],
     ['put "my colour" light green', "my colour", "light green"],
     ["put 'my \"own\" colour' 'light green'", 'my "own" colour', "light green"],
     [`put it's green`, "it's", "green"],
-  ])("of %s are those that were meant", async (line, key, value) => {
+  ])("splits %s into key and value", async (line, key, value) => {
     const [sent, expected]: [Uint8Array[], Uint8Array[]] = [[], []];
     const recorder = (commands: Uint8Array[]) => ({
       propose: async (command: Uint8Array): Promise<Uint8Array> => {
@@ -98,7 +101,7 @@ describe("keys and values", () => {
   });
 
   it.each(['put "my colour green', 'get "my colour', 'put "" green', 'get "my" colour'])(
-    "of %s are asked for again",
+    "prints the usage for %s",
     async (line) => {
       const { shell, rows, view } = open(80);
       await shell.execute(line);
@@ -125,7 +128,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
           Promise.reject(new CoreError("OCTOPII_CORE_TOO_LARGE", "word ".repeat(40).trim())),
       },
     ],
-  ])("lets no line of %s run over the edge", async (line, client) => {
+  ])("fits the output of %s", async (line, client) => {
     const { shell, rows, view } = open(columns, client);
     await shell.execute(line);
     expect(rows().length).toBeGreaterThan(1);
@@ -137,19 +140,19 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     [
       "put colour green",
       failed,
-      /The cluster could not do it within 10 s, and nothing was changed; see that a majority of its nodes is up\./,
+      /The cluster did not complete the request within 10 s, and nothing was changed\. Check that a majority of its nodes are up\./,
     ],
     [
       "get colour",
       failed,
-      /The cluster did not answer within 10 s; see that a majority of its nodes is up\./,
+      /The cluster did not respond within 10 s\. Check that a majority of its nodes are up\./,
     ],
     [
       "del colour",
       unknown,
-      /It is unknown whether "colour" was removed: .*; "get colour" shows what is there\./,
+      /It is unknown whether "colour" was removed: .*\. Run "get colour" to check\./,
     ],
-  ])("wraps what it says of %s that never succeeds", async (line, error, sentence) => {
+  ])("wraps the timeout error of %s", async (line, error, expected) => {
     vi.useFakeTimers({ toFake: ["setTimeout", "performance"] });
     const { shell, rows, view } = open(columns, {
       propose: () => Promise.reject(error),
@@ -159,7 +162,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     await vi.advanceTimersByTimeAsync(11_000);
     await executed;
     const printed = rows().slice(0, -1);
-    expect(printed.map((row) => row.trim()).join(" ")).toMatch(sentence);
+    expect(printed.map((row) => row.trim()).join(" ")).toMatch(expected);
     for (const row of printed) {
       expect(row.length, row).toBeLessThan(columns);
       expect(row, "indented like the first line").toMatch(/^ {2}\S/);
@@ -167,18 +170,18 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
     view.close();
   });
 
-  it("is told what happened in lines that do not run over the edge", () => {
+  it("wraps events and messages", () => {
     const { view, reports, rows } = open(columns);
     view.update();
     reports[1] = {
       ...(reports[1] as NodeReport),
       state: "crashed",
-      endedBy: "exit code 1",
-      lastWords: "octopii: Node 2 has stopped: why",
+      exitCause: "exit code 1",
+      lastLogLine: "octopii: Node 2 stopped: why",
     };
     view.update();
-    view.say(
-      " Data lies in /some/rather/long/path, what node N says in /some/rather/long/path/node-N/log.txt.",
+    view.printMessage(
+      " Data is in /some/rather/long/path; logs are in /some/rather/long/path/node-N/log.txt.",
     );
     for (const row of rows()) expect(row.length, row).toBeLessThan(columns);
     const [first = "", ...more] = rows();
@@ -189,7 +192,7 @@ describe.each([40, 60, 80, 120])("in %i columns, the shell", (columns) => {
 });
 
 describe("a command that waits for the cluster", () => {
-  it("ends when everything is to stop, and says that nobody knows", async () => {
+  it("is aborted on shutdown and reports an unknown outcome", async () => {
     const controller = new AbortController();
     const propose = (_: Uint8Array, { signal }: { signal: AbortSignal }) =>
       new Promise((_resolve, reject) => {
@@ -210,10 +213,12 @@ describe("a command that waits for the cluster", () => {
       controller.signal,
     );
     await shell.execute("put colour green");
-    expect(printed).toEqual(['  "put" was given up before its answer came; it may have happened.']);
+    expect(printed).toEqual([
+      '  "put" was aborted before the cluster responded; it may have been applied.',
+    ]);
   });
 
-  it("is passed by those that tend to the nodes, and by no other", () => {
+  it("can be overtaken only by commands that do not need a quorum", () => {
     const passing = ["kill 1", " restart 2", "status", "help", "quit", "exit"];
     expect(passing.every((line) => Shell.isImmediate(line))).toBe(true);
     expect(

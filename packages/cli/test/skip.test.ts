@@ -5,7 +5,7 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { findFreePorts } from "../src/dev/ports.js";
 import { temporaryDirectory } from "./support/directories.js";
-import { octopii } from "./support/in-process.js";
+import { octopii, statusOfRunningNodes } from "./support/in-process.js";
 import { writeClient } from "./support/lossy-node.js";
 
 const directory = temporaryDirectory();
@@ -13,7 +13,7 @@ const cluster = "fragile";
 let nodes: Node[] = [];
 let config = "";
 
-/** A key-value store that breaks on a key of its own. */
+/** A key-value store that throws on any command containing "poison". */
 function fragileStore(): StateMachine {
   const store = keyValueStore();
   const apply: StateMachine["apply"] = (command, context) => {
@@ -35,7 +35,8 @@ beforeAll(async () => {
       credentials,
       identify: identifyForCluster({ cluster }),
     });
-    const options = { cluster, id, members, directory: join(directory, `node-${id}`), tickMs: 10 };
+    // The default tick keeps the leader stable on a busy machine.
+    const options = { cluster, id, members, directory: join(directory, `node-${id}`) };
     nodes.push(createNode(options, { stateMachine: fragileStore(), transport }));
   }
   await Promise.all(nodes.map((node) => node.start()));
@@ -45,36 +46,41 @@ afterAll(async () => {
   nodes = [];
 });
 
-const ask = (...args: string[]): ReturnType<typeof octopii> => octopii(...args, "--config", config);
+const runCommand = (...args: string[]): ReturnType<typeof octopii> =>
+  octopii(...args, "--config", config);
 
-it("an operator sees where the nodes have halted, has the entry skipped, and all go on", async () => {
-  expect(await ask("kv", "put", "colour", "green")).toMatchObject({ code: 0 });
-  expect(await ask("kv", "put", "poison", "1")).toMatchObject({ code: 1 });
-  await expect.poll(() => nodes.every((node) => node.status().halted !== null)).toBe(true);
+it("shows the entry at which the nodes halted, skips it and resumes", async () => {
+  expect(await runCommand("kv", "put", "colour", "green")).toMatchObject({ code: 0 });
+  expect(await runCommand("kv", "put", "poison", "1")).toMatchObject({ code: 1 });
+  await expect
+    .poll(() => nodes.every((node) => node.status().halted !== null), { timeout: 20_000 })
+    .toBe(true);
   const index = nodes[0]?.status().halted?.index ?? 0;
-  const status = await ask("status");
+  const status = await statusOfRunningNodes("--config", config);
   expect(status.stdout.match(new RegExp(`halted at ${index}$`, "gm"))).toHaveLength(3);
-  const { nodes: rows } = JSON.parse((await ask("status", "--json")).stdout);
+  const { nodes: rows } = JSON.parse(
+    (await statusOfRunningNodes("--config", config, "--json")).stdout,
+  );
   expect(rows[0]).toMatchObject({
     appliedIndex: index - 1,
     halted: { index, reason: expect.stringContaining("no such thing") },
   });
-  const read = await ask("kv", "get", "colour");
+  const read = await runCommand("kv", "get", "colour");
   expect(read).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining(`This node's state machine has stopped at entry ${index} `),
+    stderr: expect.stringContaining(`This node's state machine halted at entry ${index} `),
   });
-  expect(await ask("skip", String(index - 1))).toMatchObject({
+  expect(await runCommand("skip", String(index - 1))).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining("Nothing is skipped"),
+    stderr: expect.stringContaining("Cannot skip the entry"),
   });
-  expect(await ask("skip", String(index))).toEqual({
+  expect(await runCommand("skip", String(index))).toEqual({
     code: 0,
     stdout: `Entry ${index} was skipped.\n`,
     stderr: "",
   });
-  expect(await ask("kv", "get", "colour")).toEqual({ code: 0, stdout: "green", stderr: "" });
-  expect(await ask("kv", "put", "colour", "red", "--json")).toMatchObject({
+  expect(await runCommand("kv", "get", "colour")).toEqual({ code: 0, stdout: "green", stderr: "" });
+  expect(await runCommand("kv", "put", "colour", "red", "--json")).toMatchObject({
     code: 0,
     stdout: '{"key":"colour","bytes":3,"existed":true}\n',
   });

@@ -1,9 +1,9 @@
 import { stripVTControlCharacters } from "node:util";
 import type { NodeStatus } from "@octopii/core";
 import { describe, expect, it } from "vitest";
-import { lagOf, leaderCommitOf, type NodeRow, renderTable } from "../src/dev/table.js";
-import { colourful, plain, widthOf } from "../src/dev/text.js";
-import { statusJson } from "../src/status-json.js";
+import { getLag, getLeaderCommitIndex, type NodeRow, renderTable } from "../src/dev/table.js";
+import { colourful, measureWidth, plain } from "../src/dev/text.js";
+import { toStatusJson } from "../src/status-json.js";
 
 function status(
   id: number,
@@ -47,7 +47,7 @@ const rows = [
   row(3, "killed", null),
 ];
 
-describe("the table of the nodes", () => {
+describe("renderTable", () => {
   it("aligns its columns", () => {
     expect(renderTable(rows, 79, plain).join("\n")).toBe(
       [
@@ -59,14 +59,14 @@ describe("the table of the nodes", () => {
     );
   });
 
-  it("has the same text with colours", () => {
+  it("renders the same text with and without colours", () => {
     const coloured = renderTable(rows, 79, colourful);
     expect(coloured.map(stripVTControlCharacters)).toEqual(renderTable(rows, 79, plain));
     expect(coloured[1]).toContain("\x1b[32mleader\x1b[39m");
     expect(coloured[3]).toContain("\x1b[31mkilled\x1b[39m");
   });
 
-  it("fits 80 columns with the longest things that it may have to say", () => {
+  it("fits the widest values into 80 columns", () => {
     const longest = [
       {
         ...row(9, "starting", status(9, "preCandidate", 999, 99_999_999)),
@@ -75,59 +75,59 @@ describe("the table of the nodes", () => {
       },
     ];
     const lines = renderTable([...longest, ...rows], 79, plain);
-    expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(79);
+    expect(Math.max(...lines.map(measureWidth))).toBeLessThanOrEqual(79);
     expect(lines[0]).toContain("state");
   });
 
   it.each([20, 30, 40, 50, 60, 70])("is never wider than %i columns", (width) => {
     const lines = renderTable(rows, width, colourful);
     expect(lines).toHaveLength(4);
-    for (const line of lines) expect(widthOf(line)).toBeLessThanOrEqual(width);
+    for (const line of lines) expect(measureWidth(line)).toBeLessThanOrEqual(width);
   });
 
-  it("leaves out the process id first, then the address", () => {
+  it("drops the pid column first, then the address", () => {
     expect(renderTable(rows, 66, plain)[0]).toMatch(/address +pid +state/);
     expect(renderTable(rows, 64, plain)[0]).toMatch(/address +state/);
     expect(renderTable(rows, 50, plain)[0]).toMatch(/lag +state/);
   });
 
-  it("shows a node that refuses whoever asks", () => {
-    const refused = [row(1, "refused", null)];
-    expect(renderTable(refused, 79, plain)[1]).toMatch(/^ +1 +- .* - {2}refused$/);
-    expect(renderTable(refused, 79, colourful)[1]).toContain("\x1b[31mrefused\x1b[39m");
-    expect(statusJson("dev", refused)).toMatchObject({
+  it("shows a node that rejects the client", () => {
+    const rejected = [row(1, "rejected", null)];
+    expect(renderTable(rejected, 79, plain)[1]).toMatch(/^ +1 +- .* - {2}rejected$/);
+    expect(renderTable(rejected, 79, colourful)[1]).toContain("\x1b[31mrejected\x1b[39m");
+    expect(toStatusJson("dev", rejected)).toMatchObject({
       leader: null,
-      nodes: [{ state: "refused", role: null }],
+      nodes: [{ state: "rejected", role: null }],
     });
   });
 
-  it("shows a node that does not answer", () => {
+  it("shows a node that does not respond", () => {
     expect(renderTable([{ ...row(1, "up", null), pid: 77 }], 79, plain)[1]).toMatch(
-      /^ +1 +- .* 77 +silent$/,
+      /^ +1 +- .* 77 +unresponsive$/,
     );
   });
 });
 
 describe("the lag", () => {
-  it("is measured by the newest leader", () => {
+  it("is measured against the leader with the highest term", () => {
     const two = [
       row(1, "up", status(1, "leader", 3, 900)),
       row(2, "up", status(2, "leader", 4, 100, 90)),
     ];
-    expect(leaderCommitOf(two)).toBe(100);
-    expect(two.map((one) => lagOf(one, leaderCommitOf(two)))).toEqual([0, 10]);
+    expect(getLeaderCommitIndex(two)).toBe(100);
+    expect(two.map((one) => getLag(one, getLeaderCommitIndex(two)))).toEqual([0, 10]);
   });
 
   it("is unknown without a leader", () => {
     const alone = row(2, "up", status(2, "follower", 4, 100));
-    expect(leaderCommitOf([alone])).toBeNull();
-    expect(lagOf(alone, null)).toBeNull();
+    expect(getLeaderCommitIndex([alone])).toBeNull();
+    expect(getLag(alone, null)).toBeNull();
   });
 });
 
 describe("the status as JSON", () => {
-  it("gives null for what is not known", () => {
-    expect(statusJson("dev", rows)).toEqual({
+  it("uses null for unknown values", () => {
+    expect(toStatusJson("dev", rows)).toEqual({
       cluster: "dev",
       leader: 1,
       nodes: [

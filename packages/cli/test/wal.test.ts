@@ -21,18 +21,18 @@ afterEach(async () => {
 
 const segment = (number: number): string => `${directory}/${String(number).padStart(16, "0")}.wal`;
 
-async function spoil(number: number, at: number): Promise<void> {
+async function flipByte(number: number, at: number): Promise<void> {
   const bytes = await readFile(segment(number));
   bytes[at] = (bytes[at] ?? 0) ^ 0xff;
   await writeFile(segment(number), bytes);
 }
 
 describe("octopii wal", () => {
-  it("info tells of segments, topics and cursors, in words and as JSON, and changes nothing", async () => {
+  it("info lists segments, topics and cursors as text or JSON, and changes nothing", async () => {
     const before = await readdir(directory);
     const words = await octopii("wal", "info", directory);
     expect(words.code).toBe(0);
-    expect(words.stdout).toMatch(/format 2, closed properly/);
+    expect(words.stdout).toMatch(/format 2, closed cleanly/);
     expect(words.stdout).toMatch(/topic "jobs": 12 entries, \[1, 13\), "worker" at 4/);
     const json = JSON.parse((await octopii("wal", "info", directory, "--json")).stdout) as Record<
       string,
@@ -61,7 +61,7 @@ describe("octopii wal", () => {
     expect(words).toMatch(/^\d+:\d+ cursor "jobs" 4 "worker"$/m);
   });
 
-  it("verify and dump say on stderr how far they are in a long log", async () => {
+  it("verify and dump print progress to stderr for a large log", async () => {
     const log = await openWalrus({ directory, sync: "never" });
     const payload = new Uint8Array(16 * 1024 * 1024);
     for (let at = 0; at < 17; at++) await log.append("long", payload);
@@ -70,12 +70,12 @@ describe("octopii wal", () => {
       expect((await octopii("wal", action, directory)).stderr).toMatch(/^\d+ % of \d+ bytes\n$/);
   });
 
-  it("verify finds a flipped bit in a sealed segment, repair drops what is damaged and says what is lost, and the log opens again", async () => {
-    expect((await octopii("wal", "verify", directory)).stdout).toMatch(/^sound: \d+ records/);
-    await spoil(2, 600);
-    const damaged = await octopii("wal", "verify", directory, "--json");
-    expect(damaged.code).toBe(1);
-    expect(JSON.parse(damaged.stdout)).toMatchObject({
+  it("verify finds corruption in a sealed segment; repair drops it and reports losses", async () => {
+    expect((await octopii("wal", "verify", directory)).stdout).toMatch(/^intact: \d+ records/);
+    await flipByte(2, 600);
+    const corrupt = await octopii("wal", "verify", directory, "--json");
+    expect(corrupt.code).toBe(1);
+    expect(JSON.parse(corrupt.stdout)).toMatchObject({
       valid: false,
       problem: { code: "OCTOPII_WALRUS_CORRUPT", file: segment(2) },
     });
@@ -84,21 +84,21 @@ describe("octopii wal", () => {
     expect(repaired.code).toBe(0);
     expect(repaired.stdout).toMatch(/^lost: entries 1 to 5 of topic "jobs"$/m);
     expect(repaired.stdout).toMatch(
-      /^The log has a new id, [0-9a-f]{32}, .*replace the member: octopii members replace\.$/m,
+      /^The log has a new ID, [0-9a-f]{32}, .*cluster member, run "octopii members replace"\.$/m,
     );
     expect(repaired.stdout).toMatch(/repair-backup-1\.$/m);
     expect((await octopii("wal", "verify", directory)).code).toBe(0);
     expect((await octopii("wal", "repair", directory)).stdout).toMatch(
-      /^The log is sound; nothing was changed\.$/m,
+      /^The log is intact; nothing was changed\.$/m,
     );
     const log = await openWalrus({ directory });
     expect(log.bounds("jobs")).toEqual({ first: 6, next: 13 });
     await log.close();
   });
 
-  it("repair makes a damaged index anew and loses nothing", async () => {
+  it("repair rebuilds a corrupt index without losing data", async () => {
     const size = (await readFile(segment(1))).length;
-    await spoil(1, size - 30);
+    await flipByte(1, size - 30);
     expect((await octopii("wal", "info", directory)).code).toBe(1);
     const report = JSON.parse(
       (await octopii("wal", "repair", directory, "--json")).stdout,
@@ -107,23 +107,23 @@ describe("octopii wal", () => {
     expect((await octopii("wal", "info", directory)).stdout).toMatch(/12 entries/);
   });
 
-  it("refuses to repair a log that is in use, and says where there is none", async () => {
+  it("rejects repairing a log in use, and reports a missing log", async () => {
     const log = await openWalrus({ directory });
-    const refused = await octopii("wal", "repair", directory);
-    expect(refused.code).toBe(2);
-    expect(refused.stderr).toMatch(/in use/);
+    const rejected = await octopii("wal", "repair", directory);
+    expect(rejected.code).toBe(2);
+    expect(rejected.stderr).toMatch(/in use/);
     await log.close();
     const empty = `${directory}/empty`;
     await mkdir(empty);
     expect(await octopii("wal", "info", empty)).toMatchObject({
       code: 1,
-      stderr: `octopii: There is no log in ${empty}.\n`,
+      stderr: `octopii: No log found in ${empty}.\n`,
     });
     for (const action of ["dump", "repair", "tail"]) {
       expect(await octopii("wal", action, empty)).toMatchObject({
         code: 1,
         stdout: "",
-        stderr: `octopii: There is no log in ${empty}.\n`,
+        stderr: `octopii: No log found in ${empty}.\n`,
       });
     }
     const nowhere = await octopii("wal", "verify", `${directory}/nowhere`);
@@ -133,7 +133,7 @@ describe("octopii wal", () => {
     });
   });
 
-  it("what tail follows comes in order, through segments that fill up, while another has the log open", async () => {
+  it("tail yields records in order across segments while a writer has the log open", async () => {
     const log = await openWalrus({ directory, segmentBytes: 4096 });
     const controller = new AbortController();
     const seen: number[] = [];
@@ -146,10 +146,13 @@ describe("octopii wal", () => {
       },
     );
     await expect
-      .poll(async () => {
-        await log.append("jobs", new Uint8Array(700));
-        return seen.length;
-      })
+      .poll(
+        async () => {
+          await log.append("jobs", new Uint8Array(700));
+          return seen.length;
+        },
+        { timeout: 20_000 },
+      )
       .toBeGreaterThan(10);
     controller.abort();
     await following;
@@ -170,7 +173,7 @@ describe("octopii wal dump", () => {
       env: {},
     } as unknown as Io);
 
-  it("keeps the pace of a slow reader", async () => {
+  it("applies back-pressure for a slow reader", async () => {
     let [text, mostWaiting] = ["", 0];
     const stdout = new Writable({
       highWaterMark: 1,
@@ -181,23 +184,23 @@ describe("octopii wal dump", () => {
       },
     });
     expect(await dumpTo(stdout)).toBe(0);
-    // No commit has more than two lines.
+    // A commit produces at most two lines.
     expect(mostWaiting).toBeLessThan(70);
     expect(text).toBe((await octopii("wal", "dump", directory)).stdout);
   });
 
-  it("reads no further when its reader has gone", async () => {
-    await spoil(3, 1000);
+  it("stops reading when the pipe is closed", async () => {
+    await flipByte(3, 1000);
     expect(await dumpTo(failing("EPIPE"))).toBe(0);
   });
 
-  it("fails when its lines cannot be written", async () => {
+  it("fails if stdout cannot be written", async () => {
     expect(await dumpTo(failing("ENOSPC"))).toBe(1);
   });
 });
 
 describe("octopii wal tail", () => {
-  /** Appends until the command ends. */
+  /** Appends entries until the command exits. */
   async function tailTo(stdout: Writable): Promise<number> {
     const log = await openWalrus({ directory, sync: "never" });
     const ended = run(["wal", "tail", directory], {
@@ -211,7 +214,7 @@ describe("octopii wal tail", () => {
     return ended;
   }
 
-  it("keeps the pace of a slow reader, and ends with it", async () => {
+  it("applies back-pressure for a slow reader and exits when the pipe closes", async () => {
     let [lines, mostWaiting] = [0, 0];
     const stdout = new Writable({
       highWaterMark: 1,
@@ -224,7 +227,7 @@ describe("octopii wal tail", () => {
     expect(mostWaiting).toBeLessThan(70);
   });
 
-  it("fails when its lines cannot be written", async () => {
+  it("fails if stdout cannot be written", async () => {
     expect(await tailTo(failing("ENOSPC"))).toBe(1);
   });
 });

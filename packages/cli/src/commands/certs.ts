@@ -10,14 +10,14 @@ import {
   readCertificate,
 } from "@octopii/certificates";
 import { type Command, Option } from "commander";
+import { integerParser, parseNodeId } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { ConfigFile } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import { writePair } from "../dev/certificates.js";
-import { readIfThere } from "../dev/files.js";
+import { readIfExists } from "../dev/files.js";
 import type { KeyPairPaths } from "../dev/layout.js";
 import { CliError } from "../errors.js";
-import { integerParser, parseNodeId } from "../operator-arguments.js";
 
 const help = `
 Examples:
@@ -205,7 +205,7 @@ function readAll(path: string): CertificateInfo[] {
 }
 
 function readText(path: string): string {
-  const text = readIfThere(path);
+  const text = readIfExists(path);
   if (text === null)
     throw new CliError(
       "OCTOPII_CLI_CONFIGURATION_INVALID",

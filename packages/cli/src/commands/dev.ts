@@ -1,13 +1,13 @@
 import { createInterface } from "node:readline";
 import type { Command } from "commander";
+import { integerParser, parsePath } from "../argument-parsers.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
 import { type DevCluster, openDevCluster } from "../dev/cluster.js";
 import { Shell } from "../dev/shell.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
 import { createLiveView, createPlainView, shortPath, type View } from "../dev/view.js";
-import { integerParser, parsePath } from "../operator-arguments.js";
-import { sameWishMs } from "../same-wish.js";
-import { statusJson } from "../status-json.js";
+import { signalDebounceMs } from "../signal-debounce.js";
+import { toStatusJson } from "../status-json.js";
 
 const help = `
 Each node runs in its own process, with a certificate, a durable log and QUIC.
@@ -69,7 +69,7 @@ async function runDev(
   io: Io,
 ): Promise<void> {
   let cluster: DevCluster | null = null;
-  const stopper = new Stopper(() => cluster?.abandon());
+  const stopper = new Stopper(() => cluster?.killAll());
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
   const commands = new CommandQueue();
   const interactive =
@@ -77,7 +77,7 @@ async function runDev(
   const current = (): DevCluster | null => cluster;
   const input = {
     line: (text: string) => commands.push(text),
-    interrupt: () => stopper.ask(),
+    interrupt: () => stopper.request(),
     complete: (text: string) => commands.complete(text),
   };
   const view: View | null = once
@@ -85,12 +85,12 @@ async function runDev(
     : interactive
       ? createLiveView(current, io.stdin, io.stdout, paint, input)
       : createPlainView(current, io.stdout, paint);
-  io.stdout.once("error", stopper.ask);
+  io.stdout.once("error", stopper.request);
   try {
     view?.update();
-    const onUpdate = (sentence: string): void => {
-      if (view === null) io.stderr.write(`octopii: ${sentence}\n`);
-      else view.say(` ${sentence}`);
+    const onUpdate = (message: string): void => {
+      if (view === null) io.stderr.write(`octopii: ${message}\n`);
+      else view.printMessage(` ${message}`);
     };
     cluster = await openDevCluster({
       ...clusterOptions,
@@ -107,12 +107,15 @@ async function runDev(
     view?.update();
     view?.close();
     stopper.release();
-    io.stdout.off("error", stopper.ask);
+    io.stdout.off("error", stopper.request);
     io.stdin.pause();
   }
 }
 
-/** @param piped - where to read commands when there is no terminal. */
+/**
+ * Runs the shell until a stop is requested.
+ * @param piped - The stream to read commands from, or null in a terminal.
+ */
 async function serve(
   cluster: DevCluster,
   view: View,
@@ -122,21 +125,22 @@ async function serve(
 ) {
   view.update();
   const directory = shortPath(cluster.directory);
-  view.say(` Data lies in ${directory}, what node N says in ${directory}/node-N/log.txt.`);
-  if (piped === null) view.say(" Type help for the commands; Ctrl-C stops everything.");
+  view.printMessage(` Data is in ${directory}; logs are in ${directory}/node-N/log.txt.`);
+  if (piped === null)
+    view.printMessage(' Type "help" to list the commands. Ctrl-C stops the cluster.');
   await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs, signal: stopper.signal });
   if (piped !== null) {
-    await settle(cluster, stopper.signal);
+    await waitForFollowers(cluster, stopper.signal);
     view.status();
   }
-  const shell = new Shell(cluster, view, () => stopper.ask(), stopper.signal);
+  const shell = new Shell(cluster, view, () => stopper.request(), stopper.signal);
   commands.attach(shell);
   const lines = piped === null ? null : createInterface({ input: piped, terminal: false });
   lines?.on("line", (text) => commands.push(text));
-  await stopper.asked;
+  await stopper.requested;
   lines?.close();
   commands.detach();
-  view.say(" Stopping the nodes…");
+  view.printMessage(" Stopping the nodes…");
 }
 
 async function showOnce(
@@ -147,35 +151,36 @@ async function showOnce(
 ): Promise<void> {
   await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs, signal });
   const paint = wantsColour(io.stdout, io.env) ? colourful : plain;
-  await settle(cluster, signal);
-  if (json) io.stdout.write(`${JSON.stringify(statusJson(cluster.name, cluster.report()))}\n`);
+  await waitForFollowers(cluster, signal);
+  if (json) io.stdout.write(`${JSON.stringify(toStatusJson(cluster.name, cluster.report()))}\n`);
   else createPlainView(() => cluster, io.stdout, paint).status();
 }
 
 /**
- * Waits a little for the followers to know their leader and to catch up with it, so that the status
- * shows the cluster at rest.
+ * Waits up to two seconds for the followers to catch up with the leader, so that the printed status
+ * is stable.
  */
-async function settle(cluster: DevCluster, signal: AbortSignal): Promise<void> {
+async function waitForFollowers(cluster: DevCluster, signal: AbortSignal): Promise<void> {
   const deadline = performance.now() + 2_000;
-  const isAtRest = (): boolean => {
+  const isCaughtUp = (): boolean => {
     const statuses = cluster.report().map(({ status }) => status);
     const leader = statuses.find((status) => status?.role === "leader");
     return statuses.every(
       (status) => status?.leaderId === leader?.id && status?.appliedIndex === leader?.commitIndex,
     );
   };
-  while (!isAtRest() && performance.now() < deadline && !signal.aborted)
+  while (!isCaughtUp() && performance.now() < deadline && !signal.aborted)
     await new Promise((next) => setTimeout(next, 50));
 }
 
-/** After so long a command waits for the cluster, and not only for its turn. */
-const waitsAfterMs = 300;
+/** A command that has run for this long is assumed to be blocked on the cluster. */
+const blockedAfterMs = 300;
 
 /**
- * Lines that were typed, executed one after the other; what comes before there is a cluster waits
- * for it. Only where one waits for the cluster's answer, what tends to the nodes goes first: it may
- * be what brings the answer.
+ * Runs input lines one at a time, and holds them until the cluster has started.
+ *
+ * While a command is blocked on the cluster, a node management command such as `restart` bypasses
+ * the queue, because it may restore the quorum that the blocked command needs.
  */
 class CommandQueue {
   readonly #lines: string[] = [];
@@ -195,7 +200,7 @@ class CommandQueue {
   }
 
   get #isWaiting(): boolean {
-    const hasWaited = performance.now() - this.#since > waitsAfterMs;
+    const hasWaited = performance.now() - this.#since > blockedAfterMs;
     return this.#busy && hasWaited && this.#lines.length === 0 && !Shell.isImmediate(this.#current);
   }
 
@@ -226,38 +231,39 @@ class CommandQueue {
   }
 }
 
-/** The wish to stop, from a signal, a key or a command. A second one means at once. */
+/** Collects stop requests from signals, keys and commands. A second request exits immediately. */
 class Stopper {
   readonly #controller = new AbortController();
-  readonly #atOnce: () => void;
-  #askedAt = 0;
-  readonly asked: Promise<void>;
+  readonly #killNodes: () => void;
+  #requestedAt = 0;
+  readonly requested: Promise<void>;
 
-  /** @param atOnce - kills what would survive us. */
-  constructor(atOnce: () => void) {
-    this.#atOnce = atOnce;
-    this.asked = new Promise((resolve) =>
+  /** @param killNodes - Called before an immediate exit, so that no child process survives. */
+  constructor(killNodes: () => void) {
+    this.#killNodes = killNodes;
+    this.requested = new Promise((resolve) =>
       this.signal.addEventListener("abort", () => resolve(), { once: true }),
     );
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.ask);
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.request);
   }
 
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
 
-  readonly ask = (): void => {
+  readonly request = (): void => {
     const now = performance.now();
     if (!this.signal.aborted) {
-      this.#askedAt = now;
-      this.#controller.abort(new Error("It was asked to stop."));
-    } else if (now - this.#askedAt > sameWishMs) {
-      this.#atOnce();
+      this.#requestedAt = now;
+      this.#controller.abort(new Error("Stop requested."));
+    } else if (now - this.#requestedAt > signalDebounceMs) {
+      this.#killNodes();
       process.exit(130);
     }
   };
 
   release(): void {
-    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.off(signal, this.ask);
+    for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const)
+      process.off(signal, this.request);
   }
 }

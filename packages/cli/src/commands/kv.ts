@@ -1,11 +1,11 @@
 import { createReadStream } from "node:fs";
 import { isCoreError, keyValueClient } from "@octopii/core";
 import type { Command } from "commander";
-import { change, defaultTimeoutMs, read } from "../ask.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, type Io, usageError } from "../command.js";
-import { reasonOf } from "../config/config-file.js";
+import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
+import { defaultTimeoutMs, runChange, runRead } from "../requests.js";
 import { type KeyValueChange, SessionWriter } from "../session-writer.js";
 
 const help = `
@@ -62,12 +62,12 @@ async function put(key: string, value: Uint8Array, call: ClusterCall): Promise<v
 
 async function get(key: string, { client, timeoutMs, json, io }: ClusterCall): Promise<void> {
   const kv = keyValueClient(client);
-  const value = await read((limit) => kv.get(key, { timeoutMs: limit }), { timeoutMs });
+  const value = await runRead((limit) => kv.get(key, { timeoutMs: limit }), { timeoutMs });
   if (json)
     io.stdout.write(
       `${JSON.stringify({ key, value: value === null ? null : Buffer.from(value).toString("base64") })}\n`,
     );
-  if (value === null) throw noSuchKey(key);
+  if (value === null) throw createNoSuchKeyError(key);
   if (!json)
     io.stdout.write(io.stdout.isTTY === true ? Buffer.concat([value, Buffer.from("\n")]) : value);
 }
@@ -76,7 +76,7 @@ async function del(key: string, call: ClusterCall): Promise<void> {
   const { json, io } = call;
   const existed = await write(key, call, "removed", (kv, limits) => kv.delete(key, limits));
   if (json) io.stdout.write(`${JSON.stringify({ key, existed })}\n`);
-  if (!existed) throw noSuchKey(key);
+  if (!existed) throw createNoSuchKeyError(key);
 }
 
 async function listKeys(
@@ -84,7 +84,7 @@ async function listKeys(
   { client, timeoutMs, json, io }: ClusterCall,
 ): Promise<void> {
   const kv = keyValueClient(client);
-  const found = await read((limit) => kv.keys(prefix, { timeoutMs: limit }), { timeoutMs });
+  const found = await runRead((limit) => kv.keys(prefix, { timeoutMs: limit }), { timeoutMs });
   io.stdout.write(
     json ? `${JSON.stringify({ keys: found })}\n` : found.map((key) => `${key}\n`).join(""),
   );
@@ -100,7 +100,7 @@ async function write(
   const check = `octopii kv get ${/^[\w./:@][\w./:@-]*$/.test(key) ? key : "KEY"}`;
   const writer = new SessionWriter(client);
   try {
-    return await change((limit) => writer.write({ timeoutMs: limit }, operation), {
+    return await runChange((limit) => writer.write({ timeoutMs: limit }, operation), {
       what: `${JSON.stringify(key)} was ${verb}`,
       check,
       timeoutMs,
@@ -114,7 +114,7 @@ async function write(
   }
 }
 
-function noSuchKey(key: string): CliError {
+function createNoSuchKeyError(key: string): CliError {
   return new CliError("OCTOPII_CLI_NO_SUCH_KEY", `Key ${JSON.stringify(key)} not found.`);
 }
 
@@ -132,7 +132,7 @@ async function readInput(file: string, { stdin }: Io): Promise<Uint8Array> {
       if (size > maxValueBytes) break;
     }
   } catch (error) {
-    const message = `${reasonOf(error, file)}. Pass a readable file to --file.`;
+    const message = `${describeFileError(error, file)}. Pass a readable file to --file.`;
     throw new CliError("OCTOPII_CLI_USAGE", message, { cause: error });
   }
   if (size <= maxValueBytes) return Buffer.concat(chunks);

@@ -1,11 +1,11 @@
 import { type Client, CoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
-import { change, defaultTimeoutMs } from "../ask.js";
+import { parseNodeAddress, parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
-import { askLeader } from "../config/ask-leader.js";
-import { parseNodeAddress, parseNodeId } from "../operator-arguments.js";
-import { suggestion } from "../suggest.js";
+import { fetchLeaderStatus } from "../leader-status.js";
+import { defaultTimeoutMs, runChange } from "../requests.js";
+import { suggest } from "../suggest.js";
 
 const help = `
 Examples:
@@ -26,7 +26,7 @@ interface MembershipChange {
   /** Returns why the change makes no sense for the current membership, or null if it does. */
   readonly validate: (status: NodeStatus) => string | null;
   readonly apply: (client: Client, options: { readonly timeoutMs: number }) => Promise<void>;
-  readonly waitsForNewcomer?: true;
+  readonly waitsForCatchUp?: true;
 }
 
 const requireMember =
@@ -50,7 +50,7 @@ const promote = (id: number): MembershipChange => ({
   what: `node ${id} was promoted to voter`,
   validate: requireMember(id),
   apply: (client, options) => client.promote(id, options),
-  waitsForNewcomer: true,
+  waitsForCatchUp: true,
 });
 
 const demote = (id: number): MembershipChange => ({
@@ -63,7 +63,7 @@ const replace = (oldId: number, id: number, address: string): MembershipChange =
   what: `node ${id} replaced node ${oldId}`,
   validate: requireMember(oldId),
   apply: (client, options) => client.replaceMember(oldId, id, address, options),
-  waitsForNewcomer: true,
+  waitsForCatchUp: true,
 });
 
 const remove = (id: number): MembershipChange => ({
@@ -112,20 +112,20 @@ export function addMembersCommand(program: Command, { io }: CommandContext): voi
     const [unknown] = members.args;
     if (unknown === undefined) return withCluster(members, io, list);
     const names = members.commands.map((command) => command.name());
-    throw usageError(`unknown command '${unknown}'${suggestion(unknown, names)}`);
+    throw usageError(`unknown command '${unknown}'${suggest(unknown, names)}`);
   });
 }
 
 async function applyChange(
-  { what, validate, apply, waitsForNewcomer }: MembershipChange,
+  { what, validate, apply, waitsForCatchUp }: MembershipChange,
   { client, config, timeoutMs, json, io }: ClusterCall,
 ): Promise<void> {
-  const problem = validate(await askLeader(client, config, timeoutMs));
+  const problem = validate(await fetchLeaderStatus(client, config, timeoutMs));
   if (problem !== null) throw new CoreError("OCTOPII_CORE_CHANGE_REJECTED", problem);
-  await change((limit) => apply(client, { timeoutMs: limit }), {
+  await runChange((limit) => apply(client, { timeoutMs: limit }), {
     what,
     check: "octopii members",
-    waitsForNewcomer,
+    waitsForCatchUp,
     timeoutMs,
   });
   io.stdout.write(
@@ -134,14 +134,14 @@ async function applyChange(
 }
 
 async function list({ client, config, timeoutMs, json, io }: ClusterCall): Promise<void> {
-  const status = await askLeader(client, config, timeoutMs);
+  const status = await fetchLeaderStatus(client, config, timeoutMs);
   io.stdout.write(json ? `${JSON.stringify(asJson(status))}\n` : asTable(status));
 }
 
 function asJson({ cluster, leaderId, lastIndex, members }: NodeStatus) {
   const withLag = members.map((member) => ({
     ...member,
-    lag: lagOf(member.matchIndex, lastIndex),
+    lag: getLag(member.matchIndex, lastIndex),
   }));
   return { cluster, leader: leaderId === 0 ? null : leaderId, members: withLag };
 }
@@ -150,7 +150,7 @@ function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
   const rows = members.map(({ id: node, membership, address, matchIndex }) => [
     String(node),
     node === leaderId ? "leader" : membership,
-    String(lagOf(matchIndex, lastIndex) ?? "-"),
+    String(getLag(matchIndex, lastIndex) ?? "-"),
     address ?? "-",
   ]);
   const all = [["node", "role", "lag", "address"], ...rows];
@@ -169,5 +169,5 @@ function asTable({ leaderId, lastIndex, members }: NodeStatus): string {
 }
 
 /** How many entries a member is missing, or null if its match index is unknown. */
-const lagOf = (matchIndex: number | null, lastIndex: number): number | null =>
+const getLag = (matchIndex: number | null, lastIndex: number): number | null =>
   matchIndex === null ? null : lastIndex - matchIndex;

@@ -6,9 +6,9 @@ import { CredentialsWatch } from "../config/credentials-watch.js";
 import { readNodeConfig } from "../config/node-config.js";
 import { type NodeMessage, supervisedVariable } from "../dev/node-process.js";
 import { describeError } from "../errors.js";
-import { logInbox, openInbox } from "../lane/inbox.js";
-import { jsonLine, type LogLevel, lineLogger, logLevels, textLine } from "../log.js";
-import { sameWishMs } from "../same-wish.js";
+import { logInboxEvent, openInbox } from "../lane/inbox.js";
+import { createLineLogger, jsonLine, type LogLevel, logLevels, textLine } from "../log.js";
+import { signalDebounceMs } from "../signal-debounce.js";
 
 const help = `
 The node runs until SIGTERM or Ctrl-C.
@@ -30,7 +30,7 @@ Exit codes: 0 stopped on request; 1 stopped after a fatal error; 2 did not start
 because of invalid input, and changed nothing on disk.`;
 
 /** Why the node stopped. */
-type Ending = { readonly by: "request" } | { readonly by: "failure"; readonly error: unknown };
+type StopReason = { readonly by: "request" } | { readonly by: "failure"; readonly error: unknown };
 
 interface NodeCommandOptions {
   readonly config: string;
@@ -58,73 +58,76 @@ async function runNode(
   io: Io,
 ): Promise<number> {
   const options = readNodeConfig(configPath);
-  const logger = lineLogger((line) => io.stderr.write(line), level, json ? jsonLine : textLine);
+  const logger = createLineLogger(
+    (line) => io.stderr.write(line),
+    level,
+    json ? jsonLine : textLine,
+  );
   const onOffer: OfferHandler =
     inbox === undefined
       ? (offer) => offer.refuse("this node has no inbox; start it with --inbox DIR.")
-      : await openInbox(inbox, { replace: false, maxBytes: null }, (news) =>
-          logInbox(logger, news),
+      : await openInbox(inbox, { replace: false, maxBytes: null }, (update) =>
+          logInboxEvent(logger, update),
         );
-  const life = new Life();
+  const shutdown = new ShutdownListener();
   const node = createNode(options, {
     stateMachine: keyValueStore(),
     logger,
     onOffer,
     onEvent: (event) => {
-      if (event.type === "stopped") life.end({ by: "failure", error: event.error });
+      if (event.type === "stopped") shutdown.end({ by: "failure", error: event.error });
     },
   });
   let watch: CredentialsWatch | null = null;
   try {
-    await startUnlessEnded(node, life);
-    if (!life.isOver && options.credentials !== undefined)
+    await startUnlessStopping(node, shutdown);
+    if (!shutdown.isStopping && options.credentials !== undefined)
       watch = new CredentialsWatch(configPath, options.credentials, node, logger);
-    if (!life.isOver) {
+    if (!shutdown.isStopping) {
       const { address } = node.status();
       logger.info(
         { node: options.id, cluster: options.cluster, address, directory: options.directory },
-        "The node takes part.",
+        "Node started",
       );
       process.send?.({ type: "started" } satisfies NodeMessage);
     }
-    const ending = await life.over;
-    if (ending.by === "failure")
-      io.stderr.write(`octopii: Node ${options.id} has stopped: ${describeError(ending.error)}\n`);
+    const reason = await shutdown.stopped;
+    if (reason.by === "failure")
+      io.stderr.write(`octopii: Node ${options.id} stopped: ${describeError(reason.error)}\n`);
     await node.close();
-    if (ending.by === "request") logger.info({ node: options.id }, "The node closed.");
-    return ending.by === "request" ? 0 : 1;
+    if (reason.by === "request") logger.info({ node: options.id }, "Node closed");
+    return reason.by === "request" ? 0 : 1;
   } finally {
     watch?.close();
-    life.release();
+    shutdown.release();
   }
 }
 
-/** Who asked for the end during a start does not care whether the start came to a good one. */
-async function startUnlessEnded(node: Node, life: Life): Promise<void> {
+/** Starts the node. A startup error is ignored if a shutdown has already begun. */
+async function startUnlessStopping(node: Node, shutdown: ShutdownListener): Promise<void> {
   try {
     await node.start();
   } catch (error) {
-    if (!life.isOver) throw error;
+    if (!shutdown.isStopping) throw error;
   }
 }
 
 /**
- * Listens for what ends a node: a signal, the loss of the process that supervises it, or the node's
- * own stop.
+ * Waits for a reason to shut down: a signal, the exit of the supervising process, or a fatal error.
  */
-class Life {
-  readonly over: Promise<Ending>;
-  #resolve: (ending: Ending) => void = () => undefined;
-  #isOver = false;
-  #askedAt: number | null = null;
+class ShutdownListener {
+  readonly stopped: Promise<StopReason>;
+  #resolve: (reason: StopReason) => void = () => undefined;
+  #isStopping = false;
+  #requestedAt: number | null = null;
   /**
-   * `octopii dev` sends SIGTERM when it wants us to end; what a terminal sends goes to us both, and
-   * is its business.
+   * A terminal sends SIGINT and SIGHUP to both `octopii dev` and its nodes. A supervised node
+   * ignores them and waits for the supervisor's SIGTERM.
    */
   readonly #supervised: boolean = process.env[supervisedVariable] === "1";
 
   constructor() {
-    this.over = new Promise((resolve) => {
+    this.stopped = new Promise((resolve) => {
       this.#resolve = resolve;
     });
     process.on("SIGTERM", this.#onSignal);
@@ -133,13 +136,13 @@ class Life {
     process.on("disconnect", this.#onDisconnect);
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get isStopping(): boolean {
+    return this.#isStopping;
   }
 
-  end(ending: Ending): void {
-    this.#isOver = true;
-    this.#resolve(ending);
+  end(reason: StopReason): void {
+    this.#isStopping = true;
+    this.#resolve(reason);
   }
 
   release(): void {
@@ -152,9 +155,9 @@ class Life {
 
   readonly #onSignal = (): void => {
     const now = performance.now();
-    this.#askedAt ??= now;
-    // Whoever asks twice does not want to wait. The log can take it.
-    if (now - this.#askedAt > sameWishMs) process.exit(1);
+    this.#requestedAt ??= now;
+    // A second signal exits immediately. This is safe because the log is crash-consistent.
+    if (now - this.#requestedAt > signalDebounceMs) process.exit(1);
     this.end({ by: "request" });
   };
 

@@ -1,13 +1,13 @@
 import { setTimeout as pause } from "node:timers/promises";
 import { createShippingLane } from "@octopii/shipping-lane";
 import type { Command } from "commander";
+import { integerParser } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
 import { listenAt, openTransport } from "../lane/endpoint.js";
-import { type InboxNews, openInbox } from "../lane/inbox.js";
+import { type InboxEvent, openInbox } from "../lane/inbox.js";
 import { Interruption } from "../lane/interruption.js";
-import { ProgressLine, summary } from "../lane/progress.js";
-import { integerParser } from "../operator-arguments.js";
+import { formatSummary, ProgressLine } from "../lane/progress.js";
 import { toJson } from "./send.js";
 
 const help = `
@@ -65,28 +65,35 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   const line = new ProgressLine(io);
   const connections = new Set<Promise<unknown>>();
   let received = 0;
-  let enough: () => void = () => undefined;
+  let finish: () => void = () => undefined;
   const over = new Promise<void>((resolve) => {
-    enough = resolve;
+    finish = resolve;
     interruption.signal.addEventListener("abort", () => resolve());
   });
-  const tell = (news: InboxNews): void => {
+  const onEvent = (update: InboxEvent): void => {
     const { aborted, reason } = interruption.signal;
-    report(news.event === "failed" && aborted ? { ...news, error: reason } : news, line, json, io);
-    if (news.event === "received") received += 1;
-    if (received >= count) enough();
+    report(
+      update.event === "failed" && aborted ? { ...update, error: reason } : update,
+      line,
+      json,
+      io,
+    );
+    if (update.event === "received") received += 1;
+    if (received >= count) finish();
   };
   try {
-    lane.onOffer = await openInbox(directory, inbox, tell);
+    lane.onOffer = await openInbox(directory, inbox, onEvent);
     const { address } = await listenAt(transport, listen, (connection) => {
       connections.add(connection.closed);
       void connection.closed.then(() => connections.delete(connection.closed));
       lane.serve(connection);
     });
-    line.say(`Files for ${address} go into ${directory}; Ctrl-C ends it.`);
+    line.printLine(
+      `Listening on ${address} and storing files in ${directory}. Press Ctrl-C to stop.`,
+    );
     if (json) io.stdout.write(`${JSON.stringify({ event: "listening", address })}\n`);
     await over;
-    // The last sender is still to hear that its file is safe, and hangs up then.
+    // The last sender still has to receive its acknowledgement, and then disconnects.
     if (received >= count)
       await Promise.race([
         Promise.all(connections),
@@ -99,21 +106,22 @@ async function receive(options: ReceiveOptions, io: Io): Promise<void> {
   }
 }
 
-function report(news: InboxNews, line: ProgressLine, json: boolean, io: Io): void {
-  if (news.event === "progress") return line.tell(`${news.name} from ${news.peer}`, news.progress);
-  if (news.event === "failed") {
-    line.say(
-      `octopii: ${news.name} from ${news.peer} was not received: ${describeError(news.error)}`,
+function report(update: InboxEvent, line: ProgressLine, json: boolean, io: Io): void {
+  if (update.event === "progress")
+    return line.update(`${update.name} from ${update.peer}`, update.progress);
+  if (update.event === "failed") {
+    line.printLine(
+      `octopii: Failed to receive ${update.name} from ${update.peer}: ${describeError(update.error)}`,
     );
-    const { code = null } = news.error as { code?: string };
+    const { code = null } = update.error as { code?: string };
     if (json)
       io.stdout.write(
-        `${JSON.stringify({ event: "failed", name: news.name, peer: news.peer, code })}\n`,
+        `${JSON.stringify({ event: "failed", name: update.name, peer: update.peer, code })}\n`,
       );
     return;
   }
-  const { result } = news;
-  line.say(`${result.name} came from ${result.peer.name}: ${summary(result)}`);
+  const { result } = update;
+  line.printLine(`Received ${result.name} from ${result.peer.name}: ${formatSummary(result)}`);
   io.stdout.write(
     `${json ? JSON.stringify({ event: "received", ...toJson(result) }) : `${result.checksum}  ${result.path}`}\n`,
   );

@@ -3,12 +3,12 @@ import { basename } from "node:path";
 import { createShippingLane, isLaneError, type TransferResult } from "@octopii/shipping-lane";
 import type { Command } from "commander";
 import { type CommandContext, type Io, usageError } from "../command.js";
-import { clientConfigDefault } from "../config/client-config.js";
-import { reasonOf } from "../config/config-file.js";
+import { defaultClientConfigPath } from "../config/client-config.js";
+import { describeFileError } from "../config/config-file.js";
 import { CliError, describeError } from "../errors.js";
-import { openTransport, reach } from "../lane/endpoint.js";
+import { connectTo, openTransport } from "../lane/endpoint.js";
 import { Interruption } from "../lane/interruption.js";
-import { ProgressLine, summary } from "../lane/progress.js";
+import { formatSummary, ProgressLine } from "../lane/progress.js";
 
 const help = `
 When the command succeeds, every file is verified and synced to the receiver's
@@ -39,7 +39,11 @@ export function addSendCommand(program: Command, context: CommandContext): void 
     .description('Send files to a node or to "octopii receive"')
     .requiredOption("--to <address>", 'host:port of a node with an inbox, or of "octopii receive"')
     .option("--name <name>", "file name at the receiver; for a single file only")
-    .option("--config <file>", "configuration with the sender's credentials", clientConfigDefault)
+    .option(
+      "--config <file>",
+      "configuration with the sender's credentials",
+      defaultClientConfigPath,
+    )
     .option("--json", "print a JSON object per file instead of its SHA-256 and name")
     .addHelpText("after", help)
     .action(async (files: string[], options: SendOptions) => {
@@ -56,35 +60,35 @@ async function send(
   io: Io,
 ): Promise<0 | 1> {
   const remedies =
-    config === clientConfigDefault
-      ? { unreadable: "run octopii dev in this directory, or give --config FILE" }
+    config === defaultClientConfigPath
+      ? { unreadable: 'Run "octopii dev" in this directory, or pass --config' }
       : {};
-  for (const file of files) expectFile(file);
+  for (const file of files) assertRegularFile(file);
   const transport = openTransport(config, { remedies });
   const lane = createShippingLane();
   const interruption = new Interruption();
   const { signal } = interruption;
-  // Closed, not cancelled: the receiver then keeps what it has.
+  // Close the lane instead of cancelling the transfer, so that the receiver keeps the partial file.
   signal.addEventListener("abort", () => void lane.close());
   try {
-    const connection = await reach(transport, to, signal);
+    const connection = await connectTo(transport, to, signal);
     const line = new ProgressLine(io);
     let code: 0 | 1 = 0;
     for (const file of files) {
       try {
         const result = await lane.sendFile(connection, file, {
           ...(name !== undefined && { name }),
-          onProgress: (progress) => line.tell(file, progress),
+          onProgress: (progress) => line.update(file, progress),
         });
-        line.say(`${result.name} is at ${result.peer.name}: ${summary(result)}`);
+        line.printLine(`Sent ${result.name} to ${result.peer.name}: ${formatSummary(result)}`);
         io.stdout.write(
           `${json ? JSON.stringify(toJson(result)) : `${result.checksum}  ${result.name}`}\n`,
         );
       } catch (error) {
-        // The same command, run again, has to get past what it delivered the first time, and past
-        // what will never be taken.
-        if (!isLaneError(error) || !isOfOneFile(error.code, files.length)) throw error;
-        line.say(`octopii: ${file}: ${describeError(error)}`);
+        // Continue with the next file, so that a rerun gets past files that were already delivered
+        // or will always be rejected.
+        if (!isLaneError(error) || !isPerFileError(error.code, files.length)) throw error;
+        line.printLine(`octopii: ${file}: ${describeError(error)}`);
         if (json)
           io.stdout.write(
             `${JSON.stringify({ event: "failed", name: name ?? basename(file), code: error.code })}\n`,
@@ -103,8 +107,11 @@ async function send(
   }
 }
 
-/** A lone file's bad name is bad input. */
-function isOfOneFile(code: string, fileCount: number): boolean {
+/**
+ * Whether the error affects only the current file. An invalid name of the only file is invalid
+ * input instead.
+ */
+function isPerFileError(code: string, fileCount: number): boolean {
   return (
     code === "OCTOPII_LANE_EXISTS" ||
     code === "OCTOPII_LANE_TOO_LARGE" ||
@@ -113,27 +120,31 @@ function isOfOneFile(code: string, fileCount: number): boolean {
 }
 
 /**
- * @throws {CliError} `USAGE` for what cannot be sent: better before the first of several has gone
- *   than after it.
+ * Checks that a file can be sent, so that the command fails before any transfer starts.
+ * @throws `OCTOPII_CLI_USAGE` if it is not a readable regular file.
  */
-function expectFile(path: string): void {
+function assertRegularFile(path: string): void {
   let stats: Stats;
   try {
     accessSync(path, constants.R_OK);
     stats = statSync(path);
   } catch (error) {
-    throw new CliError("OCTOPII_CLI_USAGE", `${reasonOf(error, path)}; nothing was sent.`, {
-      cause: error,
-    });
+    throw new CliError(
+      "OCTOPII_CLI_USAGE",
+      `${describeFileError(error, path)}. Nothing was sent.`,
+      {
+        cause: error,
+      },
+    );
   }
   if (stats.isFile()) return;
   const what = stats.isDirectory()
-    ? "a directory; name the files in it"
-    : "no ordinary file; send a copy of it";
+    ? "a directory. Pass the files in it instead"
+    : "not a regular file. Send a copy of it instead";
   throw new CliError("OCTOPII_CLI_USAGE", `${path} is ${what}.`);
 }
 
-/** A result as `--json` prints it, here and by `octopii receive`. */
+/** Converts a result to the `--json` output of `octopii send` and `octopii receive`. */
 export function toJson({ peer, durationMs, ...result }: TransferResult): object {
   return { ...result, peer: peer.name, nodeId: peer.nodeId, durationMs: Math.round(durationMs) };
 }

@@ -1,9 +1,9 @@
 import type { Command } from "commander";
-import { change } from "../ask.js";
+import { integerParser } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import type { CommandContext } from "../command.js";
-import { askLeader } from "../config/ask-leader.js";
-import { integerParser } from "../operator-arguments.js";
+import { fetchLeaderStatus } from "../leader-status.js";
+import { runChange } from "../requests.js";
 
 const help = `
 The skipped command never takes effect on any node, including nodes that restart
@@ -33,12 +33,12 @@ export function addSkipCommand(program: Command, { io }: CommandContext): void {
 
 async function skip(index: number, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs = skipTimeoutMs, json, io } = call;
-  await change((limit) => client.skipEntry(index, { timeoutMs: limit }), {
+  await runChange((limit) => client.skipEntry(index, { timeoutMs: limit }), {
     what: `entry ${index} was skipped`,
     check: "octopii status",
     timeoutMs,
   });
-  const needsRestart = (await askLeader(client, config)).halted?.needsRestart === true;
+  const needsRestart = (await fetchLeaderStatus(client, config)).halted?.needsRestart === true;
   const remedy = needsRestart
     ? " Restart all nodes, one at a time, because their state machine cannot roll back."
     : "";

@@ -1,10 +1,10 @@
 import type { Client, NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
+import { parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import { type CommandContext, usageError } from "../command.js";
-import { askLeader } from "../config/ask-leader.js";
 import { describeError } from "../errors.js";
-import { parseNodeId } from "../operator-arguments.js";
+import { fetchLeaderStatus } from "../leader-status.js";
 
 const help = `
 Nodes take snapshots automatically as their logs grow. Use this command before a
@@ -41,7 +41,7 @@ export function addSnapshotCommand(program: Command, context: CommandContext): v
 /** @returns The exit code. */
 async function takeSnapshots(ids: readonly number[], call: ClusterCall): Promise<number> {
   const { client, config, timeoutMs, json, io } = call;
-  const nodes = selectNodes(await askLeader(client, config, timeoutMs), ids);
+  const nodes = selectNodes(await fetchLeaderStatus(client, config, timeoutMs), ids);
   const results = await Promise.all(
     nodes.map(({ id, address }) =>
       takeSnapshot(client, id, address, timeoutMs ?? snapshotTimeoutMs),

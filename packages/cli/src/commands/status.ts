@@ -3,13 +3,13 @@ import type { Command } from "commander";
 import type { CommandContext, Io } from "../command.js";
 import {
   type ClientConfig,
-  clientConfigDefault,
   connect,
+  defaultClientConfigPath,
   readClientConfig,
 } from "../config/client-config.js";
 import { type NodeRow, renderTable } from "../dev/table.js";
 import { colourful, plain, wantsColour } from "../dev/text.js";
-import { statusJson } from "../status-json.js";
+import { toStatusJson } from "../status-json.js";
 
 const help = `
 "lag" is the number of entries that the leader has committed and the node has
@@ -23,13 +23,13 @@ Example:
 Exit codes: 0 a leader was found; 1 no leader was found; 2 authentication failed
 with every reachable node, or invalid input.`;
 
-const answerTimeoutMs = 2_000;
+const responseTimeoutMs = 2_000;
 
 export function addStatusCommand(program: Command, context: CommandContext): void {
   program
     .command("status")
     .description("Show the status of each node in a cluster")
-    .option("--config <file>", "client configuration", clientConfigDefault)
+    .option("--config <file>", "client configuration", defaultClientConfigPath)
     .option("--json", "print the status as JSON")
     .addHelpText("after", help)
     .action(async ({ config, json }: { config: string; json?: true }) => {
@@ -39,82 +39,88 @@ export function addStatusCommand(program: Command, context: CommandContext): voi
 
 /** @returns The exit code. */
 async function showStatus(config: ClientConfig, json: boolean, io: Io): Promise<number> {
-  const answers = await askAll(config);
-  const rows = toRows(answers);
+  const responses = await queryAllNodes(config);
+  const rows = toRows(responses);
   print(config.cluster, rows, json, io);
-  const refusal = answers.find((answer) => answer.refusal !== null)?.refusal ?? null;
-  if (refusal !== null && answers.every(({ status }) => status === null)) throw refusal;
+  const authError = responses.find((response) => response.authError !== null)?.authError ?? null;
+  if (authError !== null && responses.every(({ status }) => status === null)) throw authError;
   return rows.some(({ status }) => status?.role === "leader") ? 0 : 1;
 }
 
-/** What a member says of itself. One that does not answer has no status. */
-interface Answer {
+/** The result of querying one address. `status` is null if the query failed. */
+interface NodeResponse {
   readonly address: string;
   readonly status: NodeStatus | null;
-  /** Why one side did not accept the other; null where that was not the matter. */
-  readonly refusal: CoreError | null;
+  /** Set if either side rejected the other's certificate. */
+  readonly authError: CoreError | null;
 }
 
-async function askAll(config: ClientConfig): Promise<Answer[]> {
+async function queryAllNodes(config: ClientConfig): Promise<NodeResponse[]> {
   const client = connect(config);
   try {
-    const answers = await Promise.all(config.addresses.map((address) => ask(client, address)));
+    const responses = await Promise.all(
+      config.addresses.map((address) => queryNode(client, address)),
+    );
     return [
-      ...answers,
-      ...(await Promise.all(notAsked(answers).map((address) => ask(client, address)))),
+      ...responses,
+      ...(await Promise.all(
+        findUnqueriedAddresses(responses).map((address) => queryNode(client, address)),
+      )),
     ];
   } finally {
     await client.close();
   }
 }
 
-/** Where members are of whom the configuration does not know: who came later, or has moved. */
-function notAsked(answers: readonly Answer[]): string[] {
-  return membersOf(answers)
+/**
+ * Returns the addresses of members that the configuration lacks because they joined later or moved.
+ */
+function findUnqueriedAddresses(responses: readonly NodeResponse[]): string[] {
+  return getLatestMembers(responses)
     .filter(
       ({ id, address }) =>
-        !answers.some((answer) => answer.status?.id === id || answer.address === address),
+        !responses.some((response) => response.status?.id === id || response.address === address),
     )
     .flatMap(({ address }) => address ?? []);
 }
 
-/** The members, as whoever has applied most knows them. */
-function membersOf(answers: readonly Answer[]): NodeStatus["members"] {
-  const all = answers.flatMap(({ status }) => status ?? []);
+/** Returns the membership according to the node with the highest applied index. */
+function getLatestMembers(responses: readonly NodeResponse[]): NodeStatus["members"] {
+  const all = responses.flatMap(({ status }) => status ?? []);
   return all.sort((a, b) => b.appliedIndex - a.appliedIndex)[0]?.members ?? [];
 }
 
-async function ask(client: Client, address: string): Promise<Answer> {
+async function queryNode(client: Client, address: string): Promise<NodeResponse> {
   try {
     return {
       address,
-      status: await client.status(address, { timeoutMs: answerTimeoutMs }),
-      refusal: null,
+      status: await client.status(address, { timeoutMs: responseTimeoutMs }),
+      authError: null,
     };
   } catch (error) {
     return {
       address,
       status: null,
-      refusal: isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ? error : null,
+      authError: isCoreError(error, "OCTOPII_CORE_IDENTITY_REJECTED") ? error : null,
     };
   }
 }
 
-function toRows(answers: readonly Answer[]): NodeRow[] {
-  const members = membersOf(answers);
-  return answers.map(({ address, status, refusal }) => {
+function toRows(responses: readonly NodeResponse[]): NodeRow[] {
+  const members = getLatestMembers(responses);
+  return responses.map(({ address, status, authError }) => {
     const id = status?.id ?? members.find((member) => member.address === address)?.id ?? null;
-    return { id, address, pid: null, status, state: stateOf(status, refusal, members) };
+    return { id, address, pid: null, status, state: getState(status, authError, members) };
   });
 }
 
-function stateOf(
+function getState(
   status: NodeStatus | null,
-  refusal: CoreError | null,
+  authError: CoreError | null,
   members: NodeStatus["members"],
 ): NodeRow["state"] {
-  if (status === null) return refusal === null ? "down" : "refused";
-  return members.some(({ id }) => id === status.id) ? "up" : "no member";
+  if (status === null) return authError === null ? "down" : "rejected";
+  return members.some(({ id }) => id === status.id) ? "up" : "non-member";
 }
 
 function print(
@@ -124,7 +130,7 @@ function print(
   { stdout, env }: Io,
 ): void {
   if (json) {
-    stdout.write(`${JSON.stringify(statusJson(cluster, rows))}\n`);
+    stdout.write(`${JSON.stringify(toStatusJson(cluster, rows))}\n`);
     return;
   }
   const paint = wantsColour(stdout, env) ? colourful : plain;

@@ -1,10 +1,10 @@
 import { CoreError, type NodeStatus } from "@octopii/core";
 import type { Command } from "commander";
-import { change, defaultTimeoutMs } from "../ask.js";
+import { parseNodeId } from "../argument-parsers.js";
 import { addClusterOptions, type ClusterCall, withCluster } from "../cluster-command.js";
 import type { CommandContext } from "../command.js";
-import { askLeader } from "../config/ask-leader.js";
-import { parseNodeId } from "../operator-arguments.js";
+import { fetchLeaderStatus } from "../leader-status.js";
+import { defaultTimeoutMs, runChange } from "../requests.js";
 
 const help = `
 The leader first brings the target up to date, so no data is lost and the
@@ -26,12 +26,12 @@ export function addTransferCommand(program: Command, { io }: CommandContext): vo
 
 async function transfer(id: number, call: ClusterCall): Promise<void> {
   const { client, config, timeoutMs, json, io } = call;
-  const status = await askLeader(client, config, timeoutMs);
+  const status = await fetchLeaderStatus(client, config, timeoutMs);
   const problem = validateTarget(status, id);
   if (problem !== null) throw new CoreError("OCTOPII_CORE_TRANSFER_FAILED", problem);
   const what = `node ${id} is the leader`;
   if (status.leaderId !== id)
-    await change((limit) => client.transferLeadership(id, { timeoutMs: limit }), {
+    await runChange((limit) => client.transferLeadership(id, { timeoutMs: limit }), {
       what,
       check: "octopii status",
       timeoutMs,

@@ -13,10 +13,10 @@ import {
   verifyWalrus,
 } from "@octopii/walrus";
 import type { Command } from "commander";
+import { parsePath } from "../argument-parsers.js";
 import type { CommandContext, Io } from "../command.js";
 import { describeError } from "../errors.js";
-import { parsePath } from "../operator-arguments.js";
-import { isReaderGone } from "../output.js";
+import { isBrokenPipe } from "../output.js";
 
 const help = `
 Examples:
@@ -79,21 +79,19 @@ export function addWalCommand(program: Command, context: CommandContext): void {
 
 async function info({ directory, json, io }: Call): Promise<number> {
   const log = await inspectWalrus(directory);
-  if (log === null) return noLog(directory, io);
+  if (log === null) return reportMissingLog(directory, io);
   if (json) {
     io.stdout.write(`${JSON.stringify(log)}\n`);
     return 0;
   }
   const { logId, clean, tornBytes, bytes, liveBytes, segments, topics, formatVersion } = log;
   const end = clean
-    ? "closed properly"
+    ? "closed cleanly"
     : tornBytes > 0
-      ? `open or crashed, ${tornBytes} unfinished bytes at its end`
+      ? `open or crashed, with a torn tail of ${tornBytes} bytes`
       : "open or crashed";
   io.stdout.write(`log ${logId}, format ${formatVersion}, ${end}\n`);
-  io.stdout.write(
-    `${bytes} bytes, about ${liveBytes} of them live, in ${segments.length} segments\n`,
-  );
+  io.stdout.write(`${bytes} bytes (about ${liveBytes} live) in ${segments.length} segments\n`);
   for (const { number, bytes: size, runs } of segments)
     io.stdout.write(`  segment ${number}: ${size} bytes${runs === null ? ", not sealed" : ""}\n`);
   for (const { name, first, next, cursors } of topics) {
@@ -108,43 +106,43 @@ async function info({ directory, json, io }: Call): Promise<number> {
 }
 
 async function dump({ directory, json, io }: Call): Promise<number> {
-  if (!(await containsWalrus(directory))) return noLog(directory, io);
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const { stdout } = io;
   const output = new AbortController();
   const stop = (error: unknown): void => output.abort(error);
   const print = (record: DumpedRecord): void => {
     output.signal.throwIfAborted();
-    stdout.write(lineOf(record, json));
+    stdout.write(formatRecord(record, json));
   };
   stdout.once("error", stop);
   try {
     const { isComplete } = await dumpWalrus(directory, print, {
-      onProgress: progressTo(io),
-      ready: () => drained(io, output),
+      onProgress: createProgressPrinter(io),
+      ready: () => waitForDrain(io, output),
     });
     output.signal.throwIfAborted();
     if (isComplete) return 0;
     io.stderr.write(
-      "octopii: Segments were removed meanwhile, so records may be missing; dump to a file, or close the log first.\n",
+      "octopii: Segments were removed during the dump, so records may be missing. Redirect the dump to a file, or close the log first.\n",
     );
     return 1;
   } catch (error) {
-    if (!isReaderGone(error)) throw error;
+    if (!isBrokenPipe(error)) throw error;
   } finally {
     stdout.removeListener("error", stop);
   }
   return 0;
 }
 
-/** Resolves when stdout takes more, or the output is over. */
-async function drained({ stdout }: Io, output: AbortController): Promise<void> {
+/** Resolves when stdout can accept more data, or when the output is aborted. */
+async function waitForDrain({ stdout }: Io, output: AbortController): Promise<void> {
   if (stdout.writableNeedDrain)
     await once(stdout, "drain", { signal: output.signal }).catch((error: unknown) =>
       output.abort(error),
     );
 }
 
-function lineOf(record: DumpedRecord, json: boolean): string {
+function formatRecord(record: DumpedRecord, json: boolean): string {
   if (json) return `${JSON.stringify(record)}\n`;
   const { segment, offset, type, topic, index, bytes, cursor } = record;
   const rest = cursor === undefined ? `${bytes} bytes` : JSON.stringify(cursor);
@@ -152,8 +150,8 @@ function lineOf(record: DumpedRecord, json: boolean): string {
 }
 
 async function verify({ directory, json, io }: Call): Promise<number> {
-  const report = await verifyWalrus(directory, { onProgress: progressTo(io) });
-  if (report.logId === null && report.problem === null) return noLog(directory, io);
+  const report = await verifyWalrus(directory, { onProgress: createProgressPrinter(io) });
+  if (report.logId === null && report.problem === null) return reportMissingLog(directory, io);
   const { problem, ...rest } = report;
   if (json) {
     const details =
@@ -163,43 +161,42 @@ async function verify({ directory, json, io }: Call): Promise<number> {
     io.stdout.write(`${JSON.stringify({ ...rest, problem: details })}\n`);
   } else if (problem === null) {
     const { segments, bytes, frames, records, tornBytes } = report;
-    const tail =
-      tornBytes > 0 ? `; ${tornBytes} unfinished bytes at its end, which the next open cuts` : "";
+    const tail = tornBytes > 0 ? `; the next open truncates a torn tail of ${tornBytes} bytes` : "";
     io.stdout.write(
-      `sound: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
+      `intact: ${records} records in ${frames} frames, ${bytes} bytes in ${segments} segments${tail}\n`,
     );
     for (const { file, offset, problem: what } of report.deadCorruption)
       io.stdout.write(
-        `${file} is damaged at offset ${offset}, where nothing counts any more: ${what}\n`,
+        `${file} is corrupt at offset ${offset}, but no live data is affected: ${what}\n`,
       );
-  } else io.stdout.write(`damaged: ${problem.message}\n`);
+  } else io.stdout.write(`corrupt: ${problem.message}\n`);
   return report.valid ? 0 : 1;
 }
 
 async function repair({ directory, json, io }: Call): Promise<number> {
-  if (!(await containsWalrus(directory))) return noLog(directory, io);
-  const report = await repairWalrus(directory, { onProgress: progressTo(io) });
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
+  const report = await repairWalrus(directory, { onProgress: createProgressPrinter(io) });
   if (json) {
     io.stdout.write(`${JSON.stringify(report)}\n`);
     return 0;
   }
-  if (!report.changed) io.stdout.write("The log is sound; nothing was changed.\n");
+  if (!report.changed) io.stdout.write("The log is intact; nothing was changed.\n");
   for (const problem of report.problems) io.stdout.write(`found: ${problem}\n`);
   for (const action of report.actions) io.stdout.write(`done: ${action}\n`);
   for (const { topic, first, next } of report.lost)
     io.stdout.write(`lost: entries ${first} to ${next - 1} of topic ${JSON.stringify(topic)}\n`);
   for (const loss of report.otherLosses) io.stdout.write(`lost: ${loss}\n`);
-  if (report.lostBytes > 0) io.stdout.write(`lost: ${report.lostBytes} bytes in all\n`);
+  if (report.lostBytes > 0) io.stdout.write(`lost: ${report.lostBytes} bytes in total\n`);
   if (report.newLogId !== null)
     io.stdout.write(
-      `The log has a new id, ${report.newLogId}, since something may be lost. If it is that of a cluster's member, replace the member: octopii members replace.\n`,
+      `The log has a new ID, ${report.newLogId}, because data may have been lost. If it belongs to a cluster member, run "octopii members replace".\n`,
     );
-  if (report.backup !== null) io.stdout.write(`The files as they were are in ${report.backup}.\n`);
+  if (report.backup !== null) io.stdout.write(`The original files are in ${report.backup}.\n`);
   return 0;
 }
 
 async function tail({ directory, json, io }: Call): Promise<number> {
-  if (!(await containsWalrus(directory))) return noLog(directory, io);
+  if (!(await containsWalrus(directory))) return reportMissingLog(directory, io);
   const output = new AbortController();
   const { signal } = output;
   const stop = (): void => output.abort(null);
@@ -208,11 +205,11 @@ async function tail({ directory, json, io }: Call): Promise<number> {
   process.once("SIGTERM", stop);
   io.stdout.once("error", fail);
   try {
-    await tailWalrus(directory, (record) => void io.stdout.write(lineOf(record, json)), {
+    await tailWalrus(directory, (record) => void io.stdout.write(formatRecord(record, json)), {
       signal,
-      ready: () => drained(io, output),
+      ready: () => waitForDrain(io, output),
     });
-    if (signal.reason !== null && !isReaderGone(signal.reason)) throw signal.reason;
+    if (signal.reason !== null && !isBrokenPipe(signal.reason)) throw signal.reason;
   } finally {
     process.removeListener("SIGINT", stop);
     process.removeListener("SIGTERM", stop);
@@ -221,19 +218,19 @@ async function tail({ directory, json, io }: Call): Promise<number> {
   return 0;
 }
 
-function noLog(directory: string, io: Io): number {
+function reportMissingLog(directory: string, io: Io): number {
   const inner = join(directory, "log");
   io.stderr.write(
-    `octopii: There is no log in ${directory}${existsSync(inner) ? `; a node keeps its own in ${inner}` : ""}.\n`,
+    `octopii: No log found in ${directory}${existsSync(inner) ? `; a node keeps its log in ${inner}` : ""}.\n`,
   );
   return 1;
 }
 
-function progressTo({ stderr }: Io): (progress: Progress) => void {
-  let told = 0;
+function createProgressPrinter({ stderr }: Io): (progress: Progress) => void {
+  let reportedBytes = 0;
   return ({ bytes, totalBytes }) => {
-    if (bytes < told + progressBytes) return;
-    told = bytes;
+    if (bytes < reportedBytes + progressBytes) return;
+    reportedBytes = bytes;
     stderr.write(`${Math.floor((bytes / totalBytes) * 100)} % of ${totalBytes} bytes\n`);
   };
 }

@@ -3,30 +3,37 @@ import { type Client, createClient } from "@octopii/core";
 import type { TlsCredentials } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { ConfigFile, show } from "./config-file.js";
+import { ConfigFile, formatValue } from "./config-file.js";
 
 type ClientTransport = "quic" | "tcp";
 
-/** How a program that is no member reaches a cluster. */
+/** The settings that a client needs to connect to a cluster. */
 export interface ClientConfig {
   readonly cluster: string;
   readonly addresses: readonly string[];
   readonly credentials: TlsCredentials;
-  /** What the nodes speak. Default `quic`. */
+  /** The transport that the nodes use. Default: `quic`. */
   readonly transport?: ClientTransport;
-  /** How long to wait for one member before trying the next. Default: the client's own, which suits networks with losses. */
+  /**
+   * How long to wait for one member before trying the next. Default: the client's default, which
+   * allows for packet loss.
+   */
   readonly connectTimeoutMs?: number;
 }
 
-/** Where `octopii dev` leaves the configuration of a client of its cluster. */
-export const clientConfigDefault = ".octopii/dev/client.json";
+/** Where `octopii dev` writes the client configuration for its cluster. */
+export const defaultClientConfigPath = ".octopii/dev/client.json";
 
-/** How long a member may be silent before its connection counts as lost: a client has other members to turn to, so not long. */
+/**
+ * A connection that receives nothing for this long is closed. Short, because a client can fail over
+ * to another member.
+ */
 const idleTimeoutMs = 2_000;
 
 /**
- * Reads the configuration of a client: `cluster`, `addresses`, perhaps `transport` and `connectTimeoutMs`, and the paths `certificate`, `privateKey` and `authorities`.
- * @throws {CliError} `CONFIGURATION_INVALID`, listing every problem at once.
+ * Reads a client configuration: `cluster`, `addresses`, the paths `certificate`, `privateKey` and
+ * `authorities`, and optionally `transport` and `connectTimeoutMs`.
+ * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function readClientConfig(path: string): ClientConfig {
   const known = [
@@ -38,31 +45,34 @@ export function readClientConfig(path: string): ClientConfig {
     "privateKey",
     "authorities",
   ];
-  // Nobody has named that file, so they may not know what it is.
+  // The user did not name the default file, so explain where it comes from.
   const remedies =
-    path === clientConfigDefault
-      ? { unreadable: "run octopii dev in this directory, or give --config FILE" }
+    path === defaultClientConfigPath
+      ? { unreadable: 'Run "octopii dev" in this directory, or pass --config' }
       : {};
   const file = new ConfigFile(path, known, remedies);
   const cluster = file.get("cluster");
   if (typeof cluster !== "string" || cluster === "")
-    file.problems.push(`cluster must be a name, not ${show(cluster)}`);
+    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
   const addresses = file.get("addresses");
   const isList =
     Array.isArray(addresses) &&
     addresses.length > 0 &&
     addresses.every((address) => typeof address === "string");
-  if (!isList) file.problems.push(`addresses must be a list of host:port, not ${show(addresses)}`);
+  if (!isList)
+    file.problems.push(
+      `addresses must be a list of host:port, but it is ${formatValue(addresses)}`,
+    );
   const transport = file.get("transport") ?? "quic";
   if (transport !== "quic" && transport !== "tcp")
-    file.problems.push(`transport must be "quic" or "tcp", not ${show(transport)}`);
+    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(transport)}`);
   const connectTimeoutMs = file.get("connectTimeoutMs");
   if (
     connectTimeoutMs !== undefined &&
     !(Number.isSafeInteger(connectTimeoutMs) && (connectTimeoutMs as number) > 0)
   ) {
     file.problems.push(
-      `connectTimeoutMs must be a whole number above 0, not ${show(connectTimeoutMs)}`,
+      `connectTimeoutMs must be a positive integer, but it is ${formatValue(connectTimeoutMs)}`,
     );
   }
   const credentials = {
@@ -82,7 +92,7 @@ export function readClientConfig(path: string): ClientConfig {
     : { ...config, connectTimeoutMs: connectTimeoutMs as number };
 }
 
-/** A client of a cluster. The caller closes it. */
+/** Creates a client for a cluster. The caller must close it. */
 export function connect(config: ClientConfig): Client {
   const { cluster, addresses, credentials, connectTimeoutMs } = config;
   const create = config.transport === "tcp" ? createTcpTransport : createQuicTransport;

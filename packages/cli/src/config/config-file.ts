@@ -1,30 +1,27 @@
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { CliError, oneLine } from "../errors.js";
-import { suggestion } from "../suggest.js";
+import { suggest } from "../suggest.js";
 
-/** Far more than any configuration, certificate or key needs; a larger file is something else. */
+/** Far larger than any configuration, certificate or key. A larger file must be the wrong file. */
 const maxFileBytes = 1024 * 1024;
 
 /**
- * A configuration in JSON, read field by field. Whatever is wrong is collected, so that the operator hears all of it at once.
- * Paths in it are relative to the file itself.
+ * A JSON configuration file, read field by field. Problems are collected so that they can be
+ * reported together. Paths in the file are relative to the file.
  */
 export class ConfigFile {
   readonly path: string;
   readonly problems: string[] = [];
   readonly #fields: Readonly<Record<string, unknown>>;
 
-  /**
-   * @param remedies - as of {@link readObject}.
-   * @throws {CliError} `CONFIGURATION_INVALID` if the file cannot be read or is no JSON object.
-   */
+  /** @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or not a JSON object. */
   constructor(path: string, known: readonly string[], remedies: Remedies = {}) {
     this.path = path;
     this.#fields = readObject(path, remedies);
     for (const name of Object.keys(this.#fields)) {
       if (!known.includes(name))
-        this.problems.push(`there is no option "${name}"${suggestion(name, known)}`);
+        this.problems.push(`unknown option "${name}"${suggest(name, known)}`);
     }
   }
 
@@ -32,105 +29,117 @@ export class ConfigFile {
     return this.#fields[name];
   }
 
-  /** A path, made absolute; the empty string, and a problem, if it is missing. */
+  /**
+   * Returns a path field as an absolute path. If it is invalid, records a problem and returns "".
+   */
   filePath(name: string): string {
     const value = this.#fields[name];
     if (typeof value === "string" && value !== "") return resolve(dirname(this.path), value);
-    this.problems.push(`${name} must be a path, not ${show(value)}`);
+    this.problems.push(`${name} must be a path, but it is ${formatValue(value)}`);
     return "";
   }
 
-  /** The text of the file that a field names; the empty string, and a problem, if there is none. */
+  /** Reads the file that a path field names. On failure, records a problem and returns "". */
   fileText(name: string): string {
     const path = this.filePath(name);
     if (path === "") return "";
     try {
       return readSmallFile(path);
     } catch (error) {
-      this.problems.push(`${name}: ${reasonOf(error, path)}`);
+      this.problems.push(`${name}: ${describeFileError(error, path)}`);
       return "";
     }
   }
 
-  /** @throws {CliError} `CONFIGURATION_INVALID` that lists all problems, if there are any. */
+  /**
+   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all recorded problems, if there are any.
+   */
   check(): void {
-    if (this.problems.length > 0) throw invalid(this.path, this.problems);
+    if (this.problems.length > 0) throw createConfigError(this.path, this.problems);
   }
 }
 
-/** One error for any number of problems in a configuration file. @param remedy - what to do, where that is not plain. */
-export function invalid(path: string, problems: readonly string[], remedy?: string): CliError {
-  const message = `The configuration ${path} cannot be used: ${[...problems.map(oneLine), ...(remedy === undefined ? [] : [remedy])].join("; ")}.`;
+/**
+ * Creates one error that lists all problems of a configuration file, optionally followed by a
+ * remedy.
+ */
+export function createConfigError(
+  path: string,
+  problems: readonly string[],
+  remedy?: string,
+): CliError {
+  const message = `Invalid configuration ${path}: ${problems.map(oneLine).join("; ")}.${remedy === undefined ? "" : ` ${remedy}.`}`;
   return new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, {
     details: { path, problems },
   });
 }
 
-/** A value as an operator wrote it, for a complaint about it. */
-export function show(value: unknown): string {
+/** Formats a configuration value for an error message. */
+export function formatValue(value: unknown): string {
   return value === undefined ? "missing" : JSON.stringify(value);
 }
 
-/** The text of a file that ought to be small. Its size is checked before anything is read. */
+/** Reads a text file after checking that it does not exceed the size limit. */
 function readSmallFile(path: string): string {
   const { size } = statSync(path);
   if (size > maxFileBytes)
-    throw new Error(`${path} has ${size} bytes, more than any such file needs`);
+    throw new Error(`${path} is too large (${size} bytes; the limit is ${maxFileBytes})`);
   return readFileSync(path, "utf8");
 }
 
-/** What an operator can do about a configuration, as clauses. */
+/** Advice to append to a configuration error. Each is a sentence without its full stop. */
 export interface Remedies {
-  /** If it cannot be read. Default: its path was given, and may be the wrong one. */
+  /** For an unreadable file. Default: advice to check the path. */
   readonly unreadable?: string;
-  /** If it is no JSON object. Default: the complaint says enough. */
+  /** For a file that is not a JSON object. Default: none. */
   readonly malformed?: string;
 }
 
-/** The fields of a file that holds one JSON object. @throws {CliError} `CONFIGURATION_INVALID`. */
+/**
+ * Reads a file that contains one JSON object.
+ * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file is unreadable or contains anything else.
+ */
 export function readObject(
   path: string,
-  { unreadable = "give the path of a JSON file", malformed }: Remedies = {},
+  { unreadable = "Pass the path of a JSON file", malformed }: Remedies = {},
 ): Readonly<Record<string, unknown>> {
   let text: string;
   try {
     text = readSmallFile(path);
   } catch (error) {
-    const message = `The configuration cannot be read: ${reasonOf(error, path)}; ${unreadable}.`;
+    const message = `Cannot read the configuration: ${describeFileError(error, path)}. ${unreadable}.`;
     throw new CliError("OCTOPII_CLI_CONFIGURATION_INVALID", message, { cause: error });
   }
   let value: unknown;
   try {
     value = JSON.parse(text);
   } catch (error) {
-    throw invalid(path, [`it is not JSON${placeOf(error, text)}`], malformed);
+    throw createConfigError(path, [`invalid JSON${describeJsonError(error, text)}`], malformed);
   }
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw invalid(path, ["it must hold one JSON object"], malformed);
+    throw createConfigError(path, ["the file must contain a JSON object"], malformed);
   return value as Readonly<Record<string, unknown>>;
 }
 
-/** Where a parser stumbled, as far as its message tells. */
-function placeOf(error: unknown, text: string): string {
+/** Describes where `JSON.parse` failed, as far as its error message reveals. */
+function describeJsonError(error: unknown, text: string): string {
   const { message } = error as Error;
   const position = / at position (\d+)/.exec(message)?.[1];
   if (position === undefined)
-    return text.trim() === ""
-      ? ", it is empty"
-      : `, it ends too early or holds what JSON does not know`;
+    return text.trim() === "" ? " (the file is empty)" : " (unexpected token or end of file)";
   const before = text.slice(0, Number(position)).split("\n");
-  return `, see line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
+  return ` at line ${before.length}, column ${(before.at(-1)?.length ?? 0) + 1}`;
 }
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: "does not exist",
-  EACCES: "may not be read",
+  EACCES: "is not readable (permission denied)",
   EISDIR: "is a directory",
   ENOTDIR: "does not exist",
 };
 
-/** Why a file cannot be read, as a clause without its full stop. */
-export function reasonOf(error: unknown, path: string): string {
+/** Explains why a file could not be read, as a clause without a full stop. */
+export function describeFileError(error: unknown, path: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
   const reason = code === undefined ? undefined : reasons[code];
   return reason === undefined ? message : `${path} ${reason}`;

@@ -3,20 +3,23 @@ import type { Logger, TlsCredentials } from "@octopii/interfaces";
 import { describeError } from "../errors.js";
 import { readNodeCredentials } from "./node-config.js";
 
-/** How often the files are looked at: a rotation is no matter of seconds. */
+/** The polling interval. Certificate rotation is not urgent, so polling is enough. */
 const intervalMs = 2_000;
 
-/** Has a running node show a new certificate once its files hold one, so that a rotation needs no restart. */
+/**
+ * Polls a node's certificate files and loads them when they change, so that rotation needs no
+ * restart.
+ */
 export class CredentialsWatch {
   readonly #path: string;
   readonly #node: Pick<Node, "replaceCredentials">;
   readonly #logger: Logger;
   readonly #timer: NodeJS.Timeout;
-  /** What the node shows now. */
+  /** The credentials in use, as JSON. */
   #current: string;
-  #isLooking = false;
-  /** The last complaint, which is not repeated at every look. */
-  #complaint: string | null = null;
+  #isPolling = false;
+  /** The last error that was logged, to avoid logging it again on every poll. */
+  #lastError: string | null = null;
 
   constructor(
     path: string,
@@ -28,7 +31,7 @@ export class CredentialsWatch {
     this.#node = node;
     this.#logger = logger;
     this.#current = JSON.stringify(current);
-    this.#timer = setInterval(() => void this.#look(), intervalMs);
+    this.#timer = setInterval(() => void this.#poll(), intervalMs);
     this.#timer.unref();
   }
 
@@ -36,34 +39,33 @@ export class CredentialsWatch {
     clearInterval(this.#timer);
   }
 
-  async #look(): Promise<void> {
-    if (this.#isLooking) return;
-    this.#isLooking = true;
+  async #poll(): Promise<void> {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
     try {
       const credentials = readNodeCredentials(this.#path);
       const text = JSON.stringify(credentials);
       if (text !== this.#current) {
-        // What cannot be used now is tried again at the next look: half of a pair may be there already, or the machine be short of something.
+        // On failure the next poll retries: only one file of the pair may have been replaced so
+        // far, or the error may be transient.
         await this.#node.replaceCredentials(credentials);
         this.#current = text;
-        this.#logger.info(
-          { config: this.#path },
-          "The node shows its new certificate from now on.",
-        );
+        this.#logger.info({ config: this.#path }, "Loaded new certificate");
       }
-      this.#complaint = null;
+      this.#lastError = null;
     } catch (error) {
-      this.#complain(
-        `The node keeps its old certificate, and looks again: ${describeError(error)}`,
-      );
+      this.#warnOnce(describeError(error));
     } finally {
-      this.#isLooking = false;
+      this.#isPolling = false;
     }
   }
 
-  #complain(complaint: string): void {
-    if (complaint === this.#complaint) return;
-    this.#complaint = complaint;
-    this.#logger.warn({ config: this.#path }, complaint);
+  #warnOnce(error: string): void {
+    if (error === this.#lastError) return;
+    this.#lastError = error;
+    this.#logger.warn(
+      { config: this.#path, error },
+      "Failed to load new certificate; keeping the old one and retrying",
+    );
   }
 }

@@ -7,13 +7,13 @@ import {
   issueNodeCertificate,
 } from "@octopii/certificates";
 import { CliError } from "../errors.js";
-import { readIfThere, writeWhole } from "./files.js";
+import { readIfExists, writeFileAtomic } from "./files.js";
 import type { KeyPairPaths, Layout } from "./layout.js";
 
 /**
- * Sees to it that a development cluster has its authority and a valid certificate for each node and for the client. What is there and
- * good is kept; certificates near their end are issued anew.
- * @param isNew - whether the cluster is being founded; only then is an authority made.
+ * Ensures that a development cluster has an authority and a valid certificate for each node and the
+ * client. Keeps valid certificates, and reissues those that are invalid or about to expire.
+ * @param isNew - Whether the cluster is being created. An authority is created only then.
  */
 export async function prepareCertificates(
   layout: Layout,
@@ -45,7 +45,7 @@ async function prepareAuthority(
   }
   const found = readPair(layout.authority);
   if (found !== null && isUsable(found, ["valid", "expiring"])) return found;
-  const message = `The authority in ${layout.directory}/authority is missing, damaged or expired; restore it, or remove ${layout.directory} to begin anew.`;
+  const message = `The certificate authority in ${layout.directory}/authority is missing, corrupt or expired. Restore it, or remove ${layout.directory} to start over.`;
   throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
 }
 
@@ -59,7 +59,10 @@ async function renew(
   writePair(paths, await issue());
 }
 
-/** Whether a pair belongs together, stands in one of `states` of its life, and was signed by `issuer`, if one is given. */
+/**
+ * Whether the key matches the certificate, its validity is one of `states`, and `issuer` (if given)
+ * signed it.
+ */
 function isUsable(
   { certificate, privateKey }: IssuedCertificate,
   states: readonly string[],
@@ -80,16 +83,16 @@ function isUsable(
 }
 
 function readPair(paths: KeyPairPaths): IssuedCertificate | null {
-  const certificate = readIfThere(paths.certificate);
-  const privateKey = readIfThere(paths.privateKey);
+  const certificate = readIfExists(paths.certificate);
+  const privateKey = readIfExists(paths.privateKey);
   return certificate === null || privateKey === null ? null : { certificate, privateKey };
 }
 
-/** The key first: a certificate without its key would be taken for a whole pair. */
+/** Writes the key first, so that a crash never leaves a certificate without a key. */
 export function writePair(
   paths: Pick<KeyPairPaths, "certificate" | "privateKey">,
   { certificate, privateKey }: IssuedCertificate,
 ): void {
-  writeWhole(paths.privateKey, privateKey, 0o600);
-  writeWhole(paths.certificate, certificate, 0o644);
+  writeFileAtomic(paths.privateKey, privateKey, 0o600);
+  writeFileAtomic(paths.certificate, certificate, 0o644);
 }

@@ -6,81 +6,104 @@ import { nodeFileSystem } from "@octopii/system";
 import { type ClientConfig, connect, readClientConfig } from "../config/client-config.js";
 import { CliError, oneLine } from "../errors.js";
 import { makePrivateDirectory } from "./files.js";
-import { layoutOf } from "./layout.js";
+import { createLayout } from "./layout.js";
 import { NodeProcess } from "./node-process.js";
 import { type NodeReport, NodeWatch } from "./node-watch.js";
 import { prepareCluster } from "./prepare.js";
 
 /** Options of {@link openDevCluster}. */
 export interface DevClusterOptions {
-  /** Where certificates, configurations, logs and data lie. Made if missing; the same cluster comes up again from it. */
+  /**
+   * Holds certificates, configurations, logs and data. Created if missing. Reusing it restarts the
+   * same cluster.
+   */
   readonly directory: string;
-  /** How many nodes: 1 to 9. Default: as many as the directory has, or 3. */
+  /** The number of nodes, from 1 to 9. Default: the existing cluster's size, or 3. */
   readonly nodes?: number;
-  /** The UDP port of the first node, the others follow; `auto` finds free ones. Default: the directory's, or free ones. */
+  /**
+   * The first of the nodes' consecutive UDP ports, or `auto` to find free ones. Default: the
+   * existing cluster's ports, or free ones.
+   */
   readonly basePort?: number | "auto";
-  /** The cluster's name. Default `dev`. */
+  /** The cluster name. Default: `dev`. */
   readonly cluster?: string;
-  /** The JavaScript file that understands `node --config`. Default: this package's own program. */
+  /**
+   * The script that is run as `SCRIPT node --config FILE` for each node. Default: this package's
+   * executable.
+   */
   readonly program?: string;
-  /** Told when anything about a node has changed; must not throw. */
+  /** Called when the state or status of a node may have changed. Must not throw. */
   readonly onChange?: () => void;
-  /** Told in one sentence, before the nodes start, what had to be updated in configurations that were there; must not throw. */
-  readonly onUpdate?: (sentence: string) => void;
-  /** Ends the start; the nodes that were started are stopped. */
+  /**
+   * Called before the nodes start if existing configuration files were updated, with a one-line
+   * summary. Must not throw.
+   */
+  readonly onUpdate?: (message: string) => void;
+  /** Aborts the startup and stops any nodes that have started. */
   readonly signal?: AbortSignal;
 }
 
-/** A cluster on this machine, each node a process of its own, over QUIC with mutual TLS. */
+/** A cluster on this machine. Each node runs in its own process and uses QUIC with mutual TLS. */
 export interface DevCluster {
   readonly name: string;
-  /** Absolute. */
+  /** The absolute path of the cluster's directory. */
   readonly directory: string;
   readonly members: readonly Member[];
-  /** A client of the whole cluster; it is closed with the cluster. */
+  /** A client for the whole cluster. `close()` closes it. */
   readonly client: Client;
-  /** What a client of its own would need. */
+  /** The configuration for creating additional clients with `connect`. */
   readonly clientConfig: ClientConfig;
-  /** How the nodes are now, by id. */
+  /** Returns the last known state of each node, ordered by ID. */
   report(): readonly NodeReport[];
-  /** Asks all nodes how they are now, rather than with the next of the regular questions. */
+  /** Queries the status of all nodes now, without waiting for the next poll. */
   refresh(): Promise<void>;
-  /** The id of the node that leads, as far as is known. */
+  /** Returns the ID of the leader according to the last poll, or null if there is none. */
   leader(): number | null;
-  /** @throws {CliError} `NO_LEADER` when none was elected in time. */
+  /**
+   * Resolves with the leader's ID.
+   * @throws `OCTOPII_CLI_NO_LEADER` if no leader is elected in time.
+   */
   waitForLeader(options: {
     readonly timeoutMs: number;
     readonly signal?: AbortSignal;
   }): Promise<number>;
-  /** Ends a node's process by SIGKILL; resolves when it is gone. */
+  /** Sends SIGKILL to a node. Resolves when its process has exited. */
   kill(id: number): Promise<void>;
-  /** Has a node close cleanly. */
+  /** Shuts a node down cleanly. Resolves when its process has exited. */
   stop(id: number): Promise<void>;
-  /** Starts a node that is not running. @throws {CliError} `NODE_REFUSED`, `NODE_FAILED`. */
+  /**
+   * Starts a node that is not running.
+   * @throws `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED` if it exits during startup.
+   */
   start(id: number): Promise<void>;
-  /** Kills what still runs, at once, for when nobody wants to wait. */
-  abandon(): void;
-  /** Stops all nodes cleanly and waits for the ends of their processes. Repeating the call gives the same promise. */
+  /** Sends SIGKILL to all running nodes, without waiting for them to exit. */
+  killAll(): void;
+  /**
+   * Stops all nodes cleanly and waits for their processes to exit. Later calls return the same
+   * promise.
+   */
   close(): Promise<void>;
 }
 
 const pollMs = 50;
 
 /**
- * Brings up a cluster on this machine and waits until all its nodes take part; a leader comes a little later.
- * @throws {CliError} `DIRECTORY_UNUSABLE`, `ADDRESS_IN_USE`, `NODE_REFUSED`, `NODE_FAILED`. Nothing keeps running then.
+ * Starts a cluster on this machine. Resolves when all nodes have started, which is usually before a
+ * leader is elected. If it fails, no node is left running.
+ * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE`, `OCTOPII_CLI_ADDRESS_IN_USE`,
+ *   `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED`.
  */
 export async function openDevCluster(options: DevClusterOptions): Promise<DevCluster> {
   const {
     nodes,
     basePort,
     cluster = "dev",
-    program = ownProgram(),
+    program = getOwnExecutable(),
     onChange = () => undefined,
     signal,
   } = options;
-  const layout = layoutOf(resolve(options.directory));
-  const lock = await takeDirectory(layout.directory);
+  const layout = createLayout(resolve(options.directory));
+  const lock = await lockDirectory(layout.directory);
   try {
     const request = {
       cluster,
@@ -107,12 +130,12 @@ export async function openDevCluster(options: DevClusterOptions): Promise<DevClu
   }
 }
 
-function ownProgram(): string {
+function getOwnExecutable(): string {
   return fileURLToPath(new URL("./main.js", import.meta.url));
 }
 
-/** One supervisor per directory. */
-async function takeDirectory(directory: string): Promise<FileLock> {
+/** Locks the directory, so that only one supervisor uses it. */
+async function lockDirectory(directory: string): Promise<FileLock> {
   try {
     makePrivateDirectory(directory);
     const lock = await nodeFileSystem.lock(directory);
@@ -121,8 +144,8 @@ async function takeDirectory(directory: string): Promise<FileLock> {
   } catch (error) {
     const isLocked = (error as NodeJS.ErrnoException).code === "ELOCKED";
     const message = isLocked
-      ? `A cluster is running from ${directory} already; stop it first, or choose another --directory.`
-      : `The directory ${directory} cannot be used: ${oneLine((error as Error).message)}; choose another --directory.`;
+      ? `A cluster is already running from ${directory}. Stop it first, or choose another --directory.`
+      : `Cannot use the directory ${directory}: ${oneLine((error as Error).message)}. Choose another --directory.`;
     throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message, { cause: error });
   }
 }
@@ -154,7 +177,7 @@ class ProcessCluster implements DevCluster {
     this.#lock = lock;
   }
 
-  /** Starts all nodes at the same time. The first one that refuses ends it all. */
+  /** Starts all nodes concurrently. If one fails to start, stops them all. */
   async open(signal: AbortSignal | undefined): Promise<void> {
     const onAbort = (): void => {
       this.close().catch(() => undefined);
@@ -217,7 +240,7 @@ class ProcessCluster implements DevCluster {
     return this.#watch(id).process.start();
   }
 
-  abandon(): void {
+  killAll(): void {
     for (const { process } of this.#watches) process.kill().catch(() => undefined);
   }
 
@@ -234,7 +257,7 @@ class ProcessCluster implements DevCluster {
 
   #watch(id: number): NodeWatch {
     const watch = this.#watches.find(({ process }) => process.id === id);
-    if (watch === undefined) throw new RangeError(`There is no node ${id}.`);
+    if (watch === undefined) throw new RangeError(`Node ${id} is not a member of this cluster.`);
     return watch;
   }
 }

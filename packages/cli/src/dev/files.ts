@@ -1,8 +1,11 @@
 import { mkdirSync, readFileSync, renameSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 
-/** Writes a file as a whole: whoever reads it sees the old text or the new, whatever happens in between. Makes its directory. */
-export function writeWhole(path: string, text: string, mode: number): void {
+/**
+ * Replaces a file atomically, so that a reader sees either the old or the new text. Creates its
+ * directory.
+ */
+export function writeFileAtomic(path: string, text: string, mode: number): void {
   makePrivateDirectory(dirname(path));
   const temporary = `${path}.new`;
   writeFileSync(temporary, text, { mode });
@@ -10,18 +13,18 @@ export function writeWhole(path: string, text: string, mode: number): void {
 }
 
 /**
- * Makes a directory that only we may enter, with its missing parents. Node's own recursive call never returns where a file system says that
- * something is missing although the parent is there, as `/proc` does.
+ * Creates a directory and any missing parents with mode 0700. Node's recursive `mkdir` loops
+ * forever on file systems such as `/proc`, which report ENOENT although the parent exists.
  */
 export function makePrivateDirectory(path: string): void {
   if (makeOne(path)) return;
   const parent = dirname(path);
   if (parent !== path) makePrivateDirectory(parent);
   if (!makeOne(path))
-    throw Object.assign(new Error(`ENOENT: ${path} cannot be made`), { code: "ENOENT", path });
+    throw Object.assign(new Error(`ENOENT: cannot create ${path}`), { code: "ENOENT", path });
 }
 
-/** @returns false if the parent is missing. */
+/** @returns False if the parent directory is missing. */
 function makeOne(path: string): boolean {
   try {
     mkdirSync(path, { mode: 0o700 });
@@ -34,8 +37,8 @@ function makeOne(path: string): boolean {
   }
 }
 
-/** The text of a file, or null if there is none. */
-export function readIfThere(path: string): string | null {
+/** Returns the text of a file, or null if the file does not exist. */
+export function readIfExists(path: string): string | null {
   try {
     return readFileSync(path, "utf8");
   } catch (error) {

@@ -1,17 +1,17 @@
 import { join } from "node:path";
 
-/** A certificate and its key, as files. */
+/** The paths of a certificate and its private key. */
 export interface KeyPairPaths {
   readonly certificate: string;
   readonly privateKey: string;
 }
 
-/** Where everything of one node lies. */
+/** The files of one node. */
 export interface NodePaths extends KeyPairPaths {
   readonly config: string;
-  /** What the node must not forget. */
+  /** The node's data directory. */
   readonly data: string;
-  /** What its process said, of this life and earlier ones. */
+  /** The stdout and stderr of the node's process, appended across restarts. */
   readonly log: string;
 }
 
@@ -24,9 +24,10 @@ export interface Layout {
   node(id: number): NodePaths;
 }
 
-/** @param directory - absolute. */
-export function layoutOf(directory: string): Layout {
-  // Named as `octopii certs` names them, which so can issue more certificates by the authority of a development cluster.
+/** @param directory - An absolute path. */
+export function createLayout(directory: string): Layout {
+  // The names match those of `octopii certs`, so that it can issue more certificates from this
+  // cluster's authority.
   const keyPair = (name: string): KeyPairPaths => ({
     certificate: join(directory, name, `${name}.pem`),
     privateKey: join(directory, name, `${name}.key`),

@@ -1,7 +1,10 @@
 import { CliError } from "../errors.js";
-import { readIfThere, writeWhole } from "./files.js";
+import { readIfExists, writeFileAtomic } from "./files.js";
 
-/** What a development cluster's directory remembers, so that the next start finds the same cluster at the same addresses. */
+/**
+ * The contents of `cluster.json`, which let the next run restart the same cluster at the same
+ * addresses.
+ */
 export interface Manifest {
   readonly format: 1;
   readonly cluster: string;
@@ -10,26 +13,29 @@ export interface Manifest {
 
 const formatVersion = 1;
 
-/** @returns null if there is none yet. @throws {CliError} `DIRECTORY_UNUSABLE` if it makes no sense. */
+/**
+ * @returns Null if the manifest does not exist.
+ * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE` if it is corrupt or has an unsupported format.
+ */
 export function readManifest(path: string): Manifest | null {
-  const text = readIfThere(path);
+  const text = readIfExists(path);
   if (text === null) return null;
   const manifest = parse(text);
   if (manifest === null) {
     throw new CliError(
       "OCTOPII_CLI_DIRECTORY_UNUSABLE",
-      `${path} is damaged; remove its directory to begin anew, or choose another one.`,
+      `${path} is corrupt. Remove its directory to start over, or choose another directory.`,
     );
   }
   if (manifest.format !== formatVersion) {
-    const message = `${path} has format ${String(manifest.format)}; this release reads format ${formatVersion}: use the release that wrote it, or another directory.`;
+    const message = `${path} has format ${String(manifest.format)}, but this release supports format ${formatVersion}. Use the release that wrote it, or choose another directory.`;
     throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
   }
   return manifest;
 }
 
 export function writeManifest(path: string, manifest: Manifest): void {
-  writeWhole(path, `${JSON.stringify(manifest, null, 2)}\n`, 0o644);
+  writeFileAtomic(path, `${JSON.stringify(manifest, null, 2)}\n`, 0o644);
 }
 
 function parse(text: string): Manifest | null {

@@ -14,10 +14,19 @@ export interface NodeMessage {
 export const supervisedVariable = "OCTOPII_SUPERVISED";
 
 /**
- * What a node's process does. `starting`: it runs and reads its log back. `up`: it takes part.
- * `stopping`: it was asked to close. The others have no process: `down` was not started yet,
- * `stopped` closed on request, `killed` was killed by us, `crashed` ended by itself, `refused` did
- * not start.
+ * The state of a node's process.
+ *
+ * With a running process:
+ * - `starting`: the node is replaying its log.
+ * - `up`: the node has started.
+ * - `stopping`: the node was sent SIGTERM.
+ *
+ * Without a process:
+ * - `down`: the node has not been started yet.
+ * - `stopped`: it shut down on request.
+ * - `killed`: the supervisor sent it SIGKILL.
+ * - `crashed`: it exited unexpectedly.
+ * - `rejected`: it rejected its configuration or data directory (exit code 2).
  */
 export type ProcessState =
   | "down"
@@ -27,38 +36,33 @@ export type ProcessState =
   | "stopped"
   | "killed"
   | "crashed"
-  | "refused";
+  | "rejected";
 
-/**
- * A log file that has grown beyond this begins anew at the next start; the old one is kept beside
- * it.
- */
+/** A larger log file is rotated at the next start. One old file is kept. */
 const maxLogBytes = 1024 * 1024;
-/** A node closes within a moment; one that does not is stuck. */
+/** A node normally closes quickly. After this long it is considered stuck and is killed. */
 const closeTimeoutMs = 10_000;
 const maxLastLineBytes = 4 * 1024;
 
-/**
- * One node of a development cluster in a process of its own, which can be killed and started again.
- */
+/** The process of one node in a development cluster. It can be killed and restarted. */
 export class NodeProcess {
   readonly id: number;
   readonly address: string;
   readonly paths: NodePaths;
-  /** The last line that the process wrote to its log before it ended; null while it runs. */
-  lastWords: string | null = null;
-  /** What ended the process: `exit code 1`, or a signal; null while it runs. */
-  endedBy: string | null = null;
+  /** The last line that the process logged before it exited. Null while it runs. */
+  lastLogLine: string | null = null;
+  /** Why the process exited, such as `exit code 1` or `SIGKILL`. Null while it runs. */
+  exitCause: string | null = null;
   /** Called when `state` has changed. */
   onChange: (() => void) | null = null;
   readonly #program: string;
   #state: ProcessState = "down";
   #child: ChildProcess | null = null;
   #ended: Promise<void> = Promise.resolve();
-  /** What our signals make of the end of the process. */
+  /** The state to enter on exit, if the supervisor requested the exit. */
   #intent: "stopped" | "killed" | null = null;
 
-  /** @param program - the JavaScript file that understands `node --config`. */
+  /** @param program - The script that is run as `SCRIPT node --config FILE`. */
   constructor(id: number, address: string, paths: NodePaths, program: string) {
     this.id = id;
     this.address = address;
@@ -74,15 +78,14 @@ export class NodeProcess {
     return this.#child?.pid ?? null;
   }
 
-  /** Whether there is a process. */
   get isRunning(): boolean {
     return this.#child !== null;
   }
 
   /**
-   * Starts the process; resolves when the node takes part.
-   * @throws {CliError} `NODE_REFUSED` or `NODE_FAILED`, with the node's own words, if it ends
-   *   before that.
+   * Starts the process. Resolves when the node has started.
+   * @throws `OCTOPII_CLI_NODE_REJECTED` or `OCTOPII_CLI_NODE_FAILED`, with the node's last log
+   *   line, if it exits first.
    */
   async start(): Promise<void> {
     if (this.#child !== null) return;
@@ -98,8 +101,8 @@ export class NodeProcess {
     closeSync(log);
     this.#child = child;
     this.#intent = null;
-    this.lastWords = null;
-    this.endedBy = null;
+    this.lastLogLine = null;
+    this.exitCause = null;
     this.#setState("starting");
     const started = new Promise<void>((resolve) => {
       child.on("message", (message: NodeMessage) => {
@@ -115,11 +118,11 @@ export class NodeProcess {
       );
     }).then((by) => this.#onEnd(by, logStart));
     await Promise.race([started, this.#ended]);
-    // Asked to end meanwhile, it owes nobody an explanation.
-    if (this.#state === "refused" || this.#state === "crashed") throw this.#refusal();
+    // A requested exit during startup is not an error.
+    if (this.#state === "rejected" || this.#state === "crashed") throw this.#createStartError();
   }
 
-  /** Ends the process without a warning. Resolves when it is gone. */
+  /** Sends SIGKILL. Resolves when the process has exited. */
   async kill(): Promise<void> {
     if (this.#child === null) return;
     this.#intent = "killed";
@@ -127,10 +130,7 @@ export class NodeProcess {
     await this.#ended;
   }
 
-  /**
-   * Has the node close cleanly; one that does not in time is killed. Resolves when the process is
-   * gone.
-   */
+  /** Sends SIGTERM, followed by SIGKILL after a timeout. Resolves when the process has exited. */
   async stop(): Promise<void> {
     const child = this.#child;
     if (child === null) return;
@@ -159,24 +159,25 @@ export class NodeProcess {
 
   #onEnd(by: string, logStart: number): void {
     this.#child = null;
-    this.endedBy = by;
-    this.lastWords = lastLine(this.paths.log, logStart);
-    // One that did not close in time was killed, whatever it was asked for.
+    this.exitCause = by;
+    this.lastLogLine = lastLine(this.paths.log, logStart);
+    // A node that did not close in time counts as killed, not as stopped.
     const intended = this.#intent === "stopped" && by === "SIGKILL" ? "killed" : this.#intent;
-    this.#setState(intended ?? (by === "exit code 2" ? "refused" : "crashed"));
+    this.#setState(intended ?? (by === "exit code 2" ? "rejected" : "crashed"));
   }
 
-  #refusal(): CliError {
+  #createStartError(): CliError {
     const words =
-      this.lastWords?.replace(/^octopii: /, "") ??
-      `its process was ended by ${this.endedBy}, see ${this.paths.log}.`;
+      this.lastLogLine?.replace(/^octopii: /, "") ??
+      `its process exited (${this.exitCause}). See ${this.paths.log}.`;
     const details = { node: this.id, log: this.paths.log };
-    const kind = this.#state === "refused" ? "OCTOPII_CLI_NODE_REFUSED" : "OCTOPII_CLI_NODE_FAILED";
-    return new CliError(kind, `Node ${this.id} did not start: ${words}`, { details });
+    const kind =
+      this.#state === "rejected" ? "OCTOPII_CLI_NODE_REJECTED" : "OCTOPII_CLI_NODE_FAILED";
+    return new CliError(kind, `Node ${this.id} failed to start: ${words}`, { details });
   }
 }
 
-/** The last line that was written to a log since it had `start` bytes; null if there is none. */
+/** Returns the last line of a log after the byte offset `start`, or null if there is none. */
 function lastLine(path: string, start: number): string | null {
   const file = openSync(path, "r");
   try {

@@ -2,35 +2,40 @@ import type { Client, NodeStatus } from "@octopii/core";
 import { type ClientConfig, connect } from "../config/client-config.js";
 import type { NodeProcess, ProcessState } from "./node-process.js";
 
-/** How a node is, as seen from outside. */
+/** The state of a node as its supervisor sees it. */
 export interface NodeReport {
   readonly id: number;
   readonly address: string;
   readonly state: ProcessState;
-  /** Null when it has no process. */
+  /** Null if the node is not running. */
   readonly pid: number | null;
-  /** What it said of itself last; null when it does not answer, or has no process. */
+  /** The result of the last poll. Null if the node did not respond or is not running. */
   readonly status: NodeStatus | null;
-  /** The last line of its log, once its process has ended. */
-  readonly lastWords: string | null;
-  /** What ended its process: an exit code or a signal, in words. */
-  readonly endedBy: string | null;
-  /** Where its log lies. */
+  /** The last line of its log, once its process has exited. */
+  readonly lastLogLine: string | null;
+  /** Why its process exited, such as `exit code 1` or `SIGKILL`. */
+  readonly exitCause: string | null;
+  /** The path of its log file. */
   readonly log: string;
 }
 
-/** A few times per second: as often as a person can follow. */
+/** The polling interval. Frequent enough for a live display. */
 const intervalMs = 200;
-/** A node of this machine answers within milliseconds; one that does not for so long is shown as silent. */
-const answerTimeoutMs = 1_000;
+/**
+ * A local node normally responds within milliseconds. After this long it is shown as unresponsive.
+ */
+const responseTimeoutMs = 1_000;
 
-/** Asks a node for its status, again and again, for as long as it has a process. */
+/** Polls the status of a node while its process is running. */
 export class NodeWatch {
   readonly process: NodeProcess;
   readonly #clientConfig: ClientConfig;
   readonly #onChange: () => void;
   #status: NodeStatus | null = null;
-  /** Connected to this life of the process. A new one gets a new client: its connection would wait for the old one in vain. */
+  /**
+   * Replaced on each restart, because the old client would wait on its connection to the dead
+   * process.
+   */
   #client: Client | null = null;
   #timer: NodeJS.Timeout | null = null;
 
@@ -42,23 +47,32 @@ export class NodeWatch {
   }
 
   report(): NodeReport {
-    const { id, address, state, pid, lastWords, endedBy, paths } = this.process;
-    return { id, address, state, pid, status: this.#status, lastWords, endedBy, log: paths.log };
+    const { id, address, state, pid, lastLogLine, exitCause, paths } = this.process;
+    return {
+      id,
+      address,
+      state,
+      pid,
+      status: this.#status,
+      lastLogLine,
+      exitCause,
+      log: paths.log,
+    };
   }
 
-  /** Asks the node now; resolves when it has answered, or had its time to. */
+  /** Polls the node now. Resolves when it responds or the request times out. */
   async refresh(): Promise<void> {
     const client = this.#client;
     if (client === null) return;
     const status = await client
-      .status(this.process.address, { timeoutMs: answerTimeoutMs })
+      .status(this.process.address, { timeoutMs: responseTimeoutMs })
       .catch(() => null);
     if (this.#client !== client) return;
     this.#status = status;
     this.#onChange();
   }
 
-  /** Stops the process and the questions. */
+  /** Stops the process and the polling. */
   async close(): Promise<void> {
     await this.process.stop();
     await this.#disconnect();
@@ -74,11 +88,11 @@ export class NodeWatch {
   #connect(): void {
     const client = connect({ ...this.#clientConfig, addresses: [this.process.address] });
     this.#client = client;
-    const askAgain = async (): Promise<void> => {
+    const poll = async (): Promise<void> => {
       await this.refresh();
-      if (this.#client === client) this.#timer = setTimeout(() => void askAgain(), intervalMs);
+      if (this.#client === client) this.#timer = setTimeout(() => void poll(), intervalMs);
     };
-    void askAgain();
+    void poll();
   }
 
   async #disconnect(): Promise<void> {

@@ -1,13 +1,13 @@
 import { createSocket } from "node:dgram";
 
 /**
- * Where free ports are looked for: below the ranges from which systems give ports to clients (from 32768 on Linux, 49152 elsewhere), so
- * that a port stays free while its node is down for a moment.
+ * The range to search for free ports. It lies below the ephemeral ranges (from 32768 on Linux,
+ * 49152 elsewhere), so a port stays free while its node is briefly down.
  */
 const range = { first: 20_000, last: 32_000 };
 const attempts = 200;
 
-/** Whether nobody has a UDP port on loopback. */
+/** Whether a UDP port on the loopback interface is unused. */
 export function isFree(port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const socket = createSocket("udp4");
@@ -22,7 +22,7 @@ export function isFree(port: number): Promise<boolean> {
   });
 }
 
-/** Free UDP ports on loopback, one after the other. @throws if so many in a row cannot be found. */
+/** Finds `count` consecutive free UDP ports on the loopback interface, or throws. */
 export async function findFreePorts(count: number): Promise<number[]> {
   for (let attempt = 0; attempt < attempts; attempt++) {
     const base =
@@ -32,11 +32,11 @@ export async function findFreePorts(count: number): Promise<number[]> {
     if (!free.includes(false)) return ports;
   }
   throw new Error(
-    `No ${count} free UDP ports in a row were found between ${range.first} and ${range.last} on 127.0.0.1.`,
+    `Could not find ${count} consecutive free UDP ports between ${range.first} and ${range.last} on 127.0.0.1.`,
   );
 }
 
-/** `count` ports from `base` on. */
+/** Returns `count` consecutive ports, starting at `base`. */
 export function portsFrom(base: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => base + i);
 }

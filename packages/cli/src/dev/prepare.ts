@@ -2,33 +2,38 @@ import { dirname, relative } from "node:path";
 import type { Member } from "@octopii/core";
 import { CliError } from "../errors.js";
 import { prepareCertificates } from "./certificates.js";
-import { describeUpdates, KeptConfig } from "./kept-config.js";
+import { describeUpdates, EditableConfig } from "./editable-config.js";
 import type { KeyPairPaths, Layout } from "./layout.js";
 import { type Manifest, readManifest, writeManifest } from "./manifest.js";
 import { findFreePorts, isFree, portsFrom } from "./ports.js";
 
-/** What is asked of a development cluster; what is left out stays as it was, or is chosen. */
+/**
+ * The requested shape of a development cluster. Omitted fields keep their stored value or get a
+ * default.
+ */
 export interface ClusterRequest {
   readonly cluster: string;
   readonly nodes?: number;
-  /** The port of the first node, the others follow; `auto` finds free ones, even if others are remembered. */
+  /**
+   * The first of the nodes' consecutive ports. `auto` finds free ports, even if others are stored.
+   */
   readonly basePort?: number | "auto";
 }
 
-const nodesDefault = 3;
-/** Nothing is lost on the way to this machine itself: a member that does not answer within this is down, or will be slow anyway. */
+const defaultNodeCount = 3;
+/** Loopback loses no packets, so a member that takes longer to connect is down or overloaded. */
 const connectTimeoutMs = 500;
 
 /** A development cluster that is ready to start. */
 export interface PreparedCluster {
   readonly members: readonly Member[];
-  /** One sentence on what was updated in configurations that were there; null if nothing was. */
+  /** A summary of the updates to existing configuration files, or null if there were none. */
   readonly updates: string | null;
 }
 
 /**
- * Brings a development cluster's directory into the state from which its nodes can start: certificates, addresses and configurations.
- * What cannot be is refused before anything is written.
+ * Writes the certificates, configurations and manifest that the nodes need to start. Validates the
+ * request before writing anything.
  */
 export async function prepareCluster(
   layout: Layout,
@@ -37,10 +42,10 @@ export async function prepareCluster(
   const found = readManifest(layout.manifest);
   checkSameCluster(layout, found, request);
   const { cluster } = request;
-  const count = found?.nodes.length ?? request.nodes ?? nodesDefault;
+  const count = found?.nodes.length ?? request.nodes ?? defaultNodeCount;
   const ids = Array.from({ length: count }, (_, i) => i + 1);
-  const nodeConfigs = ids.map((id) => new KeptConfig(layout.node(id).config));
-  const clientConfig = new KeptConfig(layout.client.config);
+  const nodeConfigs = ids.map((id) => new EditableConfig(layout.node(id).config));
+  const clientConfig = new EditableConfig(layout.client.config);
   const ports = await choosePorts(found, count, request.basePort);
   const members = ports.map((port, i): Member => ({ id: i + 1, address: `127.0.0.1:${port}` }));
   await prepareCertificates(layout, cluster, ids, found === null);
@@ -50,7 +55,7 @@ export async function prepareCluster(
   const clientUpdates = clientConfig.update(clientFields(layout, cluster, members), {
     connectTimeoutMs,
   });
-  // Last: where it stands, everything else does too.
+  // Written last, so that an existing manifest implies that all other files exist.
   writeManifest(layout.manifest, {
     format: 1,
     cluster,
@@ -67,11 +72,11 @@ function checkSameCluster(
   if (found === null) return;
   const { cluster, nodes } = found;
   if (cluster !== request.cluster) {
-    const message = `${directory} holds the cluster "${cluster}", not "${request.cluster}"; choose another directory.`;
+    const message = `${directory} contains the cluster "${cluster}", not "${request.cluster}". Choose another directory.`;
     throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
   }
   if (request.nodes !== undefined && request.nodes !== nodes.length) {
-    const message = `${directory} holds a cluster of ${nodes.length} nodes, and members are fixed when it is founded; leave --nodes out, choose another --directory, or remove it to begin anew.`;
+    const message = `${directory} contains a ${nodes.length}-node cluster, and its size cannot be changed. Omit --nodes, choose another --directory, or remove the directory to start over.`;
     throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message);
   }
 }
@@ -89,7 +94,7 @@ async function choosePorts(
       : portsFrom(basePort, count);
   for (const [i, port] of ports.entries()) {
     if (await isFree(port)) continue;
-    const message = `127.0.0.1:${port}, the address of node ${i + 1}, is used by another program; stop it, or let free ports be found with --base-port auto.`;
+    const message = `The address of node ${i + 1}, 127.0.0.1:${port}, is in use. Stop the program that uses it, or pass --base-port auto.`;
     throw new CliError("OCTOPII_CLI_ADDRESS_IN_USE", message, { details: { port } });
   }
   return ports;

@@ -1,27 +1,28 @@
 import { createInterface, type Interface } from "node:readline";
-import { type Paint, widthOf } from "./text.js";
+import { measureWidth, type Paint } from "./text.js";
 
 const hideCursor = "\x1b[?25l";
 const showCursor = "\x1b[?25h";
-/** Terminals that know it show everything in between at once; the others ignore it. */
+/** Synchronized output: a terminal that supports it draws the frame at once. Others ignore it. */
 const beginFrame = "\x1b[?2026h";
 const endFrame = "\x1b[?2026l";
 const clearToEndOfLine = "\x1b[K";
 const clearBelow = "\x1b[J";
 
-/** What a {@link Screen} tells its owner. */
+/** The input callbacks of a {@link Screen}. */
 export interface ScreenHandlers {
-  /** A line that was entered. */
+  /** Called for each entered line. */
   readonly line: (text: string) => void;
-  /** Ctrl-C, or Ctrl-D on an empty line. */
+  /** Called on Ctrl-C, and on Ctrl-D in an empty line. */
   readonly interrupt: () => void;
-  /** Words that may complete `text`. */
+  /** Returns the tab completions for `text`. */
   readonly complete: (text: string) => string[];
 }
 
 /**
- * The lower end of a terminal: a block of lines that is redrawn in place, and below it a prompt with line editing. What is printed goes
- * above, into the terminal's own history. Each change is one write, so nothing flickers.
+ * Manages the bottom of a terminal: a block of lines that is redrawn in place, with a readline
+ * prompt below it. Printed lines go above the block, into the scrollback. Each update is a single
+ * write, to avoid flicker.
  */
 export class Screen {
   readonly #output: NodeJS.WriteStream;
@@ -29,7 +30,7 @@ export class Screen {
   readonly #prompt: string;
   readonly #readline: Interface;
   #block: readonly string[] = [];
-  /** The block as it stands on the terminal; null while it does not. */
+  /** The block as currently displayed, or null before the first draw. */
   #drawn: readonly string[] | null = null;
   #closed = false;
 
@@ -69,19 +70,22 @@ export class Screen {
     return Math.max(20, this.#output.columns || 80);
   }
 
-  /** Replaces the block. Lines are cut where the terminal is too low for them; they must not be wider than it. */
+  /**
+   * Replaces the block. If the terminal is too short, the top lines are dropped. Lines must fit the
+   * terminal's width.
+   */
   show(block: readonly string[]): void {
     if (this.#drawn !== null && sameLines(block, this.#block)) return;
     this.#block = block;
     this.#draw([]);
   }
 
-  /** Prints lines above the block, for good. */
+  /** Prints lines above the block, into the scrollback. */
   print(lines: readonly string[]): void {
     this.#draw(lines);
   }
 
-  /** Leaves the block where it is, gives the prompt's line back, and the terminal to whoever comes next. */
+  /** Erases the prompt and restores the terminal. The block stays visible. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -90,41 +94,50 @@ export class Screen {
     this.#readline.close();
   }
 
-  /** After Enter the prompt's line has become history, and the cursor stands below it: the old block goes, and comes back below. */
+  /**
+   * After Enter, the cursor is below the entered line. Moves that line into the scrollback and
+   * redraws the block below it.
+   */
   #entered(text: string): void {
-    const rows = Math.floor(widthOf(this.#prompt + text) / this.columns) + 1;
+    const rows = Math.floor(measureWidth(this.#prompt + text) / this.columns) + 1;
     const echo = this.#paint("quiet", this.#prompt) + text;
     this.#draw(text.trim() === "" ? [] : [echo], rows);
   }
 
-  /** @param rowsBelow - how far below the block's end the cursor stands. Default: where the prompt has it. */
+  /**
+   * @param rowsBelow - The cursor's distance from the end of the block. Default: its row within the
+   *   prompt.
+   */
   #draw(history: readonly string[], rowsBelow: number = this.#readline.getCursorPos().rows): void {
     if (this.#closed) return;
     const up = this.#drawnRows() + rowsBelow;
-    const lines = [...history, ...this.#fitting()]
+    const lines = [...history, ...this.#getVisibleLines()]
       .map((line) => `${line}${clearToEndOfLine}\n`)
       .join("");
-    this.#drawn = this.#fitting();
+    this.#drawn = this.#getVisibleLines();
     this.#output.cork();
     this.#output.write(
       `${beginFrame}${hideCursor}\r${up > 0 ? `\x1b[${up}A` : ""}${lines}${clearBelow}`,
     );
-    // Readline begins by going up to the row where it believes the prompt to be; we are there.
+    // Readline first moves up by `prevRows` to reach the prompt, but the cursor is already there.
     (this.#readline as { prevRows?: number }).prevRows = 0;
     this.#readline.prompt(true);
     this.#output.write(`${showCursor}${endFrame}`);
     this.#output.uncork();
   }
 
-  #fitting(): readonly string[] {
+  #getVisibleLines(): readonly string[] {
     const room = Math.max(1, (this.#output.rows || 24) - 2);
     return this.#block.length <= room ? this.#block : this.#block.slice(-room);
   }
 
-  /** How many rows the block takes now. A terminal that was made narrower has wrapped its lines. */
+  /**
+   * Counts the rows that the block occupies, including lines that wrapped when the terminal was
+   * narrowed.
+   */
   #drawnRows(): number {
     return (this.#drawn ?? []).reduce(
-      (rows, line) => rows + Math.max(1, Math.ceil(widthOf(line) / this.columns)),
+      (rows, line) => rows + Math.max(1, Math.ceil(measureWidth(line) / this.columns)),
       0,
     );
   }

@@ -1,36 +1,36 @@
 import { keyValueClient } from "@octopii/core";
-import { change, read } from "../ask.js";
 import { describeError, isCliError } from "../errors.js";
+import { runChange, runRead } from "../requests.js";
 import { type KeyValueChange, SessionWriter } from "../session-writer.js";
-import { suggestion } from "../suggest.js";
+import { suggest } from "../suggest.js";
 import type { DevCluster } from "./cluster.js";
 import {
   formatBytes,
   formatDuration,
+  measureWidth,
   type Paint,
   showBytes,
   type Tone,
-  widthOf,
   wrap,
 } from "./text.js";
 
-/** Where the shell's answers go. */
+/** The destination of the shell's output. */
 export interface ShellOutput {
   readonly paint: Paint;
-  /** How wide a line may be. Values are cut to it, sentences wrapped. */
+  /** The maximum line width. Values are truncated to it and messages are wrapped. */
   readonly columns: () => number;
   readonly print: (lines: readonly string[]) => void;
-  /** Prints the table of the nodes. */
+  /** Prints the status table. */
   readonly status: () => void;
 }
 
 interface ShellCommand {
   readonly usage: string;
-  readonly what: string;
+  readonly description: string;
   readonly run: (rest: string) => Promise<void> | void;
 }
 
-/** The commands of `octopii dev`, one line each. */
+/** Executes the commands entered at the `octopii dev` prompt. */
 export class Shell {
   readonly #cluster: DevCluster;
   readonly #output: ShellOutput;
@@ -39,7 +39,7 @@ export class Shell {
   readonly #writer: SessionWriter;
   readonly #commands: ReadonlyMap<string, ShellCommand>;
 
-  /** @param signal - ends what waits for the cluster's answer. */
+  /** @param signal - Aborts commands that are waiting for the cluster. */
   constructor(
     cluster: DevCluster,
     output: ShellOutput,
@@ -56,7 +56,7 @@ export class Shell {
         "put",
         {
           usage: "put KEY VALUE",
-          what: "store a value; it is safe on a majority of the nodes then",
+          description: "store a value durably on a majority of the nodes",
           run: (rest) => this.#put(rest),
         },
       ],
@@ -64,16 +64,16 @@ export class Shell {
         "get",
         {
           usage: "get KEY",
-          what: "read a value; never an old one",
+          description: "read a value (linearizable)",
           run: (rest) => this.#get(rest),
         },
       ],
-      ["del", { usage: "del KEY", what: "remove a value", run: (rest) => this.#delete(rest) }],
+      ["del", { usage: "del KEY", description: "remove a key", run: (rest) => this.#delete(rest) }],
       [
         "kill",
         {
           usage: "kill N",
-          what: "end the process of node N by SIGKILL",
+          description: "send SIGKILL to node N",
           run: (rest) => this.#kill(rest),
         },
       ],
@@ -81,49 +81,57 @@ export class Shell {
         "restart",
         {
           usage: "restart N",
-          what: "start node N again; close it before if it runs",
+          description: "start node N, stopping it first if it is running",
           run: (rest) => this.#restart(rest),
         },
       ],
-      ["status", { usage: "status", what: "show the nodes", run: () => this.#status() }],
-      ["help", { usage: "help", what: "show this", run: () => this.#help() }],
+      [
+        "status",
+        { usage: "status", description: "show the status of the nodes", run: () => this.#status() },
+      ],
+      ["help", { usage: "help", description: "show this help", run: () => this.#help() }],
       [
         "quit",
         {
           usage: "quit",
-          what: "stop all nodes and leave; so does Ctrl-C",
+          description: "stop all nodes and exit (same as Ctrl-C)",
           run: () => this.#quit(),
         },
       ],
     ]);
   }
 
-  /** Executes a line; resolves when it is done. Whatever goes wrong is printed. */
+  /** Executes a line. Errors are printed, not thrown. */
   async execute(line: string): Promise<void> {
     const [, name = "", rest = ""] = /^\s*(\S*)\s*(.*?)\s*$/su.exec(line) ?? [];
     if (name === "") return;
     const command = this.#commands.get(name === "exit" ? "quit" : name);
     if (command === undefined) {
-      const hint = suggestion(name, [...this.#commands.keys()]) || "; help lists them";
-      return this.#complain(
-        `There is no command "${showBytes(new TextEncoder().encode(name), 20)}"${hint}`,
+      const hint =
+        suggest(name, [...this.#commands.keys()]) || '; type "help" to list the commands';
+      return this.#printWarning(
+        `Unknown command "${showBytes(new TextEncoder().encode(name), 20)}"${hint}`,
       );
     }
     try {
       await command.run(rest);
     } catch (error) {
       if (this.#signal.aborted)
-        this.#complain(`"${name}" was given up before its answer came; it may have happened`);
-      else this.#complain(describeError(error));
+        this.#printWarning(
+          `"${name}" was aborted before the cluster responded; it may have been applied`,
+        );
+      else this.#printWarning(describeError(error));
     }
   }
 
-  /** Whether a line can be executed while another one waits for the cluster: it may be what that one waits for. */
+  /**
+   * Whether a line may run while another command is blocked on the cluster, which it might unblock.
+   */
   static isImmediate(line: string): boolean {
     return /^\s*(kill|restart|status|help|quit|exit)\b/u.test(line);
   }
 
-  /** Words that may stand where `text` ends. */
+  /** Returns the completions for the last word of `text`. */
   complete(text: string): string[] {
     const words = text.trimStart().split(/\s+/);
     const last = words.at(-1) ?? "";
@@ -141,11 +149,11 @@ export class Shell {
 
   async #put(rest: string): Promise<void> {
     const [key, value] = splitKey(rest);
-    if (key === "" || value === null) return this.#complain("Usage: put KEY VALUE");
+    if (key === "" || value === null) return this.#printWarning("Usage: put KEY VALUE");
     const bytes = new TextEncoder().encode(value);
     const started = performance.now();
     const existed = await this.#write(key, "stored", (kv, limits) => kv.put(key, bytes, limits));
-    this.#answer(
+    this.#printResult(
       `${existed ? "replaced" : "stored"} ${formatBytes(bytes.length)} under "${this.#show(key)}"`,
       started,
     );
@@ -153,33 +161,36 @@ export class Shell {
 
   async #get(rest: string): Promise<void> {
     const [key, extra] = splitKey(rest);
-    if (key === "" || extra !== null) return this.#complain("Usage: get KEY");
+    if (key === "" || extra !== null) return this.#printWarning("Usage: get KEY");
     const started = performance.now();
     const signal = this.#signal;
-    const value = await read(
+    const value = await runRead(
       (timeoutMs) => keyValueClient(this.#cluster.client).get(key, { timeoutMs, signal }),
       { signal },
     );
-    if (value === null) this.#answer(`there is no "${this.#show(key)}"`, started, "warning");
-    else this.#answer(showBytes(value, this.#output.columns() - 14), started);
+    if (value === null) this.#printResult(`key "${this.#show(key)}" not found`, started, "warning");
+    else this.#printResult(showBytes(value, this.#output.columns() - 14), started);
   }
 
   async #delete(rest: string): Promise<void> {
     const [key, extra] = splitKey(rest);
-    if (key === "" || extra !== null) return this.#complain("Usage: del KEY");
+    if (key === "" || extra !== null) return this.#printWarning("Usage: del KEY");
     const started = performance.now();
     const existed = await this.#write(key, "removed", (kv, limits) => kv.delete(key, limits));
-    this.#answer(
-      existed ? `removed "${this.#show(key)}"` : `there is no "${this.#show(key)}"`,
+    this.#printResult(
+      existed ? `removed "${this.#show(key)}"` : `key "${this.#show(key)}" not found`,
       started,
     );
   }
 
-  /** Killing leaders in the middle of a write is what this prompt is for: it is sent until there is an answer, and happens once. */
+  /**
+   * Writes in a session, so that a write is retried and applied at most once even if the user kills
+   * the leader meanwhile.
+   */
   #write(key: string, done: string, make: KeyValueChange<boolean>): Promise<boolean> {
     const shown = this.#show(key);
     const signal = this.#signal;
-    return change((timeoutMs) => this.#writer.write({ timeoutMs, signal }, make), {
+    return runChange((timeoutMs) => this.#writer.write({ timeoutMs, signal }, make), {
       what: `"${shown}" was ${done}`,
       check: `get ${/\s/.test(shown) ? `"${shown}"` : shown}`,
       signal,
@@ -189,8 +200,8 @@ export class Shell {
   async #kill(rest: string): Promise<void> {
     const id = this.#nodeId("kill", rest);
     if (id === null) return;
-    if (this.#stateOf(id).pid === null)
-      return this.#complain(`Node ${id} does not run; restart ${id} starts it`);
+    if (this.#getNodeReport(id).pid === null)
+      return this.#printWarning(`Node ${id} is not running. Start it with "restart ${id}"`);
     await this.#cluster.kill(id);
   }
 
@@ -201,16 +212,17 @@ export class Shell {
     try {
       await this.#cluster.start(id);
     } catch (error) {
-      // Whoever watches the nodes tells that this one did not come up, and why; twice would look like two failures.
+      // The status change reporter already prints why the node did not start. A second message
+      // would look like a second failure.
       if (
-        !isCliError(error, "OCTOPII_CLI_NODE_REFUSED") &&
+        !isCliError(error, "OCTOPII_CLI_NODE_REJECTED") &&
         !isCliError(error, "OCTOPII_CLI_NODE_FAILED")
       )
         throw error;
     }
   }
 
-  /** Asks the nodes first: right after a write, what they last said is old. */
+  /** Polls the nodes first, because the last known status is stale right after a write. */
   async #status(): Promise<void> {
     await this.#cluster.refresh();
     this.#output.status();
@@ -219,7 +231,7 @@ export class Shell {
   #help(): void {
     const width = Math.max(...[...this.#commands.values()].map(({ usage }) => usage.length));
     const { paint, columns, print } = this.#output;
-    const lines = [...this.#commands.values()].flatMap(({ usage, what }) => {
+    const lines = [...this.#commands.values()].flatMap(({ usage, description: what }) => {
       const [first = "", ...more] = wrap(`  ${usage.padEnd(width)}  ${what}`, columns(), width + 4);
       return [`  ${paint("strong", first.slice(2, 2 + width))}${first.slice(2 + width)}`, ...more];
     });
@@ -230,15 +242,15 @@ export class Shell {
     const ids = this.#cluster.members.map(({ id }) => id);
     const id = /^\d+$/.test(rest) ? Number(rest) : Number.NaN;
     if (ids.includes(id)) return id;
-    this.#complain(
+    this.#printWarning(
       rest === ""
         ? `Usage: ${command} N`
-        : `There is no node "${this.#show(rest)}"; there are ${ids.join(", ")}`,
+        : `Unknown node "${this.#show(rest)}"; the nodes are ${ids.join(", ")}`,
     );
     return null;
   }
 
-  #stateOf(id: number): { readonly pid: number | null } {
+  #getNodeReport(id: number): { readonly pid: number | null } {
     return this.#cluster.report().find((report) => report.id === id) ?? { pid: null };
   }
 
@@ -246,17 +258,17 @@ export class Shell {
     return showBytes(new TextEncoder().encode(text), 30);
   }
 
-  #answer(text: string, started: number, tone?: Tone): void {
+  #printResult(text: string, started: number, tone?: Tone): void {
     const { paint, columns, print } = this.#output;
     const took = formatDuration(performance.now() - started);
     const lines = wrap(`  ${text}`, columns());
-    const hasRoom = widthOf(lines.at(-1) ?? "") + 2 + took.length <= columns();
+    const hasRoom = measureWidth(lines.at(-1) ?? "") + 2 + took.length <= columns();
     const painted = tone === undefined ? lines : lines.map((line) => paint(tone, line));
     const time = paint("quiet", `  ${took}`);
     print(hasRoom ? [...painted.slice(0, -1), `${painted.at(-1)}${time}`] : [...painted, time]);
   }
 
-  #complain(text: string): void {
+  #printWarning(text: string): void {
     const { paint, columns, print } = this.#output;
     print(
       wrap(`  ${/[.?)]$/.test(text) ? text : `${text}.`}`, columns()).map((line) =>
@@ -271,8 +283,9 @@ function takesNode(command: string | undefined): boolean {
 }
 
 /**
- * The first word, or all between quotation marks, and what follows it as it was typed, without quotation marks around it; null if nothing does.
- * An empty key where there is none, or its quotation mark is not closed.
+ * Splits the arguments into a key (the first word, or a quoted string) and a value (the rest,
+ * without surrounding quotes). The key is empty if it is missing or its quote is not closed. The
+ * value is null if it is missing.
  */
 function splitKey(rest: string): [key: string, value: string | null] {
   const [, quote, quotedKey, word, value] =

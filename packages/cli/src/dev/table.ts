@@ -1,11 +1,14 @@
 import type { NodeReport } from "./node-watch.js";
-import { cut, type Paint, type Tone, widthOf } from "./text.js";
+import { measureWidth, type Paint, type Tone, truncate } from "./text.js";
 
-/** The facts of one node that the table shows. */
+/** One row of the status table. */
 export type NodeRow = Pick<NodeReport, "address" | "pid" | "status"> & {
-  /** `refused`: it runs, and it or the one who asked does not accept the other's identity. `no member`: it runs, and does not belong. */
-  readonly state: NodeReport["state"] | "refused" | "no member";
-  /** Null for a node that nobody knows by its address. */
+  /**
+   * `rejected` also covers a running node with which authentication failed. `non-member` is a
+   * running node that is not in the cluster's membership.
+   */
+  readonly state: NodeReport["state"] | "non-member";
+  /** Null if the node did not respond and no member has its address. */
   readonly id: number | null;
 };
 
@@ -17,7 +20,10 @@ interface Cell {
 interface Column {
   readonly title: string;
   readonly numeric: boolean;
-  /** Columns of a high rank go first where the terminal is narrow. 0 stays. */
+  /**
+   * In a narrow terminal, the columns with the highest rank are dropped first. Rank 0 is always
+   * shown.
+   */
   readonly rank: number;
   readonly cell: (row: NodeRow, leaderCommit: number | null) => Cell;
 }
@@ -51,32 +57,29 @@ const columns: readonly Column[] = [
   { title: "state", numeric: false, rank: 0, cell: stateCell },
 ];
 
-/**
- * The nodes of a cluster as lines of a table, the first one its head, none wider than `width` columns.
- * The lag of a node is what its leader has committed and it has not applied.
- */
+/** Renders the status table, header first, with no line wider than `width`. */
 export function renderTable(rows: readonly NodeRow[], width: number, paint: Paint): string[] {
-  const commit = leaderCommitOf(rows);
+  const commit = getLeaderCommitIndex(rows);
   for (let rank = 2; rank >= 0; rank--) {
     const shown = columns.filter((column) => column.rank <= rank);
     for (const gap of [2, 1]) {
       const lines = layOut(shown, rows, commit, gap, paint);
-      if (lines.every((line) => widthOf(line) <= width)) return lines;
+      if (lines.every((line) => measureWidth(line) <= width)) return lines;
     }
   }
   const narrow = columns.filter(({ rank }) => rank === 0);
-  return layOut(narrow, rows, commit, 1, (_, text) => text).map((line) => cut(line, width));
+  return layOut(narrow, rows, commit, 1, (_, text) => text).map((line) => truncate(line, width));
 }
 
-/** What the newest leader has committed; null while nobody leads. */
-export function leaderCommitOf(rows: readonly NodeRow[]): number | null {
+/** Returns the commit index of the leader with the highest term, or null if there is no leader. */
+export function getLeaderCommitIndex(rows: readonly NodeRow[]): number | null {
   const leaders = rows.flatMap(({ status }) => (status?.role === "leader" ? [status] : []));
   const newest = leaders.sort((a, b) => b.term - a.term)[0];
   return newest?.commitIndex ?? null;
 }
 
-/** How far a node is behind; null if that cannot be said. */
-export function lagOf({ status }: NodeRow, leaderCommit: number | null): number | null {
+/** Returns how many committed entries a node has not applied, or null if that is unknown. */
+export function getLag({ status }: NodeRow, leaderCommit: number | null): number | null {
   return status === null || leaderCommit === null
     ? null
     : Math.max(0, leaderCommit - status.appliedIndex);
@@ -126,7 +129,7 @@ function roleCell(role: string): Cell {
 }
 
 function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
-  const lag = lagOf(row, leaderCommit);
+  const lag = getLag(row, leaderCommit);
   if (lag === null) return nothing;
   return lag === 0 ? { text: "0" } : { text: String(lag), tone: "warning" };
 }
@@ -134,7 +137,9 @@ function lagCell(row: NodeRow, leaderCommit: number | null): Cell {
 function stateCell({ state, status }: NodeRow): Cell {
   if (status?.halted) return { text: `halted at ${status.halted.index}`, tone: "bad" };
   if (state === "up")
-    return status === null ? { text: "silent", tone: "warning" } : { text: "up", tone: "good" };
+    return status === null
+      ? { text: "unresponsive", tone: "warning" }
+      : { text: "up", tone: "good" };
   if (state === "starting" || state === "stopping") return { text: state, tone: "warning" };
   return { text: state, tone: state === "down" || state === "stopped" ? "quiet" : "bad" };
 }

@@ -1,34 +1,36 @@
 import { relative } from "node:path";
 import type { DevCluster } from "./cluster.js";
-import { Narrator } from "./narrator.js";
 import { Screen } from "./screen.js";
+import { StatusChangeReporter } from "./status-change-reporter.js";
 import { renderTable } from "./table.js";
-import { clockTime, cut, type Paint, widthOf, wrap } from "./text.js";
+import { formatClockTime, measureWidth, type Paint, truncate, wrap } from "./text.js";
 
-/** How a development cluster is shown to whoever started it. */
+/** The display of a development cluster. */
 export interface View {
   readonly paint: Paint;
-  /** How wide a line may be; without end where nobody looks at it in a terminal. */
+  /** The maximum line width. Infinite if the output is not a terminal. */
   readonly columns: () => number;
-  /** Prints lines for good. */
+  /** Prints lines as they are. */
   readonly print: (lines: readonly string[]) => void;
-  /** Prints a sentence for good, in as many lines as it takes. */
-  readonly say: (sentence: string) => void;
-  /** Something about the cluster may have changed. */
+  /** Prints a message, wrapped to the line width. */
+  readonly printMessage: (message: string) => void;
+  /** Called when the state of the cluster may have changed. */
   readonly update: () => void;
-  /** Prints the table of the nodes. */
+  /** Prints the status table. */
   readonly status: () => void;
   readonly close: () => void;
 }
 
-/** Where a view gets what people type. */
+/** The callbacks through which a view delivers user input. */
 export interface ViewInput {
   readonly line: (text: string) => void;
   readonly interrupt: () => void;
   readonly complete: (text: string) => string[];
 }
 
-/** A path as it is shortest to say from here. */
+/**
+ * Returns the path relative to the working directory, if it is inside it and that form is shorter.
+ */
 export function shortPath(path: string): string {
   const fromHere = relative(process.cwd(), path);
   return fromHere !== "" && fromHere.length < path.length && !fromHere.startsWith("..")
@@ -36,13 +38,13 @@ export function shortPath(path: string): string {
     : path;
 }
 
-/** For pipes and files: a line for each thing that happens, and the table when somebody asks for it. */
+/** Creates the view for pipes and files: one line per event, and the table only on request. */
 export function createPlainView(
   cluster: () => DevCluster | null,
   output: NodeJS.WriteStream,
   paint: Paint,
 ): View {
-  const narrator = new Narrator(() => performance.now());
+  const reporter = new StatusChangeReporter(() => performance.now());
   const columns = (): number =>
     output.isTTY === true ? output.columns || 80 : Number.POSITIVE_INFINITY;
   const print = (lines: readonly string[]): void => {
@@ -52,17 +54,20 @@ export function createPlainView(
     paint,
     columns,
     print,
-    say: (sentence) => print(wrap(sentence, columns())),
+    printMessage: (message) => print(wrap(message, columns())),
     update: () => {
-      for (const { text } of narrator.tell(cluster()?.report() ?? []))
-        print(wrapNews(text, columns()));
+      for (const { text } of reporter.update(cluster()?.report() ?? []))
+        print(formatEvent(text, columns()));
     },
     status: () => print(renderTable(cluster()?.report() ?? [], (output.columns || 81) - 1, paint)),
     close: () => undefined,
   };
 }
 
-/** For a terminal: the table stays in view above the prompt, and what happens goes above it. */
+/**
+ * Creates the view for a terminal: a live table above the prompt, with events printed above the
+ * table.
+ */
 export function createLiveView(
   cluster: () => DevCluster | null,
   input: NodeJS.ReadStream,
@@ -70,20 +75,20 @@ export function createLiveView(
   paint: Paint,
   handlers: ViewInput,
 ): View {
-  const narrator = new Narrator(() => performance.now());
+  const reporter = new StatusChangeReporter(() => performance.now());
   const screen = new Screen(input, output, paint, handlers);
   const print = (lines: readonly string[]): void => screen.print(lines);
-  // Where the last column is used too, some terminals wrap.
+  // Some terminals wrap as soon as the last column is written.
   const columns = (): number => screen.columns - 1;
   const update = (): void => {
     const reports = cluster()?.report() ?? [];
-    const news = narrator.tell(reports).flatMap(({ text, tone }) => {
-      return wrapNews(text, columns()).map(
+    const events = reporter.update(reports).flatMap(({ text, tone }) => {
+      return formatEvent(text, columns()).map(
         (line) =>
           paint("quiet", line.slice(0, clockColumns)) + paint(tone, line.slice(clockColumns)),
       );
     });
-    if (news.length > 0) screen.print(news);
+    if (events.length > 0) screen.print(events);
     screen.show(liveBlock(cluster(), columns(), paint));
   };
   output.on("resize", update);
@@ -91,7 +96,7 @@ export function createLiveView(
     paint,
     columns,
     print,
-    say: (sentence) => print(wrap(sentence, columns())),
+    printMessage: (message) => print(wrap(message, columns())),
     update,
     status: () => print(renderTable(cluster()?.report() ?? [], columns(), paint)),
     close: () => {
@@ -101,29 +106,29 @@ export function createLiveView(
   };
 }
 
-/** A time of day and two blanks. */
+/** The width of the timestamp and the two spaces after it. */
 const clockColumns = 10;
 
-/** What happened, and when, with nothing else in the time's columns. */
-function wrapNews(text: string, columns: number): string[] {
-  return wrap(`${clockTime(new Date())}  ${text}`, columns, clockColumns);
+/** Prefixes an event with the time, and indents continuation lines past the timestamp. */
+function formatEvent(text: string, columns: number): string[] {
+  return wrap(`${formatClockTime(new Date())}  ${text}`, columns, clockColumns);
 }
 
-/** What stays in view: the nodes, and a line on the whole. */
+/** Renders the live block: the status table and a summary line. */
 function liveBlock(cluster: DevCluster | null, width: number, paint: Paint): string[] {
   if (cluster === null) return ["", paint("quiet", " starting the nodes…")];
   const reports = cluster.report();
   const up = reports.filter(({ state }) => state === "up").length;
-  const state = stateOf(cluster.leader(), up, reports.length, paint);
-  const rest = cut(
+  const state = formatLeaderState(cluster.leader(), up, reports.length, paint);
+  const rest = truncate(
     ` · ${up} of ${reports.length} up · data in ${shortPath(cluster.directory)}`,
-    width - widthOf(state) - 1,
+    width - measureWidth(state) - 1,
   );
   return ["", ...renderTable(reports, width, paint), "", ` ${state}${paint("quiet", rest)}`];
 }
 
-function stateOf(leader: number | null, up: number, all: number, paint: Paint): string {
-  if (leader !== null) return `node ${leader} leads`;
+function formatLeaderState(leader: number | null, up: number, all: number, paint: Paint): string {
+  if (leader !== null) return `node ${leader} is the leader`;
   if (up === 0) return "no node is up";
-  return paint("warning", up * 2 > all ? "no leader yet" : "no leader: no majority is up");
+  return paint("warning", up * 2 > all ? "no leader yet" : "no leader: a majority is down");
 }

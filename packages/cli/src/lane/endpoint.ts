@@ -2,15 +2,16 @@ import { identifyForCluster, readCertificate } from "@octopii/certificates";
 import type { Connection, Listener, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
-import { ConfigFile, type Remedies, show } from "../config/config-file.js";
+import { ConfigFile, formatValue, type Remedies } from "../config/config-file.js";
 import { nodeConfigFields } from "../config/node-config.js";
 import { CliError } from "../errors.js";
 
 /**
- * A transport by the identity in a configuration: `cluster`, `certificate`, `privateKey`, `authorities`, and perhaps `transport`. The
- * configurations of nodes and of clients have these, and what else they have is passed over.
- * @param mustListen - whether it has to be a node's, since nobody would speak to a client that listens.
- * @throws {CliError} `CONFIGURATION_INVALID`, listing every problem at once.
+ * Creates a transport from the `cluster`, `certificate`, `privateKey`, `authorities` and optional
+ * `transport` fields of a node or client configuration. Ignores the other fields.
+ * @param mustListen - Requires a node certificate, because peers reject a client certificate on a
+ *   listener.
+ * @throws `OCTOPII_CLI_CONFIGURATION_INVALID`, listing all problems.
  */
 export function openTransport(
   path: string,
@@ -26,10 +27,10 @@ export function openTransport(
   );
   const cluster = file.get("cluster");
   if (typeof cluster !== "string" || cluster === "")
-    file.problems.push(`cluster must be a name, not ${show(cluster)}`);
+    file.problems.push(`cluster must be a non-empty string, but it is ${formatValue(cluster)}`);
   const kind = file.get("transport") ?? "quic";
   if (kind !== "quic" && kind !== "tcp")
-    file.problems.push(`transport must be "quic" or "tcp", not ${show(kind)}`);
+    file.problems.push(`transport must be "quic" or "tcp", but it is ${formatValue(kind)}`);
   const credentials = {
     certificate: file.fileText("certificate"),
     privateKey: file.fileText("privateKey"),
@@ -40,15 +41,19 @@ export function openTransport(
     credentials.certificate !== "" &&
     !readCertificate(credentials.certificate).serverUse
   ) {
-    file.problems.push("certificate must be a node's, as octopii certs issue --node ID makes one");
+    file.problems.push('certificate must be a node certificate (see "octopii certs issue --node")');
   }
   file.check();
   const create = kind === "tcp" ? createTcpTransport : createQuicTransport;
   return create({ credentials, identify: identifyForCluster({ cluster: cluster as string }) });
 }
 
-/** @throws {CliError} `UNREACHABLE`; or the transport's error, where an identity is refused or the address makes no sense. */
-export async function reach(
+/**
+ * Connects to a receiver.
+ * @throws `OCTOPII_CLI_UNREACHABLE`, or the transport's error for a rejected identity or an invalid
+ *   address.
+ */
+export async function connectTo(
   transport: Transport,
   address: string,
   signal: AbortSignal,
@@ -57,13 +62,13 @@ export async function reach(
     return await transport.connect(address, { signal });
   } catch (error) {
     signal.throwIfAborted();
-    if (!isAbsence(error)) throw error;
-    const message = `Nobody answers at ${address}; see that a node, or octopii receive, listens there, and speaks the same transport.`;
+    if (!isUnreachable(error)) throw error;
+    const message = `Cannot connect to ${address}. Check that a node or "octopii receive" is listening there with the same transport.`;
     throw new CliError("OCTOPII_CLI_UNREACHABLE", message, { cause: error });
   }
 }
 
-/** @throws {CliError} `ADDRESS_IN_USE`; or the transport's error, where the address makes no sense. */
+/** @throws `OCTOPII_CLI_ADDRESS_IN_USE`, or the transport's error for an invalid address. */
 export async function listenAt(
   transport: Transport,
   address: string,
@@ -72,20 +77,20 @@ export async function listenAt(
   try {
     return await transport.listen({ address, onConnection });
   } catch (error) {
-    if (!codeOf(error).endsWith("_ADDRESS_IN_USE")) throw error;
-    const message = `Another program listens on ${address} already; stop it, or choose another address.`;
+    if (!getErrorCode(error).endsWith("_ADDRESS_IN_USE")) throw error;
+    const message = `The address ${address} is in use. Stop the program that uses it, or choose another address.`;
     throw new CliError("OCTOPII_CLI_ADDRESS_IN_USE", message, { cause: error });
   }
 }
 
-/** Nobody is there, or nobody who speaks this transport: as far as one can tell from here. */
-function isAbsence(error: unknown): boolean {
+/** Whether the error suggests that nothing is listening at the address with this transport. */
+function isUnreachable(error: unknown): boolean {
   return /_(CONNECT_REFUSED|CONNECT_TIMEOUT|HANDSHAKE_FAILED|CONNECTION_CLOSED|UNRESOLVED_ADDRESS)$/.test(
-    codeOf(error),
+    getErrorCode(error),
   );
 }
 
-function codeOf(error: unknown): string {
+function getErrorCode(error: unknown): string {
   const { code } = error as { code?: unknown };
   return typeof code === "string" ? code : "";
 }

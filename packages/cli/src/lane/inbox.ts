@@ -2,11 +2,11 @@ import { access, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Logger } from "@octopii/interfaces";
 import type { OfferHandler, TransferProgress, TransferResult } from "@octopii/shipping-lane";
-import { reasonOf } from "../config/config-file.js";
+import { describeFileError } from "../config/config-file.js";
 import { CliError } from "../errors.js";
 
-/** What happens in an inbox. */
-export type InboxNews =
+/** The progress or result of an incoming transfer. */
+export type InboxEvent =
   | {
       readonly event: "progress";
       readonly name: string;
@@ -21,27 +21,27 @@ export type InboxNews =
       readonly error: unknown;
     };
 
-/** How an inbox receives. */
+/** Options of {@link openInbox}. */
 export interface InboxOptions {
   readonly replace: boolean;
-  /** Null: as much as the lane takes by default. */
+  /** The maximum file size, or null for the shipping lane's default. */
   readonly maxBytes: number | null;
 }
 
 /**
- * Receives everything into a directory, which is made if it is missing.
- * @throws {CliError} `DIRECTORY_UNUSABLE`.
+ * Returns a handler that saves every offered file in `directory`, which is created if missing.
+ * @throws `OCTOPII_CLI_DIRECTORY_UNUSABLE` if the directory cannot be created or accessed.
  */
 export async function openInbox(
   directory: string,
   options: InboxOptions,
-  tell: (news: InboxNews) => void,
+  onEvent: (update: InboxEvent) => void,
 ): Promise<OfferHandler> {
   try {
     await mkdir(directory, { recursive: true });
     await access(directory);
   } catch (error) {
-    const message = `Files cannot be received into ${directory}: ${reasonOf(error, directory)}; give the path of a directory.`;
+    const message = `Cannot receive files into ${directory}: ${describeFileError(error, directory)}. Pass the path of a directory.`;
     throw new CliError("OCTOPII_CLI_DIRECTORY_UNUSABLE", message, { cause: error });
   }
   return async (offer) => {
@@ -51,27 +51,27 @@ export async function openInbox(
       const result = await offer.saveTo(join(directory, name), {
         replace: options.replace,
         ...(options.maxBytes !== null && { maxBytes: options.maxBytes }),
-        onProgress: (progress) => tell({ event: "progress", name, peer, progress }),
+        onProgress: (progress) => onEvent({ event: "progress", name, peer, progress }),
       });
-      tell({ event: "received", result });
+      onEvent({ event: "received", result });
     } catch (error) {
-      tell({ event: "failed", name, peer, error });
+      onEvent({ event: "failed", name, peer, error });
     }
   };
 }
 
-/** What a node's log says of its inbox. */
-export function logInbox(logger: Logger, news: InboxNews): void {
-  if (news.event === "received") {
-    const { name, peer, bytes, resumedBytes, checksum, path } = news.result;
+/** Logs completed and failed transfers. */
+export function logInboxEvent(logger: Logger, update: InboxEvent): void {
+  if (update.event === "received") {
+    const { name, peer, bytes, resumedBytes, checksum, path } = update.result;
     logger.info(
       { file: name, peer: peer.name, bytes, resumedBytes, checksum, path },
-      "A file was received.",
+      "File received",
     );
-  } else if (news.event === "failed") {
+  } else if (update.event === "failed") {
     logger.warn(
-      { file: news.name, peer: news.peer, error: news.error },
-      "A file was not received.",
+      { file: update.name, peer: update.peer, error: update.error },
+      "Failed to receive file",
     );
   }
 }

@@ -1,6 +1,6 @@
 import { CliError } from "../errors.js";
 
-/** Aborts at Ctrl-C and SIGTERM; a second one ends the process at once. */
+/** Aborts its signal on SIGINT or SIGTERM. A second signal exits the process immediately. */
 export class Interruption {
   readonly #controller = new AbortController();
 
@@ -23,7 +23,7 @@ export class Interruption {
     this.#controller.abort(
       new CliError(
         "OCTOPII_CLI_INTERRUPTED",
-        "Interrupted; what was under way resumes when it is sent again.",
+        "Interrupted. Send the file again to resume the transfer.",
       ),
     );
   };

@@ -1,51 +1,54 @@
 import type { TransferProgress, TransferResult } from "@octopii/shipping-lane";
 import type { Io } from "../command.js";
 
-/** How often a line on a terminal changes, and how often a new one is printed elsewhere. */
-const terminalPauseMs = 100;
-const linePauseMs = 5_000;
+/** The minimum time between progress updates on a terminal, and on other streams. */
+const terminalIntervalMs = 100;
+const lineIntervalMs = 5_000;
 
-/** Says on stderr how far transfers have come: on a terminal in one line that changes, elsewhere now and then in a new one. */
+/**
+ * Prints transfer progress to stderr. On a terminal it rewrites one line; elsewhere it prints new
+ * lines.
+ */
 export class ProgressLine {
   readonly #stderr: Io["stderr"];
-  #toldAt: number = performance.now();
+  #printedAt: number = performance.now();
   #isOnLine = false;
 
   constructor({ stderr }: Io) {
     this.#stderr = stderr;
   }
 
-  tell(name: string, { transferredBytes, totalBytes }: TransferProgress): void {
+  update(name: string, { transferredBytes, totalBytes }: TransferProgress): void {
     const now = performance.now();
     const isTerminal = this.#stderr.isTTY === true;
-    if (now - this.#toldAt < (isTerminal ? terminalPauseMs : linePauseMs)) return;
-    this.#toldAt = now;
+    if (now - this.#printedAt < (isTerminal ? terminalIntervalMs : lineIntervalMs)) return;
+    this.#printedAt = now;
     const percent = totalBytes === 0 ? 100 : Math.floor((100 * transferredBytes) / totalBytes);
-    const line = `${name}  ${percent} %  ${size(transferredBytes)} of ${size(totalBytes)}`;
+    const line = `${name}  ${percent} %  ${formatSize(transferredBytes)} of ${formatSize(totalBytes)}`;
     this.#stderr.write(
       isTerminal ? `\r\x1b[K${line.slice(0, (this.#stderr.columns ?? 80) - 1)}` : `${line}\n`,
     );
     this.#isOnLine = isTerminal;
   }
 
-  /** Prints a line for good. */
-  say(line: string): void {
+  /** Replaces the progress line with a permanent one. */
+  printLine(line: string): void {
     this.#stderr.write(`${this.#isOnLine ? "\r\x1b[K" : ""}${line}\n`);
     this.#isOnLine = false;
   }
 }
 
-/** How much a transfer was and how long it took, for people. */
-export function summary({ bytes, resumedBytes, durationMs }: TransferResult): string {
+/** Formats the size and duration of a transfer. */
+export function formatSummary({ bytes, resumedBytes, durationMs }: TransferResult): string {
   const resumed =
-    resumedBytes === 0 ? "" : `, resumed with ${size(resumedBytes)} from an earlier attempt`;
-  return `${size(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
+    resumedBytes === 0 ? "" : `, resumed with ${formatSize(resumedBytes)} from an earlier attempt`;
+  return `${formatSize(bytes)} in ${(durationMs / 1_000).toFixed(1)} s${resumed}`;
 }
 
 const units = ["B", "KiB", "MiB", "GiB", "TiB"];
 
-/** A number of bytes for people. */
-export function size(bytes: number): string {
+/** Formats a size in binary units, with one decimal below 100. */
+export function formatSize(bytes: number): string {
   let value = bytes;
   let unit = 0;
   while (value >= 1024 && unit < units.length - 1) {

@@ -38,11 +38,11 @@ function flipByte(path: string, offset: number): void {
 }
 
 /** Runs the node and expects a one-line error, exit code 2, and no change on disk. */
-async function expectRejection(config: string, sentence: RegExp): Promise<void> {
+async function expectRejection(config: string, expected: RegExp): Promise<void> {
   const before = hashDirectory(node.directory);
   const { code, stdout, stderr } = await octopii("node", "--config", config);
   expect(stderr).toMatch(/^octopii: .+\n$/);
-  expect(stderr).toMatch(sentence);
+  expect(stderr).toMatch(expected);
   expect(stdout).toBe("");
   expect(code).toBe(2);
   expect(hashDirectory(node.directory)).toBe(before);
@@ -56,7 +56,7 @@ describe("octopii node rejects", () => {
     try {
       await expectRejection(
         config,
-        new RegExp(`Another program listens on 127\\.0\\.0\\.1:${node.port} already; stop it`),
+        new RegExp(`Address 127\\.0\\.0\\.1:${node.port} is already in use\\. Stop the program`),
       );
     } finally {
       socket.close();

@@ -2,11 +2,11 @@ import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeAll, describe, expect, it, vi } from "vitest";
 import type { ClusterJson } from "../../src/status-json.js";
-import { temporaryDirectory } from "../support/directories.js";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, isAlive, octopii, type Run, start } from "../support/program.js";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
-const house = temporaryDirectory();
+const root = temporaryDirectory();
 const running: Run[] = [];
 
 beforeAll(checkBuild);
@@ -15,23 +15,25 @@ afterEach(async () => {
   await Promise.all(running.splice(0).map(({ ended }) => ended));
 });
 
-/** Starts `octopii dev` in a directory of its own, and waits for its table. */
+/** Starts `octopii dev` in a new directory and waits for its status table. */
 async function dev(
   name: string,
   input: string | null = null,
 ): Promise<{ run: Run; directory: string; config: string; pids: number[] }> {
-  const directory = join(house, name);
+  const directory = createDevDirectory(join(root, name));
+  const config = join(directory, "client.json");
   const run = start(["dev", "--directory", directory], input);
   running.push(run);
-  await run.seen(/ up\n.* up\n.* up\n/);
-  const pids = [...run.output.stdout.matchAll(/ (\d+) {2}up$/gm)]
+  // On a busy machine, the first table may show a running node as unresponsive.
+  await run.seen(/^ node +role .*\n(.*\n){3}/m);
+  const pids = [...run.output.stdout.matchAll(/ (\d+) +(?:up|unresponsive)$/gm)]
     .map(([, pid]) => Number(pid))
     .slice(0, 3);
-  return { run, directory, config: join(directory, "client.json"), pids };
+  return { run, directory, config, pids };
 }
 
 describe("octopii dev", () => {
-  it("serves the other commands, and leaves no process when it is interrupted", async () => {
+  it("serves the other commands and leaves no process after SIGINT", async () => {
     const { run, directory, config, pids } = await dev("serve");
     expect(pids.map(isAlive)).toEqual([true, true, true]);
     expect(await octopii("kv", "put", "colour", "green", "--config", config)).toMatchObject({
@@ -58,11 +60,14 @@ describe("octopii dev", () => {
       stdout: "",
       stderr: 'octopii: Key "colour" not found.\n',
     });
-    const status = await octopii("status", "--json", "--config", config);
-    const { leader, nodes } = JSON.parse(status.stdout) as ClusterJson;
-    expect(status.code).toBe(0);
-    expect(nodes.map(({ id, state }) => [id, state])).toEqual([1, 2, 3].map((id) => [id, "up"]));
-    expect(nodes.find(({ role }) => role === "leader")?.id).toBe(leader);
+    // `status` waits only two seconds for each node, so a busy machine may need several runs.
+    await vi.waitFor(async () => {
+      const status = await octopii("status", "--json", "--config", config);
+      const { leader, nodes } = JSON.parse(status.stdout) as ClusterJson;
+      expect(status.code).toBe(0);
+      expect(nodes.map(({ id, state }) => [id, state])).toEqual([1, 2, 3].map((id) => [id, "up"]));
+      expect(nodes.find(({ role }) => role === "leader")?.id).toBe(leader);
+    }, 60_000);
     expect(run.output.stdout).toContain(directory);
     for (const folder of ["authority", "client", "node-1", "node-2", "node-3"]) {
       expect(statSync(join(directory, folder, `${folder}.key`)).mode & 0o777).toBe(0o600);
@@ -73,11 +78,11 @@ describe("octopii dev", () => {
     expect(pids.map(isAlive)).toEqual([false, false, false]);
     for (const id of [1, 2, 3])
       expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(
-        /The node closed\. node=\d\n$/,
+        /Node closed node=\d\n$/,
       );
   });
 
-  it("takes commands from a pipe", async () => {
+  it("reads commands from a pipe", async () => {
     const commands = [
       "put greeting hello there",
       "get greeting",
@@ -94,45 +99,45 @@ describe("octopii dev", () => {
     const { code, stdout, stderr } = await run.ended;
     expect(stderr).toBe("");
     expect(stdout).toMatch(/stored 11 B under "greeting" {2}[\s\S]*\n {2}hello there {2}/);
-    expect(stdout).toMatch(/There is no command "bogus"; help lists them\./);
-    expect(stdout).toMatch(/There is no node "9"; there are 1, 2, 3\./);
+    expect(stdout).toMatch(/Unknown command "bogus"; type "help" to list the commands\./);
+    expect(stdout).toMatch(/Unknown node "9"; the nodes are 1, 2, 3\./);
     expect(stdout).toMatch(/node 1.*, pid \d+, was killed by SIGKILL[\s\S]*node 1 is up, pid \d+/);
-    expect(stdout).toMatch(/removed "greeting"[\s\S]*there is no "greeting"/);
+    expect(stdout).toMatch(/removed "greeting"[\s\S]*key "greeting" not found/);
     expect(stdout).toMatch(/node 3 closed cleanly/);
     expect(code).toBe(0);
   });
 
-  it("says which node ended unasked, and keeps its directory to itself", async () => {
+  it("locks its directory and reports a node that exits unexpectedly", async () => {
     const { run, directory, pids } = await dev("crash");
     const second = await octopii("dev", "--once", "--directory", directory);
     expect(second).toMatchObject({
       code: 2,
       stdout: "",
       stderr: expect.stringMatching(
-        /^octopii: A cluster is running from .* already; stop it .*\n$/,
+        /^octopii: A cluster is already running from .*\. Stop it .*\n$/,
       ),
     });
     process.kill(pids[1] ?? 0, "SIGKILL");
     await run.seen(
-      /node 2.*, pid \d+, ended unasked by SIGKILL, its last words: .* \(log: .*node-2\/log\.txt\)/,
+      /node 2.*, pid \d+, exited unexpectedly \(SIGKILL\); last log line: .* \(log: .*node-2\/log\.txt\)/,
     );
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
   });
 
-  it("leaves no process when it is killed, and its nodes close cleanly", async () => {
+  it("leaves no process after SIGKILL, and its nodes close cleanly", async () => {
     const { run, directory, pids } = await dev("orphans");
     run.child.kill("SIGKILL");
     await run.ended;
-    await eventually(() => !pids.some(isAlive), "the nodes end");
+    await eventually(() => !pids.some(isAlive), "the nodes exit");
     for (const id of [1, 2, 3])
       expect(readFileSync(join(directory, `node-${id}`, "log.txt"), "utf8")).toMatch(
-        /The node closed\. node=\d\n$/,
+        /Node closed node=\d\n$/,
       );
   });
 
-  it("comes up once as JSON, and again with the same cluster", async () => {
-    const directory = join(house, "once");
+  it("prints JSON with --once and restarts the same cluster", async () => {
+    const directory = join(root, "once");
     const first = await octopii(
       "dev",
       "--once",

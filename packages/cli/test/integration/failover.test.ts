@@ -3,13 +3,13 @@ import { isCoreError, type KeyValueClient, keyValueClient, type Member } from "@
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { connect } from "../../src/config/client-config.js";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
-import { repeatUntilDone } from "../../src/repeat.js";
-import { temporaryDirectory } from "../support/directories.js";
+import { retry } from "../../src/retry.js";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
 import { checkBuild, eventually, program } from "../support/program.js";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const leaderTimeoutMs = 30_000;
-const directory = join(temporaryDirectory(), "cluster");
+const directory = createDevDirectory(join(temporaryDirectory(), "cluster"));
 const stored = new Map<string, Uint8Array>();
 let cluster: DevCluster;
 
@@ -23,21 +23,25 @@ const text = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 async function put(key: string, value: Uint8Array): Promise<void> {
   const kv = keyValueClient(cluster.client);
-  // Nobody else writes these keys, so a put may be repeated though it may have happened.
-  const patience = { timeoutMs: 30_000, attemptTimeoutMs: 1_000, effect: "idempotent" } as const;
-  await repeatUntilDone((timeoutMs) => kv.put(key, value, { timeoutMs }), patience);
+  // No other client writes these keys, so a put can be retried after an unknown outcome.
+  const retryOptions = {
+    timeoutMs: 30_000,
+    attemptTimeoutMs: 1_000,
+    effect: "idempotent",
+  } as const;
+  await retry((timeoutMs) => kv.put(key, value, { timeoutMs }), retryOptions);
   stored.set(key, value);
 }
 
-/** What one node has applied, without asking another. */
+/** Returns a client that reads one node's local state. */
 function storeAt({ address }: Member): KeyValueClient {
   return keyValueClient({
-    propose: () => Promise.reject(new Error("This is for reading.")),
+    propose: () => Promise.reject(new Error("This client is read-only.")),
     query: (request) => cluster.client.queryAt(address, request, { consistency: "stale" }),
   });
 }
 
-/** Whether every node has applied all that its leader has committed. */
+/** Whether every node has applied all committed entries. */
 async function hasConverged(): Promise<boolean> {
   const statuses = await Promise.all(
     cluster.members.map(({ address }) => cluster.client.status(address).catch(() => null)),
@@ -51,10 +55,10 @@ async function hasConverged(): Promise<boolean> {
 }
 
 async function expectEveryNodeToHoldEverything(): Promise<void> {
-  // A linearizable read first: the leader's commit index covers all that was acknowledged then.
+  // After a linearizable read, the leader's commit index covers every acknowledged write.
   const kv = keyValueClient(cluster.client);
-  const patience = { timeoutMs: 30_000, attemptTimeoutMs: 1_000, effect: "none" } as const;
-  await repeatUntilDone((timeoutMs) => kv.keys("", { timeoutMs }), patience);
+  const retryOptions = { timeoutMs: 30_000, attemptTimeoutMs: 1_000, effect: "none" } as const;
+  await retry((timeoutMs) => kv.keys("", { timeoutMs }), retryOptions);
   await eventually(hasConverged, "the nodes converge", 30_000);
   for (const member of cluster.members) {
     expect(await storeAt(member).keys("", { consistency: "stale" })).toEqual(
@@ -70,7 +74,7 @@ async function expectEveryNodeToHoldEverything(): Promise<void> {
   }
 }
 
-describe("three nodes in processes of their own", () => {
+describe("three nodes in separate processes", () => {
   it("elect a leader and replicate", async () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     expect(cluster.members.map(({ id }) => id)).toContain(leader);
@@ -83,7 +87,7 @@ describe("three nodes in processes of their own", () => {
     await expectEveryNodeToHoldEverything();
   });
 
-  it("lose no acknowledged write when the leader is killed in the middle, and take it back", async () => {
+  it("lose no acknowledged write when the leader is killed and restarted", async () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     const writers = Array.from({ length: 4 }, async (_, writer) => {
       for (let i = 0; i < 25; i++) await put(`during-${writer}-${i}`, text(`${writer} ${i}`));
@@ -101,13 +105,17 @@ describe("three nodes in processes of their own", () => {
     await expectEveryNodeToHoldEverything();
   });
 
-  it("tell a caller soon that the leader was lost which its write was forwarded to", async () => {
+  it("respond promptly to a write forwarded to a dead leader", async () => {
     const leader = await cluster.waitForLeader({ timeoutMs: leaderTimeoutMs });
     const follower = cluster.members.find(({ id }) => id !== leader);
     const client = connect({ ...cluster.clientConfig, addresses: [follower?.address ?? ""] });
     try {
       const kv = keyValueClient(client);
-      await kv.put("warm", text("1"));
+      await retry((timeoutMs) => kv.put("warm", text("1"), { timeoutMs }), {
+        timeoutMs: 30_000,
+        attemptTimeoutMs: 1_000,
+        effect: "idempotent",
+      });
       stored.set("warm", text("1"));
       await cluster.kill(leader);
       const began = performance.now();
@@ -115,7 +123,8 @@ describe("three nodes in processes of their own", () => {
         () => null,
         (reason: unknown) => reason,
       );
-      // Either it was forwarded, and the outcome is unknown, or the follower had noticed, and waited for the next leader.
+      // Either the write was forwarded and its outcome is unknown, or the follower had detected the
+      // failure and waited for the next leader.
       if (error !== null)
         expect(isCoreError(error, "OCTOPII_CORE_UNAVAILABLE") && error.outcome === "unknown").toBe(
           true,
@@ -128,7 +137,7 @@ describe("three nodes in processes of their own", () => {
     await expectEveryNodeToHoldEverything();
   });
 
-  it("come back with everything after all of them were killed", async () => {
+  it("recover all data after all nodes are killed", async () => {
     const ids = cluster.members.map(({ id }) => id);
     await Promise.all(ids.map((id) => cluster.kill(id)));
     await Promise.all(ids.map((id) => cluster.start(id)));
@@ -137,7 +146,7 @@ describe("three nodes in processes of their own", () => {
     await expectEveryNodeToHoldEverything();
   });
 
-  it("come back from the same directory, at the same addresses", async () => {
+  it("restart from the same directory at the same addresses", async () => {
     const { members } = cluster;
     await cluster.close();
     cluster = await openDevCluster({ directory, cluster: "test", program });

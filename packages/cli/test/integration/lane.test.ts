@@ -5,24 +5,24 @@ import { issueNodeCertificate } from "@octopii/certificates";
 import { beforeAll, describe, expect, it, vi } from "vitest";
 import { findFreePorts } from "../../src/dev/ports.js";
 import { temporaryDirectory } from "../support/directories.js";
-import { createLoneNode, type LoneNode } from "../support/lone-node.js";
 import { checkBuild, eventually, octopii, start } from "../support/program.js";
+import { createSingleNode, type SingleNode } from "../support/single-node.js";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
-const house = temporaryDirectory();
-let node: LoneNode;
+const root = temporaryDirectory();
+let node: SingleNode;
 let client: string;
-const path = (...names: string[]): string => join(house, ...names);
+const path = (...names: string[]): string => join(root, ...names);
 const digest = (file: string): string =>
   createHash("sha256").update(readFileSync(file)).digest("hex");
-/** Whether a file in the directory has several chunks. */
+/** Whether a file in the directory has received several chunks. */
 const hasBegun = (inbox: string): boolean =>
   readdirSync(inbox).some((name) => statSync(join(inbox, name)).size > 1_000_000);
 const partial = expect.stringMatching(/^\.octopii-lane-/);
 
 beforeAll(async () => {
   checkBuild();
-  node = await createLoneNode(path("node"));
+  node = await createSingleNode(path("node"));
   writeFileSync(path("node", "client.pem"), node.client.certificate);
   writeFileSync(path("node", "client.key"), node.client.privateKey);
   const other = await issueNodeCertificate(node.authority, {
@@ -40,10 +40,10 @@ beforeAll(async () => {
 });
 
 describe("octopii send", () => {
-  it("reaches a node's inbox in another process", async () => {
+  it("delivers a file to the inbox of a node in another process", async () => {
     const inbox = path("inbox");
     const run = start(["node", "--config", node.configure("with-inbox", {}), "--inbox", inbox]);
-    await run.seen(/takes part/);
+    await run.seen(/Node started/);
     const { code, stdout } = await octopii(
       "send",
       path("file.bin"),
@@ -59,12 +59,12 @@ describe("octopii send", () => {
     expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
     run.child.kill("SIGTERM");
     expect((await run.ended).code).toBe(0);
-    expect(run.output.stderr).toMatch(/A file was received\./);
+    expect(run.output.stderr).toMatch(/File received/);
   });
 
-  it("hears of a node without an inbox how it gets one", async () => {
+  it("explains how to enable the inbox of a node that has none", async () => {
     const run = start(["node", "--config", node.configure("without-inbox", {})]);
-    await run.seen(/takes part/);
+    await run.seen(/Node started/);
     const { code, stderr } = await octopii(
       "send",
       path("file.bin"),
@@ -82,11 +82,11 @@ describe("octopii send", () => {
     expect((await run.ended).code).toBe(0);
   });
 
-  it("ends with 1 when the receiver is killed; what that leaves is no file of the name, and the next attempt resumes with it", async () => {
+  it("exits with 1 if the receiver is killed, and resumes from the partial file", async () => {
     const [port = 0] = await findFreePorts(1);
     const inbox = path("killed");
     mkdirSync(inbox);
-    // TCP, where the loss of a process is noticed at once.
+    // TCP detects the death of a process immediately.
     const config = node.configure("receiver-tcp", {
       certificate: "other.pem",
       privateKey: "other.key",
@@ -109,7 +109,7 @@ describe("octopii send", () => {
         ...more,
       ]);
     const first = receive();
-    await first.seen(/go into/);
+    await first.seen(/Listening on/);
     const sending = octopii(
       "send",
       path("file.bin"),
@@ -126,7 +126,7 @@ describe("octopii send", () => {
     expect(stderr).toMatch(/^octopii: /m);
     expect(readdirSync(inbox)).toEqual([partial]);
     const second = receive("--count", "1");
-    await second.seen(/go into/);
+    await second.seen(/Listening on/);
     const resumed = { code: 0, stderr: expect.stringMatching(/resumed with [\d.]+ MiB/) };
     expect(
       await octopii("send", path("file.bin"), "--to", `127.0.0.1:${port}`, "--config", sender),
@@ -136,7 +136,7 @@ describe("octopii send", () => {
     expect(digest(join(inbox, "file.bin"))).toBe(digest(path("file.bin")));
   });
 
-  it("is interrupted by Ctrl-C on either side, which keeps what has come, and octopii receive ends with 0 by it", async () => {
+  it("keeps the partial file after SIGINT on either side; the receiver exits with 0", async () => {
     const [port = 0] = await findFreePorts(1);
     const inbox = path("cancelled");
     mkdirSync(inbox);
@@ -153,7 +153,7 @@ describe("octopii send", () => {
       "--directory",
       inbox,
     ]);
-    await receiver.seen(/go into/);
+    await receiver.seen(/Listening on/);
     const sender = start([
       "send",
       path("file.bin"),
@@ -169,7 +169,7 @@ describe("octopii send", () => {
       stdout: "",
       stderr: expect.stringContaining("Interrupted"),
     });
-    await receiver.seen(/was not received/);
+    await receiver.seen(/Failed to receive/);
     const kept = readdirSync(inbox);
     expect(kept).toEqual([partial]);
     const interrupted = octopii(
@@ -187,7 +187,7 @@ describe("octopii send", () => {
     receiver.child.kill("SIGINT");
     expect(await receiver.ended).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("was not received: Interrupted; "),
+      stderr: expect.stringMatching(/Failed to receive file\.bin from \S+: Interrupted\. /),
     });
     expect(await interrupted).toMatchObject({
       code: 1,

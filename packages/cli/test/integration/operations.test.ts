@@ -4,16 +4,16 @@ import { issueNodeCertificate } from "@octopii/certificates";
 import { keyValueClient } from "@octopii/core";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { type DevCluster, openDevCluster } from "../../src/dev/cluster.js";
-import { layoutOf } from "../../src/dev/layout.js";
+import { createLayout } from "../../src/dev/layout.js";
 import { findFreePorts } from "../../src/dev/ports.js";
 import type { ClusterJson } from "../../src/status-json.js";
-import { temporaryDirectory } from "../support/directories.js";
-import { octopii } from "../support/in-process.js";
+import { createDevDirectory, temporaryDirectory } from "../support/directories.js";
+import { octopii, statusOfRunningNodes } from "../support/in-process.js";
 import { checkBuild, type Ended, eventually, program, start } from "../support/program.js";
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
-const directory = join(temporaryDirectory(), "cluster");
-const layout = layoutOf(directory);
+const directory = createDevDirectory(join(temporaryDirectory(), "cluster"));
+const layout = createLayout(directory);
 let cluster: DevCluster;
 
 beforeAll(async () => {
@@ -24,10 +24,10 @@ beforeAll(async () => {
 afterAll(() => cluster?.close());
 
 const asJson = ["--config", layout.client.config, "--json"];
-/** Asks from this process: a new one takes longer to start than to be answered. */
-const ask = (...args: string[]): ReturnType<typeof octopii> => octopii(...args, ...asJson);
-/** Asks from a process of its own, which also has to end. */
-const askAnew = (...args: string[]): Promise<Ended> => start([...args, ...asJson]).ended;
+/** Runs a command in this process, which is much faster than starting a new one. */
+const runCommand = (...args: string[]): ReturnType<typeof octopii> => octopii(...args, ...asJson);
+/** Runs a command in a new process, which also checks that the process exits. */
+const spawnCommand = (...args: string[]): Promise<Ended> => start([...args, ...asJson]).ended;
 
 interface Listed {
   readonly leader: number;
@@ -40,11 +40,11 @@ interface Listed {
 }
 
 async function members(): Promise<Listed> {
-  return JSON.parse((await ask("members")).stdout) as Listed;
+  return JSON.parse((await runCommand("members")).stdout) as Listed;
 }
 
-/** Writes what node 4 needs, and starts it. */
-async function startNewcomer(address: string) {
+/** Writes the certificate and configuration of node 4, and starts it. */
+async function startJoiningNode(address: string) {
   const authority = {
     certificate: readFileSync(layout.authority.certificate, "utf8"),
     privateKey: readFileSync(layout.authority.privateKey, "utf8"),
@@ -71,16 +71,16 @@ async function startNewcomer(address: string) {
   return start(["node", "--config", path("4.json")]);
 }
 
-describe("an operator", () => {
-  it("hands leadership over, and takes snapshots", async () => {
+describe("the administration commands", () => {
+  it("transfer leadership and take snapshots", async () => {
     const { leader, members: before } = await members();
     const next = before.find(({ id }) => id !== leader)?.id ?? 0;
-    const { code, stdout } = await askAnew("transfer", String(next));
+    const { code, stdout } = await spawnCommand("transfer", String(next));
     expect([code, JSON.parse(stdout)]).toEqual([0, { leader: next }]);
     expect((await members()).leader).toBe(next);
-    // Whoever asks again before a shutdown has what they want.
-    expect(await ask("transfer", String(next))).toMatchObject({ code: 0, stdout });
-    const taken = await askAnew("snapshot", String(next));
+    // Transferring to the current leader succeeds, so the command is safe to repeat.
+    expect(await runCommand("transfer", String(next))).toMatchObject({ code: 0, stdout });
+    const taken = await spawnCommand("snapshot", String(next));
     expect(taken.code, taken.stderr).toBe(0);
     expect(JSON.parse(taken.stdout)).toEqual({
       snapshots: [
@@ -89,27 +89,27 @@ describe("an operator", () => {
     });
   });
 
-  it("brings a new node in, gives it a vote, and takes it out again", async () => {
+  it("add, promote, demote and remove a node", async () => {
     await keyValueClient(cluster.client).put("before", new TextEncoder().encode("it came"));
     const [port] = await findFreePorts(1);
     const address = `127.0.0.1:${port}`;
-    const newcomer = await startNewcomer(address);
-    expect(await askAnew("members", "add", "4", address)).toMatchObject({ code: 0 });
+    const joiningNode = await startJoiningNode(address);
+    expect(await spawnCommand("members", "add", "4", address)).toMatchObject({ code: 0 });
     // Its process may still be starting.
-    await newcomer.seen(/takes part/);
+    await joiningNode.seen(/Node started/);
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "learner",
       address,
     });
-    // The client's configuration does not know of it; the members do.
-    const { nodes } = JSON.parse((await ask("status")).stdout) as ClusterJson;
+    // Node 4 is not in the client's configuration, so `status` must discover it from the members.
+    const { nodes } = JSON.parse((await statusOfRunningNodes(...asJson)).stdout) as ClusterJson;
     expect(nodes.map(({ id, state }) => `${id} ${state}`)).toEqual([
       "1 up",
       "2 up",
       "3 up",
       "4 up",
     ]);
-    const promoted = await ask("members", "promote", "4");
+    const promoted = await runCommand("members", "promote", "4");
     expect(promoted.code, promoted.stderr).toBe(0);
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "voter",
@@ -119,32 +119,32 @@ describe("an operator", () => {
       query: (r) => cluster.client.queryAt(address, r),
     });
     expect(new TextDecoder().decode((await kv.get("before")) ?? undefined)).toBe("it came");
-    expect(await ask("members", "demote", "4")).toMatchObject({ code: 0 });
+    expect(await runCommand("members", "demote", "4")).toMatchObject({ code: 0 });
     expect((await members()).members.find(({ id }) => id === 4)).toMatchObject({
       membership: "learner",
       address,
     });
-    expect(await ask("members", "remove", "4")).toMatchObject({ code: 0 });
-    await eventually(async () => (await members()).members.length === 3, "the newcomer is out");
+    expect(await runCommand("members", "remove", "4")).toMatchObject({ code: 0 });
+    await eventually(async () => (await members()).members.length === 3, "node 4 is removed");
     const config = join(directory, "with-4.json");
     const client = JSON.parse(readFileSync(layout.client.config, "utf8")) as {
       readonly addresses: readonly string[];
     };
     writeFileSync(config, JSON.stringify({ ...client, addresses: [...client.addresses, address] }));
     const after = JSON.parse(
-      (await octopii("status", "--config", config, "--json")).stdout,
+      (await statusOfRunningNodes("--config", config, "--json")).stdout,
     ) as ClusterJson;
     expect(after.nodes.map(({ id, state }) => `${id} ${state}`)).toEqual([
       "1 up",
       "2 up",
       "3 up",
-      "4 no member",
+      "4 non-member",
     ]);
-    newcomer.child.kill("SIGTERM");
-    expect(await newcomer.ended).toMatchObject({ code: 0 });
+    joiningNode.child.kill("SIGTERM");
+    expect(await joiningNode.ended).toMatchObject({ code: 0 });
   });
 
-  it("hears in a sentence why something cannot be", async () => {
+  it("explain in one line why a request is invalid", async () => {
     const { leader, members: listed } = await members();
     const cases: [args: string[], code: number, message: RegExp][] = [
       [["transfer", "9"], 1, /Node 9 is not a member/],
@@ -154,7 +154,7 @@ describe("an operator", () => {
       [
         ["members", "add", "5", listed[0]?.address ?? ""],
         1,
-        /Node 1 is the member at .*; give another address/,
+        /Address .* belongs to node 1\. Use another address/,
       ],
       [["members", "add", "four", "127.0.0.1:1"], 2, /'four' is invalid .* Expected an integer/],
       [["members", "add", "4", "nowhere"], 2, /'nowhere' is invalid .* Expected host:port/],
@@ -163,7 +163,7 @@ describe("an operator", () => {
       [["snapshot", "9"], 2, /Node 9 is not a member/],
     ];
     for (const [args, code, message] of cases) {
-      const ended = await ask(...args);
+      const ended = await runCommand(...args);
       expect([ended.code, ended.stdout], args.join(" ")).toEqual([code, ""]);
       expect(ended.stderr).toMatch(message);
     }

@@ -4,7 +4,7 @@ import { checkBuild, octopii } from "../support/program.js";
 beforeAll(checkBuild);
 
 describe("octopii sim", () => {
-  it("comes to the same end on one thread and on two", { timeout: 120_000 }, async () => {
+  it("gives the same result on one thread and on two", { timeout: 120_000 }, async () => {
     const run = (workers: string) =>
       octopii("sim", "--seeds", "2", "--start", "1", "--repeat", "0", "--workers", workers);
     const alone = await run("1");
@@ -12,13 +12,13 @@ describe("octopii sim", () => {
       code: 0,
       stdout: expect.stringMatching(/\b2 seeds\b.*\b0 failures\b/),
     });
-    // All but how fast it was.
+    // Ignore the throughput, which varies.
     const counted = (line: string): string => line.replace(/ \(\d+ per second and thread\)/, "");
     const both = await run("2");
     expect([both.code, counted(both.stdout)]).toEqual([0, counted(alone.stdout)]);
   });
 
-  it("prints the verdict as JSON where --json names no file", { timeout: 60_000 }, async () => {
+  it("prints the verdict as JSON if --json has no file name", { timeout: 60_000 }, async () => {
     const { code, stdout } = await octopii(
       "sim",
       "--json",
@@ -35,7 +35,7 @@ describe("octopii sim", () => {
     expect(JSON.parse(stdout)).toMatchObject({ passed: 1, failed: 0 });
   });
 
-  it("refuses a file that it could not write in the end, before it runs anything", async () => {
+  it("rejects an unwritable output file before running any seed", async () => {
     const { code, stdout, stderr } = await octopii(
       "sim",
       "--seeds",
@@ -49,7 +49,7 @@ describe("octopii sim", () => {
     );
   });
 
-  it("names itself where it complains", async () => {
+  it("names itself in usage errors", async () => {
     expect(await octopii("sim", "--seeds", "none")).toMatchObject({
       code: 2,
       stdout: "",

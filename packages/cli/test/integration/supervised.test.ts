@@ -2,14 +2,14 @@ import { fork } from "node:child_process";
 import { once } from "node:events";
 import { expect, it, onTestFinished } from "vitest";
 import { temporaryDirectory } from "../support/directories.js";
-import { createLoneNode } from "../support/lone-node.js";
 import { checkBuild, program } from "../support/program.js";
+import { createSingleNode } from "../support/single-node.js";
 
 const directory = temporaryDirectory();
 
-it("closes a node on SIGINT under a process manager that gives it a channel", async () => {
+it("closes a node on SIGINT under a process manager with an IPC channel", async () => {
   checkBuild();
-  const config = (await createLoneNode(directory)).configure("node", {});
+  const config = (await createSingleNode(directory)).configure("node", {});
   const child = fork(program, ["node", "--config", config], {
     stdio: ["ignore", "ignore", "ignore", "ipc"],
     execArgv: [],

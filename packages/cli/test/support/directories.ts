@@ -1,18 +1,29 @@
 import { createHash } from "node:crypto";
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll } from "vitest";
 
-/** A directory that is gone after the tests of this file. */
+/** Creates a directory that is removed after the tests of the calling file. */
 export function temporaryDirectory(): string {
   const directory = mkdtempSync(join(tmpdir(), "octopii-cli-test-"));
   afterAll(() => rmSync(directory, { recursive: true, force: true }));
   return directory;
 }
 
-/** The names and contents of all files below a directory, as one hash. */
-export function hashOf(directory: string): string {
+/**
+ * Creates the directory of a development cluster, with a long connect timeout in `client.json`.
+ * The generated 500 ms also has to cover loading the QUIC binding in a new client process, so on a
+ * busy machine a running node would count as down.
+ */
+export function createDevDirectory(directory: string): string {
+  mkdirSync(directory, { mode: 0o700 });
+  writeFileSync(join(directory, "client.json"), JSON.stringify({ connectTimeoutMs: 5_000 }));
+  return directory;
+}
+
+/** Hashes the names and contents of all files below a directory. */
+export function hashDirectory(directory: string): string {
   const hash = createHash("sha256");
   const entries = readdirSync(directory, { recursive: true, withFileTypes: true });
   for (const entry of entries

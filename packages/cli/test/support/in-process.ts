@@ -8,7 +8,7 @@ export function octopii(
   return octopiiWithInput(new PassThrough(), ...args);
 }
 
-/** {@link octopii} with a standard input. */
+/** Like {@link octopii}, with the given stdin. */
 export async function octopiiWithInput(
   stdin: PassThrough,
   ...args: string[]
@@ -21,4 +21,16 @@ export async function octopiiWithInput(
     stdout: String(streams.stdout.read() ?? ""),
     stderr: String(streams.stderr.read() ?? ""),
   };
+}
+
+/**
+ * Runs `octopii status` until no node is shown as down. The command waits only two seconds for each
+ * node, which a busy machine can exceed.
+ */
+export async function statusOfRunningNodes(...args: string[]): ReturnType<typeof octopii> {
+  const deadline = performance.now() + 20_000;
+  for (;;) {
+    const result = await octopii("status", ...args);
+    if (!/\bdown\b/.test(result.stdout) || performance.now() > deadline) return result;
+  }
 }

@@ -12,17 +12,17 @@ import { createQuicTransport } from "@octopii/transport-quic";
 import { connect, readClientConfig } from "../../src/config/client-config.js";
 import { findFreePorts } from "../../src/dev/ports.js";
 
-/** A cluster of one node in this process, whose answers get lost on demand: what it was asked for has happened then. */
+/** An in-process, single-node cluster that can drop the response to a write after applying it. */
 export interface LossyNode {
   readonly members: readonly Member[];
-  /** A client's configuration, as a file. */
+  /** The path of a client configuration. */
   readonly config: string;
   readonly client: Client;
-  /** How many changes it has made. */
+  /** The number of writes applied so far. */
   readonly changes: number;
-  /** The answers to the next changes are lost, as first given; repeated questions are answered. */
-  loseAnswers(count: number): void;
-  /** From the next change on nobody can reach the node, until this is taken back. */
+  /** Drops the first response to each of the next `count` writes. Retries get a response. */
+  dropResponses(count: number): void;
+  /** With `true`, makes the node unreachable from its next write on. `false` restores it. */
   vanish(wanted: boolean): void;
   close(): Promise<void>;
 }
@@ -36,7 +36,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   const connections = new Set<Connection>();
   let isGone = false;
   const quic = createQuicTransport({ credentials, identify: identifyForCluster({ cluster }) });
-  const transport = remembering(quic, connections, () => isGone);
+  const transport = trackConnections(quic, connections, () => isGone);
   const members: readonly Member[] = [{ id: 1, address: `127.0.0.1:${port}` }];
   const store = keyValueStore();
   let changes = 0;
@@ -66,7 +66,7 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
     get changes() {
       return changes;
     },
-    loseAnswers: (count) => {
+    dropResponses: (count) => {
       losses = count;
     },
     vanish: (wanted) => {
@@ -80,8 +80,8 @@ export async function openLossyNode(directory: string): Promise<LossyNode> {
   };
 }
 
-/** The transport, with its accepted connections kept in a set; while the node is gone, it accepts none. */
-function remembering(
+/** Wraps a transport to record accepted connections, and to close new ones while `isGone()`. */
+function trackConnections(
   transport: Transport,
   connections: Set<Connection>,
   isGone: () => boolean,
@@ -101,7 +101,7 @@ function remembering(
   };
 }
 
-/** Writes what a client of a cluster needs. @returns the path of its configuration. */
+/** Writes a client's certificate and configuration. @returns The path of the configuration. */
 export async function writeClient(
   directory: string,
   cluster: string,

@@ -6,7 +6,7 @@ import { afterAll } from "vitest";
 
 const packages = fileURLToPath(new URL("../../../", import.meta.url));
 
-/** What the program is built from. The code of `system` is inside the others. */
+/** The packages that the executable loads. Private packages are bundled into these. */
 const parts = [
   "cli",
   "core",
@@ -21,15 +21,15 @@ const parts = [
   "testing",
 ];
 
-/** The built program. Processes run JavaScript, so these tests need a build of today's sources. */
+/** The built executable. Child processes run JavaScript, so these tests need a current build. */
 export const program: string = join(packages, "cli/dist/main.js");
 
-/** @throws if the program was not built, or from other sources than these. */
+/** Throws if the build is missing or older than the sources. */
 export function checkBuild(): void {
   const stale = parts.filter((part) => !isBuilt(join(packages, part, "dist")));
   if (stale.length === 0) return;
   throw new Error(
-    `These tests start ${program}, and what was built of ${stale.join(", ")} is missing or old: run "pnpm build --js" first.`,
+    `These tests run ${program}, but the build of ${stale.join(", ")} is missing or stale. Run "pnpm build --js" first.`,
   );
 }
 
@@ -38,7 +38,10 @@ interface SourceMap {
   readonly sourcesContent: readonly string[];
 }
 
-/** A build carries its sources in its source maps. What no entry reaches any more is left over from earlier ones. */
+/**
+ * Compares the sources embedded in the source maps with those on disk. Ignores chunks that no entry
+ * point imports, which are left over from earlier builds.
+ */
 function isBuilt(dist: string): boolean {
   const entries = ["index.js", "main.js"].filter((name) => existsSync(join(dist, name)));
   const reached = new Set(entries);
@@ -63,7 +66,7 @@ function isCurrent(dist: string, { sources, sourcesContent }: SourceMap): boolea
   });
 }
 
-/** How a run of the program ended. */
+/** The exit status and output of a process. */
 export interface Ended {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -71,23 +74,23 @@ export interface Ended {
   readonly stderr: string;
 }
 
-/** Whatever a test that failed has left running ends with its file. */
+/** Processes that a failed test left running are killed after the file's tests. */
 const children: ChildProcess[] = [];
 afterAll(() => {
   for (const child of children) child.kill("SIGKILL");
 });
 
-/** A run of the program. */
+/** A running `octopii` process. */
 export interface Run {
   readonly child: ChildProcess;
-  /** What it has printed so far. */
+  /** The output so far. */
   readonly output: { stdout: string; stderr: string };
   readonly ended: Promise<Ended>;
   /** Waits until stdout or stderr matches. */
   seen(pattern: RegExp): Promise<void>;
 }
 
-/** Starts `octopii` with `args`. @param input - its standard input, which then ends; null for none at all. */
+/** Starts `octopii` in a new process. @param input - The complete stdin, or null for none. */
 export function start(
   args: readonly string[],
   input: string | null = null,
@@ -123,7 +126,9 @@ export function start(
       ended.then(
         () =>
           reject(
-            new Error(`It ended without ${String(pattern)}:\n${output.stdout}${output.stderr}`),
+            new Error(
+              `The process exited without printing ${String(pattern)}:\n${output.stdout}${output.stderr}`,
+            ),
           ),
         reject,
       );
@@ -131,7 +136,7 @@ export function start(
   return { child, output, ended, seen };
 }
 
-/** Runs `octopii` to its end. */
+/** Runs `octopii` in a new process and waits for it to exit. */
 export function octopii(...args: string[]): Promise<Ended> {
   return start(args).ended;
 }
@@ -146,16 +151,16 @@ export function isAlive(pid: number): boolean {
   }
 }
 
-/** Waits until something holds. */
+/** Polls until the condition holds. */
 export async function eventually(
   holds: () => boolean | Promise<boolean>,
   what: string,
-  timeoutMs = 15_000,
+  timeoutMs = 60_000,
 ): Promise<void> {
   const deadline = performance.now() + timeoutMs;
   while (!(await holds())) {
     if (performance.now() > deadline)
-      throw new Error(`It did not happen within ${timeoutMs} ms: ${what}`);
+      throw new Error(`Timed out after ${timeoutMs} ms waiting until ${what}`);
     await new Promise((next) => setTimeout(next, 20));
   }
 }

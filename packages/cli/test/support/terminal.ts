@@ -5,15 +5,16 @@ const controlStart = "\x1b";
 const tokens = new RegExp(`(${controlStart}\\[\\??[\\d;]*[a-zA-Z])|([\\s\\S])`, "gu");
 
 /**
- * A terminal as far as the screen needs one: it keeps rows of text, follows the cursor, and knows the sequences that are used, and no
- * others. Text that passes its right edge wraps; what scrolls off the top goes to `history`.
+ * A minimal terminal emulator. It tracks rows and the cursor, and throws on escape sequences that
+ * `Screen` does not use. Text wraps at the right edge, and rows that scroll off the top go to
+ * `history`.
  */
 export class Terminal extends Writable {
   readonly isTTY = true;
   columns: number;
   rows: number;
   readonly history: string[] = [];
-  /** How many times something was written: what is written at once cannot flicker. */
+  /** The number of writes. An update made in one write cannot flicker. */
   writes = 0;
   #lines: string[] = [""];
   #row = 0;
@@ -25,7 +26,7 @@ export class Terminal extends Writable {
     this.rows = rows;
   }
 
-  /** What is to be seen, without blanks at the ends of lines and empty lines at the end. */
+  /** The scrollback and screen contents, without trailing spaces and empty lines. */
   get text(): string {
     return [...this.history, ...this.#lines]
       .map((line) => line.trimEnd())
@@ -51,14 +52,14 @@ export class Terminal extends Writable {
 
   #show(text: string): void {
     for (const [, sequence, other] of text.matchAll(tokens)) {
-      if (sequence !== undefined) this.#obey(sequence);
+      if (sequence !== undefined) this.#applySequence(sequence);
       else if (other === "\r") this.#column = 0;
       else if (other === "\n") this.#down();
       else this.#put(other ?? "");
     }
   }
 
-  #obey(sequence: string): void {
+  #applySequence(sequence: string): void {
     const kind = sequence.at(-1);
     const number = Number.parseInt(sequence.slice(2), 10);
     const count = Number.isNaN(number) ? 1 : number;
@@ -72,7 +73,7 @@ export class Terminal extends Writable {
       this.#setLine(this.#line().slice(0, this.#column));
       this.#lines.length = this.#row + 1;
     } else if (kind !== "m" && kind !== "h" && kind !== "l")
-      throw new Error(`The terminal does not know ${JSON.stringify(sequence)}`);
+      throw new Error(`Unsupported escape sequence ${JSON.stringify(sequence)}`);
   }
 
   #line(): string {
@@ -100,7 +101,7 @@ export class Terminal extends Writable {
   }
 }
 
-/** Keys that a person presses. */
+/** A fake TTY input. */
 export class Keyboard extends PassThrough {
   readonly isTTY = true;
   isRaw = false;

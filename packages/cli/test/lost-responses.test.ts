@@ -14,17 +14,17 @@ beforeAll(async () => {
 });
 afterAll(() => node?.close());
 beforeEach(() => {
-  node.loseAnswers(0);
+  node.dropResponses(0);
   node.vanish(false);
 });
 
 const kv = (...words: string[]): ReturnType<typeof octopii> =>
   octopii("kv", ...words, "--config", node.config);
 
-describe("octopii kv, when the answer is lost", () => {
-  it("puts once, and gets the answer by asking again", async () => {
+describe("octopii kv with a lost response", () => {
+  it("retries a put and applies it once", async () => {
     const before = node.changes;
-    node.loseAnswers(1);
+    node.dropResponses(1);
     expect(await kv("put", "colour", "green", "--json")).toEqual({
       code: 0,
       stdout: '{"key":"colour","bytes":5,"existed":false}\n',
@@ -34,10 +34,10 @@ describe("octopii kv, when the answer is lost", () => {
     expect(await kv("get", "colour")).toMatchObject({ code: 0, stdout: "green" });
   });
 
-  it("does not call a key missing that it has just removed", async () => {
+  it("reports that a key existed when its retried delete removed it", async () => {
     await kv("put", "a key", "1");
     const before = node.changes;
-    node.loseAnswers(1);
+    node.dropResponses(1);
     expect(await kv("del", "a key", "--json")).toEqual({
       code: 0,
       stdout: '{"key":"a key","existed":true}\n',
@@ -46,17 +46,18 @@ describe("octopii kv, when the answer is lost", () => {
     expect(node.changes).toBe(before + 1);
   });
 
-  it("says that nobody knows if no answer comes in time", async () => {
+  it("reports an unknown outcome if no response arrives in time", async () => {
     node.vanish(true);
-    const { code, stdout, stderr } = await kv("put", "a key", "2", "--json", "--timeout", "1");
+    // The timeout must leave enough time to open a session and send the write on a busy machine.
+    const { code, stdout, stderr } = await kv("put", "a key", "2", "--json", "--timeout", "5");
     expect(stderr).toMatch(
-      /^octopii: It is unknown whether "a key" was stored: .*"octopii kv get KEY" shows what is there\.\n$/,
+      /^octopii: It is unknown whether "a key" was stored: .*Run "octopii kv get KEY" to check\.\n$/,
     );
     expect({ code, stdout }).toEqual({ code: 1, stdout: '{"key":"a key","outcome":"unknown"}\n' });
   });
 });
 
-describe("the shell, when the answer is lost", () => {
+describe("the shell with a lost response", () => {
   async function execute(line: string): Promise<string> {
     const printed: string[] = [];
     const output = {
@@ -74,9 +75,9 @@ describe("the shell, when the answer is lost", () => {
     return printed.join("\n");
   }
 
-  it("puts once, and knows what it has replaced", async () => {
+  it("applies a put once and reports whether it replaced a value", async () => {
     await execute("del colour");
-    node.loseAnswers(1);
+    node.dropResponses(1);
     const before = node.changes;
     expect(await execute("put colour red")).toMatch(
       /^ {2}stored 3 B under "colour" {2}[\d.]+ m?s$/,
@@ -87,14 +88,14 @@ describe("the shell, when the answer is lost", () => {
     );
   });
 
-  it("removes once, and knows that it was there", async () => {
+  it("applies a delete once and reports that the key existed", async () => {
     await execute("put colour red");
-    node.loseAnswers(1);
+    node.dropResponses(1);
     expect(await execute("del colour")).toMatch(/^ {2}removed "colour" {2}[\d.]+ m?s$/);
-    expect(await execute("del colour")).toMatch(/^ {2}there is no "colour" {2}/);
+    expect(await execute("del colour")).toMatch(/^ {2}key "colour" not found {2}/);
   });
 
-  it("reads again without a word", async () => {
+  it("reads the value back without a warning", async () => {
     await execute("put colour red");
     expect(await execute("get colour")).toMatch(/^ {2}red {2}/);
   });

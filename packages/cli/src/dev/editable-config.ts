@@ -1,39 +1,45 @@
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { readObject } from "../config/config-file.js";
-import { writeWhole } from "./files.js";
+import { writeFileAtomic } from "./files.js";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-/** A configuration that a development cluster writes and an operator may edit: neither may lose what is the other's. */
-export class KeptConfig {
+/**
+ * A configuration file that `octopii dev` generates and the user may edit. Updates preserve the
+ * user's fields.
+ */
+export class EditableConfig {
   readonly #path: string;
   readonly #found: Fields | null;
 
-  /** @throws {CliError} `CONFIGURATION_INVALID` if there is a file that cannot be read. It may hold an operator's work. */
+  /**
+   * @throws `OCTOPII_CLI_CONFIGURATION_INVALID` if the file exists but cannot be parsed. It is not
+   *   overwritten, because it may contain the user's edits.
+   */
   constructor(path: string) {
     this.#path = path;
-    const remedy = "mend it, or remove it to have it written anew";
+    const remedy = "Fix the file, or remove it to have it regenerated";
     this.#found = existsSync(path)
       ? readObject(path, { unreadable: remedy, malformed: remedy })
       : null;
   }
 
   /**
-   * Brings the file to what it must say. A file that says so already is not touched.
-   * @param decided - fields that are not the operator's to choose.
-   * @param initial - what else a new file begins with.
-   * @returns the names of the fields that a file which was there had otherwise.
+   * Sets the managed fields. Does not write the file if they are already correct.
+   * @param managed - The fields that `octopii dev` controls.
+   * @param initial - Additional fields for a new file.
+   * @returns The names of the fields that changed in an existing file.
    */
-  update(decided: Fields, initial: Fields = {}): readonly string[] {
+  update(managed: Fields, initial: Fields = {}): readonly string[] {
     const found = this.#found;
-    const differing = Object.keys(decided).filter(
-      (name) => !isDeepStrictEqual(found?.[name], decided[name]),
+    const differing = Object.keys(managed).filter(
+      (name) => !isDeepStrictEqual(found?.[name], managed[name]),
     );
     if (found !== null && differing.length === 0) return [];
-    writeWhole(
+    writeFileAtomic(
       this.#path,
-      `${JSON.stringify({ ...(found ?? initial), ...decided }, null, 2)}\n`,
+      `${JSON.stringify({ ...(found ?? initial), ...managed }, null, 2)}\n`,
       0o644,
     );
     return found === null ? [] : differing;
@@ -41,8 +47,8 @@ export class KeptConfig {
 }
 
 /**
- * What was updated, in a sentence that fits a line; null if nothing was.
- * @param nodes - the fields for each node, from node 1 on.
+ * Summarises the updated fields in one short sentence, or returns null if there are none.
+ * @param nodes - The updated fields of each node, starting with node 1.
  */
 export function describeUpdates(
   nodes: readonly (readonly string[])[],
@@ -55,7 +61,7 @@ export function describeUpdates(
     const names = list.format([...fields].sort());
     idsByFields.set(names, [...(idsByFields.get(names) ?? []), i + 1]);
   }
-  // As a shell would take it.
+  // Uses shell brace notation, such as node-{1,2}.
   const parts = [...idsByFields].map(
     ([names, ids]) =>
       `${names} in node-${ids.length === 1 ? ids[0] : `{${ids.join(",")}}`}/config.json`,

@@ -1,58 +1,59 @@
-import { repeatUntilDone } from "../../packages/cli/dist/index.js";
+import { retry } from "../../packages/cli/dist/index.js";
 import { type Client, keyValueClient } from "../../packages/core/dist/index.js";
 import type { TrackedFile } from "./tracked-files.js";
 
-/** Writes in flight: enough for the nodes to gather several into one flush. */
+/** Enough concurrent writes for the nodes to batch several into one fsync. */
 const concurrency = 16;
-/** How long one file may take: several elections. */
+/** The timeout per file, long enough for several elections. */
 const timeoutMs = 60_000;
-/** What one attempt gets at first: far more than a write takes, and little to lose when its leader has died. */
+/** The timeout of the first attempt: far above normal latency, but short if the leader has died. */
 const attemptTimeoutMs = 500;
 
-/** How often puts were sent again; it is counted up. */
-export interface Repetitions {
+/** Retry counters, which {@link storeAll} increments. */
+export interface RetryCounts {
   /** Attempts beyond the first of each put. */
   repeated: number;
-  /** How many of them came after one of which nobody knows whether it happened. */
+  /** Retries that followed an attempt with an unknown outcome. */
   unknown: number;
 }
 
 /**
- * Stores all files, several at a time. A put whose outcome is unknown is sent again: only one worker writes a file's key, so the second
- * put can undo nothing but the first, and leaves the same bytes.
- * @param onStored - called for each file that is safe, with the time when the attempt that succeeded began.
+ * Stores all files concurrently. Retrying a put with an unknown outcome is safe, because only one
+ * worker writes each key and it always writes the same bytes.
+ * @param onStored - called for each acknowledged file, with the start time of the successful
+ *   attempt.
  */
 export async function storeAll(
   files: readonly TrackedFile[],
   client: Client,
-  onStored: (begunAt: number) => void,
-  repetitions: Repetitions,
+  onStored: (startedAt: number) => void,
+  retries: RetryCounts,
   signal: AbortSignal,
 ): Promise<void> {
   const kv = keyValueClient(client);
   let next = 0;
   const onUnknown = (): void => {
-    repetitions.unknown += 1;
+    retries.unknown += 1;
   };
   const worker = async (): Promise<void> => {
     for (let file = files[next++]; file !== undefined; file = files[next++]) {
       const { path, bytes } = file;
-      let begunAt = 0;
+      let startedAt = 0;
       let attempts = 0;
       const put = (limitMs: number): Promise<boolean> => {
         attempts += 1;
-        begunAt = performance.now();
+        startedAt = performance.now();
         return kv.put(path, bytes, { timeoutMs: limitMs, signal });
       };
-      await repeatUntilDone(put, {
+      await retry(put, {
         timeoutMs,
         attemptTimeoutMs,
         effect: "idempotent",
         signal,
         onUnknown,
       });
-      repetitions.repeated += attempts - 1;
-      onStored(begunAt);
+      retries.repeated += attempts - 1;
+      onStored(startedAt);
     }
   };
   await Promise.all(Array.from({ length: concurrency }, worker));

@@ -1,3 +1,4 @@
+import { parseAddress } from "@octopii/common";
 import { InvalidArgumentError } from "commander";
 
 /** Creates a commander parser for a decimal integer from `min` to `max`, inclusive. */
@@ -21,7 +22,6 @@ export function parsePath(text: string): string {
 
 /** Validates a node address of the form `host:port`. */
 export function parseNodeAddress(text: string): string {
-  const port = Number(/^(?:\[[^\s[\]]+\]|[^\s:[\]]+):(\d{1,5})$/.exec(text)?.[1]);
-  if (port >= 1 && port <= 65_535) return text;
+  if (parseAddress(text, { minPort: 1 }) !== null) return text;
   throw new InvalidArgumentError("Expected host:port.");
 }

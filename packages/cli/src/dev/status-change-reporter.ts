@@ -1,34 +1,34 @@
 import type { NodeReport } from "./node-watch.js";
 import { formatDuration, type Tone } from "./text.js";
 
-/** Something that happened, for the person who watches. */
-export interface Happening {
+/** A change in the cluster, described for the user. */
+export interface StatusChange {
   readonly text: string;
   readonly tone: Tone;
 }
 
-/** Compares what nodes report with what they reported before, and tells what happened in between. */
-export class Narrator {
+/** Compares successive node reports and describes what changed. */
+export class StatusChangeReporter {
   readonly #now: () => number;
   #before: readonly NodeReport[] = [];
   #leader: { readonly id: number; readonly term: number } | null = null;
-  /** When the last leader was lost; null while there is one, and before the first. */
+  /** When the last leader was lost. Null while there is a leader, and before the first election. */
   #leaderlessSince: number | null = null;
 
-  /** @param now - a monotonic clock in milliseconds. */
+  /** @param now - A monotonic clock in milliseconds. */
   constructor(now: () => number) {
     this.#now = now;
   }
 
-  tell(reports: readonly NodeReport[]): Happening[] {
-    const happenings = reports.flatMap((report) => this.#ofProcess(report));
-    happenings.push(...this.#ofLeader(reports));
+  update(reports: readonly NodeReport[]): StatusChange[] {
+    const changes = reports.flatMap((report) => this.#detectProcessChange(report));
+    changes.push(...this.#detectLeaderChange(reports));
     this.#before = reports;
-    return happenings;
+    return changes;
   }
 
-  #ofProcess(report: NodeReport): Happening[] {
-    const { id, state, pid, lastWords } = report;
+  #detectProcessChange(report: NodeReport): StatusChange[] {
+    const { id, state, pid, lastLogLine } = report;
     const before = this.#before.find((one) => one.id === id);
     if (before === undefined || before.state === state) return [];
     const leadership = this.#leader?.id === id ? ", the leader" : "";
@@ -47,14 +47,14 @@ export class Narrator {
       case "crashed":
         return [
           {
-            text: `node ${id}${leadership}, pid ${before.pid}, ${this.#crash(report)}`,
+            text: `node ${id}${leadership}, pid ${before.pid}, ${this.#describeCrash(report)}`,
             tone: "bad",
           },
         ];
-      case "refused":
+      case "rejected":
         return [
           {
-            text: `node ${id} refused to start: ${(lastWords ?? "without a word").replace(/^octopii: /, "")}`,
+            text: `node ${id} failed to start: ${(lastLogLine ?? "no output").replace(/^octopii: /, "")}`,
             tone: "bad",
           },
         ];
@@ -65,12 +65,12 @@ export class Narrator {
     }
   }
 
-  #crash({ endedBy, lastWords, log }: NodeReport): string {
-    const last = lastWords === null ? "" : `, its last words: ${lastWords}`;
-    return `ended unasked by ${endedBy ?? "an unknown cause"}${last} (log: ${log})`;
+  #describeCrash({ exitCause, lastLogLine, log }: NodeReport): string {
+    const last = lastLogLine === null ? "" : `; last log line: ${lastLogLine}`;
+    return `exited unexpectedly (${exitCause ?? "unknown cause"})${last} (log: ${log})`;
   }
 
-  #ofLeader(reports: readonly NodeReport[]): Happening[] {
+  #detectLeaderChange(reports: readonly NodeReport[]): StatusChange[] {
     const leaders = reports.flatMap(({ id, status }) =>
       status?.role === "leader" ? [{ id, term: status.term }] : [],
     );
@@ -86,8 +86,8 @@ export class Narrator {
     const gap =
       this.#leaderlessSince === null
         ? ""
-        : `, ${formatDuration(this.#now() - this.#leaderlessSince)} after the last one was lost`;
+        : `, after ${formatDuration(this.#now() - this.#leaderlessSince)} without a leader`;
     this.#leaderlessSince = null;
-    return [{ text: `node ${newest.id} leads in term ${newest.term}${gap}`, tone: "good" }];
+    return [{ text: `node ${newest.id} is the leader in term ${newest.term}${gap}`, tone: "good" }];
   }
 }

@@ -11,20 +11,20 @@ import { connect } from "../../src/config/client-config.js";
 import { findFreePorts } from "../../src/dev/ports.js";
 import { start } from "./program.js";
 
-/** A cluster of one node, as files: the smallest thing that can be configured wrongly. */
-export interface LoneNode {
+/** The files of a single-node cluster, for testing configuration errors. */
+export interface SingleNode {
   readonly directory: string;
   readonly port: number;
   readonly data: string;
   readonly authority: IssuedCertificate;
   readonly client: IssuedCertificate;
-  /** The configuration that works. */
+  /** A valid configuration. */
   readonly config: Readonly<Record<string, unknown>>;
-  /** Writes a configuration with changes, and gives its path. */
+  /** Writes the configuration with `changes` applied and returns its path. */
   configure(name: string, changes: Readonly<Record<string, unknown>>): string;
 }
 
-export async function createLoneNode(directory: string): Promise<LoneNode> {
+export async function createSingleNode(directory: string): Promise<SingleNode> {
   const [port = 0] = await findFreePorts(1);
   const authority = await createAuthority({ cluster: "lone" });
   const own = await issueNodeCertificate(authority, { cluster: "lone", nodeId: 1, name: "node-1" });
@@ -41,7 +41,7 @@ export async function createLoneNode(directory: string): Promise<LoneNode> {
     certificate: "node.pem",
     privateKey: "node.key",
     authorities: "authority.pem",
-    // A quick election, and small segments, so that there soon are several.
+    // A short tick for a fast election, and small segments so that a few writes create several.
     tickMs: 10,
     logSegmentBytes: 8 * 1024,
   };
@@ -53,10 +53,10 @@ export async function createLoneNode(directory: string): Promise<LoneNode> {
   return { directory, port, data: join(directory, "data"), authority, client, config, configure };
 }
 
-/** Has the node run for a while and take `values` of 2 KiB each, then closes it cleanly. */
-export async function fill(node: LoneNode, values: number): Promise<void> {
+/** Starts the node, writes `values` values of 2 KiB each, and closes it cleanly. */
+export async function fill(node: SingleNode, values: number): Promise<void> {
   const run = start(["node", "--config", node.configure("good", {})]);
-  await run.seen(/takes part/);
+  await run.seen(/Node started/);
   const credentials = { ...node.client, authorities: node.authority.certificate };
   const client = connect({ cluster: "lone", addresses: [`127.0.0.1:${node.port}`], credentials });
   try {
@@ -67,5 +67,5 @@ export async function fill(node: LoneNode, values: number): Promise<void> {
   }
   run.child.kill("SIGTERM");
   const { code, stderr } = await run.ended;
-  if (code !== 0) throw new Error(`The node did not close: ${code} ${stderr}`);
+  if (code !== 0) throw new Error(`The node exited with ${code}: ${stderr}`);
 }

@@ -1,11 +1,11 @@
 import type { KeyValueClient } from "../../packages/core/dist/index.js";
 import type { TrackedFile } from "./tracked-files.js";
 
-/** What was found on the nodes. */
+/** The result of comparing the stored files with the originals. */
 export interface Comparison {
-  /** Files that were read back from a node and compared. */
+  /** The number of files that were read back and compared. */
   readonly compared: number;
-  /** What differs, a line each; empty if nothing does. */
+  /** One line per difference. */
   readonly differences: readonly string[];
 }
 
@@ -13,8 +13,8 @@ const concurrency = 16;
 const timeoutMs = 30_000;
 
 /**
- * Compares what one node holds with the files: the same keys, and under each the same bytes.
- * @param kv - the store of that node; it is read as it stands there, and no other node is asked.
+ * Checks that one node stores exactly the given files.
+ * @param kv - reads that node's local state, without contacting other nodes.
  */
 export async function compareNode(
   files: readonly TrackedFile[],
@@ -32,14 +32,14 @@ export async function compareNode(
       compared += 1;
       if (found === null) differences.push(`node ${id} has no ${file.path}`);
       else if (Buffer.compare(found, file.bytes) !== 0)
-        differences.push(`node ${id} has other bytes in ${file.path}`);
+        differences.push(`node ${id} has different bytes in ${file.path}`);
     }
   };
   await Promise.all(Array.from({ length: concurrency }, worker));
   return { compared, differences };
 }
 
-/** Keys that the files do not explain. Missing ones show up when their files are read. */
+/** Reports unexpected keys. Missing keys are detected when their files are read. */
 function compareKeys(files: readonly TrackedFile[], keys: readonly string[], id: number): string[] {
   const expected = new Set(files.map(({ path }) => path));
   return keys

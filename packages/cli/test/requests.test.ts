@@ -1,6 +1,6 @@
 import { CoreError } from "@octopii/core";
 import { expect, it, vi } from "vitest";
-import { change } from "../src/ask.js";
+import { runChange } from "../src/requests.js";
 
 const late = new CoreError(
   "OCTOPII_CORE_TIMEOUT",
@@ -8,13 +8,13 @@ const late = new CoreError(
   { outcome: "failed" },
 );
 
-it("passes on why a newcomer got no vote in time, blames no majority, and does not ask again with what is left", async () => {
+it("keeps the cause of a promotion timeout and does not retry", async () => {
   const call = vi.fn(() => Promise.reject(late));
   await expect(
-    change(call, { what: "node 4 has a vote", check: "octopii members", waitsForNewcomer: true }),
+    runChange(call, { what: "node 4 has a vote", check: "octopii members", waitsForCatchUp: true }),
   ).rejects.toMatchObject({
     outcome: "failed",
-    message: `${late.message} --timeout gives it longer than 10 s; "octopii members" shows what is there.`,
+    message: `${late.message} Use --timeout to wait longer than 10 s, and "octopii members" to check the current state.`,
   });
   expect(call).toHaveBeenCalledOnce();
 });

@@ -1,0 +1,108 @@
+import { CoreError, isCoreError } from "@octopii/core";
+import { CliError } from "./errors.js";
+import { type RetryOptions, retry } from "./retry.js";
+
+/** The default timeout of a command. Long enough to include an election. */
+export const defaultTimeoutMs = 10_000;
+/**
+ * How long the first attempt of a read may take before it is retried, possibly on another member.
+ */
+const firstAttemptTimeoutMs = 1_000;
+
+/** Options of {@link runChange}. */
+export interface ChangeOptions {
+  /**
+   * The completed change as a clause that follows "It is unknown whether", such as
+   * `"colour" was stored`.
+   */
+  readonly what: string;
+  /** The command that shows whether the change was applied. */
+  readonly check: string;
+  /**
+   * Whether the change waits for a joining node to catch up. A timeout then keeps the cluster's
+   * message, which gives the cause and says whether the node was added.
+   */
+  readonly waitsForCatchUp?: boolean | undefined;
+  /** Default: {@link defaultTimeoutMs}. */
+  readonly timeoutMs?: number | undefined;
+  /** Aborts the change, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Runs a read-only request, retrying until the timeout.
+ * @throws `OCTOPII_CLI_NO_QUORUM` if the cluster did not respond in time.
+ */
+export async function runRead<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  { timeoutMs = defaultTimeoutMs, signal }: Pick<ChangeOptions, "timeoutMs" | "signal"> = {},
+): Promise<Value> {
+  try {
+    return await retry(call, {
+      timeoutMs,
+      attemptTimeoutMs: firstAttemptTimeoutMs,
+      effect: "none",
+      ...(signal && { signal }),
+    });
+  } catch (error) {
+    throw isTimeoutOrUnavailable(error)
+      ? createNoQuorumError(error, "did not respond", "", timeoutMs)
+      : error;
+  }
+}
+
+/**
+ * Runs a request that changes state, retrying only while it has definitely not been applied.
+ * @throws `OCTOPII_CLI_NO_QUORUM` if the request timed out and was not applied.
+ * @throws A `CoreError` with the outcome `unknown` if the request may have been applied.
+ */
+export async function runChange<Value>(
+  call: (timeoutMs: number) => Promise<Value>,
+  { what, check, waitsForCatchUp = false, timeoutMs = defaultTimeoutMs, signal }: ChangeOptions,
+): Promise<Value> {
+  // The client fails over by itself while nothing has been applied. A shorter attempt timeout would
+  // only cause more unknown outcomes.
+  const options: RetryOptions = {
+    timeoutMs,
+    attemptTimeoutMs: timeoutMs,
+    effect: "once",
+    ...(signal && { signal }),
+  };
+  try {
+    return await retry(call, options);
+  } catch (error) {
+    if (signal?.aborted) throw signal.reason;
+    if (isCoreError(error) && error.outcome === "unknown") {
+      const message = `It is unknown whether ${what}: the cluster did not confirm it, but may have applied it or may apply it later. Run "${check}" to check.`;
+      throw new CoreError(error.code, message, { outcome: "unknown", cause: error });
+    }
+    if (waitsForCatchUp && isCoreError(error, "OCTOPII_CORE_TIMEOUT")) {
+      const message = `${error.message} Use --timeout to wait longer than ${timeoutMs / 1_000} s, and "${check}" to check the current state.`;
+      throw new CoreError(error.code, message, { outcome: error.outcome, cause: error });
+    }
+    throw isTimeoutOrUnavailable(error)
+      ? createNoQuorumError(
+          error,
+          "did not complete the request",
+          ", and nothing was changed",
+          timeoutMs,
+        )
+      : error;
+  }
+}
+
+function isTimeoutOrUnavailable(error: unknown): boolean {
+  return (
+    isCoreError(error, "OCTOPII_CORE_TIMEOUT") || isCoreError(error, "OCTOPII_CORE_UNAVAILABLE")
+  );
+}
+
+function createNoQuorumError(
+  cause: unknown,
+  problem: string,
+  consequence: string,
+  timeoutMs: number,
+): CliError {
+  const message = `The cluster ${problem} within ${timeoutMs / 1_000} s${consequence}. Check that a majority of its nodes are up.`;
+  return new CliError("OCTOPII_CLI_NO_QUORUM", message, { cause });
+}
