@@ -3,8 +3,8 @@ import { createNode, type Node, type StateMachine } from "@octopii/core";
 
 const cluster = "theatre";
 
-/** Three nodes in this process, over QUIC with certificates of their own, with their data under `directory`. */
-export async function startThree(
+/** Starts three nodes in this process, connected by QUIC, with their data under `directory`. */
+export async function startCluster(
   directory: string,
   basePort: number,
   makeStateMachine: () => StateMachine,

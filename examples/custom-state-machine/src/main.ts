@@ -2,14 +2,14 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isRejection } from "@octopii/core";
-import { startThree } from "./cluster.js";
+import { startCluster } from "./cluster.js";
 import { ticketOffice } from "./tickets.js";
 
 const encode = (text: string) => new TextEncoder().encode(text);
 const decode = (bytes: Uint8Array) => JSON.parse(new TextDecoder().decode(bytes)) as unknown;
 
 const directory = await mkdtemp(join(tmpdir(), "octopii-tickets-"));
-const nodes = await startThree(directory, Number(process.env.BASE_PORT ?? 7100), () =>
+const nodes = await startCluster(directory, Number(process.env.BASE_PORT ?? 7100), () =>
   ticketOffice(3),
 );
 
@@ -18,9 +18,9 @@ for (const [i, buyer] of ["Ada", "Grace", "Ada", "Barbara", "Linus"].entries()) 
     const seat = decode((await nodes[i % 3]?.propose(encode(buyer))) ?? encode("0"));
     console.log(`node ${(i % 3) + 1} sold seat ${seat} to ${buyer}`);
   } catch (error) {
-    // The state machine's answer: every replica came to it, and the log goes on.
+    // A rejection is a normal result: every replica reaches it, and later commands still apply.
     if (!isRejection(error)) throw error;
-    console.log(`node ${(i % 3) + 1} refused: ${error.message}`);
+    console.log(`node ${(i % 3) + 1} rejected: ${error.message}`);
   }
 }
 for (const node of nodes)

@@ -1,7 +1,7 @@
 import { text } from "node:stream/consumers";
 import { Rejection, type StateMachine } from "@octopii/core";
 
-/** Sells numbered seats: whoever asks gets the next one, and nobody gets two. This is all that is replicated. */
+/** The replicated state machine. Sells numbered seats in order, at most one per buyer. */
 export function ticketOffice(seats: number): StateMachine {
   let buyers: string[] = [];
   const encode = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));

@@ -6,14 +6,14 @@ import { expect, it } from "vitest";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-it("runs as its README says", { timeout: 90_000 }, async () => {
+it("runs as its README describes", { timeout: 90_000 }, async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [
     "--import",
     import.meta.resolve("tsx"),
     path("../src/smoke.ts"),
   ]);
   expect(stdout).toContain("three replicas sold the same seats to the same people");
-  // What the README shows is what it prints.
+  // The README must show the actual output.
   const [, shown = ""] =
     /```text\n([\s\S]*?)```/.exec(readFileSync(path("../README.md"), "utf8")) ?? [];
   expect(shown).not.toBe("");

@@ -1,4 +1,4 @@
-/** Holds the transport to the contract: `pnpm conformance`. */
+/** Runs the transport conformance suite: `pnpm conformance`. */
 import { type AddressInfo, createServer } from "node:net";
 import { after, test } from "node:test";
 import type { Scheduler } from "@octopii/interfaces";
@@ -14,7 +14,7 @@ const scheduler: Scheduler = {
   nextTurn: setImmediate,
 };
 
-// It accepts and never says a word.
+// A server that accepts connections and never responds.
 const mute = createServer((socket) => void socket.on("error", () => undefined).resume());
 await new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve));
 after(() => void mute.close());
@@ -22,11 +22,11 @@ after(() => void mute.close());
 const cases = testTransport(
   "insecure",
   async ({ idleTimeoutMs }) => {
-    const patience = idleTimeoutMs === null ? {} : { patienceMs: idleTimeoutMs };
-    const server = createInsecureTransport({ identity: identity(1), ...patience });
+    const timeouts = idleTimeoutMs === null ? {} : { idleTimeoutMs };
+    const server = createInsecureTransport({ identity: identity(1), ...timeouts });
     const fixture = {
       server,
-      client: createInsecureTransport({ identity: identity(2), ...patience }),
+      client: createInsecureTransport({ identity: identity(2), ...timeouts }),
       listenAddress: "127.0.0.1:0",
       unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
       stranger: {
@@ -40,7 +40,7 @@ const cases = testTransport(
       clientIdentity: identity(2),
     };
     if (idleTimeoutMs === null) return fixture;
-    // One case cuts the network between the two.
+    // The idle timeout test needs a way to cut the network between the two.
     const { transport, cut, dispose } = severable(server);
     return { ...fixture, server: transport, cut, dispose };
   },

@@ -1,4 +1,4 @@
-/** Three nodes of one cluster in this process, on a transport of our own. */
+/** Runs a three-node cluster in this process on the custom transport. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ const write = async (key: string, value: string, through: (typeof nodes)[number]
     try {
       return await keyValueClient(through).put(key, new TextEncoder().encode(value));
     } catch (error) {
-      // It may have happened, or not: to put the same value once more does no harm.
+      // After an unknown outcome, putting the same value again is harmless.
       if (!isCoreError(error) || error.outcome !== "unknown") throw error;
     }
   }
@@ -38,7 +38,7 @@ const [first] = nodes as [(typeof nodes)[number]];
 await write("colour", "green", first);
 for (const node of nodes) console.log(`node ${node.id} reads: ${await read("colour", node)}`);
 
-// The leader leaves; the other two go on.
+// Stop the leader. The other two nodes elect a new one.
 const leader = nodes.find((node) => node.status().role === "leader") ?? first;
 await leader.close();
 const [survivor] = nodes.filter((node) => node !== leader) as [(typeof nodes)[number]];

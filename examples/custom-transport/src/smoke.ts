@@ -1,4 +1,4 @@
-/** Holds the transport to the contract, and runs the cluster on it. Exit code 0 if both went well. */
+/** Runs the conformance suite and the cluster. Exits with 0 if both succeed. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 const loader = import.meta.resolve("tsx");
 const run = async (name: string, ...flags: string[]): Promise<string> => {
   const env = { ...process.env, BASE_PORT: String(20_000 + (process.pid % 4_000) * 3) };
-  // Where this itself runs within Node's test runner, the child is to report like any other.
+  // If this script runs inside Node's test runner, the child must still print a normal report.
   delete (env as NodeJS.ProcessEnv).NODE_TEST_CONTEXT;
   const path = fileURLToPath(new URL(name, import.meta.url));
   const { stdout } = await promisify(execFile)(
@@ -20,11 +20,11 @@ const run = async (name: string, ...flags: string[]): Promise<string> => {
 
 const conformance = await run("./conformance.ts", "--test", "--test-reporter=tap");
 if (!/^# pass [1-9]\d*$/m.test(conformance) || !/^# fail 0$/m.test(conformance))
-  throw new Error("the transport does not keep the contract");
+  throw new Error("The transport failed the conformance suite.");
 const cluster = await run("./main.ts");
 for (const line of ["node 1 reads: green", "node 2 reads: green", "node 3 reads: green"]) {
-  if (!cluster.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
+  if (!cluster.split("\n").includes(line)) throw new Error(`Expected the output line "${line}".`);
 }
 if (!/^without node \d, node \d reads: blue$/m.test(cluster))
-  throw new Error("the cluster did not go on without its leader");
-console.log("the transport keeps the contract, and carries a cluster");
+  throw new Error("The cluster did not continue without its leader.");
+console.log("the transport passes the conformance suite and runs a cluster");

@@ -1,4 +1,6 @@
-/** Makes an authority for the cluster and a certificate for each node, in `certificates/`. */
+/**
+ * Creates the cluster's certificate authority and a certificate for each node in `certificates/`.
+ */
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { createAuthority, issueNodeCertificate } from "@octopii/certificates";
 
@@ -7,20 +9,20 @@ const write = (file: string, pem: string) =>
   writeFileSync(`certificates/${file}`, pem, { mode: 0o600 });
 
 if (existsSync("certificates")) {
-  // Nodes that have run with them would refuse those of another authority.
+  // Existing nodes would reject certificates from a new authority.
   console.log(
-    "certificates/ is there already, and stays as it is; to begin anew, remove it together with data/",
+    "certificates/ already exists and was not changed. To start over, remove it and data/.",
   );
   process.exit();
 }
 mkdirSync("certificates", { recursive: true });
 const authority = await createAuthority({ cluster });
 write("authority.pem", authority.certificate);
-// Whoever has this key can join the cluster: keep it off the nodes.
+// Anyone who has this key can join the cluster, so keep it off the nodes.
 write("authority.key", authority.privateKey);
 for (const nodeId of [1, 2, 3]) {
   const issued = await issueNodeCertificate(authority, { cluster, nodeId, name: `node-${nodeId}` });
   write(`node-${nodeId}.pem`, issued.certificate);
   write(`node-${nodeId}.key`, issued.privateKey);
 }
-console.log("certificates/ holds an authority and three nodes' certificates");
+console.log("Created an authority and three node certificates in certificates/");

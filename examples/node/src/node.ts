@@ -22,8 +22,9 @@ const node = createNode(
 await node.start();
 
 const kv = keyValueClient(node);
-const patience = { timeoutMs: 3_600_000 }; // until a second node is there; a call waits 10 s by default
-await kv.put(`greeting of ${id}`, new TextEncoder().encode("hello"), patience); // safe on the disks of two of three
+// Wait until a second node has started. The default timeout is 10 s.
+const options = { timeoutMs: 3_600_000 };
+await kv.put(`greeting of ${id}`, new TextEncoder().encode("hello"), options); // durable on 2 of 3
 const greeting = await kv.get(`greeting of ${id}`); // linearizable, on any node
 console.log(`node ${id} reads: ${new TextDecoder().decode(greeting ?? undefined)}`);
 process.once("SIGINT", () => void node.close());

@@ -1,4 +1,4 @@
-/** Runs the example as its README says, in a temporary directory, and sees each node read its own write. Exit code 0 if all did. */
+/** Runs the example in a temporary directory. Exits with 0 if every node reads its own write. */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,10 +9,10 @@ import { fileURLToPath } from "node:url";
 const limitMs = 60_000;
 const source = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
-// Below the range from which systems hand out ports by themselves.
+// Below the ephemeral port range.
 const basePort = 20_000 + (process.pid % 4_000) * 3;
 
-/** The loader is named by its own place, for the working directory has none. */
+/** Resolved here, because it cannot be resolved from the temporary working directory. */
 const loader = import.meta.resolve("tsx");
 const run = (name: string, ...args: string[]): ChildProcess =>
   spawn(process.execPath, ["--import", loader, source(name), ...args], {
@@ -27,12 +27,12 @@ const reads = (id: number, child: ChildProcess): Promise<void> =>
       process.stdout.write(chunk);
       if (String(chunk).includes(`node ${id} reads: hello`)) resolve();
     });
-    child.once("exit", (code) => reject(new Error(`node ${id} ended with code ${String(code)}`)));
+    child.once("exit", (code) => reject(new Error(`Node ${id} exited with code ${String(code)}.`)));
   });
 
 let nodes: { id: number; child: ChildProcess }[] = [];
 const limit = setTimeout(() => {
-  console.error(`no success within ${limitMs / 1000} s`);
+  console.error(`Timed out after ${limitMs / 1000} s.`);
   process.exitCode = 1;
   for (const { child } of nodes) child.kill("SIGKILL");
 }, limitMs);

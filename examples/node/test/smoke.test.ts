@@ -6,7 +6,7 @@ import { expect, it } from "vitest";
 
 const path = (name: string) => fileURLToPath(new URL(name, import.meta.url));
 
-it("runs as its README says", { timeout: 90_000 }, async () => {
+it("runs as its README describes", { timeout: 90_000 }, async () => {
   const { stdout } = await promisify(execFile)(process.execPath, [
     "--import",
     import.meta.resolve("tsx"),
@@ -15,7 +15,7 @@ it("runs as its README says", { timeout: 90_000 }, async () => {
   expect(stdout).toMatch(/all three nodes read what they wrote/);
 });
 
-it("is what the repository's README shows", () => {
+it("matches the code shown in the repository's README", () => {
   expect(readFileSync(path("../../../README.md"), "utf8")).toContain(
     readFileSync(path("../src/node.ts"), "utf8"),
   );

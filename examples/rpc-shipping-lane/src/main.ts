@@ -1,4 +1,4 @@
-/** A customer of the store: one connection, on which calls are answered while a large file comes in. */
+/** A client of the store. It makes calls and downloads a large file on the same connection. */
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
@@ -9,7 +9,7 @@ import { deliver, list } from "./methods.js";
 import { openStore } from "./store.js";
 
 const authority = await createAuthority({ cluster: "factory" });
-const transportOf = async (nodeId: number, name: string) => {
+const createTransport = async (nodeId: number, name: string) => {
   const own = await issueNodeCertificate(authority, { cluster: "factory", nodeId, name });
   return createQuicTransport({
     credentials: { ...own, authorities: authority.certificate },
@@ -20,9 +20,9 @@ const transportOf = async (nodeId: number, name: string) => {
 for (const directory of ["artifacts", "downloads"]) mkdirSync(directory, { recursive: true });
 writeFileSync("artifacts/image.bin", new Uint8Array(16_000_000).fill(1));
 writeFileSync("artifacts/notes.txt", "what is new\n");
-const store = await openStore(await transportOf(1, "store"), "artifacts");
+const store = await openStore(await createTransport(1, "store"), "artifacts");
 
-const transport = await transportOf(2, "customer");
+const transport = await createTransport(2, "customer");
 const connection = await transport.connect(store.address);
 const lane = createShippingLane();
 lane.onOffer = async (offer) => {
@@ -35,28 +35,28 @@ const client = rpc.client(connection);
 for (const { name, bytes } of await client.call(list, undefined))
   console.log(`the store has ${name}, ${bytes} bytes`);
 
-// The large one is on its way; meanwhile, calls on the same connection are answered.
-let isHere = false;
+// Calls on the same connection continue during the download.
+let isDownloaded = false;
 const delivery = client.call(deliver, "image.bin", { timeoutMs: 60_000 }).finally(() => {
-  isHere = true;
+  isDownloaded = true;
 });
-let answered = 0;
-while (!isHere) {
+let completedCalls = 0;
+while (!isDownloaded) {
   await client.call(list, undefined);
-  answered += 1;
+  completedCalls += 1;
 }
 const checksum = await delivery;
 const found = createHash("sha256").update(readFileSync("downloads/image.bin")).digest("hex");
 console.log(
-  `image.bin ${found === checksum ? "is here, and is what the store has" : "IS DAMAGED"}`,
+  `image.bin ${found === checksum ? "was downloaded and its checksum matches" : "IS CORRUPT"}`,
 );
-console.log(`${answered > 1 ? "calls were" : "NO CALL WAS"} answered while it came`);
+console.log(`${completedCalls > 1 ? "calls" : "NO CALLS"} completed during the download`);
 
 try {
   await client.call(deliver, "../../etc/passwd");
 } catch (error) {
   if (!isRpcError(error, "OCTOPII_RPC_NOT_FOUND")) throw error;
-  console.log(`the store says: ${error.message}`);
+  console.log(`the store returned an error: ${error.message}`);
 }
 
 await rpc.close();

@@ -1,4 +1,7 @@
-/** Runs the example as its README says, in a temporary directory, and holds what it prints and leaves against it. Exit code 0 if all fits. */
+/**
+ * Runs the example in a temporary directory. Exits with 0 if its output matches the README and it
+ * leaves the expected files.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,10 +24,11 @@ try {
   );
   process.stdout.write(stdout);
 
-  if (stdout !== expected) throw new Error(`The README says something else:\n${expected}`);
+  if (stdout !== expected) throw new Error(`The output differs from the README:\n${expected}`);
   const downloads = readdirSync(join(directory, "downloads"));
-  if (downloads.join() !== "image.bin") throw new Error(`What came is ${downloads.join()}.`);
-  console.log("everything arrived that should, and nothing else");
+  if (downloads.join() !== "image.bin")
+    throw new Error(`Unexpected downloads: ${downloads.join()}.`);
+  console.log("exactly the expected files arrived");
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }

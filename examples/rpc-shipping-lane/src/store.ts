@@ -1,4 +1,7 @@
-/** The store: tells by calls what it has, and delivers by the shipping lane, on the connection that the call came on. */
+/**
+ * The store. It lists artifacts over RPC, and sends them over the shipping lane on the caller's
+ * connection.
+ */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import type { Transport } from "@octopii/interfaces";
@@ -6,7 +9,7 @@ import { createRpc, RpcError } from "@octopii/rpc";
 import { createShippingLane } from "@octopii/shipping-lane";
 import { deliver, list } from "./methods.js";
 
-/** Serves the files of a directory. @returns where. */
+/** Serves the files of a directory. @returns The store's address and a function to close it. */
 export async function openStore(transport: Transport, directory: string) {
   const [rpc, lane] = [createRpc(), createShippingLane()];
   const names = () => readdirSync(directory).sort();
@@ -16,9 +19,9 @@ export async function openStore(transport: Transport, directory: string) {
   );
 
   rpc.router.handle(deliver, async (name, { connection, signal, peer }) => {
-    // What a caller names is looked up, never opened.
+    // Check the name against the listing, so that a caller cannot open an arbitrary path.
     if (!names().includes(name))
-      throw new RpcError("NOT_FOUND", `There is no "${name}" here.`, { outcome: "failed" });
+      throw new RpcError("NOT_FOUND", `Artifact "${name}" not found.`, { outcome: "failed" });
     const { checksum } = await lane.sendFile(connection, join(directory, name), {
       signal,
       metadata: { for: peer.name },
@@ -29,7 +32,7 @@ export async function openStore(transport: Transport, directory: string) {
   const listener = await transport.listen({
     address: "127.0.0.1:0",
     onConnection: (connection) => {
-      // Each stream names its protocol, and goes to whom it concerns.
+      // Route each stream by its protocol name.
       connection.onStream = (stream) => {
         if (!rpc.acceptStream(stream, connection) && !lane.acceptStream(stream, connection))
           stream.reset(1);

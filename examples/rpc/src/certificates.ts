@@ -1,4 +1,7 @@
-/** Makes an authority, and a certificate for the server and for the client, in `certificates/`. */
+/**
+ * Creates a certificate authority, a server certificate and a client certificate in
+ * `certificates/`.
+ */
 import { mkdirSync, writeFileSync } from "node:fs";
 import {
   createAuthority,
@@ -21,4 +24,4 @@ for (const [name, { certificate, privateKey }] of Object.entries(issued)) {
   write(`${name}.pem`, certificate);
   write(`${name}.key`, privateKey);
 }
-console.log("certificates/ holds an authority, a server's certificate and a client's");
+console.log("Created an authority and server and client certificates in certificates/");

@@ -1,4 +1,4 @@
-/** What both programs agree on. */
+/** The definitions that the server and the client share. */
 import { readFileSync } from "node:fs";
 import { identifyForCluster } from "@octopii/certificates";
 import { cborCodec, defineMethod, defineOneWay, textCodec } from "@octopii/rpc";
@@ -13,8 +13,10 @@ export const greet = defineMethod("greeter.greet", {
 export const dream = defineMethod("greeter.dream", { request: textCodec, response: textCodec });
 export const wave = defineOneWay("greeter.wave", textCodec);
 
-/** A transport that shows `who`'s certificate, and believes those that our authority has signed. */
-export function transportOf(who: "server" | "client") {
+/**
+ * Creates a transport that presents the certificate of `who` and trusts the example's authority.
+ */
+export function createTransport(who: "server" | "client") {
   const read = (file: string) => readFileSync(`certificates/${file}`, "utf8");
   const credentials = {
     certificate: read(`${who}.pem`),

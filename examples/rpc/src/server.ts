@@ -1,16 +1,16 @@
 import { createRpc, RpcError } from "@octopii/rpc";
-import { address, dream, greet, transportOf, wave } from "./methods.js";
+import { address, createTransport, dream, greet, wave } from "./methods.js";
 
-const transport = transportOf("server");
+const transport = createTransport("server");
 const rpc = createRpc();
 
 rpc.router.handle(greet, ({ name }, { peer }) => {
   if (name === "")
     throw new RpcError("INVALID_ARGUMENT", "A name is needed.", { outcome: "failed" });
-  // Who calls, says the certificate; nobody can claim to be somebody else.
+  // `peer` comes from the caller's certificate, so it cannot be forged.
   return { text: `Hello, ${name}!`, to: peer.name };
 });
-// Never answers, but lets go when its caller does.
+// Never responds, but stops when the call is cancelled or times out.
 rpc.router.handle(
   dream,
   (_, { signal }) =>
@@ -24,11 +24,11 @@ const listener = await transport.listen({
   address,
   onConnection: (connection) => rpc.serve(connection),
 });
-console.log(`greeting on ${listener.address}`);
+console.log(`listening on ${listener.address}`);
 
-async function leave(): Promise<void> {
-  await listener.close(); // nobody new
-  await rpc.close(); // those who are here get their answers
+async function shutDown(): Promise<void> {
+  await listener.close(); // accept no new connections
+  await rpc.close(); // finish the calls in progress
   await transport.close();
 }
-process.once("SIGINT", () => void leave());
+process.once("SIGINT", () => void shutDown());

@@ -1,4 +1,7 @@
-/** Runs the example as its README says, in a temporary directory. Exit code 0 if the client got all its answers and the server its message. */
+/**
+ * Runs the example in a temporary directory. Exits with 0 if the client gets all responses and the
+ * server gets the one-way message.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -9,7 +12,7 @@ import { fileURLToPath } from "node:url";
 const limitMs = 60_000;
 const directory = mkdtempSync(join(tmpdir(), "octopii-example-"));
 const port = 20_000 + (process.pid % 12_000);
-/** The loader is named by its own place, for the working directory has none. */
+/** Resolved here, because it cannot be resolved from the temporary working directory. */
 const loader = import.meta.resolve("tsx");
 const children: ChildProcess[] = [];
 
@@ -29,7 +32,7 @@ function run(name: string, ...args: string[]): ChildProcess {
 }
 
 /** Waits until a child has printed `text`. */
-function says(child: ChildProcess, text: string): Promise<void> {
+function waitForOutput(child: ChildProcess, text: string): Promise<void> {
   let printed = "";
   return new Promise((resolve, reject) => {
     child.stdout?.on("data", (chunk: Buffer) => {
@@ -37,34 +40,34 @@ function says(child: ChildProcess, text: string): Promise<void> {
       if (printed.includes(text)) resolve();
     });
     child.once("close", (code) =>
-      reject(new Error(`it ended with code ${String(code)} and did not say "${text}"`)),
+      reject(new Error(`The process exited with code ${String(code)} without printing "${text}".`)),
     );
   });
 }
 
 const limit = setTimeout(() => {
-  console.error(`no success within ${limitMs / 1000} s`);
+  console.error(`Timed out after ${limitMs / 1000} s.`);
   process.exitCode = 1;
   for (const child of children) child.kill("SIGKILL");
 }, limitMs);
 try {
   await once(run("./certificates.ts"), "exit");
   const server = run("./server.ts");
-  await says(server, "greeting on");
-  const waved = says(server, "visitor waves: see you");
+  await waitForOutput(server, "listening on");
+  const waved = waitForOutput(server, "visitor waves: see you");
   const client = run("./client.ts", "Grace");
-  const answered = Promise.all([
-    says(client, "Hello, Grace! (said to visitor)"),
-    says(client, "100 answers"),
-    says(client, "DEADLINE_EXCEEDED, outcome unknown"),
-    says(client, "A name is needed."),
+  const responses = Promise.all([
+    waitForOutput(client, "Hello, Grace! (said to visitor)"),
+    waitForOutput(client, "100 responses"),
+    waitForOutput(client, "DEADLINE_EXCEEDED, outcome unknown"),
+    waitForOutput(client, "A name is needed."),
   ]);
-  await Promise.all([answered, waved]);
+  await Promise.all([responses, waved]);
   const ended = once(server, "exit");
   server.kill("SIGINT");
   const [code] = await ended;
-  if (code !== 0) throw new Error(`the server ended with code ${String(code)}`);
-  console.log("the client has all its answers, and the server its message");
+  if (code !== 0) throw new Error(`The server exited with code ${String(code)}.`);
+  console.log("the client got all responses and the server got the message");
 } finally {
   clearTimeout(limit);
   for (const child of children) child.kill("SIGKILL");

@@ -1,11 +1,11 @@
-/** Work for a worker thread: it keeps a core busy, so it has no business on the thread that serves. */
+/** CPU-bound work that would block the main thread. */
 export function countPrimes({ from, to }: { from: number; to: number }): number {
   let count = 0;
   for (let n = Math.max(2, from); n < to; n++) if (isPrime(n)) count++;
   return count;
 }
 
-/** Never ends; only the end of its thread stops it. */
+/** Loops until its thread is terminated. */
 export function spin(): never {
   for (;;) Math.sqrt(2);
 }

@@ -1,4 +1,4 @@
-/** Runs the example and compares what it says. Exit code 0 if it was right and the process ended by itself. */
+/** Runs the example. Exits with 0 if it prints the expected output and terminates. */
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
@@ -11,13 +11,13 @@ const { stdout } = await promisify(execFile)(
 );
 process.stdout.write(stdout);
 const expected = [
-  "63951 primes below 800000; the heart went on: true",
-  "the endless call ended: Error: too long",
-  "10 of 11 calls taken",
+  "63951 primes below 800000; heartbeat kept running: true",
+  "the endless call was aborted: Error: too long",
+  "10 of 11 calls accepted",
   "printer failed: Error: out of ink",
   "joined: Error: out of ink",
-  "last work: saved, heart: cancelled, abandoned: 0",
+  "last work: saved, heartbeat: cancelled, abandoned: 0",
 ];
 for (const line of expected)
-  if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
-console.log("tasks, threads and the end were in order");
+  if (!stdout.split("\n").includes(line)) throw new Error(`Expected the output line "${line}".`);
+console.log("tasks, worker threads and shutdown worked as expected");

@@ -1,11 +1,11 @@
-/** Two programs in one: a receiver that decides what it takes, and a sender. All they share is a cluster's authority. */
+/** A receiver and a sender in one process. They share only the cluster's certificate authority. */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import { createShippingLane, isLaneError } from "@octopii/shipping-lane";
 import { createTcpTransport } from "@octopii/transport-tcp";
 
 const authority = await createAuthority({ cluster: "harbour" });
-const transportOf = async (nodeId: number, name: string) => {
+const createTransport = async (nodeId: number, name: string) => {
   const own = await issueNodeCertificate(authority, { cluster: "harbour", nodeId, name });
   return createTcpTransport({
     credentials: { ...own, authorities: authority.certificate },
@@ -13,14 +13,15 @@ const transportOf = async (nodeId: number, name: string) => {
   });
 };
 
-// The receiver: nothing travels before it has decided, and nothing is in the inbox before it is whole, checked and flushed.
+// The receiver. No data is sent until it accepts an offer, and a file appears in the inbox only
+// once it is complete, verified and synced.
 mkdirSync("inbox", { recursive: true });
 const receiver = createShippingLane();
-const transport = await transportOf(1, "warehouse");
+const transport = await createTransport(1, "warehouse");
 receiver.onOffer = async (offer) => {
   if (offer.metadata.kind === "note") {
     const { data } = await offer.toMemory({ maxBytes: 1_000 });
-    console.log(`warehouse: a note of ${offer.peer.name}: ${new TextDecoder().decode(data)}`);
+    console.log(`warehouse: note from ${offer.peer.name}: ${new TextDecoder().decode(data)}`);
   } else if (offer.name.endsWith(".exe")) offer.refuse("no programs, please.");
   else await offer.saveTo(`inbox/${offer.name}`, { maxBytes: 100_000_000, replace: true });
 };
@@ -29,23 +30,23 @@ const listener = await transport.listen({
   onConnection: (connection) => receiver.serve(connection),
 });
 
-// The sender: a file, bytes from memory, something that is not wanted, and something that it thinks better of.
+// The sender. It sends a file, a buffer, a file that is rejected, and a file that it cancels.
 writeFileSync("cargo.bin", new Uint8Array(20_000_000).fill(7));
 const sender = createShippingLane();
-const ship = await transportOf(2, "ship");
+const ship = await createTransport(2, "ship");
 const connection = await ship.connect(listener.address);
 
 let quarter = 1;
 const { checksum, bytes, peer } = await sender.sendFile(connection, "cargo.bin", {
   onProgress: ({ transferredBytes, totalBytes }) => {
-    if (transferredBytes < (quarter * totalBytes) / 4) return;
-    console.log(`ship: ${quarter * 25} % are on the warehouse's disk`);
-    quarter += 1;
+    // One progress event can cover several quarters.
+    for (; transferredBytes >= (quarter * totalBytes) / 4; quarter += 1)
+      console.log(`ship: ${quarter * 25} % are on the warehouse's disk`);
   },
 });
 console.log(`ship: ${bytes} bytes are safe at ${peer.name}, SHA-256 ${checksum.slice(0, 16)}…`);
 if (!readFileSync("cargo.bin").equals(readFileSync("inbox/cargo.bin")))
-  throw new Error("what came is not what was sent");
+  throw new Error("The received file differs from the original.");
 
 await sender.sendBytes(connection, new TextEncoder().encode("mind the eggs"), {
   name: "note",
@@ -55,7 +56,7 @@ await sender.sendBytes(connection, new TextEncoder().encode("mind the eggs"), {
 try {
   await sender.sendBytes(connection, new Uint8Array(10), { name: "game.exe" });
 } catch (error) {
-  if (!isLaneError(error, "OCTOPII_LANE_REFUSED")) throw error;
+  if (!isLaneError(error, "OCTOPII_LANE_REJECTED")) throw error;
   console.log(`ship: ${error.message}`);
 }
 
@@ -65,8 +66,9 @@ const second = sender.sendFile(connection, "cargo.bin", {
   signal: change.signal,
   onProgress: () => change.abort("changed our minds"),
 });
-console.log(`ship: the second cargo was called back: ${await second.catch(String)}`);
+console.log(`ship: the second transfer was cancelled: ${await second.catch(String)}`);
 
 for (const part of [sender, receiver, ship, transport]) await part.close();
-// A receiver that closes before it hears of the change keeps what has come, so that the transfer could resume. Nobody will send it again.
+// If the receiver closed before the cancellation arrived, it kept the partial file for resuming.
+// Remove it, because it will not be sent again.
 await receiver.cleanUp("inbox");

@@ -1,4 +1,7 @@
-/** Runs the example as its README says, in a temporary directory, and holds what it prints and leaves against it. Exit code 0 if all fits. */
+/**
+ * Runs the example in a temporary directory. Exits with 0 if its output matches the README and it
+ * leaves the expected files.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,11 +23,12 @@ try {
     },
   );
   process.stdout.write(stdout);
-  const told = stdout.replace(/SHA-256 [0-9a-f]{16}…/, "SHA-256 …");
-  if (told !== expected) throw new Error(`The README says something else:\n${expected}`);
+  const output = stdout.replace(/SHA-256 [0-9a-f]{16}…/, "SHA-256 …");
+  if (output !== expected) throw new Error(`The output differs from the README:\n${expected}`);
   const inbox = readdirSync(join(directory, "inbox"));
-  if (inbox.join() !== "cargo.bin") throw new Error(`The inbox holds ${inbox.join()}.`);
-  console.log("everything arrived that should, and nothing else");
+  if (inbox.join() !== "cargo.bin")
+    throw new Error(`Unexpected files in the inbox: ${inbox.join()}.`);
+  console.log("exactly the expected files arrived");
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }

@@ -1,6 +1,6 @@
 import { Rejection, type StateMachine } from "@octopii/core";
 
-/** Sells each seat once. A command or a question is one byte, the seat. */
+/** Sells each seat once. A command or query is one byte: the seat number. */
 export class Seats implements StateMachine {
   protected sold: number[] = [];
 
@@ -24,7 +24,7 @@ export class Seats implements StateMachine {
   }
 }
 
-/** The same with a planted bug. */
+/** {@link Seats} with a planted bug in `restore`. */
 export class FaultySeats extends Seats {
   override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     await super.restore(chunks);

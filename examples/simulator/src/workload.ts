@@ -1,15 +1,15 @@
 import { type Model, partitionBy, sometimes, type Workload } from "@octopii/simulator";
 
-interface Wish {
+interface SeatOperation {
   readonly kind: "buy" | "look";
   readonly seat: number;
 }
 
-/** How a client found the seat. */
-type Found = "free" | "taken";
+/** The state of the seat before the operation. */
+type SeatState = "free" | "taken";
 
-/** One seat, as a single box office would keep it. */
-const model: Model<Found, Wish, Found> = {
+/** The sequential specification of one seat. */
+const model: Model<SeatState, SeatOperation, SeatState> = {
   name: "seat",
   partition: (history) => partitionBy(history, ({ seat }) => `seat ${seat}`),
   init: () => "free",
@@ -19,8 +19,8 @@ const model: Model<Found, Wish, Found> = {
   },
 };
 
-/** Clients that scramble for the same few seats, further back as time goes on. */
-export const workload: Workload<Wish, Found> = {
+/** Clients compete for a window of four seats, which advances as the run progresses. */
+export const workload: Workload<SeatOperation, SeatState> = {
   next: ({ random, number }) => ({
     kind: random.chance(2, 3) ? "buy" : "look",
     seat: ((number >> 2) + random.below(4)) % 256,
@@ -34,7 +34,7 @@ export const workload: Workload<Wish, Found> = {
     return "free";
   },
   rejectionToOutput() {
-    sometimes("came too late");
+    sometimes("seat already taken");
     return "taken";
   },
   model,

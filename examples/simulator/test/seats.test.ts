@@ -3,23 +3,23 @@ import { expect, it } from "vitest";
 import { FaultySeats, Seats } from "../src/seats.js";
 import { workload } from "../src/workload.js";
 
-/** Many faults and snapshots, so that few seeds are enough. */
+/** Frequent faults and snapshots, so that a few seeds are enough. */
 const plan = { meanMsBetweenFaults: 200, tuning: { snapshotThreshold: 3 } };
 
 const run = (seed: number, Machine: typeof Seats): Promise<ClusterRunResult> =>
   simulate({ seed, nodes: 3, operations: 60, plan, stateMachine: () => new Machine(), workload });
 
-it("sells no seat twice, whatever befalls the cluster", { timeout: 90_000 }, async () => {
-  let refusals = 0;
+it("sells no seat twice under faults", { timeout: 90_000 }, async () => {
+  let rejections = 0;
   for (let seed = 1; seed <= 3; seed++) {
     const { failure, reached } = await run(seed, Seats);
     expect(failure, `seed ${seed}`).toBeNull();
-    refusals += reached["came too late"] ?? 0;
+    rejections += reached["seat already taken"] ?? 0;
   }
-  expect(refusals).toBeGreaterThan(0);
+  expect(rejections).toBeGreaterThan(0);
 });
 
-it("finds the planted bug, and again by its seed", { timeout: 90_000 }, async () => {
+it("finds the planted bug and reproduces it from the seed", { timeout: 90_000 }, async () => {
   let result = await run(1, FaultySeats);
   while (result.failure === null && result.seed < 30)
     result = await run(result.seed + 1, FaultySeats);

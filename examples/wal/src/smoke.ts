@@ -1,4 +1,7 @@
-/** Runs the tour twice on one temporary directory, and compares what it says. Exit code 0 if both times were right. */
+/**
+ * Runs the example twice in one temporary directory. Exits with 0 if both runs print the expected
+ * output.
+ */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -18,7 +21,7 @@ async function tour(expected: readonly string[]): Promise<void> {
   );
   process.stdout.write(stdout);
   for (const line of expected)
-    if (!stdout.split("\n").includes(line)) throw new Error(`it should have said "${line}"`);
+    if (!stdout.split("\n").includes(line)) throw new Error(`Expected the output line "${line}".`);
 }
 
 try {
@@ -28,18 +31,18 @@ try {
     "peek: tea, coffee",
     "billing: tea, coffee",
     "shipping: tea, coffee, cocoa",
-    "billing goes on: cocoa, milk, water",
-    "shipping goes on: milk, water",
+    "billing resumes: cocoa, milk, water",
+    "shipping resumes: milk, water",
     "the newest: water",
     "audit: 0, closed cleanly before: true",
   ]);
   await tour([
-    "5 orders from before",
+    "5 orders from earlier runs",
     "orders: 10, audit: 2",
     "billing: tea, coffee",
     "the newest: water",
   ]);
-  console.log("the log kept everything, and both cursors their places");
+  console.log("the log kept all entries and both cursor positions");
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }
