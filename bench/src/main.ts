@@ -8,10 +8,10 @@ import type { Row } from "./row.js";
 import { benchSimulator } from "./simulator/simulator.js";
 import { benchTransport } from "./transport/transport.js";
 import { benchWalrusChoices } from "./walrus/choices.js";
-import { benchWalrusOpening } from "./walrus/opening.js";
+import { benchWalrusOpening } from "./walrus/open-log.js";
 import { benchWalrusSpeed } from "./walrus/walrus.js";
 
-/** `walrus` stands for all whose names begin with `walrus-`. */
+/** A prefix such as `walrus` selects all benchmarks whose names start with `walrus-`. */
 const groups: Readonly<Record<string, (progress: (line: string) => void) => Promise<Row[]>>> = {
   "raft-speed": benchRaft,
   "raft-allocations": benchRaftAllocations,
@@ -29,13 +29,14 @@ async function main(): Promise<number> {
     allowPositionals: true,
     options: { json: { type: "string" } },
   });
-  const meant = (word: string): string[] =>
+  const selectBenchmarks = (word: string): string[] =>
     Object.keys(groups).filter((name) => name === word || name.startsWith(`${word}-`));
-  const names = positionals.length === 0 ? Object.keys(groups) : positionals.flatMap(meant);
-  const unknown = positionals.filter((word) => meant(word).length === 0);
+  const names =
+    positionals.length === 0 ? Object.keys(groups) : positionals.flatMap(selectBenchmarks);
+  const unknown = positionals.filter((word) => selectBenchmarks(word).length === 0);
   if (unknown.length > 0) {
     progress(
-      `There is no benchmark "${unknown.join('", "')}"; there are ${Object.keys(groups).join(", ")}.`,
+      `Unknown benchmark "${unknown.join('", "')}". Choose from: ${Object.keys(groups).join(", ")}.`,
     );
     return 2;
   }
@@ -66,14 +67,14 @@ function line({
   samples,
 }: Row): string {
   const verdict = met === null ? "" : met ? "met" : "MISSED";
-  const beside =
+  const comparison =
     peer === null
       ? ""
       : `, ${peer}: ${peerValue === null ? "missing" : show(peerValue)}${ratio === null ? "" : ` (${ratio.toFixed(2)}x)`}`;
   const spread =
     samples.length > 1 ? ` [${show(Math.min(...samples))} to ${show(Math.max(...samples))}]` : "";
   const aim = goalRatio !== null ? `${goalRatio.toFixed(2)}x` : goal === null ? null : show(goal);
-  return `${name}: ${show(value)} ${unit}${spread}${beside}${aim === null ? "" : `, goal ${aim}: ${verdict}`}`;
+  return `${name}: ${show(value)} ${unit}${spread}${comparison}${aim === null ? "" : `, goal ${aim}: ${verdict}`}`;
 }
 
 const show = (value: number): string =>

@@ -1,30 +1,32 @@
-/** One figure beside its peer's, as `pnpm bench --json` writes it. */
+/** One benchmark result and its peer's, as written by `pnpm bench --json`. */
 export interface Row {
-  /** `group/what`, stable across releases. */
+  /** `group/measurement`. Stable across releases. */
   readonly name: string;
   /** The median of `samples`. */
   readonly value: number;
   readonly unit: string;
-  /** Whom we compare with, and where its figure comes from; null where the goal is a figure of its own. */
+  /** The peer's name and the source of its figure, or null if there is no peer. */
   readonly peer: string | null;
   readonly peerValue: number | null;
-  /** Where both were measured in turn, the median of the ratios round by round: it stands still when the machine's speed drifts. */
+  /**
+   * Our figure divided by the peer's. For interleaved rounds it is the median of the per-round
+   * ratios, which is robust against drift in the machine's speed.
+   */
   readonly ratio: number | null;
-  /** What was aimed at, as stated: a number in `unit`, or `null` where nothing was, or a ratio. */
+  /** The absolute goal in `unit`, or null if there is none. */
   readonly goal: number | null;
-  /** The ratio that was aimed at. */
+  /** The goal for `ratio`, or null if there is none. */
   readonly goalRatio: number | null;
-  /** Whether more, or less, is better. */
   readonly better: "more" | "less";
-  /** Null where there is no goal, or its peer is missing. */
+  /** Null if there is no goal or the peer is missing. */
   readonly met: boolean | null;
   readonly samples: readonly number[];
 }
 
-/** What a benchmark says of one figure; the rest of the {@link Row} follows from it. */
+/** The measurements from which a {@link Row} is computed. */
 export type Figure = Pick<Row, "name" | "unit" | "samples" | "better"> & {
   readonly goal?: number;
-  /** Needs the peer's samples, one for each of ours, measured in turn. */
+  /** Requires one interleaved peer sample for each of ours. */
   readonly goalRatio?: number;
   readonly peer?: { readonly name: string } & (
     | { readonly value: number | null }
@@ -32,8 +34,8 @@ export type Figure = Pick<Row, "name" | "unit" | "samples" | "better"> & {
   );
 };
 
-/** Somebody whom we measure in turn with us where that can be done, and who is otherwise taken at their published word. */
-export function measuredOr(
+/** Describes a peer by its samples, or by its published figure if it could not be run. */
+export function measuredOrPublished(
   published: number,
   name: string,
   samples: readonly number[],
@@ -43,10 +45,10 @@ export function measuredOr(
     : { name: `${name}, in this run`, samples };
 }
 
-/** Works out the median, the ratio and the verdict. */
-export function rowOf({ name, unit, samples, better, goal, goalRatio, peer }: Figure): Row {
+/** Computes the median, the ratio and whether the goal was met. */
+export function createRow({ name, unit, samples, better, goal, goalRatio, peer }: Figure): Row {
   const value = median(samples);
-  const { peerValue, ratio } = beside(samples, peer);
+  const { peerValue, ratio } = compareWithPeer(samples, peer);
   const isMissing = peer !== undefined && peerValue === null;
   const [reached, wanted] = goalRatio === undefined ? [value, goal ?? null] : [ratio, goalRatio];
   const met =
@@ -70,7 +72,7 @@ export function rowOf({ name, unit, samples, better, goal, goalRatio, peer }: Fi
   };
 }
 
-function beside(
+function compareWithPeer(
   samples: readonly number[],
   peer: Figure["peer"],
 ): Pick<Row, "peerValue" | "ratio"> {
@@ -82,14 +84,13 @@ function beside(
     };
   if (peer.samples.length === 0) return { peerValue: null, ratio: null };
   if (peer.samples.length !== samples.length)
-    throw new Error(`${peer.name} has another number of rounds than we.`);
+    throw new Error(`${peer.name} has ${peer.samples.length} samples; expected ${samples.length}.`);
   return {
     peerValue: median(peer.samples),
     ratio: median(samples.map((sample, round) => sample / (peer.samples[round] as number))),
   };
 }
 
-/** The middle of the sorted samples. */
 export function median(samples: readonly number[]): number {
   const sorted = [...samples].sort((a, b) => a - b);
   const middle = sorted.length >> 1;

@@ -3,44 +3,45 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 
-/** A program of `bench/peers`, running. */
+/** A running program from `bench/peers`. */
 export interface RustPeer {
-  /** Has it do one round, told in its own words. @returns what it did per second. */
+  /**
+   * Runs one round, described by one line of the program's input format. @returns Operations per
+   * second.
+   */
   round(words: string): Promise<number>;
-  /** Ends it, and resolves when it is gone. */
+  /** Closes the program's input and waits for it to exit. */
   close(): Promise<void>;
 }
 
-/** Starts a peer that was built. */
+/** Starts a peer that has been built. */
 export type StartRustPeer = (...args: readonly string[]) => RustPeer;
 
-const pathOf = (relative: string): string =>
+const resolvePath = (relative: string): string =>
   fileURLToPath(new URL(`../../${relative}`, import.meta.url));
 
 /**
- * Builds `bench/peers/NAME` with the crates that its lock file names. @returns null where cargo is missing or fails, having said so: published
- * figures have to stand in.
+ * Builds `bench/peers/NAME` from its lock file.
+ * @returns Null if cargo is missing or fails. The caller then uses the peer's published figures.
  */
 export function buildRustPeer(
   name: string,
   progress: (line: string) => void,
 ): StartRustPeer | null {
-  const standIn = "its published figures stand in";
+  const fallback = "using its published figures instead";
   if (spawnSync("cargo", ["--version"]).status !== 0) {
-    progress(
-      `${name}: there is no cargo to build it with (https://rustup.rs installs it), so ${standIn}`,
-    );
+    progress(`${name}: cargo not found (see https://rustup.rs); ${fallback}`);
     return null;
   }
-  progress(`${name}: building it with cargo, which takes some minutes the first time`);
-  const built = pathOf(".cache/peers");
+  progress(`${name}: building with cargo, which takes a few minutes the first time`);
+  const built = resolvePath(".cache/peers");
   try {
     execFileSync("cargo", ["build", "--release", "--locked", "--quiet", "--target-dir", built], {
-      cwd: pathOf(`peers/${name}`),
+      cwd: resolvePath(`peers/${name}`),
       stdio: ["ignore", process.stderr, process.stderr],
     });
   } catch {
-    progress(`${name}: cargo could not build it, for the reason above, so ${standIn}`);
+    progress(`${name}: the cargo build failed; ${fallback}`);
     return null;
   }
   return (...args) => start(`${built}/release/${name}-peer`, args);
@@ -49,17 +50,17 @@ export function buildRustPeer(
 function start(program: string, args: readonly string[]): RustPeer {
   const child = spawn(program, args, { stdio: ["pipe", "pipe", "inherit"] });
   const gone = once(child, "close");
-  // A program that cannot start, or ends, has no answer to the next round: that is where it is told.
+  // A failed start or early exit is reported by the next round, which gets no response.
   gone.catch(() => undefined);
   child.stdin.on("error", () => undefined);
-  const answers = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+  const responses = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   return {
     round: async (words) => {
       child.stdin.write(`${words}\n`);
-      const answer = await answers.next();
-      if (answer.done === true)
-        throw new Error(`${program} ended without an answer to "${words}".`);
-      return (JSON.parse(answer.value) as { readonly perSecond: number }).perSecond;
+      const response = await responses.next();
+      if (response.done === true)
+        throw new Error(`${program} exited without responding to "${words}".`);
+      return (JSON.parse(response.value) as { readonly perSecond: number }).perSecond;
     },
     close: async () => {
       child.stdin.end();

@@ -1,13 +1,16 @@
 import { type HeapProfiler, Session } from "node:inspector/promises";
-import { type Row, rowOf } from "../row.js";
+import { createRow, type Row } from "../row.js";
 import { type Group, openGroup, proposalsPerSecond } from "./group.js";
 
 const proposals = 500_000;
-/** Bytes between two samples, on average: some ten thousand for each run. */
+/** The average number of bytes between samples. Gives roughly ten thousand samples per run. */
 const samplingInterval = 32_768;
 const maxLines = 15;
 
-/** What a proposal allocates over all three replicas, and where: with what the garbage collector has taken back meanwhile. */
+/**
+ * Measures the bytes allocated per proposal across three replicas, by function, including objects
+ * that were collected.
+ */
 export async function benchRaftAllocations(progress: (line: string) => void): Promise<Row[]> {
   const group = await openGroup();
   const rows: Row[] = [];
@@ -16,14 +19,12 @@ export async function benchRaftAllocations(progress: (line: string) => void): Pr
     for (const inFlight of [256, 1]) {
       const places = await allocatedBy(group, inFlight);
       const total = [...places.values()].reduce((sum, bytes) => sum + bytes, 0);
-      progress(
-        `raft, ${inFlight} in flight: ${Math.round(total)} bytes for each proposal, of which`,
-      );
+      progress(`raft, ${inFlight} in flight: ${Math.round(total)} bytes per proposal, of which`);
       const largest = [...places].sort(([, a], [, b]) => b - a).slice(0, maxLines);
       for (const [place, bytes] of largest)
         progress(`  ${Math.round(bytes).toString().padStart(6)}  ${place}`);
       rows.push(
-        rowOf({
+        createRow({
           name: `raft/bytes-allocated-${inFlight}-in-flight`,
           unit: "B",
           better: "less",
@@ -37,7 +38,7 @@ export async function benchRaftAllocations(progress: (line: string) => void): Pr
   return rows;
 }
 
-/** @returns bytes for each proposal, by the function that allocated them. */
+/** @returns Bytes per proposal, by allocating function. */
 async function allocatedBy(group: Group, inFlight: number): Promise<Map<string, number>> {
   const session = new Session();
   session.connect();

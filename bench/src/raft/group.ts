@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { Clock, Random } from "@octopii/interfaces";
 import { openRaftNode, type RaftNode, type RaftNodeOptions } from "@octopii/raft";
-import { emptyStateMachine, MemoryHub, MemoryLog, NoSnapshots } from "./memory-ports.js";
+import { emptyStateMachine, MemoryHub, MemoryLog, NoSnapshots } from "./memory-dependencies.js";
 import { createTurnLoop } from "./turn-loop.js";
 
 const scheduler = createTurnLoop();
@@ -14,13 +14,16 @@ const random: Random = {
   fork: () => random,
 };
 
-/** Three replicas on one thread: memory storage, memory network, empty state machine, turns without system calls. */
+/**
+ * Three replicas on one thread, with in-memory storage and network, an empty state machine, and a
+ * scheduler that makes no system calls.
+ */
 export interface Group {
   readonly leader: RaftNode<undefined>;
   close(): Promise<void>;
 }
 
-/** Opens a group and waits until its first node leads. */
+/** Opens a group and waits until its first node is the leader. */
 export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
   const ids = [1, 2, 3];
   const hub = new MemoryHub();
@@ -33,16 +36,16 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
   };
   const nodes: RaftNode<undefined>[] = [];
   for (const id of ids) {
-    const ports = {
+    const dependencies = {
       storage: new MemoryLog(),
       snapshots: new NoSnapshots(),
-      network: hub.networkOf(id),
+      network: hub.createNetwork(id),
       stateMachine: emptyStateMachine,
       clock,
       scheduler,
       random,
     };
-    nodes.push(await openRaftNode({ id, configuration }, ports, options));
+    nodes.push(await openRaftNode({ id, configuration }, dependencies, options));
   }
   const [leader] = nodes;
   if (leader === undefined) throw new Error("no node");
@@ -59,7 +62,7 @@ export async function openGroup(options: RaftNodeOptions = {}): Promise<Group> {
 
 const command = new Uint8Array(0);
 
-/** Keeps `inFlight` proposals on their way for `count` in all. @returns how many were done per second. */
+/** Runs `count` proposals, `inFlight` at a time. @returns Proposals per second. */
 export async function proposalsPerSecond(
   group: Group,
   inFlight: number,
@@ -67,7 +70,7 @@ export async function proposalsPerSecond(
 ): Promise<number> {
   const { leader } = group;
   let left = count - inFlight;
-  const begun = performance.now();
+  const startedAt = performance.now();
   await new Promise<void>((resolve, reject) => {
     let open = inFlight;
     const next = (): void => {
@@ -76,5 +79,5 @@ export async function proposalsPerSecond(
     };
     for (let i = 0; i < inFlight; i++) leader.propose(command).then(next, reject);
   });
-  return (count * 1_000) / (performance.now() - begun);
+  return (count * 1_000) / (performance.now() - startedAt);
 }

@@ -1,53 +1,61 @@
 import { buildRustPeer } from "../peers/rust-peer.js";
-import { measuredOr, type Row, rowOf } from "../row.js";
+import { createRow, measuredOrPublished, type Row } from "../row.js";
 import { type Group, openGroup, proposalsPerSecond } from "./group.js";
 
 const rounds = 5;
 
-/** openraft's own figures for this set-up, on an Apple M1 Max: they stand in where it cannot be built. */
+/**
+ * openraft's published figures for this setup, from an Apple M1 Max. Used if it cannot be built.
+ */
 const published = { many: 1_014_000, one: 70_000 };
 
-/** Raft alone: three nodes on one thread, memory storage and network, an empty state machine. */
+/**
+ * Benchmarks Raft alone: three nodes on one thread, with in-memory storage and network and an empty
+ * state machine.
+ */
 export async function benchRaft(progress: (line: string) => void): Promise<Row[]> {
-  const startRival = buildRustPeer("openraft", progress);
+  const startPeer = buildRustPeer("openraft", progress);
   const group = await openGroup();
-  const rival = startRival?.() ?? null;
+  const peer = startPeer?.() ?? null;
   try {
     await proposalsPerSecond(group, 256, 500_000);
     const many: number[] = [];
     const one: number[] = [];
-    const rivals = { many: [] as number[], one: [] as number[] };
+    const peerSamples = { many: [] as number[], one: [] as number[] };
     for (let round = 1; round <= rounds; round++) {
       many.push(await proposalsPerSecond(group, 256, 1_000_000));
       one.push(await proposalsPerSecond(group, 1, 100_000));
       progress(
         `raft, round ${round} of ${rounds}: ${show(many)}/s at 256 in flight, ${show(one)}/s at one`,
       );
-      if (rival === null) continue;
-      // Threads, clients, writes: many clients do best on one thread, one client on two.
-      rivals.many.push(await rival.round("1 256 1000000"));
-      rivals.one.push(await rival.round("2 1 50000"));
-      progress(`openraft: ${show(rivals.many)}/s at 256 in flight, ${show(rivals.one)}/s at one`);
+      if (peer === null) continue;
+      // The arguments are threads, clients and writes. Many clients are fastest on one thread, a
+      // single client on two.
+      peerSamples.many.push(await peer.round("1 256 1000000"));
+      peerSamples.one.push(await peer.round("2 1 50000"));
+      progress(
+        `openraft: ${show(peerSamples.many)}/s at 256 in flight, ${show(peerSamples.one)}/s at one`,
+      );
     }
     const growth = await heapGrowth(group, progress);
     return [
-      rowOf({
+      createRow({
         name: "raft/proposals-256-in-flight",
         unit: "1/s",
         better: "more",
         samples: many,
         goal: 1_000_000,
-        peer: measuredOr(published.many, "openraft 0.10", rivals.many),
+        peer: measuredOrPublished(published.many, "openraft 0.10", peerSamples.many),
       }),
-      rowOf({
+      createRow({
         name: "raft/proposals-1-in-flight",
         unit: "1/s",
         better: "more",
         samples: one,
         goal: 100_000,
-        peer: measuredOr(published.one, "openraft 0.10", rivals.one),
+        peer: measuredOrPublished(published.one, "openraft 0.10", peerSamples.one),
       }),
-      rowOf({
+      createRow({
         name: "raft/heap-growth-over-10-million-entries",
         unit: "MiB",
         better: "less",
@@ -56,14 +64,14 @@ export async function benchRaft(progress: (line: string) => void): Promise<Row[]
       }),
     ];
   } finally {
-    await Promise.all([group.close(), rival?.close()]);
+    await Promise.all([group.close(), peer?.close()]);
   }
 }
 
 const show = (samples: readonly number[]): string =>
   Math.round(samples.at(-1) ?? 0).toLocaleString("en");
 
-/** How much more the heap holds after ten million entries than after one million. */
+/** Measures the heap growth in MiB over ten million entries, after a warm-up of one million. */
 async function heapGrowth(group: Group, progress: (line: string) => void): Promise<number> {
   await proposalsPerSecond(group, 4_096, 1_000_000);
   const before = heapMiB();

@@ -1,16 +1,17 @@
 import type { Scheduler } from "@octopii/interfaces";
 
-/** After so many turns the event loop gets its own, so that timers run. */
+/** After this many turns the loop yields to the event loop, so that timers can run. */
 const turnsPerMacrotask = 256;
 
 const settled: Promise<void> = Promise.resolve();
 
 /**
- * Turns for a group that lives in memory: as in the event loop, each begins when the promises of the one before have settled, but between
- * them nobody asks the system for input and output that cannot come. Timers are the system's.
+ * Creates a scheduler for an in-memory group. As in the event loop, a turn starts once the promises
+ * of the previous turn have settled, but there is no polling for I/O in between. Timers use
+ * `setTimeout`.
  */
 export function createTurnLoop(): Scheduler {
-  // Two lists take turns, with a count each: what is measured is the group, not the lists of its loop.
+  // Two reused arrays keep the loop's own allocations out of the measurement.
   let queue: (() => void)[] = [];
   let spare: (() => void)[] = [];
   let count = 0;

@@ -1,24 +1,27 @@
 import { runCluster } from "@octopii/simulator";
 import { createSimulation } from "@octopii/testing";
-import { type Row, rowOf } from "../row.js";
+import { createRow, type Row } from "../row.js";
 
 const rounds = 5;
 const seedsPerRound = 20;
 const eventsPerRound = 1_000_000;
 const seconds = (since: number): number => (performance.now() - since) / 1_000;
 
-/** The simulated world by itself, and with whole nodes in it: events per second, and seeds, on one core. */
+/**
+ * Measures events per second for the bare simulation and for whole clusters, and seeds per minute,
+ * on one core.
+ */
 export async function benchSimulator(progress: (line: string) => void): Promise<Row[]> {
   const bare: number[] = [];
   const clusters: number[] = [];
   const seeds: number[] = [];
-  // The first seeds compile the nodes' code.
+  // Warms up the JIT compiler.
   await clusterSeeds(1, 2 * seedsPerRound);
   for (let round = 1; round <= rounds; round++) {
     bare.push(await worldEventsPerSecond(round));
-    const begun = performance.now();
+    const startedAt = performance.now();
     const events = await clusterSeeds(1 + round * 1_000, seedsPerRound);
-    const took = seconds(begun);
+    const took = seconds(startedAt);
     clusters.push(events / took);
     seeds.push((60 * seedsPerRound) / took);
     progress(
@@ -26,16 +29,16 @@ export async function benchSimulator(progress: (line: string) => void): Promise<
     );
   }
   return [
-    rowOf({ name: "simulator/events-of-a-bare-world", unit: "1/s", better: "more", samples: bare }),
-    rowOf({
-      name: "simulator/events-of-whole-clusters",
+    createRow({ name: "simulator/bare-events", unit: "1/s", better: "more", samples: bare }),
+    createRow({
+      name: "simulator/cluster-events",
       unit: "1/s",
       better: "more",
       samples: clusters,
       goal: 250_000,
     }),
-    rowOf({
-      name: "simulator/seeds-of-whole-clusters",
+    createRow({
+      name: "simulator/cluster-seeds",
       unit: "1/min",
       better: "more",
       samples: seeds,
@@ -44,7 +47,7 @@ export async function benchSimulator(progress: (line: string) => void): Promise<
   ];
 }
 
-/** Processes that do nothing but set timers and ask for turns: what the world itself costs. */
+/** Measures the simulation's own overhead, using processes that only schedule timers and turns. */
 async function worldEventsPerSecond(seed: number): Promise<number> {
   const world = createSimulation({ seed });
   for (const name of ["a", "b", "c", "d", "e"]) {
@@ -55,22 +58,25 @@ async function worldEventsPerSecond(seed: number): Promise<number> {
     };
     step();
   }
-  const begun = performance.now();
+  const startedAt = performance.now();
   await world.runUntil(() => world.events >= eventsPerRound, {
     withinMs: Number.MAX_SAFE_INTEGER,
     maxEvents: 2 * eventsPerRound,
   });
-  return world.events / seconds(begun);
+  return world.events / seconds(startedAt);
 }
 
-/** @returns how many events there were. @throws if a seed fails: a wrong run has no speed. */
+/**
+ * Runs `count` seeds and returns their total number of events. Throws if a seed fails, because its
+ * timing would be meaningless.
+ */
 async function clusterSeeds(first: number, count: number): Promise<number> {
   let events = 0;
   for (let seed = first; seed < first + count; seed++) {
     const result = await runCluster({ seed, profile: "nightly" });
     if (result.failure !== null)
       throw new Error(
-        `Seed ${seed} fails: ${result.failure.message}. Run pnpm sim --seed ${seed}.`,
+        `Seed ${seed} failed: ${result.failure.message}. Run pnpm sim --seed ${seed}.`,
       );
     events += result.events;
   }

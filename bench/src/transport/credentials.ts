@@ -1,7 +1,7 @@
 import { createAuthority, identifyForCluster, issueNodeCertificate } from "@octopii/certificates";
 import type { Identify, TlsCredentials } from "@octopii/interfaces";
 
-/** What both ends of every wire prove themselves with. */
+/** The TLS credentials for both ends of every benchmarked connection. */
 export interface Identities {
   readonly server: TlsCredentials;
   readonly client: TlsCredentials;

@@ -1,4 +1,7 @@
-/** A process of its own: the memory that 10,000 open streams take, at both ends together, in MiB. @param argv[2] - `quic` or `tcp`. */
+/**
+ * Runs in its own process and prints the memory, in MiB, of 10,000 open streams at both ends. The
+ * argument is `quic` or `tcp`.
+ */
 import type { Stream } from "@octopii/interfaces";
 import { createIdentities } from "./credentials.js";
 import { openPair } from "./wires/octopii.js";
@@ -24,17 +27,17 @@ acceptor.onStream = (stream) => {
   };
 };
 
-/** Opens streams that have each carried a message there and back, and stay open. */
+/** Opens streams, echoes one message on each, and leaves them open. */
 function open(count: number): Promise<void> {
   return new Promise((resolve) => {
-    let answered = 0;
+    let responses = 0;
     for (let i = 0; i < count; i += 1) {
       const stream = dialer.openStream("held");
       held.push(stream);
       stream.onReadable = () => {
         while (stream.read() !== null);
-        answered += 1;
-        if (answered === count) resolve();
+        responses += 1;
+        if (responses === count) resolve();
       };
       stream.write(new Uint8Array(messageBytes));
     }

@@ -1,6 +1,6 @@
 import { spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { median, type Row, rowOf } from "../row.js";
+import { createRow, median, type Row } from "../row.js";
 import { createIdentities, type Identities } from "./credentials.js";
 import { openMatrixai } from "./wires/matrixai.js";
 import { openNativeLoop } from "./wires/native-loop.js";
@@ -11,9 +11,9 @@ import type { Wire } from "./wires/wire.js";
 const mebibyte = 1024 * 1024;
 const rounds = 9;
 
-type Partly = Omit<Wire, "calls"> & Partial<Pick<Wire, "calls">>;
+type BenchmarkedWire = Omit<Wire, "calls"> & Partial<Pick<Wire, "calls">>;
 
-/** How much each wire is given to do in one round: enough to last some tenths of a second. */
+/** The work per round, sized to take a few tenths of a second. */
 interface Load {
   readonly bulkBytes: number;
   readonly echoes: number;
@@ -21,7 +21,7 @@ interface Load {
 }
 
 interface Contender extends Load {
-  readonly open: (identities: Identities) => Promise<Partly>;
+  readonly open: (identities: Identities) => Promise<BenchmarkedWire>;
 }
 
 const contenders = {
@@ -37,7 +37,7 @@ const contenders = {
     echoes: 4_000,
     calls: 10_000,
   },
-  // Its bulk differs by a factor of three from one short transfer to the next.
+  // Its bulk throughput varies by a factor of three between short transfers.
   "the API of @matrixai/quic": {
     open: openMatrixai,
     bulkBytes: 8 * mebibyte,
@@ -55,7 +55,7 @@ const contenders = {
 
 type Name = keyof typeof contenders;
 
-/** One wire's figures: MB/s, milliseconds, calls per second. */
+/** The samples of one wire: bulk in MB/s, echo in milliseconds, and calls per second. */
 interface Samples {
   readonly bulk: number[];
   readonly echo: number[];
@@ -69,11 +69,15 @@ const quic = "quic";
 const tcp = "tcp";
 const inFlight = 32;
 
-/** QUIC and TCP beside what they stand on, and QUIC beside the published API of the same engine. Both ends are in this process. */
+/**
+ * Compares QUIC and TCP with the layers they are built on, and QUIC with the public API of the same
+ * engine. Both ends run in this process.
+ */
 export async function benchTransport(progress: (line: string) => void): Promise<Row[]> {
   const identities = await createIdentities();
   const samples = new Map<Name, Samples>();
-  // One transport after the other, as a program uses one: code that serves both is compiled for neither.
+  // Measure one transport at a time, as a real program uses only one. Code that has seen both is
+  // optimised for neither.
   for (const names of [
     [tcp, tls],
     [quic, loop, api],
@@ -81,29 +85,30 @@ export async function benchTransport(progress: (line: string) => void): Promise<
     await compare(names, identities, samples, progress);
   const of = (name: Name): Samples => samples.get(name) ?? { bulk: [], echo: [], calls: [] };
   return [
-    ...quicBesideApi(of(quic), of(api)),
-    ...quicBesideLoop(of(quic), of(loop)),
-    ...tcpBesideTls(of(tcp), of(tls)),
+    ...compareQuicWithApi(of(quic), of(api)),
+    ...compareQuicWithLoop(of(quic), of(loop)),
+    ...compareTcpWithTls(of(tcp), of(tls)),
     openStreams("quic", progress),
     openStreams("tcp", progress),
   ];
 }
 
-/** Measures some of the wires side by side. */
+/** Measures the given wires in interleaved rounds. */
 async function compare(
   names: readonly Name[],
   identities: Identities,
   samples: Map<Name, Samples>,
   progress: (line: string) => void,
 ): Promise<void> {
-  const wires = new Map<Name, Partly>();
+  const wires = new Map<Name, BenchmarkedWire>();
   for (const name of names) {
     wires.set(name, await contenders[name].open(identities));
     samples.set(name, { bulk: [], echo: [], calls: [] });
   }
-  // All rounds of one measure before the next: what it leaves to collect would be counted against whichever wire comes first then.
+  // Finish all rounds of one measure first. Otherwise collecting its garbage would count against
+  // the first wire of the next measure.
   for (const measure of measures) {
-    // The first round is for the compiler.
+    // Round 0 warms up the JIT compiler.
     for (let round = 0; round <= rounds; round += 1) {
       for (const [name, wire] of wires)
         await runMeasure(measure, name, wire, round === 0 ? null : samples.get(name), progress);
@@ -115,7 +120,9 @@ async function compare(
 type Measure = keyof Samples;
 const measures: readonly Measure[] = ["bulk", "echo", "calls"];
 
-const run: Readonly<Record<Measure, (wire: Partly, load: Load) => Promise<number | null>>> = {
+const run: Readonly<
+  Record<Measure, (wire: BenchmarkedWire, load: Load) => Promise<number | null>>
+> = {
   bulk: async (wire, { bulkBytes }) =>
     bulkBytes / 1e6 / (await seconds(() => wire.bulk(bulkBytes))),
   echo: async (wire, { echoes }) => median(await wire.echo(echoes)),
@@ -132,7 +139,7 @@ const shown: Readonly<Record<Measure, (value: number) => string>> = {
 async function runMeasure(
   measure: Measure,
   name: Name,
-  wire: Partly,
+  wire: BenchmarkedWire,
   samples: Samples | null | undefined,
   progress: (line: string) => void,
 ): Promise<void> {
@@ -148,8 +155,8 @@ async function seconds(run: () => Promise<void> | undefined): Promise<number> {
   return (performance.now() - startedAt) / 1000;
 }
 
-/** A row whose goal is a multiple of what the peer does in the same run. */
-function beside(
+/** Creates a row whose goal is a multiple of the peer's result in the same run. */
+function createComparisonRow(
   name: string,
   unit: string,
   ours: number[],
@@ -158,7 +165,7 @@ function beside(
   goalRatio: number,
 ): Row {
   const better = unit === "ms" ? "less" : "more";
-  return rowOf({
+  return createRow({
     name: `transport/${name}`,
     unit,
     better,
@@ -168,26 +175,26 @@ function beside(
   });
 }
 
-function quicBesideApi(quic: Samples, peer: Samples): Row[] {
+function compareQuicWithApi(quic: Samples, peer: Samples): Row[] {
   return [
-    beside("quic-bulk-beside-api", "MB/s", quic.bulk, api, peer.bulk, 35),
-    beside("quic-stream-per-call-beside-api", "1/s", quic.calls, api, peer.calls, 25),
-    beside("quic-echo-p50-beside-api", "ms", quic.echo, api, peer.echo, 1 / 5),
+    createComparisonRow("quic-bulk-vs-api", "MB/s", quic.bulk, api, peer.bulk, 35),
+    createComparisonRow("quic-stream-per-call-vs-api", "1/s", quic.calls, api, peer.calls, 25),
+    createComparisonRow("quic-echo-p50-vs-api", "ms", quic.echo, api, peer.echo, 1 / 5),
   ];
 }
 
-function quicBesideLoop(quic: Samples, peer: Samples): Row[] {
+function compareQuicWithLoop(quic: Samples, peer: Samples): Row[] {
   return [
-    beside("quic-bulk-beside-loop", "MB/s", quic.bulk, loop, peer.bulk, 0.9),
-    beside("quic-stream-per-call-beside-loop", "1/s", quic.calls, loop, peer.calls, 0.9),
-    beside("quic-echo-p50-beside-loop", "ms", quic.echo, loop, peer.echo, 1 / 0.9),
+    createComparisonRow("quic-bulk-vs-loop", "MB/s", quic.bulk, loop, peer.bulk, 0.9),
+    createComparisonRow("quic-stream-per-call-vs-loop", "1/s", quic.calls, loop, peer.calls, 0.9),
+    createComparisonRow("quic-echo-p50-vs-loop", "ms", quic.echo, loop, peer.echo, 1 / 0.9),
   ];
 }
 
-function tcpBesideTls(tcp: Samples, peer: Samples): Row[] {
+function compareTcpWithTls(tcp: Samples, peer: Samples): Row[] {
   return [
-    beside("tcp-bulk-beside-tls", "MB/s", tcp.bulk, tls, peer.bulk, 0.8),
-    beside("tcp-echo-p50-beside-tls", "ms", tcp.echo, tls, peer.echo, 1.3),
+    createComparisonRow("tcp-bulk-vs-tls", "MB/s", tcp.bulk, tls, peer.bulk, 0.8),
+    createComparisonRow("tcp-echo-p50-vs-tls", "ms", tcp.echo, tls, peer.echo, 1.3),
   ];
 }
 
@@ -199,7 +206,7 @@ function openStreams(kind: "quic" | "tcp", progress: (line: string) => void): Ro
   });
   const memory = Number.parseFloat(stdout);
   progress(`transport, ${kind}: 10,000 open streams take ${memory.toFixed(1)} MiB`);
-  return rowOf({
+  return createRow({
     name: `transport/${kind}-10000-open-streams`,
     unit: "MiB",
     better: "less",

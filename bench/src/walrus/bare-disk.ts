@@ -1,12 +1,12 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { closeSync, constants, openSync, rmSync, write, writeSync } from "node:fs";
 
-/** What the disk gives without any log, measured on the same file system in the same run. */
+// Baselines: the disk's performance without a log, on the same file system and in the same run.
 const blockBytes = 256;
 
 const fileBytes = 4 * 1024 * 1024;
 
-/** Flushed writes per second of a loop of asynchronous writes on an `O_DSYNC` descriptor, one at a time, over a zero-filled file. */
+/** Measures sequential asynchronous `O_DSYNC` writes per second to a zero-filled file. */
 export async function bareAsynchronousLoop(
   directory: string,
   milliseconds: number,
@@ -31,17 +31,20 @@ export async function bareAsynchronousLoop(
   return rate;
 }
 
-/** Writes per second of `count` asynchronous writes, one at a time, each at the end of a new file: a log that takes no time at all for its entries. */
+/**
+ * Measures sequential asynchronous appends per second to a new file. This is the limit for a log
+ * with no overhead.
+ */
 export async function bareAppends(
   directory: string,
   writeBytes: number,
   count: number,
-  flush: "always" | "never",
+  sync: "always" | "never",
 ): Promise<number> {
   const path = `${directory}/bare`;
   const descriptor = openSync(
     path,
-    constants.O_RDWR | constants.O_CREAT | (flush === "always" ? constants.O_DSYNC : 0),
+    constants.O_RDWR | constants.O_CREAT | (sync === "always" ? constants.O_DSYNC : 0),
     0o644,
   );
   const block = new Uint8Array(writeBytes).fill(7);
@@ -61,13 +64,16 @@ function writeAt(descriptor: number, block: Uint8Array, position: number): Promi
   });
 }
 
-/** What fio says of one job; null where fio is not installed. */
+/** The result of one fio job. */
 export interface FioResult {
   readonly perSecond: number;
   readonly p999Microseconds: number;
 }
 
-/** Writes of 256 bytes, each followed by fdatasync, as fio does them: the rate, and the 99.9th percentile of write and sync together. */
+/**
+ * Runs fio with 256-byte writes, each followed by fdatasync. Returns the rate and the 99.9th
+ * percentile of the sync latency, or null if fio is not installed.
+ */
 export function fioWriteAndSync(directory: string, seconds: number): FioResult | null {
   if (spawnSync("fio", ["--version"]).status !== 0) return null;
   const output = execFileSync(

@@ -4,15 +4,16 @@ import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { crc32 } from "node:zlib";
 import { openWalrus, type WalrusOptions } from "@octopii/walrus";
-import { median, type Row, rowOf } from "../row.js";
+import { createRow, median, type Row } from "../row.js";
 
 const rounds = 5;
 const milliseconds = 2000;
 const pieceBytes = 256 * 1024;
 
 /**
- * What was chosen between, side by side: how files are flushed, whether they are filled with zeros ahead of the log, and how records are
- * hashed. docs/WALRUS-FORMAT.md and the README of the package give the reasons.
+ * Compares the log's design alternatives: how files are synced, whether they are preallocated with
+ * zeros, and how records are hashed. See docs/WALRUS-FORMAT.md and the package's README for the
+ * decisions.
  */
 export async function benchWalrusChoices(progress: (line: string) => void): Promise<Row[]> {
   const directory = mkdtempSync(
@@ -25,25 +26,28 @@ export async function benchWalrusChoices(progress: (line: string) => void): Prom
   }
 }
 
-/** One way to write and flush 256 bytes. */
-interface Way {
+/** One way to write and sync 256 bytes. */
+interface WriteStrategy {
   write(): Promise<unknown>;
   close(): Promise<unknown>;
 }
 
 const fileBytes = 8 * 1024 * 1024;
 
-/** Writes to a file that holds `content` already, if it is to: flushed by `O_DSYNC`, or by fdatasync after each. */
+/**
+ * Writes to a file prefilled with `content`, synced by the `O_DSYNC` flag or by an fdatasync call
+ * after each write.
+ */
 async function bareFile(
   path: string,
   content: "zeros" | "old records" | "a hole" | "nothing",
-  flush: "flag" | "call",
-): Promise<Way> {
+  sync: "flag" | "call",
+): Promise<WriteStrategy> {
   const flags =
     constants.O_RDWR |
     constants.O_CREAT |
     constants.O_EXCL |
-    (flush === "flag" ? constants.O_DSYNC : 0);
+    (sync === "flag" ? constants.O_DSYNC : 0);
   const file = await open(path, flags);
   if (content === "a hole") await file.truncate(fileBytes);
   else if (content !== "nothing")
@@ -54,33 +58,37 @@ async function bareFile(
   return {
     async write() {
       await file.write(block, 0, block.length, position);
-      if (flush === "call") await file.datasync();
+      if (sync === "call") await file.datasync();
       position += block.length;
     },
     close: () => file.close(),
   };
 }
 
-async function logFile(directory: string, options: Partial<WalrusOptions>): Promise<Way> {
+async function logFile(directory: string, options: Partial<WalrusOptions>): Promise<WriteStrategy> {
   const log = await openWalrus({ directory, ...options });
   const payload = new Uint8Array(256).fill(7);
   return { write: () => log.append("a", payload), close: () => log.close() };
 }
 
-/** So many writes in a row: in turns after each, the file system's journal would have them wait for one another. */
-const rowOfWrites = 100;
+/**
+ * Writes per strategy before switching. Switching after every write would make them wait for each
+ * other in the file system's journal.
+ */
+const writesPerTurn = 100;
 
 /**
- * The median time of a write in microseconds, for each way. They take turns, so that a change of the disk's mood meets all, and in another
- * order each time, so that none always comes behind the same other.
+ * Returns the median write time of each strategy in microseconds. They alternate, so that drift in
+ * the disk's speed affects all equally, and the order varies, so that none always follows the same
+ * one.
  */
-async function takeTurns(ways: readonly Way[]): Promise<number[]> {
+async function measureInterleaved(ways: readonly WriteStrategy[]): Promise<number[]> {
   const taken: number[][] = ways.map(() => []);
   const start = performance.now();
   for (let turn = 0; performance.now() - start < milliseconds; turn++) {
     for (let step = 0; step < ways.length; step++) {
       const at = (turn + step * (1 + (turn % (ways.length - 1)))) % ways.length;
-      for (let again = 0; again < rowOfWrites; again++) {
+      for (let again = 0; again < writesPerTurn; again++) {
         const before = performance.now();
         await ways[at]?.write();
         taken[at]?.push((performance.now() - before) * 1000);
@@ -102,14 +110,14 @@ async function diskChoices(directory: string, progress: (line: string) => void):
       await bareFile(path("hole"), "a hole", "flag"),
       await bareFile(path("recycled"), "old records", "flag"),
       await logFile(path("ahead"), {}),
-      await logFile(path("not-ahead"), { fillAheadBytes: 0 }),
+      await logFile(path("not-ahead"), { preallocateBytes: 0 }),
     ];
-    samples.push(await takeTurns(ways));
-    progress(`walrus, choices of files, round ${round} of ${rounds}`);
+    samples.push(await measureInterleaved(ways));
+    progress(`walrus, file strategies, round ${round} of ${rounds}`);
   }
   const row = (name: string, ours: number, peer: string, theirs: number): Row => {
     const of = (way: number): number[] => samples.map((round) => round[way] ?? Number.NaN);
-    return rowOf({
+    return createRow({
       name: `walrus/choice-${name}`,
       unit: "µs",
       better: "less",
@@ -119,10 +127,10 @@ async function diskChoices(directory: string, progress: (line: string) => void):
   };
   return [
     row("o-dsync", 0, "the same with fdatasync after each write", 1),
-    row("zeros-ahead", 0, "the same where each write makes the file longer", 2),
-    row("zeros-not-holes", 0, "the same in a file that was only given its length", 3),
+    row("zeros-ahead", 0, "the same with a file that grows with each write", 2),
+    row("zeros-not-holes", 0, "the same with a sparse file", 3),
     row("zeros-not-recycled", 0, "the same over an old segment's records", 4),
-    row("log-with-zeros-ahead", 5, "the log with fillAheadBytes: 0", 6),
+    row("log-with-zeros-ahead", 5, "the log with preallocateBytes: 0", 6),
   ];
 }
 
@@ -131,12 +139,15 @@ interface Xxhash {
   xxh64(at: number, length: number, seed: bigint): bigint;
 }
 
-/** The part of the global object that TypeScript knows for browsers only. */
+/** TypeScript declares this global only for browsers. */
 declare const WebAssembly: {
   instantiate(code: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }>;
 };
 
-/** The function and its memory, as the log uses them: what is hashed has been copied there in long pieces. */
+/**
+ * Loads the hash function and its memory as the log uses them: input is copied there in large
+ * chunks.
+ */
 async function openXxhash(): Promise<{
   readonly memory: Uint8Array;
   readonly hash: Xxhash["xxh64"];
@@ -150,7 +161,7 @@ async function openXxhash(): Promise<{
   return { memory: new Uint8Array(mem.buffer, mem.buffer.byteLength - pieceBytes), hash: xxh64 };
 }
 
-/** Checksums of records that stand in a row, one for each. */
+/** Compares checksums over consecutive records, one checksum per record. */
 async function hashChoices(): Promise<Row[]> {
   const { memory, hash } = await openXxhash();
   const bytes = new Uint8Array(pieceBytes).fill(7);
@@ -173,9 +184,9 @@ async function hashChoices(): Promise<Row[]> {
         ),
       );
     }
-    // The first rounds are for the compiler.
-    const peer = { name: "zlib.crc32 of Node.js, half as wide", samples: crc.slice(rounds) };
-    return rowOf({
+    // The first half of the rounds warms up the JIT compiler.
+    const peer = { name: "zlib.crc32 of Node.js (32 bits)", samples: crc.slice(rounds) };
+    return createRow({
       name: `walrus/choice-xxhash-${recordBytes}-b`,
       unit: "GB/s",
       better: "more",

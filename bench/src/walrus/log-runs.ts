@@ -2,7 +2,7 @@ import { rmSync } from "node:fs";
 import { openWalrus, type Walrus, type WalrusOptions } from "@octopii/walrus";
 import { median } from "../row.js";
 
-/** Does something with a log in a directory of its own, which is gone afterwards. */
+/** Calls `use` with a new log, and removes the log afterwards. */
 async function withLog<T>(
   directory: string,
   options: Partial<WalrusOptions>,
@@ -19,7 +19,10 @@ async function withLog<T>(
   }
 }
 
-/** Appends per second of so many writers, each of which waits for its entry before it appends the next. */
+/**
+ * Measures appends per second of `writers` concurrent writers, each of which awaits its append
+ * before the next.
+ */
 export function appendsPerSecond(
   directory: string,
   writers: number,
@@ -32,7 +35,7 @@ export function appendsPerSecond(
     await log.append("a", payload);
     let count = 0;
     const start = performance.now();
-    // To ask the clock for each entry would be measured along with it.
+    // A timer avoids reading the clock for every entry, which would distort the result.
     let isOver = false;
     setTimeout(() => {
       isOver = true;
@@ -48,42 +51,45 @@ export function appendsPerSecond(
   });
 }
 
-/** Entries per second of batches, two on their way at a time. */
+/** Measures entries per second for batches, with two batches in flight. */
 export function batchedEntriesPerSecond(
   directory: string,
   batch: number,
   bytes: number,
   total: number,
-  flush: "always" | "never" = "never",
+  sync: "always" | "never" = "never",
 ): Promise<number> {
-  return withLog(directory, { flush, segmentBytes: 1024 * 1024 * 1024 }, async (log) => {
+  return withLog(directory, { sync, segmentBytes: 1024 * 1024 * 1024 }, async (log) => {
     const append = Array.from({ length: batch }, () => new Uint8Array(bytes).fill(2));
     await log.appendBatch([{ topic: "a", append }]);
     const start = performance.now();
-    let flying: Promise<unknown> = Promise.resolve();
+    let inFlight: Promise<unknown> = Promise.resolve();
     for (let count = 0; count < total; count += batch) {
       const next = log.appendBatch([{ topic: "a", append }]);
-      await flying;
-      flying = next;
+      await inFlight;
+      inFlight = next;
     }
-    await flying;
+    await inFlight;
     return (total / (performance.now() - start)) * 1000;
   });
 }
 
-/** Gigabytes per second of reading a topic from front to back, every checksum verified, from the page cache: the median of several times. */
+/**
+ * Measures the median GB/s of reading a whole topic from the page cache, verifying every checksum.
+ */
 export function readGigabytesPerSecond(
   directory: string,
   bytes: number,
   total: number,
 ): Promise<number> {
-  return withLog(directory, { flush: "never" }, async (log) => {
+  return withLog(directory, { sync: "never" }, async (log) => {
     const append = Array.from({ length: 1000 }, () => new Uint8Array(bytes).fill(3));
     for (let count = 0; count < total; count += append.length)
       await log.appendBatch([{ topic: "a", append }]);
-    await log.flush();
+    await log.sync();
     const samples: number[] = [];
-    // The system has to find the memory for the first ones; from then on the collector gives it back.
+    // The first reads need fresh memory from the operating system. Later ones reuse collected
+    // buffers.
     for (let time = 0; time < 10; time++) samples.push(await readAll(log));
     return median(samples);
   });
@@ -100,7 +106,7 @@ async function readAll(log: Walrus): Promise<number> {
   return read / (performance.now() - start) / 1e6;
 }
 
-/** The 99.9th percentile, in microseconds, of appends that come at a steady rate. */
+/** Measures the 99.9th percentile latency, in microseconds, of appends at a constant rate. */
 export function latencyUnderLoad(
   directory: string,
   perSecond: number,

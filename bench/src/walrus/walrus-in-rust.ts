@@ -1,17 +1,17 @@
 import { mkdirSync, rmSync } from "node:fs";
 import type { StartRustPeer } from "../peers/rust-peer.js";
 
-/** When it flushes, and a round in the words of `bench/peers/walrus`. */
+/** The fsync policy and the parameters of one round of `bench/peers/walrus`. */
 export interface RustRun {
-  readonly flush: "always" | "never";
+  readonly sync: "always" | "never";
   readonly writers: number;
   readonly batch: number;
   readonly entries: number;
 }
 
 /**
- * Entries of 256 bytes per second that Walrus in Rust appends. It never closes a file, and flushes all its life as it did first, so each run gets
- * a process and a directory of its own.
+ * Measures how many 256-byte entries per second Walrus in Rust appends. It never closes a file and
+ * keeps its first fsync policy, so each run gets a new process and directory.
  */
 export async function rustEntriesPerSecond(
   start: StartRustPeer,
@@ -20,7 +20,7 @@ export async function rustEntriesPerSecond(
 ): Promise<number> {
   const path = `${directory}/rust`;
   mkdirSync(path);
-  const peer = start(path, run.flush);
+  const peer = start(path, run.sync);
   try {
     return await peer.round(`${run.writers} ${run.batch} ${run.entries}`);
   } finally {

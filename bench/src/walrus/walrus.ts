@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { buildRustPeer, type StartRustPeer } from "../peers/rust-peer.js";
-import { type Figure, measuredOr, type Row, rowOf } from "../row.js";
+import { createRow, type Figure, measuredOrPublished, type Row } from "../row.js";
 import { bareAppends, bareAsynchronousLoop, type FioResult, fioWriteAndSync } from "./bare-disk.js";
 import {
   appendsPerSecond,
@@ -13,7 +13,7 @@ import { rustEntriesPerSecond } from "./walrus-in-rust.js";
 
 const rounds = 5;
 const milliseconds = 1500;
-/** What an entry of 256 bytes takes in the log. */
+/** The size on disk of a 256-byte entry. */
 const recordBytes = 24 + 256;
 
 const measured = [
@@ -27,27 +27,30 @@ const measured = [
   "many",
   "most",
   "batches",
-  "flushedBatches",
+  "syncedBatches",
   "long",
   "read",
   "latency",
   "fioRate",
   "fioLatency",
   "rustOne",
-  "rustFlushedBatches",
+  "rustSyncedBatches",
   "rustNever",
 ] as const;
 
-/** The samples of each round, by what was measured. */
+/** One sample per round for each measurement. */
 type Samples = Record<(typeof measured)[number], number[]>;
 
-/** The log beside the bare disk and fio, on the file system of the working directory, round by round in turn. */
+/**
+ * Compares the log with plain writes and fio in interleaved rounds, on the file system of the
+ * working directory.
+ */
 export async function benchWalrusSpeed(progress: (line: string) => void): Promise<Row[]> {
   const startRust = buildRustPeer("walrus", progress);
   const directory = mkdtempSync(resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-"));
   try {
     const samples = Object.fromEntries(measured.map((name) => [name, []])) as unknown as Samples;
-    // Compiles what both ways of writing need.
+    // Warms up the JIT compiler for both write paths.
     for (const blocking of [false, true])
       await appendsPerSecond(directory, 1, 256, milliseconds, { blocking });
     for (let round = 1; round <= rounds; round++) {
@@ -64,7 +67,7 @@ export async function benchWalrusSpeed(progress: (line: string) => void): Promis
 }
 
 async function measure(directory: string, samples: Samples): Promise<void> {
-  // What is compared follows each other at once: the speed of a disk drifts.
+  // Measurements that are compared run back to back, because the disk's speed drifts.
   const bare = await bareAsynchronousLoop(directory, milliseconds);
   const one = await appendsPerSecond(directory, 1, 256, milliseconds);
   const fio: FioResult | null = fioWriteAndSync(directory, milliseconds / 1000);
@@ -77,12 +80,16 @@ async function measure(directory: string, samples: Samples): Promise<void> {
   samples.many.push(await appendsPerSecond(directory, 256, 256, milliseconds));
   samples.bareMost.push(4096 * (await bareAppends(directory, 4096 * recordBytes, 400, "always")));
   samples.most.push(await appendsPerSecond(directory, 4096, 256, milliseconds));
-  samples.bareBatches.push(1000 * (await intoPageCache(directory, 1000 * recordBytes, 2_000)));
+  samples.bareBatches.push(
+    1000 * (await measurePageCacheWrites(directory, 1000 * recordBytes, 2_000)),
+  );
   samples.batches.push(await batchedEntriesPerSecond(directory, 1000, 256, 2_000_000));
-  samples.flushedBatches.push(
+  samples.syncedBatches.push(
     await batchedEntriesPerSecond(directory, 1000, 256, 300_000, "always"),
   );
-  samples.bareLong.push((100 * 4096 * (await intoPageCache(directory, 100 * 4096, 1_500))) / 1e9);
+  samples.bareLong.push(
+    (100 * 4096 * (await measurePageCacheWrites(directory, 100 * 4096, 1_500))) / 1e9,
+  );
   samples.long.push(((await batchedEntriesPerSecond(directory, 100, 4096, 150_000)) * 4096) / 1e9);
   samples.read.push(await readGigabytesPerSecond(directory, 1024, 300_000));
   samples.latency.push(await latencyUnderLoad(directory, one / 2, milliseconds));
@@ -91,8 +98,11 @@ async function measure(directory: string, samples: Samples): Promise<void> {
   samples.fioLatency.push(fio.p999Microseconds);
 }
 
-/** The second time counts: a virtual machine has to get memory from its host first, which would slow down whoever comes first, the log or its peer. */
-async function intoPageCache(
+/**
+ * Writes twice and measures the second pass. A virtual machine first has to get memory from its
+ * host, which would slow down the first benchmark to run.
+ */
+async function measurePageCacheWrites(
   directory: string,
   writeBytes: number,
   count: number,
@@ -107,18 +117,18 @@ async function measureRust(
   samples: Samples,
 ): Promise<void> {
   const run = (
-    flush: "always" | "never",
+    sync: "always" | "never",
     writers: number,
     batch: number,
     entries: number,
-  ): Promise<number> => rustEntriesPerSecond(start, directory, { flush, writers, batch, entries });
+  ): Promise<number> => rustEntriesPerSecond(start, directory, { sync, writers, batch, entries });
   samples.rustOne.push(await run("always", 1, 1, 5_000));
-  samples.rustFlushedBatches.push(await run("always", 1, 1000, 300_000));
-  // Its batches are flushed even under `never`, so what comes near ours are plain appends, on both cores.
+  samples.rustSyncedBatches.push(await run("always", 1, 1000, 300_000));
+  // It syncs batches even with `never`, so the closest comparison is plain appends on both cores.
   samples.rustNever.push(await run("never", 2, 1, 1_000_000));
 }
 
-/** Figures whose goal is so many times what the disk gives somebody else in the same run. */
+/** Creates the rows whose goal is a multiple of a disk baseline from the same run. */
 function diskRows(samples: Samples): Row[] {
   const fio = "fio write + fdatasync, 256 B, in this run";
   const row = (
@@ -128,7 +138,7 @@ function diskRows(samples: Samples): Row[] {
     peer: string,
     peers: readonly number[],
   ): Row =>
-    rowOf({
+    createRow({
       name,
       unit: "1/s",
       better: "more",
@@ -142,9 +152,9 @@ function diskRows(samples: Samples): Row[] {
     row("walrus/append-always-blocking", samples.blocking, 0.9, fio, samples.fioRate),
     row("walrus/append-always-256-writers", samples.many, 90, fio, samples.fioRate),
     row("walrus/append-always-4096-writers", samples.most, 180, fio, samples.fioRate),
-    ofTheDisk("256-writers", samples.many, samples.bareMany),
-    ofTheDisk("4096-writers", samples.most, samples.bareMost),
-    rowOf({
+    createDiskRow("256-writers", samples.many, samples.bareMany),
+    createDiskRow("4096-writers", samples.most, samples.bareMost),
+    createRow({
       name: "walrus/append-p99.9-at-half-load",
       unit: "µs",
       better: "less",
@@ -157,14 +167,14 @@ function diskRows(samples: Samples): Row[] {
   ];
 }
 
-/** Beside the disk alone: the same bytes, in one write for all writers, with nobody to wait for. */
-function ofTheDisk(writers: string, samples: readonly number[], peers: readonly number[]): Row {
+/** Compares with a plain write of the same number of bytes as one group commit. */
+function createDiskRow(writers: string, samples: readonly number[], peers: readonly number[]): Row {
   const peer = {
-    name: "bare O_DSYNC writes of as many entries at once to a growing file, in this run",
+    name: "plain O_DSYNC writes of the same size to a growing file, in this run",
     samples: peers,
   };
-  return rowOf({
-    name: `walrus/append-always-${writers}-of-the-disk`,
+  return createRow({
+    name: `walrus/append-always-${writers}-vs-disk`,
     unit: "1/s",
     better: "more",
     samples,
@@ -173,24 +183,24 @@ function ofTheDisk(writers: string, samples: readonly number[], peers: readonly 
 }
 
 function speedRows(samples: Samples): Row[] {
-  const bare = "bare writes of as many bytes, in this run";
+  const bare = "plain writes of the same size, in this run";
   return [
-    rowOf({
+    createRow({
       name: "walrus/append-never-batches-of-1000",
       unit: "1/s",
       better: "more",
       samples: samples.batches,
       goal: 2_500_000,
-      peer: measuredOr(1_205_762, "Walrus in Rust", samples.rustNever),
+      peer: measuredOrPublished(1_205_762, "Walrus in Rust", samples.rustNever),
     }),
-    rowOf({
-      name: "walrus/append-never-batches-of-the-page-cache",
+    createRow({
+      name: "walrus/append-never-batches-vs-page-cache",
       unit: "1/s",
       better: "more",
       samples: samples.batches,
       peer: { name: bare, samples: samples.bareBatches },
     }),
-    rowOf({
+    createRow({
       name: "walrus/append-never-4-kib",
       unit: "GB/s",
       better: "more",
@@ -198,7 +208,7 @@ function speedRows(samples: Samples): Row[] {
       goal: 1.5,
       peer: { name: bare, samples: samples.bareLong },
     }),
-    rowOf({
+    createRow({
       name: "walrus/read-and-verify-1-kib",
       unit: "GB/s",
       better: "more",
@@ -208,21 +218,24 @@ function speedRows(samples: Samples): Row[] {
   ];
 }
 
-/** The same calls on both sides, each flushed; a lone writer blocks its thread on both, as Walrus in Rust knows no other way. */
-function rustRows({ blocking, rustOne, flushedBatches, rustFlushedBatches }: Samples): Row[] {
+/**
+ * Compares the same synced calls on both sides. The single writer is `blocking`, because Walrus in
+ * Rust always blocks.
+ */
+function rustRows({ blocking, rustOne, syncedBatches, rustSyncedBatches }: Samples): Row[] {
   const row = (name: string, samples: readonly number[], peer: NonNullable<Figure["peer"]>): Row =>
-    rowOf({ name: `walrus/${name}-beside-rust`, unit: "1/s", better: "more", samples, peer });
+    createRow({ name: `walrus/${name}-vs-rust`, unit: "1/s", better: "more", samples, peer });
   const appends = row(
     "append-always-blocking",
     blocking,
-    measuredOr(4_980, "Walrus in Rust", rustOne),
+    measuredOrPublished(4_980, "Walrus in Rust", rustOne),
   );
-  if (rustFlushedBatches.length === 0) return [appends];
+  if (rustSyncedBatches.length === 0) return [appends];
   return [
     appends,
-    row("append-always-batches-of-1000", flushedBatches, {
+    row("append-always-batches-of-1000", syncedBatches, {
       name: "Walrus in Rust, in this run",
-      samples: rustFlushedBatches,
+      samples: rustSyncedBatches,
     }),
   ];
 }

@@ -1,4 +1,4 @@
-//! The log of one node, in memory.
+//! The in-memory log of one node.
 
 use std::collections::VecDeque;
 use std::fmt::Debug;
@@ -16,7 +16,7 @@ use crate::types::Types;
 struct Contents {
     vote: Option<VoteOf<Types>>,
     purged: Option<LogIdOf<Types>>,
-    /// Without a gap, from the index after `purged`.
+    /// Contiguous entries, starting at the index after `purged`.
     entries: VecDeque<EntryOf<Types>>,
 }
 
@@ -25,7 +25,7 @@ impl Contents {
         self.purged.as_ref().map_or(0, |last| last.index + 1)
     }
 
-    /// How many of the entries lie below an index.
+    /// The number of stored entries with an index below `index`.
     fn count_below(&self, index: u64) -> usize {
         (index.saturating_sub(self.first_index()) as usize).min(self.entries.len())
     }
@@ -37,7 +37,7 @@ pub struct MemoryLog(Arc<Mutex<Contents>>);
 
 impl MemoryLog {
     fn contents(&self) -> MutexGuard<'_, Contents> {
-        self.0.lock().expect("nobody panics while holding the log")
+        self.0.lock().expect("no task panics while holding the log")
     }
 }
 

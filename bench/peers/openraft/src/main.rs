@@ -1,7 +1,8 @@
-//! Measures openraft: three nodes in this process, logs and network in memory, empty commands, an empty state machine.
+//! Benchmarks openraft: three nodes in one process, with in-memory logs and network, empty commands
+//! and an empty state machine.
 //!
-//! Each line of the input is a round, `THREADS CLIENTS WRITES`: so many clients, each of which awaits its write before the next, on a
-//! runtime of so many threads. Each line of the output is the answer: `{"perSecond":…}`. The end of the input ends the program.
+//! Each input line `THREADS CLIENTS WRITES` runs one round. Each client waits for its write before
+//! sending the next. Each round prints `{"perSecond":…}`. The program exits at the end of the input.
 
 mod log;
 mod network;
@@ -22,19 +23,20 @@ use crate::network::{Network, Node};
 use crate::state_machine::EmptyStateMachine;
 use crate::types::Nothing;
 
-type Anything = Box<dyn Error + Send + Sync>;
+type BoxError = Box<dyn Error + Send + Sync>;
 
-/// Writes before the clock starts.
+/// The number of writes before the measurement starts.
 const WARM_UP: u64 = 20_000;
 
-/// Opens a group, and waits until its first node leads.
-async fn open_group() -> Result<Node, Anything> {
+/// Opens a group and waits until its first node is the leader.
+async fn open_group() -> Result<Node, BoxError> {
     let config = Config {
-        // Nobody fails here: no election is to come of a thread that is busy.
+        // No node fails here, so long timeouts keep a busy thread from causing an election.
         heartbeat_interval: 500,
         election_timeout_min: 5_000,
         election_timeout_max: 10_000,
-        // What 256 clients have waiting fits into one message, and compaction, every 5,000 entries, takes many entries at once.
+        // One message fits the pending writes of 256 clients, and compaction (every 5,000 entries)
+        // purges in large batches.
         max_payload_entries: 1_024,
         purge_batch_size: 1_024,
         ..Config::default()
@@ -49,13 +51,13 @@ async fn open_group() -> Result<Node, Anything> {
     let leader = nodes[0].clone();
     network.join(nodes);
     leader.initialize(ids).await?;
-    // The first entry has the members; the second is the leader's own, and a quorum has it.
+    // Entry 0 is the membership. Entry 1 is the leader's first entry, so it is committed once applied.
     leader.wait(Some(Duration::from_secs(10))).applied_index_at_least(Some(1), "the first node leads").await?;
     Ok(leader)
 }
 
-/// Has so many clients share the writes, and waits for all.
-async fn write(leader: &Node, clients: u64, writes: u64) -> Result<(), Anything> {
+/// Divides the writes among the clients and waits for all of them.
+async fn write(leader: &Node, clients: u64, writes: u64) -> Result<(), BoxError> {
     let start = |client: u64| {
         let leader = leader.clone();
         let share = writes / clients + u64::from(client < writes % clients);
@@ -63,7 +65,7 @@ async fn write(leader: &Node, clients: u64, writes: u64) -> Result<(), Anything>
             for _ in 0..share {
                 leader.client_write(Nothing).await?;
             }
-            Ok::<(), Anything>(())
+            Ok::<(), BoxError>(())
         })
     };
     for task in (0..clients).map(start).collect::<Vec<_>>() {
@@ -72,20 +74,21 @@ async fn write(leader: &Node, clients: u64, writes: u64) -> Result<(), Anything>
     Ok(())
 }
 
-/// Writes per second, by a group that is there for this round only.
-async fn round(clients: u64, writes: u64) -> Result<f64, Anything> {
+/// Returns the writes per second of a new group.
+async fn round(clients: u64, writes: u64) -> Result<f64, BoxError> {
     let leader = open_group().await?;
     write(&leader, clients, WARM_UP.min(writes)).await?;
-    let begun = Instant::now();
+    let started = Instant::now();
     write(&leader, clients, writes).await?;
-    Ok(writes as f64 / begun.elapsed().as_secs_f64())
+    Ok(writes as f64 / started.elapsed().as_secs_f64())
 }
 
-/// How best to use two cores was tried out. With 256 clients one thread does about one and a half times the writes of two, and of two
-/// runtimes, one for the clients and one for the nodes: threads that wake each other cost more than they bring. With one client two threads
-/// are a tenth ahead when nothing else runs, and behind when something does. The `single-threaded` feature of openraft saved at most a
-/// twentieth of the time on one thread, and rules out two. `Raft::stream_append` in place of `append_entries` cost a tenth more on one
-/// thread, and twice as much on two.
+/// Measured on two cores: with 256 clients, one thread is about 1.5 times as fast as two threads or
+/// as separate runtimes for clients and nodes, because cross-thread wake-ups cost more than they
+/// gain. With one client, two threads are 10 % faster on an idle machine and slower on a busy one.
+/// openraft's `single-threaded` feature saved at most 5 % and rules out two threads. Using
+/// `Raft::stream_append` instead of `append_entries` took 10 % longer on one thread and twice as
+/// long on two.
 fn runtime(threads: u64) -> std::io::Result<Runtime> {
     match threads {
         1 => Builder::new_current_thread().enable_time().build(),
@@ -93,11 +96,11 @@ fn runtime(threads: u64) -> std::io::Result<Runtime> {
     }
 }
 
-fn main() -> Result<(), Anything> {
+fn main() -> Result<(), BoxError> {
     for line in stdin().lock().lines() {
         let numbers = line?.split(' ').map(str::parse).collect::<Result<Vec<u64>, _>>()?;
         let [threads, clients, writes] = numbers[..] else { return Err("a round is THREADS CLIENTS WRITES".into()) };
-        // Spawned, as what the main thread awaits itself has to wake it up, which takes longer.
+        // Spawned, because waking the main thread for a future that it awaits directly is slower.
         let per_second = runtime(threads)?.block_on(async move { tokio::spawn(round(clients, writes)).await? })?;
         writeln!(stdout(), "{{\"perSecond\":{per_second}}}")?;
     }

@@ -1,4 +1,4 @@
-//! The network of the group: calls of functions.
+//! An in-process network that uses direct function calls.
 
 use std::future::Future;
 use std::sync::{Arc, OnceLock};
@@ -14,18 +14,18 @@ use crate::types::Types;
 
 pub type Node = Raft<Types, EmptyStateMachine>;
 
-/// Knows all nodes, once they are there; a node's id is its place.
+/// Holds all nodes after `join`, indexed by node ID.
 #[derive(Clone, Default)]
 pub struct Network(Arc<OnceLock<Vec<Node>>>);
 
 impl Network {
-    /// Makes the nodes reachable, once.
+    /// Makes the nodes reachable. May be called only once.
     pub fn join(&self, nodes: Vec<Node>) {
-        assert!(self.0.set(nodes).is_ok(), "a group is complete only once");
+        assert!(self.0.set(nodes).is_ok(), "join was called twice");
     }
 }
 
-/// The way to one node.
+/// A connection to one node.
 pub struct Link {
     network: Network,
     target: usize,

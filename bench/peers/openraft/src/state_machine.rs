@@ -1,4 +1,4 @@
-//! A state machine without state: it knows how far it is, and who the members are.
+//! A state machine that tracks only the last applied log ID and the membership.
 
 use std::io;
 
@@ -15,7 +15,7 @@ pub struct EmptyStateMachine {
     membership: StoredMembershipOf<Types>,
 }
 
-/// What a snapshot holds beside its metadata.
+/// The snapshot data, which is empty.
 type Data = ();
 
 impl EmptyStateMachine {
@@ -68,7 +68,7 @@ impl RaftStateMachine<Types> for EmptyStateMachine {
     }
 
     async fn get_current_snapshot(&mut self) -> io::Result<Option<SnapshotOf<Types, Data>>> {
-        // What is applied is the snapshot: there is no state that could be older.
+        // There is no state, so the current position always serves as a snapshot.
         Ok(self.applied.map(|_| self.snapshot()))
     }
 }

@@ -1,4 +1,4 @@
-//! What the group replicates: nothing.
+//! The openraft type configuration, with empty commands.
 
 use std::fmt;
 
@@ -30,7 +30,7 @@ impl RaftTypeConfig for Types {
     type Payload = EntryPayload<Nothing, u64, ()>;
     type Entry = Entry<<Self::LeaderId as RaftLeaderId>::Committed, Self::Payload>;
     type AsyncRuntime = TokioRuntime;
-    // A write is awaited until it is applied, so nobody needs the default, which also tells when it is committed.
+    // Clients wait only for the apply, so the default responder's commit notification is not needed.
     type Responder<T: OptionalSend + 'static> = OneshotResponder<Self, T>;
     type Batch<T: OptionalSend + 'static> = InlineBatch<T>;
     type ErrorSource = BoxedErrorSource;

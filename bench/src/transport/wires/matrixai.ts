@@ -13,9 +13,9 @@ import { inParallel, messageBytes, pieceBytes, type Wire } from "./wire.js";
 
 const mebibyte = 1024 * 1024;
 
-const logger = new Logger("silence", LogLevel.SILENT, []);
+const logger = new Logger("benchmark", LogLevel.SILENT, []);
 
-/** Windows so large that they are never the limit. */
+/** Flow control windows large enough never to be the bottleneck. */
 const windows = {
   initialMaxData: 64 * mebibyte,
   initialMaxStreamDataBidiLocal: 16 * mebibyte,
@@ -34,15 +34,15 @@ const verify = async (
 const randomBytes = async (data: ArrayBuffer): Promise<void> =>
   void randomFillSync(new Uint8Array(data));
 
-function configOf({ certificate, privateKey, authorities }: Identities["server"]) {
+function createConfig({ certificate, privateKey, authorities }: Identities["server"]) {
   return { verifyPeer: true, ca: authorities, key: privateKey, cert: certificate, ...windows };
 }
 
-/** The API that @matrixai/quic publishes: its client, its server, and streams as web streams. */
+/** Uses the public API of @matrixai/quic: its client, its server and web streams. */
 export async function openMatrixai(identities: Identities): Promise<Wire> {
   const server = new QUICServer({
     crypto: { key: randomFillSync(new Uint8Array(32)).buffer, ops: { sign, verify } },
-    config: configOf(identities.server),
+    config: createConfig(identities.server),
     logger,
   });
   const accepted = once(server, events.EventQUICServerConnection.name);
@@ -53,7 +53,7 @@ export async function openMatrixai(identities: Identities): Promise<Wire> {
     serverName: "node.octopii.internal",
     localHost: "127.0.0.1",
     crypto: { ops: { randomBytes } },
-    config: configOf(identities.client),
+    config: createConfig(identities.client),
     logger,
   });
   const [event] = (await accepted) as [events.EventQUICServerConnection];
@@ -93,7 +93,7 @@ class MatrixaiWire implements Wire {
     const piece = new Uint8Array(pieceBytes);
     for (let left = bytes / pieceBytes; left > 0; left -= 1) await writer.write(piece);
     await writer.close();
-    // The server ends its direction once it has read all of ours.
+    // The server ends its direction after it has read all the data.
     await drain(stream.readable);
   }
 

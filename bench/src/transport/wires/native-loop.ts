@@ -4,14 +4,15 @@ import { once } from "node:events";
 import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Config, Connection } from "@matrixai/quic/native/types.js";
 import type { Identities } from "../credentials.js";
-import { inParallel, messageBytes, oneByOne, pieceBytes, type Wire } from "./wire.js";
+import { inParallel, messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 const mebibyte = 1024 * 1024;
 const datagramBytes = 1_350;
 
 /**
- * The least that carries QUIC: the native engine, one socket at each end, and a loop that writes out once for each turn of the event loop.
- * It has no limits, no errors, no Retry and no back-pressure. This is what the engine can do.
+ * A minimal QUIC setup that shows what the engine can do: the native engine, one socket per end,
+ * and one send loop per event loop turn. It has no limits, error handling, Retry packets or
+ * back-pressure.
  */
 export async function openNativeLoop({ server, client }: Identities): Promise<Wire> {
   const quiche = (await import("@matrixai/quic/native/quiche.js")).default;
@@ -52,7 +53,7 @@ function createConfig(
 
 /** One socket with one connection on it. */
 class End {
-  /** Called in each turn, after what came in and before what goes out. */
+  /** Called in each turn, after receiving and before sending. */
   onTurn: () => void = () => undefined;
   readonly port: number;
   readonly #socket: Socket;
@@ -204,13 +205,13 @@ class NativeWire implements Wire {
   echo(count: number): Promise<number[]> {
     const id = this.#newId();
     this.#echoBack();
-    return oneByOne(count, (answered) => {
+    return timeRoundTrips(count, (onResponse) => {
       this.#client.onTurn = () => {
         if (
           this.#client.connection.streamReadable(id) &&
           receive(this.#client.connection, id).length > 0
         )
-          answered();
+          onResponse();
       };
       return () => {
         this.#client.connection.streamSend(id, new Uint8Array(messageBytes), false);
@@ -260,7 +261,7 @@ class NativeWire implements Wire {
   }
 }
 
-/** Reads all that is there; what it holds is in `scratch` if it was no more than that. */
+/** Reads all available data of a stream. `scratch` then holds it, if it came in a single read. */
 function receive(
   connection: Connection,
   id: number,

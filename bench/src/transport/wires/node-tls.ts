@@ -1,11 +1,14 @@
 import type { AddressInfo, createServer } from "node:net";
 import { connect, createServer as createTlsServer, type Server, type TLSSocket } from "node:tls";
 import type { Identities } from "../credentials.js";
-import { messageBytes, oneByOne, pieceBytes, type Wire } from "./wire.js";
+import { messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 type Mode = "bulk" | "echo";
 
-/** Bare node:tls 1.3 with certificates on both sides, and nothing on top: one byte stream, which has no calls. */
+/**
+ * Plain node:tls with TLS 1.3 and mutual authentication. It is a single byte stream, so it has no
+ * `calls` benchmark.
+ */
 export async function openNodeTls({ server, client }: Identities): Promise<Omit<Wire, "calls">> {
   let mode: Mode = "echo";
   let wanted = 0;
@@ -64,8 +67,8 @@ export async function openNodeTls({ server, client }: Identities): Promise<Omit<
       }),
     echo: (count) => {
       mode = "echo";
-      return oneByOne(count, (answered) => {
-        socket.on("data", answered);
+      return timeRoundTrips(count, (onResponse) => {
+        socket.on("data", onResponse);
         return () => void socket.write(new Uint8Array(messageBytes));
       }).finally(() => socket.removeAllListeners("data"));
     },

@@ -2,7 +2,7 @@ import type { Connection, Stream, Transport } from "@octopii/interfaces";
 import { createQuicTransport } from "@octopii/transport-quic";
 import { createTcpTransport } from "@octopii/transport-tcp";
 import type { Identities } from "../credentials.js";
-import { inParallel, messageBytes, oneByOne, pieceBytes, type Wire } from "./wire.js";
+import { inParallel, messageBytes, pieceBytes, timeRoundTrips, type Wire } from "./wire.js";
 
 type Kind = "quic" | "tcp";
 
@@ -23,7 +23,7 @@ export interface OctopiiPair {
   close(): Promise<void>;
 }
 
-/** @param streams - how many each side may open at one time. */
+/** @param streams - The maximum number of concurrent streams per side. */
 export async function openPair(
   kind: Kind,
   { server, client, identify }: Identities,
@@ -41,7 +41,7 @@ export async function openPair(
   const dialer = await dialing.connect(listener.address);
   while (accepted.length === 0) await new Promise((resolve) => setImmediate(resolve));
   const [acceptor] = accepted;
-  if (acceptor === undefined) throw new Error("The listener was given no connection.");
+  if (acceptor === undefined) throw new Error("The listener accepted no connection.");
   return {
     dialer,
     acceptor,
@@ -49,7 +49,6 @@ export async function openPair(
   };
 }
 
-/** Sends back what comes. */
 function echo(stream: Stream): void {
   stream.onReadable = () => {
     for (let bytes = stream.read(); bytes !== null; bytes = stream.read()) stream.write(bytes);
@@ -86,12 +85,12 @@ export async function openOctopii(kind: Kind, identities: Identities): Promise<W
       }),
     echo: (count) => {
       const stream = dialer.openStream("echo");
-      return oneByOne(count, (answered) => {
+      return timeRoundTrips(count, (onResponse) => {
         stream.onReadable = () => {
           let bytes = 0;
           for (let piece = stream.read(); piece !== null; piece = stream.read())
             bytes += piece.length;
-          if (bytes > 0) answered();
+          if (bytes > 0) onResponse();
         };
         return () => void stream.write(new Uint8Array(messageBytes));
       }).finally(() => stream.end());

@@ -1,10 +1,16 @@
-/** One connection between two ends in this process, and three things to do with it. */
+/** A connection between two ends in this process, and the three workloads measured on it. */
 export interface Wire {
-  /** Sends so many bytes one way in pieces of 64 KiB; resolves when the last one was read. */
+  /** Sends `bytes` one way in 64 KiB writes. Resolves when the receiver has read them all. */
   bulk(bytes: number): Promise<void>;
-  /** Sends 64 bytes there and back on one stream, one at a time; gives the time that each took, in milliseconds. */
+  /**
+   * Makes `count` sequential 64-byte round trips on one stream. Returns their times in
+   * milliseconds.
+   */
   echo(count: number): Promise<number[]>;
-  /** Makes calls of 64 bytes there and 64 back, on a stream of its own each where the wire has streams, so many at a time. */
+  /**
+   * Makes `count` calls, `inFlight` at a time, each on its own stream with a 64-byte request and
+   * response.
+   */
   calls(count: number, inFlight: number): Promise<void>;
   close(): Promise<void>;
 }
@@ -12,7 +18,9 @@ export interface Wire {
 export const pieceBytes: number = 64 * 1024;
 export const messageBytes = 64;
 
-/** Runs `count` calls, `inFlight` at a time; `call` starts one and tells when it is over. */
+/**
+ * Runs `count` calls, `inFlight` at a time. `call` starts one and calls `done` when it completes.
+ */
 export function inParallel(
   count: number,
   inFlight: number,
@@ -34,10 +42,14 @@ export function inParallel(
   });
 }
 
-/** Times `count` round trips, one after the other. @param send - starts one; its answer is told by calling what `begin` gave. */
-export function oneByOne(
+/**
+ * Times `count` sequential round trips.
+ * @param begin - Receives the callback to call on each response, and returns the function that
+ *   sends a request.
+ */
+export function timeRoundTrips(
   count: number,
-  begin: (answered: () => void) => () => void,
+  begin: (onResponse: () => void) => () => void,
 ): Promise<number[]> {
   return new Promise((resolve) => {
     const times: number[] = [];

@@ -1,13 +1,13 @@
 import { mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { openWalrus, verifyWalrus, type WalrusOptions } from "@octopii/walrus";
-import { type Row, rowOf } from "../row.js";
+import { createRow, type Row } from "../row.js";
 
 const gib = 1024 ** 3;
 
 const rounds = 5;
 
-/** What opening and reading a large log costs, and the memory of its index. */
+/** Measures opening and verifying a large log, and the memory of its index. */
 export async function benchWalrusOpening(progress: (line: string) => void): Promise<Row[]> {
   const directory = mkdtempSync(
     resolve(process.env.OCTOPII_BENCH_DIRECTORY ?? ".", "walrus-opening-"),
@@ -22,27 +22,27 @@ export async function benchWalrusOpening(progress: (line: string) => void): Prom
 
 function openingRows(opening: OpeningFigures, memory: number): Row[] {
   return [
-    rowOf({
+    createRow({
       name: "walrus/recovery-scan",
       unit: "GB/s",
       better: "more",
       samples: opening.recoveryGigabytesPerSecond,
       goal: 2,
     }),
-    rowOf({
+    createRow({
       name: "walrus/verify",
       unit: "GB/s",
       better: "more",
       samples: opening.verifyGigabytesPerSecond,
     }),
-    rowOf({
+    createRow({
       name: "walrus/open-10-gb",
       unit: "ms",
       better: "less",
       samples: opening.openMilliseconds,
       goal: 200,
     }),
-    rowOf({
+    createRow({
       name: "walrus/index-of-10-million-entries",
       unit: "MB",
       better: "less",
@@ -54,13 +54,13 @@ function openingRows(opening: OpeningFigures, memory: number): Row[] {
 
 interface OpeningFigures {
   readonly openMilliseconds: readonly number[];
-  /** Of reading every byte of the log and checking it. */
+  /** The speed of reading and checking every byte. */
   readonly verifyGigabytesPerSecond: readonly number[];
-  /** Of opening a log that was flushed and not closed, all of which is one unsealed segment. */
+  /** The speed of opening a synced log that was not closed and consists of one unsealed segment. */
   readonly recoveryGigabytesPerSecond: readonly number[];
 }
 
-/** Makes a log of ten gigabytes, closes it, and opens it again and again. */
+/** Writes a log of `bytes` bytes, closes it, and opens it repeatedly. */
 async function openingFigures(
   directory: string,
   bytes: number,
@@ -69,7 +69,7 @@ async function openingFigures(
   const path = `${directory}/large`;
   rmSync(path, { recursive: true, force: true });
   try {
-    await fill(path, bytes, { segmentBytes: 64 * 1024 * 1024, flush: "never" }, progress);
+    await fill(path, bytes, { segmentBytes: 64 * 1024 * 1024, sync: "never" }, progress);
     const openMilliseconds: number[] = [];
     for (let round = 0; round < rounds; round++) {
       const start = performance.now();
@@ -78,7 +78,8 @@ async function openingFigures(
       await log.close();
     }
     rmSync(path, { recursive: true, force: true });
-    // Flushed like most logs: of one that was not, opening also writes everything anew that may not have been on stable storage.
+    // Use the default sync policy. Opening an unsynced log also rewrites everything that may not be
+    // on stable storage.
     await fill(path, gib / 2, { segmentBytes: gib }, progress);
     rmSync(`${path}/closed.mark`);
     const recovery: number[] = [];
@@ -113,17 +114,17 @@ async function fill(
 ): Promise<void> {
   const log = await openWalrus({ directory: path, ...options });
   const append = Array.from({ length: 1000 }, () => new Uint8Array(1024).fill(5));
-  let told = 0;
+  let reportedBytes = 0;
   while (log.status().bytes < bytes) {
     await log.appendBatch([{ topic: "a", append }]);
-    if (log.status().bytes < told + gib) continue;
-    told = log.status().bytes;
-    progress(`walrus, filling: ${(told / gib).toFixed(1)} GiB`);
+    if (log.status().bytes < reportedBytes + gib) continue;
+    reportedBytes = log.status().bytes;
+    progress(`walrus, filling: ${(reportedBytes / gib).toFixed(1)} GiB`);
   }
   await log.close();
 }
 
-/** The heap and buffers that the index of ten million entries takes, in megabytes. */
+/** Measures the heap and buffer memory, in MB, of the index of ten million entries. */
 async function indexMegabytes(directory: string): Promise<number> {
   const path = `${directory}/entries`;
   rmSync(path, { recursive: true, force: true });
@@ -134,7 +135,7 @@ async function indexMegabytes(directory: string): Promise<number> {
   };
   const log = await openWalrus({
     directory: path,
-    flush: "never",
+    sync: "never",
     segmentBytes: gib,
     indexCacheBytes: gib,
   });

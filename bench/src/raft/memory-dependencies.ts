@@ -15,7 +15,10 @@ import type {
   StoredLog,
 } from "@octopii/raft";
 
-/** A log in memory that is durable at once: what is measured is Raft, not a disk. */
+/**
+ * An in-memory log whose writes complete synchronously, so that the benchmark measures Raft and not
+ * a disk.
+ */
 export class MemoryLog implements LogStorage {
   #entries: Entry[] = [];
   #base = 0;
@@ -62,7 +65,7 @@ export class MemoryLog implements LogStorage {
 
 const done: Promise<void> = Promise.resolve();
 
-/** Takes snapshots and forgets them: the state of an empty state machine is empty. */
+/** Discards snapshots, since the state machine has no state. */
 export class NoSnapshots implements SnapshotStorage {
   list(): Promise<readonly SnapshotMetadata[]> {
     return Promise.resolve([]);
@@ -72,7 +75,7 @@ export class NoSnapshots implements SnapshotStorage {
     return Promise.resolve({ write: () => done, commit: () => done, abort: () => done });
   }
 
-  // biome-ignore lint/correctness/useYield: the snapshot of nothing has no chunks.
+  // biome-ignore lint/correctness/useYield: an empty snapshot has no chunks.
   async *read(): AsyncGenerator<Uint8Array, void, void> {
     return;
   }
@@ -82,18 +85,20 @@ export class NoSnapshots implements SnapshotStorage {
   }
 }
 
-/** A state machine without a state. */
 export const emptyStateMachine: StateMachine<undefined> = {
   apply: (commands) => new Array<undefined>(commands.length),
   snapshot: () => new NoSnapshots().read(),
   restore: () => done,
 };
 
-/** Hands messages over within the process, without copying or encoding them: whoever gets them takes them in its next turn. */
+/**
+ * Delivers messages in-process, without copying or encoding them. The receiver handles them in its
+ * next turn.
+ */
 export class MemoryHub {
   readonly #receivers = new Map<NodeId, PeerReceiver>();
 
-  networkOf(id: NodeId): PeerNetwork {
+  createNetwork(id: NodeId): PeerNetwork {
     return {
       send: (to, messages) => this.#deliver(id, to, messages),
       sendSnapshot: (to, message, chunks) => this.#deliverSnapshot(id, to, message, chunks),
