@@ -16,6 +16,6 @@ export class InvariantError extends Error {
  * Throws an {@link InvariantError}. The checks stay on in production: each costs one comparison,
  * and without them a log could diverge silently.
  */
-export function broken(message: string): never {
+export function failInvariant(message: string): never {
   throw new InvariantError(message);
 }

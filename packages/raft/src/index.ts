@@ -29,6 +29,15 @@ export type {
 export { RaftCore, type RaftCoreStart } from "./core/raft-core.js";
 // For running a group.
 export { isRaftError, RaftError, type RaftErrorCode, type RaftErrorOptions } from "./errors.js";
+export type {
+  LogStorage,
+  PeerNetwork,
+  PeerReceiver,
+  SnapshotStorage,
+  SnapshotWriter,
+  StateMachine,
+  StoredLog,
+} from "./interfaces.js";
 export type { LogStart } from "./log/raft-log.js";
 export type * from "./messages.js";
 export type {
@@ -37,13 +46,17 @@ export type {
   ReadOptions,
   WaitOptions,
 } from "./node/calls/waiter.js";
+export type {
+  RaftNodeDependencies,
+  RaftNodeEvent,
+  RaftNodeIdentity,
+} from "./node/node-dependencies.js";
 export {
   type RaftNodeConfig,
   type RaftNodeOptions,
   raftNodeDefaults,
   resolveRaftNodeOptions,
 } from "./node/node-options.js";
-export type { RaftNodeDependencies, RaftNodeEvent, RaftNodeIdentity } from "./node/node-ports.js";
 export { openRaftNode } from "./node/open-raft-node.js";
 export type { RaftNode } from "./node/raft-node.js";
 export {
@@ -66,15 +79,6 @@ export {
   raftCoreDefaults,
   resolveRaftCoreOptions,
 } from "./options.js";
-export type {
-  LogStorage,
-  PeerNetwork,
-  PeerReceiver,
-  SnapshotStorage,
-  SnapshotWriter,
-  StateMachine,
-  StoredLog,
-} from "./ports.js";
 export {
   jointCommittedIndex,
   jointVoteResult,

@@ -144,7 +144,7 @@ export const raftCoreDefaults: RaftCoreConfig = {
   // The byte limit bounds memory. This count only bounds bookkeeping.
   maxInflightMessages: 256,
   // Two keep a link busy while the follower writes; beyond that, batching wins. Measured with
-  // `pnpm bench raft`.
+  // `pnpm subject raft`.
   maxEagerAppends: 4,
   // Under load, deferring the commit index halves the messages and the follower's steps.
   eagerCommits: false,

@@ -1,6 +1,6 @@
 import { toDataView } from "@octopii/common";
-import { broken } from "../assert.js";
-import { type ConfigChangeError, refuse } from "./refusal.js";
+import { failInvariant } from "../assert.js";
+import { type ConfigChangeError, createChangeError } from "./change-error.js";
 
 /** A decoded value, or the reason why the bytes are invalid. Decoders never throw. */
 export type DecodeOutcome<Value> =
@@ -85,7 +85,7 @@ export class ByteReader {
 
   #take(length: number): number {
     if (length > this.remaining)
-      broken(`tried to read ${length} bytes with ${this.remaining} remaining`);
+      failInvariant(`tried to read ${length} bytes with ${this.remaining} remaining`);
     const at = this.#at;
     this.#at += length;
     return at;
@@ -94,18 +94,18 @@ export class ByteReader {
 
 /** The outcome for bytes that are not a valid record. */
 export function malformed(
-  what: string,
-  complaint: string,
+  recordName: string,
+  problem: string,
 ): { readonly accepted: false; readonly rejection: ConfigChangeError } {
-  const message = `Invalid ${what}: ${complaint}; restore the data from a healthy member`;
-  return { accepted: false, rejection: refuse("malformed", message) };
+  const message = `Invalid ${recordName}: ${problem}; restore the data from a healthy member`;
+  return { accepted: false, rejection: createChangeError("malformed", message) };
 }
 
 /** The outcome for a record with an unsupported format version. */
 export function unknownVersion(
-  what: string,
+  recordName: string,
   version: number,
 ): { readonly accepted: false; readonly rejection: ConfigChangeError } {
-  const message = `Unsupported format version ${version} of ${what}: upgrade @octopii/raft on this node`;
-  return { accepted: false, rejection: refuse("unknownVersion", message) };
+  const message = `Unsupported format version ${version} of ${recordName}: upgrade @octopii/raft on this node`;
+  return { accepted: false, rejection: createChangeError("unknownVersion", message) };
 }

@@ -31,17 +31,17 @@ import {
 const version = 1;
 const headerBytes = 4;
 const stepBytes = 12;
-const what = "configuration change";
+const recordName = "configuration change";
 
 const transitionCodes: Readonly<Record<Transition, number>> = { auto: 0, implicit: 1, explicit: 2 };
-const transitionOf: readonly (Transition | undefined)[] = ["auto", "implicit", "explicit"];
+const transitionsByCode: readonly (Transition | undefined)[] = ["auto", "implicit", "explicit"];
 const typeCodes: Readonly<Record<MemberChangeType, number>> = {
   addVoter: 1,
   addLearner: 2,
   removeNode: 3,
   updateNode: 4,
 };
-const typeOf: readonly (MemberChangeType | undefined)[] = [
+const typesByCode: readonly (MemberChangeType | undefined)[] = [
   undefined,
   "addVoter",
   "addLearner",
@@ -79,26 +79,28 @@ export function encodeConfigurationChange(change: ConfigurationChange): Uint8Arr
  */
 export function decodeConfigurationChange(bytes: Uint8Array): DecodeOutcome<ConfigurationChange> {
   const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(what, "the record is empty");
+  if (reader.remaining < 1) return malformed(recordName, "the record is empty");
   const found = reader.u8();
-  if (found !== version) return unknownVersion(what, found);
+  if (found !== version) return unknownVersion(recordName, found);
   if (bytes.length < headerBytes)
-    return malformed(what, `${bytes.length} bytes is shorter than the header`);
+    return malformed(recordName, `${bytes.length} bytes is shorter than the header`);
   const transitionCode = reader.u8();
-  const transition = transitionOf[transitionCode];
-  if (transition === undefined) return malformed(what, `unknown transition ${transitionCode}`);
+  const transition = transitionsByCode[transitionCode];
+  if (transition === undefined)
+    return malformed(recordName, `unknown transition ${transitionCode}`);
   const count = reader.u16();
   if (count > maxConfigurationChanges)
-    return malformed(what, `${count} steps exceed the limit of ${maxConfigurationChanges}`);
+    return malformed(recordName, `${count} steps exceed the limit of ${maxConfigurationChanges}`);
   const changes: MemberChange[] = [];
   for (let read = 0; read < count; read++) {
     const step = readStep(reader);
-    if (typeof step === "string") return malformed(what, `step ${read + 1} of ${count} ${step}`);
+    if (typeof step === "string")
+      return malformed(recordName, `step ${read + 1} of ${count} ${step}`);
     changes.push(step);
   }
   return reader.remaining === 0
     ? { accepted: true, value: { transition, changes } }
-    : malformed(what, `${reader.remaining} bytes follow the last step`);
+    : malformed(recordName, `${reader.remaining} bytes follow the last step`);
 }
 
 /** @returns the step, or a description of the problem. */
@@ -107,7 +109,7 @@ function readStep(reader: ByteReader): MemberChange | string {
   const nodeId = reader.u64();
   if (!Number.isSafeInteger(nodeId)) return "has a node id that is not a safe integer";
   const typeCode = reader.u8();
-  const type = typeOf[typeCode];
+  const type = typesByCode[typeCode];
   if (type === undefined) return `has unknown type ${typeCode}`;
   const hasContext = reader.u8();
   const length = reader.u16();

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type ConfigChangeError, refuse } from "./refusal.js";
+import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { isNodeId } from "./validate.js";
 
 /**
@@ -59,7 +59,7 @@ export type ChangeRoute =
   | { readonly kind: "leaveJoint" };
 
 /** Classifies a change; see {@link Transition}. */
-export function routeOf(change: ConfigurationChange): ChangeRoute {
+export function getChangeRoute(change: ConfigurationChange): ChangeRoute {
   if (change.transition !== "auto")
     return { kind: "enterJoint", autoLeave: change.transition === "implicit" };
   if (change.changes.length === 0) return { kind: "leaveJoint" };
@@ -80,12 +80,12 @@ const changeTypes: readonly string[] = [
  */
 export function validateConfigurationChange(change: ConfigurationChange): ConfigChangeError | null {
   if (!transitions.includes(change.transition))
-    return refuse(
+    return createChangeError(
       "unknownChange",
       `Unknown transition ${change.transition}: use auto, implicit or explicit`,
     );
   if (change.changes.length > maxConfigurationChanges) {
-    return refuse(
+    return createChangeError(
       "tooManyChanges",
       `The change has ${change.changes.length} steps, but at most ${maxConfigurationChanges} are allowed: split it`,
     );
@@ -99,17 +99,19 @@ export function validateConfigurationChange(change: ConfigurationChange): Config
 
 function validateStep({ type, nodeId, context }: MemberChange): ConfigChangeError | null {
   if (!changeTypes.includes(type))
-    return refuse(
+    return createChangeError(
       "unknownChange",
       `Unknown change type ${type}: use addVoter, addLearner, removeNode or updateNode`,
     );
   if (nodeId !== 0 && !isNodeId(nodeId))
-    return refuse("invalidNodeId", `Invalid node id ${nodeId}: ids are safe integers above 0`, [
-      nodeId,
-    ]);
+    return createChangeError(
+      "invalidNodeId",
+      `Invalid node id ${nodeId}: ids are safe integers above 0`,
+      [nodeId],
+    );
   if (context !== undefined && context.length > maxChangeContextBytes) {
     const limit = `at most ${maxChangeContextBytes} are allowed`;
-    return refuse(
+    return createChangeError(
       "contextTooLong",
       `The context of node ${nodeId} has ${context.length} bytes, but ${limit}: shorten it`,
       [nodeId],

@@ -1,16 +1,20 @@
 import type { NodeId } from "@octopii/interfaces";
-import { broken } from "../assert.js";
+import { failInvariant } from "../assert.js";
 import type { Index } from "../types.js";
 import {
   type ConfigurationChange,
+  getChangeRoute,
   type MemberChange,
-  routeOf,
   validateConfigurationChange,
 } from "./change.js";
-import { type Configuration, emptyConfiguration, isJoint, membersOf } from "./configuration.js";
+import {
+  type ConfigChangeError,
+  type ConfigChangeErrorCode,
+  createChangeError,
+} from "./change-error.js";
+import { type Configuration, emptyConfiguration, isJoint, listMembers } from "./configuration.js";
 import type { Membership, MembershipOutcome } from "./membership.js";
-import { type ConfigChangeError, type ConfigChangeErrorCode, refuse } from "./refusal.js";
-import { Roster } from "./roster.js";
+import { MembershipBuilder } from "./membership-builder.js";
 import { checkSize, validateConfiguration } from "./validate.js";
 
 /** The membership of a node that has neither bootstrapped nor joined a group. */
@@ -26,7 +30,7 @@ export function restoreMembership(
 ): MembershipOutcome {
   const problem = validateConfiguration(configuration);
   if (problem !== null) return { accepted: false, rejection: problem };
-  return finish(emptyMembership, new Roster({ configuration, progress: [] }), lastIndex);
+  return finish(emptyMembership, new MembershipBuilder({ configuration, progress: [] }), lastIndex);
 }
 
 /**
@@ -40,7 +44,7 @@ export function applyConfigurationChange(
 ): MembershipOutcome {
   const problem = validateConfigurationChange(change);
   if (problem !== null) return { accepted: false, rejection: problem };
-  const route = routeOf(change);
+  const route = getChangeRoute(change);
   if (route.kind === "leaveJoint") return leaveJoint(membership, lastIndex);
   if (route.kind === "enterJoint")
     return enterJoint(membership, lastIndex, change.changes, route.autoLeave);
@@ -57,20 +61,20 @@ export function simpleChange(
   changes: readonly MemberChange[],
 ): MembershipOutcome {
   const { configuration } = membership;
-  const roster = takeApart(membership, changes);
-  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
+  const builder = createBuilder(membership, changes);
+  if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
   if (isJoint(configuration))
-    return refused(
+    return rejectChange(
       "alreadyJoint",
       "Cannot make a simple change in a joint configuration: leave it first",
     );
-  roster.perform(changes);
-  if (!roster.hasVoters) return refusedNoVotersLeft();
-  const outcome = finish(membership, roster, lastIndex);
+  builder.applySteps(changes);
+  if (!builder.hasVoters) return rejectNoVotersLeft();
+  const outcome = finish(membership, builder, lastIndex);
   if (!outcome.accepted) return outcome;
   const changed = difference(configuration.voters, outcome.membership.configuration.voters);
   if (changed.length <= 1) return outcome;
-  return refused(
+  return rejectChange(
     "jointRequired",
     `Cannot change ${changed.length} voters in one step: use a joint configuration, or change one at a time`,
     changed,
@@ -88,18 +92,18 @@ export function enterJoint(
   changes: readonly MemberChange[],
   autoLeave: boolean,
 ): MembershipOutcome {
-  const roster = takeApart(membership, changes);
-  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
+  const builder = createBuilder(membership, changes);
+  if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
   if (isJoint(membership.configuration))
-    return refused("alreadyJoint", "The configuration is already joint: leave it first");
-  if (!roster.hasVoters)
-    return refused(
+    return rejectChange("alreadyJoint", "The configuration is already joint: leave it first");
+  if (!builder.hasVoters)
+    return rejectChange(
       "noVotersYet",
       "A configuration without voters cannot become joint: add the first voter on its own",
     );
-  roster.splitVoters(autoLeave);
-  roster.perform(changes);
-  return roster.hasVoters ? finish(membership, roster, lastIndex) : refusedNoVotersLeft();
+  builder.splitVoters(autoLeave);
+  builder.applySteps(changes);
+  return builder.hasVoters ? finish(membership, builder, lastIndex) : rejectNoVotersLeft();
 }
 
 /**
@@ -107,46 +111,52 @@ export function enterJoint(
  * learners.
  */
 export function leaveJoint(membership: Membership, lastIndex: Index): MembershipOutcome {
-  const roster = takeApart(membership, []);
-  if (!(roster instanceof Roster)) return { accepted: false, rejection: roster };
+  const builder = createBuilder(membership, []);
+  if (!(builder instanceof MembershipBuilder)) return { accepted: false, rejection: builder };
   if (!isJoint(membership.configuration))
-    return refused(
+    return rejectChange(
       "notJoint",
       "Cannot leave a joint configuration: the configuration is not joint",
     );
-  roster.dropOutgoing();
-  return finish(membership, roster, lastIndex);
+  builder.dropOutgoing();
+  return finish(membership, builder, lastIndex);
 }
 
 /** Validates the membership and the steps, then returns a builder for the change. */
-function takeApart(
+function createBuilder(
   membership: Membership,
   changes: readonly MemberChange[],
-): Roster | ConfigChangeError {
+): MembershipBuilder | ConfigChangeError {
   const problem =
     validateConfiguration(membership.configuration) ??
     validateConfigurationChange({ transition: "auto", changes });
   if (problem !== null) return problem;
   const { configuration, progress } = membership;
-  const members = membersOf(configuration);
+  const members = listMembers(configuration);
   const matches = (id: NodeId, at: number): boolean =>
     progress[at]?.id === id && progress[at].isLearner === configuration.learners.includes(id);
-  if (members.length === progress.length && members.every(matches)) return new Roster(membership);
-  return refuse(
+  if (members.length === progress.length && members.every(matches))
+    return new MembershipBuilder(membership);
+  return createChangeError(
     "inconsistent",
     "The progress records do not match the configuration: restore the membership from the configuration",
   );
 }
 
-function finish(before: Membership, roster: Roster, lastIndex: Index): MembershipOutcome {
+function finish(
+  before: Membership,
+  builder: MembershipBuilder,
+  lastIndex: Index,
+): MembershipOutcome {
   if (!(Number.isSafeInteger(lastIndex) && lastIndex >= 0))
-    broken(`invalid last index ${lastIndex}`);
-  const membership = roster.toMembership(lastIndex);
+    failInvariant(`invalid last index ${lastIndex}`);
+  const membership = builder.toMembership(lastIndex);
   const excess = checkSize(membership.configuration);
   if (excess !== null) return { accepted: false, rejection: excess };
   const problem = validateConfiguration(membership.configuration);
-  if (problem !== null) broken(`a change produced an invalid configuration: ${problem?.message}`);
-  const kept = roster.keptMembers();
+  if (problem !== null)
+    failInvariant(`a change produced an invalid configuration: ${problem?.message}`);
+  const kept = builder.keptMembers();
   const startOver = (progress: Membership["progress"]): NodeId[] =>
     progress.filter(({ id }) => !kept.has(id)).map(({ id }) => id);
   return {
@@ -165,17 +175,17 @@ function difference(some: readonly NodeId[], others: readonly NodeId[]): NodeId[
   ];
 }
 
-function refusedNoVotersLeft(): MembershipOutcome {
-  return refused(
+function rejectNoVotersLeft(): MembershipOutcome {
+  return rejectChange(
     "noVotersLeft",
     "The change would remove all voters: keep one, or add one in the same change",
   );
 }
 
-function refused(
+function rejectChange(
   code: ConfigChangeErrorCode,
   message: string,
   nodes?: readonly NodeId[],
 ): MembershipOutcome {
-  return { accepted: false, rejection: refuse(code, message, nodes) };
+  return { accepted: false, rejection: createChangeError(code, message, nodes) };
 }

@@ -16,7 +16,7 @@ import { validateConfiguration } from "./validate.js";
 const version = 1;
 const headerBytes = 10;
 const autoLeaveFlag = 1;
-const what = "membership configuration";
+const recordName = "membership configuration";
 
 /**
  * Encodes a configuration for snapshots and storage.
@@ -43,20 +43,20 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
 /** Decodes and validates a configuration. Never throws. The result does not reference `bytes`. */
 export function decodeConfiguration(bytes: Uint8Array): DecodeOutcome<Configuration> {
   const reader = new ByteReader(bytes);
-  if (reader.remaining < 1) return malformed(what, "the record is empty");
+  if (reader.remaining < 1) return malformed(recordName, "the record is empty");
   const found = reader.u8();
-  if (found !== version) return unknownVersion(what, found);
+  if (found !== version) return unknownVersion(recordName, found);
   if (bytes.length < headerBytes)
-    return malformed(what, `${bytes.length} bytes is shorter than the header`);
+    return malformed(recordName, `${bytes.length} bytes is shorter than the header`);
   const flags = reader.u8();
-  if ((flags & ~autoLeaveFlag) !== 0) return malformed(what, `unknown flags ${flags}`);
+  if ((flags & ~autoLeaveFlag) !== 0) return malformed(recordName, `unknown flags ${flags}`);
   const counts = [reader.u16(), reader.u16(), reader.u16(), reader.u16()] as const;
   const total = counts[0] + counts[1] + counts[2] + counts[3];
   if (Math.max(...counts) > maxConfigurationMembers)
-    return malformed(what, `a list is longer than ${maxConfigurationMembers} members`);
+    return malformed(recordName, `a list is longer than ${maxConfigurationMembers} members`);
   if (reader.remaining !== 8 * total)
     return malformed(
-      what,
+      recordName,
       `expected ${8 * total} bytes for ${total} ids, found ${reader.remaining}`,
     );
   const configuration: Configuration = {

@@ -43,7 +43,7 @@ export function isJoint(configuration: Configuration): boolean {
 }
 
 /** Returns all members, ascending and without duplicates. */
-export function membersOf(configuration: Configuration): NodeId[] {
+export function listMembers(configuration: Configuration): NodeId[] {
   const { voters, votersOutgoing, learners } = configuration;
   // `learnersNext` are outgoing voters.
   return [...new Set([...voters, ...votersOutgoing, ...learners])].sort(ascending);

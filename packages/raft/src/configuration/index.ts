@@ -2,16 +2,17 @@ export type { DecodeOutcome } from "./bytes.js";
 export {
   type ChangeRoute,
   type ConfigurationChange,
+  getChangeRoute,
   leaveJointChange,
   type MemberChange,
   type MemberChangeType,
   maxChangeContextBytes,
   maxConfigurationChanges,
-  routeOf,
   type Transition,
   validateConfigurationChange,
 } from "./change.js";
 export { decodeConfigurationChange, encodeConfigurationChange } from "./change-codec.js";
+export type { ConfigChangeError, ConfigChangeErrorCode } from "./change-error.js";
 export {
   applyConfigurationChange,
   emptyMembership,
@@ -25,10 +26,9 @@ export {
   describeConfiguration,
   emptyConfiguration,
   isJoint,
+  listMembers,
   maxConfigurationMembers,
-  membersOf,
 } from "./configuration.js";
 export { decodeConfiguration, encodeConfiguration } from "./configuration-codec.js";
 export type { MemberProgress, Membership, MembershipOutcome } from "./membership.js";
-export type { ConfigChangeError, ConfigChangeErrorCode } from "./refusal.js";
 export { validateConfiguration } from "./validate.js";

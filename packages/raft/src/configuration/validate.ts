@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
+import { type ConfigChangeError, createChangeError } from "./change-error.js";
 import { type Configuration, isJoint, maxConfigurationMembers } from "./configuration.js";
-import { type ConfigChangeError, refuse } from "./refusal.js";
 
 const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
 type List = (typeof lists)[number];
@@ -30,7 +30,7 @@ export function checkSize(configuration: Configuration): ConfigChangeError | nul
 }
 
 function tooManyMembers(members: number): ConfigChangeError {
-  return refuse(
+  return createChangeError(
     "tooManyMembers",
     `The configuration has ${members} members, but at most ${maxConfigurationMembers} are allowed: remove some`,
   );
@@ -42,13 +42,13 @@ function checkList(configuration: Configuration, name: List): ConfigChangeError 
   let previous = 0;
   for (const id of ids) {
     if (!isNodeId(id))
-      return refuse(
+      return createChangeError(
         "invalidNodeId",
         `Invalid node id ${id} in ${name}: ids are safe integers above 0`,
         [id],
       );
     if (id <= previous)
-      return refuse(
+      return createChangeError(
         "inconsistent",
         `${name} must be ascending without duplicates, but ${id} follows ${previous}`,
         [id],
@@ -61,10 +61,10 @@ function checkList(configuration: Configuration, name: List): ConfigChangeError 
 function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, learnersNext } = configuration;
   return (
-    refuseAny(common(learners, voters), "are both voters and learners") ??
-    refuseAny(common(learners, votersOutgoing), "are both learners and outgoing voters") ??
-    refuseAny(common(learnersNext, voters), "are in learnersNext but are incoming voters") ??
-    refuseAny(
+    rejectIfAny(intersect(learners, voters), "are both voters and learners") ??
+    rejectIfAny(intersect(learners, votersOutgoing), "are both learners and outgoing voters") ??
+    rejectIfAny(intersect(learnersNext, voters), "are in learnersNext but are incoming voters") ??
+    rejectIfAny(
       learnersNext.filter((id) => !votersOutgoing.includes(id)),
       "are in learnersNext but are not outgoing voters",
     )
@@ -74,23 +74,26 @@ function checkDisjoint(configuration: Configuration): ConfigChangeError | null {
 function checkPhase(configuration: Configuration): ConfigChangeError | null {
   const { voters, votersOutgoing, learners, autoLeave } = configuration;
   if (voters.length === 0 && votersOutgoing.length + learners.length > 0) {
-    return refuse("inconsistent", "A non-empty configuration must have at least one voter");
+    return createChangeError(
+      "inconsistent",
+      "A non-empty configuration must have at least one voter",
+    );
   }
   if (autoLeave && !isJoint(configuration))
-    return refuse("inconsistent", "autoLeave requires a joint configuration");
+    return createChangeError("inconsistent", "autoLeave requires a joint configuration");
   return null;
 }
 
-function common(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
+function intersect(some: readonly NodeId[], others: readonly NodeId[]): NodeId[] {
   return some.filter((id) => others.includes(id));
 }
 
-function refuseAny(nodes: readonly NodeId[], complaint: string): ConfigChangeError | null {
+function rejectIfAny(nodes: readonly NodeId[], problem: string): ConfigChangeError | null {
   return nodes.length === 0
     ? null
-    : refuse(
+    : createChangeError(
         "inconsistent",
-        `Inconsistent configuration: nodes ${nodes.join(", ")} ${complaint}`,
+        `Inconsistent configuration: nodes ${nodes.join(", ")} ${problem}`,
         nodes,
       );
 }

@@ -10,7 +10,7 @@ export interface ConformanceCase {
 }
 
 /** Cases by name. */
-export type CaseTable<Lab> = Readonly<Record<string, (lab: Lab) => Promise<void>>>;
+export type CaseTable<Harness> = Readonly<Record<string, (harness: Harness) => Promise<void>>>;
 
 /** A test harness that cleans up after its case. */
 export interface Disposable {
@@ -18,23 +18,23 @@ export interface Disposable {
 }
 
 /** Creates the cases of all `tables`, each with its own harness. */
-export function casesOf<Lab extends Disposable>(
+export function createCases<Harness extends Disposable>(
   name: string,
-  tables: readonly CaseTable<Lab>[],
-  makeLab: () => Lab,
+  tables: readonly CaseTable<Harness>[],
+  createHarness: () => Harness,
 ): ConformanceCase[] {
   return tables.flatMap((table) =>
     Object.entries(table).map(([title, body]) => ({
       name: `${name}: ${title}`,
       run: async () => {
-        const lab = makeLab();
+        const harness = createHarness();
         let failed = true;
         try {
-          await body(lab);
+          await body(harness);
           failed = false;
         } finally {
           // A cleanup error must not hide the case's own failure.
-          await (failed ? lab.dispose().catch(() => undefined) : lab.dispose());
+          await (failed ? harness.dispose().catch(() => undefined) : harness.dispose());
         }
       },
     })),

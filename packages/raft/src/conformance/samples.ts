@@ -28,14 +28,14 @@ export function sampleEntries(from: number, to: number, term: number, bytes = 40
 }
 
 /** Entries `[from, to]` with exactly `bytes` of data each. */
-export function entriesOf(bytes: number, from: number, to: number, term = 1): Entry[] {
+export function sizedEntries(bytes: number, from: number, to: number, term = 1): Entry[] {
   return Array.from({ length: to - from + 1 }, (_, at) => {
     const index = from + at;
     return { index, term, kind: "command", data: sampleBytes(bytes, index) };
   });
 }
 
-export const hardStateOf = (
+export const sampleHardState = (
   currentTerm: number,
   votedFor: number,
   commitIndex: number,

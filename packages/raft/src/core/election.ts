@@ -2,9 +2,9 @@ import type { NodeId } from "@octopii/interfaces";
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from "../messages.js";
 import type { Ballot, CampaignObstacle } from "../trace.js";
 import type { Index, Term } from "../types.js";
+import { mustAbstain } from "./joining.js";
 import { hasUnappliedChange } from "./membership.js";
-import { mustAbstain } from "./newcomer.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 import { announceLeadership } from "./replication.js";
 import { stalledPart } from "./stall.js";
 
@@ -22,22 +22,23 @@ const maxFailedElections = 3;
  * Starts a campaign if this node is eligible. Source: Raft §5.2; pre-vote: thesis §9.6.
  * @param isForced - the leader or the application requested it, rather than the election timer.
  */
-export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean): void {
-  const obstacle = obstacleTo(raft, kind);
+export function campaign(raft: RaftState, kind: CampaignKind, isForced: boolean): void {
+  const obstacle = findCampaignObstacle(raft, kind);
   // Remember the request regardless of the obstacle: the change may be the one that makes this node
   // a voter.
-  raft.isToldToCampaign = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
+  raft.campaignRequested = kind === "transfer" && hasUnappliedChange(raft, raft.log.lastIndex);
   if (obstacle !== null)
     return raft.trace({ type: "campaignSkipped", obstacle, term: raft.currentTerm });
-  raft.isCampaignOrdered = isOrdered;
-  const asksFirst = raft.config.preVote || (raft.vainCampaigns >= maxFailedElections && !isOrdered);
-  const ballot: Ballot = kind === "timeout" && asksFirst ? "preVote" : "vote";
+  raft.isForcedCampaign = isForced;
+  const usesPreVote =
+    raft.config.preVote || (raft.failedElections >= maxFailedElections && !isForced);
+  const ballot: Ballot = kind === "timeout" && usesPreVote ? "preVote" : "vote";
   raft.trace({ type: "campaign", kind, ballot, term: raft.currentTerm });
   if (ballot === "preVote") {
     raft.resetElectionTimer();
-    askForPreVotes(raft);
+    requestPreVotes(raft);
   } else {
-    askForVotes(raft, kind === "transfer");
+    requestVotes(raft, kind === "transfer");
   }
 }
 
@@ -45,26 +46,26 @@ export function campaign(raft: Replica, kind: CampaignKind, isOrdered: boolean):
  * Handles the application's request to campaign. A running campaign continues as a forced one,
  * because restarting it on every request could keep it from finishing.
  */
-export function requestCampaign(raft: Replica): void {
-  if (isCampaigning(raft)) raft.isCampaignOrdered = true;
+export function requestCampaign(raft: RaftState): void {
+  if (isCampaigning(raft)) raft.isForcedCampaign = true;
   else campaign(raft, "timeout", true);
 }
 
 /** Retries a campaign that the leader requested and an unapplied change had blocked. */
-export function campaignIfTold(raft: Replica): void {
-  if (raft.isToldToCampaign && !hasUnappliedChange(raft, raft.log.lastIndex))
+export function campaignIfRequested(raft: RaftState): void {
+  if (raft.campaignRequested && !hasUnappliedChange(raft, raft.log.lastIndex))
     campaign(raft, "transfer", true);
 }
 
 /** Returns the reason why this node cannot campaign, or null. */
-function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null {
+function findCampaignObstacle(raft: RaftState, kind: CampaignKind): CampaignObstacle | null {
   if (raft.role === "leader") return "leader";
   if (!raft.isVoter) return "notVoter";
   if (raft.log.restoringIndex !== 0) return "restoring";
   if (stalledPart(raft) !== null) return "stalled";
   // The leader's lease relies on this node not voting, even for itself. Only a transfer overrides
   // that.
-  if (kind !== "transfer" && raft.config.leaseReads && isShielding(raft)) return "inLease";
+  if (kind !== "transfer" && raft.config.leaseReads && inLease(raft)) return "inLease";
   // TimeoutNow may overtake the commit index. Learning of a committed change from the voters would
   // abort the campaign, so a transfer waits until every change in the log is applied.
   const { committedIndex, lastIndex } = raft.log;
@@ -74,32 +75,35 @@ function obstacleTo(raft: Replica, kind: CampaignKind): CampaignObstacle | null 
 }
 
 /** Whether an election timeout may start a campaign on this node. */
-export function mayCampaign(raft: Replica): boolean {
+export function mayCampaign(raft: RaftState): boolean {
   return (
-    (raft.isElectionEnabled || isUnderOrders(raft)) && raft.isVoter && raft.log.restoringIndex === 0
+    (raft.isElectionEnabled || isRunningForcedCampaign(raft)) &&
+    raft.isVoter &&
+    raft.log.restoringIndex === 0
   );
 }
 
 /** A forced campaign keeps retrying, because voters inside a leader's lease do not respond. */
-const isUnderOrders = (raft: Replica): boolean => raft.isCampaignOrdered && isCampaigning(raft);
+const isRunningForcedCampaign = (raft: RaftState): boolean =>
+  raft.isForcedCampaign && isCampaigning(raft);
 
-const isCampaigning = ({ role }: Replica): boolean =>
+const isCampaigning = ({ role }: RaftState): boolean =>
   role === "preCandidate" || role === "candidate";
 
 /**
  * Enables or disables timer-driven campaigns. Disabling aborts a running campaign unless it was
  * forced.
  */
-export function enableElection(raft: Replica, isEnabled: boolean): void {
+export function enableElection(raft: RaftState, isEnabled: boolean): void {
   raft.isElectionEnabled = isEnabled;
-  if (!isEnabled && isCampaigning(raft) && !raft.isCampaignOrdered)
+  if (!isEnabled && isCampaigning(raft) && !raft.isForcedCampaign)
     raft.becomeFollower(raft.currentTerm, 0);
 }
 
-function askForPreVotes(raft: Replica): void {
+function requestPreVotes(raft: RaftState): void {
   raft.becomePreCandidate();
   const term = raft.currentTerm + 1;
-  raft.promise({
+  raft.sendAfterAppend({
     type: "PreVoteResponse",
     group: raft.group,
     from: raft.id,
@@ -123,12 +127,12 @@ function askForPreVotes(raft: Replica): void {
   });
 }
 
-function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
+function requestVotes(raft: RaftState, leadershipTransfer: boolean): void {
   raft.becomeCandidate();
   const term = raft.currentTerm;
   // Both the self-vote and the requests wait for the write. A request states this node's term and
   // log position, and if a crash lost either, it could be elected on entries that it no longer has.
-  raft.promise({
+  raft.sendAfterAppend({
     type: "RequestVoteResponse",
     group: raft.group,
     from: raft.id,
@@ -141,7 +145,7 @@ function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
     const { lastIndex: lastLogIndex, lastTerm: lastLogTerm } = raft.log;
     const { group, id: from } = raft;
     const commit = knownCommit(raft);
-    raft.promise({
+    raft.sendAfterAppend({
       type: "RequestVote",
       group,
       from,
@@ -156,7 +160,7 @@ function askForVotes(raft: Replica, leadershipTransfer: boolean): void {
 }
 
 /** Visits the voters of both halves, ascending. */
-function forEachOtherVoter(raft: Replica, visit: (id: NodeId) => void): void {
+function forEachOtherVoter(raft: RaftState, visit: (id: NodeId) => void): void {
   const { voters, votersOutgoing } = raft.configuration;
   const all =
     votersOutgoing.length === 0
@@ -170,34 +174,35 @@ function forEachOtherVoter(raft: Replica, visit: (id: NodeId) => void): void {
  * also holds just after startup, since the previous process may have been in contact. Source: Raft
  * §6, last paragraph; thesis §4.2.3.
  */
-export function isShieldingLeader(raft: Replica, message: RequestVote | PreVote): boolean {
+export function isBlockedByLease(raft: RaftState, message: RequestVote | PreVote): boolean {
   if (message.type === "RequestVote" && message.leadershipTransfer) return false;
-  return isShielding(raft);
+  return inLease(raft);
 }
 
-function isShielding(raft: Replica): boolean {
-  return shieldTicks(raft) > 0;
+function inLease(raft: RaftState): boolean {
+  return leaseTicksRemaining(raft) > 0;
 }
 
 /** Ticks until this node may vote against the current leader. Not positive if it already may. */
-export function shieldTicks(raft: Replica): number {
-  const shielded =
+export function leaseTicksRemaining(raft: RaftState): number {
+  const currentLeaseTicks =
     raft.config.checkQuorum && raft.leaderId !== 0
       ? raft.config.electionTicks - raft.electionElapsedTicks
       : 0;
-  return Math.max(raft.olderShieldTicks, shielded);
+  return Math.max(raft.carriedLeaseTicks, currentLeaseTicks);
 }
 
 /**
  * Carries the remaining lease into the next term. The old leader does not know of that term and may
  * still serve lease reads.
  */
-export function keepShield(raft: Replica): void {
-  if (raft.config.leaseReads && raft.role === "follower") raft.olderShieldTicks = shieldTicks(raft);
+export function carryLease(raft: RaftState): void {
+  if (raft.config.leaseReads && raft.role === "follower")
+    raft.carriedLeaseTicks = leaseTicksRemaining(raft);
 }
 
 /** The commit position included in every vote request and response. */
-function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term } {
+function knownCommit({ log }: RaftState): { commitIndex: Index; commitTerm: Term } {
   return { commitIndex: log.committedIndex, commitTerm: log.termAt(log.committedIndex) };
 }
 
@@ -206,7 +211,7 @@ function knownCommit({ log }: Replica): { commitIndex: Index; commitTerm: Term }
  * change aborts this node's campaign.
  */
 export function learnCommit(
-  raft: Replica,
+  raft: RaftState,
   {
     commitIndex = 0,
     commitTerm = 0,
@@ -227,29 +232,29 @@ export function learnCommit(
  * Whether the candidate has every entry that this node knows to be committed or may have helped to
  * commit.
  */
-function holdsEnough(
-  raft: Replica,
+function isCandidateUpToDate(
+  raft: RaftState,
   { lastLogIndex, lastLogTerm, commitIndex }: RequestVote | PreVote,
 ): boolean {
   return !mustAbstain(raft, commitIndex) && raft.log.isUpToDate(lastLogIndex, lastLogTerm);
 }
 
-export function handleRequestVote(raft: Replica, message: RequestVote): void {
+export function handleRequestVote(raft: RaftState, message: RequestVote): void {
   learnCommit(raft, message);
   const free = raft.votedFor === message.from || (raft.votedFor === 0 && raft.leaderId === 0);
-  const shields = raft.olderShieldTicks > 0 && !message.leadershipTransfer;
-  const granted = free && !shields && holdsEnough(raft, message);
-  answerVote(raft, message, granted);
+  const hasCarriedLease = raft.carriedLeaseTicks > 0 && !message.leadershipTransfer;
+  const granted = free && !hasCarriedLease && isCandidateUpToDate(raft, message);
+  respondToVote(raft, message, granted);
   if (!granted) return;
   raft.electionElapsedTicks = 0;
   raft.votedFor = message.from;
 }
 
 /** Responds to a vote request once the vote and the term are durable. */
-export function answerVote(raft: Replica, message: RequestVote, granted: boolean): void {
+export function respondToVote(raft: RaftState, message: RequestVote, granted: boolean): void {
   traceVote(raft, "vote", message, granted);
   const { group, id: from, currentTerm: term } = raft;
-  raft.promise({
+  raft.sendAfterAppend({
     type: "RequestVoteResponse",
     group,
     from,
@@ -260,25 +265,25 @@ export function answerVote(raft: Replica, message: RequestVote, granted: boolean
   });
 }
 
-export function handlePreVote(raft: Replica, message: PreVote): void {
+export function handlePreVote(raft: RaftState, message: PreVote): void {
   learnCommit(raft, message);
   const free =
     message.term > raft.currentTerm ||
     raft.votedFor === message.from ||
     (raft.votedFor === 0 && raft.leaderId === 0);
-  const granted = free && raft.olderShieldTicks === 0 && holdsEnough(raft, message);
-  answerPreVote(raft, message, granted);
+  const granted = free && raft.carriedLeaseTicks === 0 && isCandidateUpToDate(raft, message);
+  respondToPreVote(raft, message, granted);
 }
 
 /**
  * A rejection carries this node's term so that a stale candidate catches up. A grant echoes the
  * requested term.
  */
-export function answerPreVote(raft: Replica, message: PreVote, granted: boolean): void {
+export function respondToPreVote(raft: RaftState, message: PreVote, granted: boolean): void {
   traceVote(raft, "preVote", message, granted);
   const term: Term = granted ? message.term : raft.currentTerm;
   const { group, id: from } = raft;
-  raft.promise({
+  raft.sendAfterAppend({
     type: "PreVoteResponse",
     group,
     from,
@@ -290,7 +295,7 @@ export function answerPreVote(raft: Replica, message: PreVote, granted: boolean)
 }
 
 function traceVote(
-  raft: Replica,
+  raft: RaftState,
   ballot: Ballot,
   message: RequestVote | PreVote,
   granted: boolean,
@@ -309,7 +314,7 @@ function traceVote(
 }
 
 export function handleVoteResponse(
-  raft: Replica,
+  raft: RaftState,
   message: RequestVoteResponse | PreVoteResponse,
 ): void {
   learnCommit(raft, message);
@@ -334,13 +339,13 @@ export function handleVoteResponse(
   const result = raft.quorumVote((id) => raft.votes.get(id));
   if (result === "lost") raft.becomeFollower(raft.currentTerm, 0);
   if (result !== "won") return;
-  if (raft.role === "preCandidate") return askForVotes(raft, false);
+  if (raft.role === "preCandidate") return requestVotes(raft, false);
   raft.becomeLeader();
   announceLeadership(raft);
 }
 
 /** Traces the tally of all responses, including those from former voters. */
-function traceCount(raft: Replica, message: RequestVoteResponse | PreVoteResponse): void {
+function traceCount(raft: RaftState, message: RequestVoteResponse | PreVoteResponse): void {
   let grantedCount = 0;
   for (const granted of raft.votes.values()) if (granted) grantedCount++;
   raft.trace({
@@ -358,8 +363,8 @@ function traceCount(raft: Replica, message: RequestVoteResponse | PreVoteRespons
  * Makes a follower forget its leader. Does nothing with `leaseReads`, because the lease relies on
  * followers remembering.
  */
-export function forgetLeader(raft: Replica): void {
+export function forgetLeader(raft: RaftState): void {
   if (raft.role !== "follower" || raft.leaderId === 0 || raft.config.leaseReads) return;
-  raft.reads.refuseAll(raft.readyReads);
+  raft.reads.rejectAll(raft.readyReads);
   raft.follow(0);
 }

@@ -14,10 +14,10 @@ import {
 import { majorityVoteResult } from "../quorum/index.js";
 import type { Entry, Index } from "../types.js";
 import type { ChangeRejection, ChangeRequest } from "./input-output.js";
+import type { RaftState } from "./raft-state.js";
 import { confirmReads } from "./read-index.js";
-import type { Replica } from "./replica.js";
 import { advanceCommit, appendOwn } from "./replication.js";
-import { broadcastAppend, broadcastEntries } from "./sending.js";
+import { broadcastAppend, broadcastEntries } from "./send.js";
 import { abortTransfer } from "./transfer.js";
 
 /**
@@ -26,18 +26,21 @@ import { abortTransfer } from "./transfer.js";
  * count as changes until applied (invariant: membership takes effect when applied).
  * @param upTo - treat the entries up to this index as committed.
  */
-export function hasUnappliedChange(raft: Replica, upTo: Index = raft.log.committedIndex): boolean {
+export function hasUnappliedChange(
+  raft: RaftState,
+  upTo: Index = raft.log.committedIndex,
+): boolean {
   const { appliedIndex } = raft.log;
-  if (appliedIndex < Math.min(upTo, raft.unseenUpTo)) return true;
-  return raft.changesAhead.some((index) => index > appliedIndex && index <= upTo);
+  if (appliedIndex < Math.min(upTo, raft.startupLastIndex)) return true;
+  return raft.unappliedChangeIndexes.some((index) => index > appliedIndex && index <= upTo);
 }
 
 /**
  * Returns the change to append for a request. `mustKeepVotes` is resolved only now because a
  * promotion may have been pending when the request was made.
  */
-export function changeFor(
-  { configuration }: Replica,
+export function resolveChange(
+  { configuration }: RaftState,
   { change, mustKeepVotes = false }: ChangeRequest,
 ): ConfigurationChange {
   if (!mustKeepVotes) return change;
@@ -52,18 +55,18 @@ export function changeFor(
 }
 
 /** Returns the reason to reject a change, or null. Has no side effects. */
-export function judgeChange(
-  raft: Replica,
+export function validateChange(
+  raft: RaftState,
   request: ChangeRequest,
 ): { rejection: ChangeRejection; reason: string } | null {
-  const stranger =
+  const nonMember =
     request.mustBeMembers === true
       ? request.change.changes.find(({ nodeId }) => !raft.isMember(nodeId))
       : undefined;
-  if (stranger !== undefined)
+  if (nonMember !== undefined)
     return {
       rejection: "notMember",
-      reason: `Node ${stranger.nodeId} is not a member; add it first`,
+      reason: `Node ${nonMember.nodeId} is not a member; add it first`,
     };
   const voter = request.change.changes.find(
     ({ type, nodeId }) => type === "addVoter" && raft.configuration.voters.includes(nodeId),
@@ -73,31 +76,31 @@ export function judgeChange(
       rejection: "alreadyVoter",
       reason: `Node ${voter.nodeId} has become a voter in the meantime`,
     };
-  const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
+  const outcome = runOperation(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, request.change),
   );
   if (!outcome.accepted)
     return { rejection: outcome.rejection.code, reason: outcome.rejection.message };
   const { voters } = outcome.membership.configuration;
-  const isEnough = (works: (id: NodeId) => boolean): boolean =>
-    majorityVoteResult(voters, works) === "won";
+  const isEnough = (counts: (id: NodeId) => boolean): boolean =>
+    majorityVoteResult(voters, counts) === "won";
   if (
     !request.mustKeepQuorum ||
-    isEnough((id) => isWorking(raft, id) && raft.progressOf(id)?.isPresumed !== true)
+    isEnough((id) => isActive(raft, id) && raft.getProgress(id)?.isActivityStale !== true)
   )
     return null;
-  if (isEnough((id) => isWorking(raft, id) || raft.progressOf(id)?.isUntried === true))
+  if (isEnough((id) => isActive(raft, id) || raft.getProgress(id)?.isActivityUnknown === true))
     return {
       rejection: "waking",
       reason: "Too few voters have responded since the election or the end of quiescence",
     };
-  const silent = voters.filter((id) => !isWorking(raft, id));
-  const reason = `Voters ${voters.join(", ")} would have no quorum, because nodes ${silent.join(", ")} have not responded recently or are not storing entries`;
+  const inactive = voters.filter((id) => !isActive(raft, id));
+  const reason = `Voters ${voters.join(", ")} would have no quorum, because nodes ${inactive.join(", ")} have not responded recently or are not storing entries`;
   return { rejection: "wouldLoseQuorum", reason };
 }
 
-function isWorking(raft: Replica, id: NodeId): boolean {
-  return id === raft.id || (raft.progressOf(id)?.worksLately ?? false);
+function isActive(raft: RaftState, id: NodeId): boolean {
+  return id === raft.id || (raft.getProgress(id)?.isResponsive ?? false);
 }
 
 type Operation = (
@@ -105,8 +108,8 @@ type Operation = (
   lastIndex: Index,
 ) => MembershipOutcome;
 
-function outcomeOf(
-  raft: Replica,
+function runOperation(
+  raft: RaftState,
   configuration: Configuration,
   operation: Operation,
 ): MembershipOutcome {
@@ -116,21 +119,23 @@ function outcomeOf(
 }
 
 /** Puts the configurations of applied entries into effect, in order. */
-export function applyConfigurations(raft: Replica, entries: readonly Entry[]): void {
+export function applyConfigurations(raft: RaftState, entries: readonly Entry[]): void {
   for (const entry of entries) {
-    if (entry.kind === "bootstrap") found(raft, entry);
+    if (entry.kind === "bootstrap") applyBootstrapEntry(raft, entry);
     else change(raft, entry);
   }
 }
 
 /** Removes applied entries from `unappliedChangeIndexes`. */
-export function forgetAppliedChanges(raft: Replica): void {
+export function forgetAppliedChanges(raft: RaftState): void {
   const { appliedIndex } = raft.log;
-  if (raft.changesAhead.length > 0)
-    raft.changesAhead = raft.changesAhead.filter((index) => index > appliedIndex);
+  if (raft.unappliedChangeIndexes.length > 0)
+    raft.unappliedChangeIndexes = raft.unappliedChangeIndexes.filter(
+      (index) => index > appliedIndex,
+    );
 }
 
-function found(raft: Replica, { index, data }: Entry): void {
+function applyBootstrapEntry(raft: RaftState, { index, data }: Entry): void {
   const decoded = decodeConfiguration(data);
   if (!decoded.accepted)
     return raft.trace({ type: "changeIgnored", index, reason: decoded.rejection.message });
@@ -140,18 +145,18 @@ function found(raft: Replica, { index, data }: Entry): void {
   takeEffect(raft, index, outcome.accepted ? { ...outcome, added } : outcome);
 }
 
-function change(raft: Replica, { index, data }: Entry): void {
+function change(raft: RaftState, { index, data }: Entry): void {
   const decoded = decodeConfigurationChange(data);
   if (!decoded.accepted)
     return raft.trace({ type: "changeIgnored", index, reason: decoded.rejection.message });
-  const outcome = outcomeOf(raft, raft.configuration, (membership, lastIndex) =>
+  const outcome = runOperation(raft, raft.configuration, (membership, lastIndex) =>
     applyConfigurationChange(membership, lastIndex, decoded.value),
   );
   takeEffect(raft, index, outcome);
 }
 
 /** Every node validates a committed change identically, so all of them ignore an invalid one. */
-function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): void {
+function takeEffect(raft: RaftState, index: Index, outcome: MembershipOutcome): void {
   if (!outcome.accepted)
     return raft.trace({ type: "changeIgnored", index, reason: outcome.rejection.message });
   switchTo(raft, outcome.membership.configuration, index, outcome.added);
@@ -162,14 +167,14 @@ function takeEffect(raft: Replica, index: Index, outcome: MembershipOutcome): vo
  * §4.2.2.
  */
 export function switchTo(
-  raft: Replica,
+  raft: RaftState,
   configuration: Configuration,
   index: Index,
   added: readonly NodeId[],
 ): void {
   raft.configure(configuration, index, added);
   if (raft.role !== "leader") return;
-  const own = raft.progressOf(raft.id);
+  const own = raft.getProgress(raft.id);
   if ((own === undefined || own.isLearner) && !raft.config.confirmChanges) {
     if (raft.config.stepDownOnRemoval) raft.becomeFollower(raft.currentTerm, 0);
     return;
@@ -189,12 +194,12 @@ export function switchTo(
 /**
  * Leaves an `autoLeave` joint configuration once it is applied. Retried after every applied batch.
  */
-export function leaveJointIfDue(raft: Replica): void {
+export function leaveJointIfDue(raft: RaftState): void {
   const { configuration, role, pendingChangeIndex, log } = raft;
   if (!configuration.autoLeave || role !== "leader" || log.appliedIndex < pendingChangeIndex)
     return;
   // The new leader will do it.
-  if (raft.transferTarget !== 0 || raft.progressOf(raft.id) === undefined) return;
+  if (raft.transferTarget !== 0 || raft.getProgress(raft.id) === undefined) return;
   appendOwn(raft, "configuration", [encodeConfigurationChange(leaveJointChange)]);
   raft.pendingChangeIndex = log.lastIndex;
   raft.trace({ type: "autoLeave", index: log.lastIndex, configuration });

@@ -6,7 +6,7 @@ import type {
   ProposalResult,
   RaftOutput,
 } from "./input-output.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 
 const nothing: readonly never[] = [];
 
@@ -19,7 +19,7 @@ const maxApplyEntries = 1_024;
 
 /** Collects the output of a step. @param last - the hard state of the latest write. */
 export function takeOutput(
-  raft: Replica,
+  raft: RaftState,
   last: HardState,
   proposed: ProposalResult | null,
   changed: ChangeResult | null,
@@ -41,26 +41,26 @@ export function takeOutput(
   };
 }
 
-function takeWrite(raft: Replica, last: HardState): LogWrite | null {
+function takeWrite(raft: RaftState, last: HardState): LogWrite | null {
   const {
     currentTerm,
     votedFor,
     nonVotingUntilIndex,
-    promises,
+    messagesAfterAppend: promises,
     unwrittenSnapshot: snapshot,
   } = raft;
-  const promised =
+  const mustSync =
     currentTerm !== last.currentTerm ||
     votedFor !== last.votedFor ||
     nonVotingUntilIndex !== (last.nonVotingUntilIndex ?? 0);
   const hardState =
-    promised || raft.log.committedIndex !== last.commitIndex ? hardStateOf(raft) : null;
+    mustSync || raft.log.committedIndex !== last.commitIndex ? getHardState(raft) : null;
   const entries = raft.log.takeUnwritten();
   if (hardState === null && snapshot === null && entries.length === 0 && promises.length === 0)
     return null;
   const releases = promises.length > 0 ? promises : nothing;
-  if (promises.length > 0) raft.promises = [];
-  const lazy = entries.length === 0 && snapshot === null && !promised;
+  if (promises.length > 0) raft.messagesAfterAppend = [];
+  const lazy = entries.length === 0 && snapshot === null && !mustSync;
   const sequence = raft.writes.add(raft.log.lastIndex, releases, lazy);
   raft.unwrittenSnapshot = null;
   // A single voter commits as soon as its own write is durable. Other leaders wait for followers
@@ -69,18 +69,18 @@ function takeWrite(raft: Replica, last: HardState): LogWrite | null {
   return { sequence, hardState, snapshot, entries, lazy, awaited, releases };
 }
 
-function hardStateOf({
+function getHardState({
   currentTerm,
   votedFor,
   nonVotingUntilIndex,
   log: { committedIndex: commitIndex },
-}: Replica): HardState {
+}: RaftState): HardState {
   return nonVotingUntilIndex === 0
     ? { currentTerm, votedFor, commitIndex }
     : { currentTerm, votedFor, commitIndex, nonVotingUntilIndex };
 }
 
-function takeApplicable(raft: Replica): ApplyRange | null {
+function takeApplicable(raft: RaftState): ApplyRange | null {
   const { log, config } = raft;
   const { applicableIndex } = log;
   // Apply one batch at a time while the next accumulates. A pending restore comes first.

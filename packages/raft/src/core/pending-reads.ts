@@ -86,17 +86,17 @@ export class PendingReads {
    * Rejects local reads after a role or leader change. Reads from followers are dropped, since
    * followers reject them when they see the change.
    */
-  refuseAll(ready: ReadReady[]): void {
+  rejectAll(ready: ReadReady[]): void {
     this.lease.end();
     for (const id of this.#forwarded) ready.push({ id, index: null, rejection: "noLeader" });
     this.#forwarded.clear();
-    this.#refuse(this.#confirming, ready);
-    this.#refuse(this.#early, ready);
+    this.#rejectLocal(this.#confirming, ready);
+    this.#rejectLocal(this.#early, ready);
     this.#confirming = [];
     this.#early = [];
   }
 
-  #refuse(reads: readonly { from: NodeId; id: number }[], ready: ReadReady[]): void {
+  #rejectLocal(reads: readonly { from: NodeId; id: number }[], ready: ReadReady[]): void {
     for (const read of reads)
       if (read.from === 0) ready.push({ id: read.id, index: null, rejection: "noLeader" });
   }

@@ -1,4 +1,4 @@
-import { broken } from "../assert.js";
+import { failInvariant } from "../assert.js";
 import type { Message } from "../messages.js";
 import type { Index } from "../types.js";
 
@@ -6,7 +6,7 @@ interface PendingWrite {
   readonly sequence: number;
   /** The write makes entries up to here durable. Lowered when later writes replace them. */
   lastIndex: Index;
-  readonly promises: readonly Message[];
+  readonly messages: readonly Message[];
   /** The write needs no fsync. */
   readonly lazy: boolean;
 }
@@ -16,7 +16,7 @@ interface PendingWrite {
  * messages are dropped, as a network might. Every heartbeat can add a write, and a disk may hang
  * for a day.
  */
-const maxGathering = 1_000;
+const maxPendingWrites = 1_000;
 
 /** Writes not yet reported durable, oldest first, with the messages waiting for each. */
 export class PendingWrites {
@@ -28,9 +28,9 @@ export class PendingWrites {
   }
 
   /** @returns the new write's sequence number. */
-  add(lastIndex: Index, promises: readonly Message[], lazy: boolean): number {
-    if (lazy && this.#writes.length >= maxGathering) return this.#lastSequence;
-    this.#writes.push({ sequence: ++this.#lastSequence, lastIndex, promises, lazy });
+  add(lastIndex: Index, messages: readonly Message[], lazy: boolean): number {
+    if (lazy && this.#writes.length >= maxPendingWrites) return this.#lastSequence;
+    this.#writes.push({ sequence: ++this.#lastSequence, lastIndex, messages, lazy });
     return this.#lastSequence;
   }
 
@@ -39,12 +39,12 @@ export class PendingWrites {
    * Otherwise completing the first write of an index could be mistaken for completing the third
    * (the ABA problem).
    */
-  voidFrom(index: Index): void {
+  invalidateFrom(index: Index): void {
     for (const write of this.#writes) if (write.lastIndex >= index) write.lastIndex = index - 1;
   }
 
   /** A snapshot replaced the log, so no in-flight write covers any entry. */
-  voidAll(): void {
+  invalidateAll(): void {
     for (const write of this.#writes) write.lastIndex = 0;
   }
 
@@ -55,28 +55,30 @@ export class PendingWrites {
    */
   complete(sequence: number): {
     lastIndex: Index;
-    promises: readonly Message[];
-    isFlushed: boolean;
+    messages: readonly Message[];
+    isSynced: boolean;
   } {
     if (sequence > this.#lastSequence)
-      broken(`storage reported write ${sequence}, but the last write was ${this.#lastSequence}`);
+      failInvariant(
+        `storage reported write ${sequence}, but the last write was ${this.#lastSequence}`,
+      );
     let lastIndex = 0;
     let count = 0;
-    let isFlushed = false;
+    let isSynced = false;
     for (const write of this.#writes) {
       if (write.sequence > sequence) break;
       lastIndex = Math.max(lastIndex, write.lastIndex);
-      isFlushed ||= !write.lazy;
+      isSynced ||= !write.lazy;
       count++;
     }
     // Usually there is one write, whose list can be reused. After a disk hang there may be
     // thousands.
     if (count === 1)
-      return { lastIndex, promises: (this.#writes.shift() as PendingWrite).promises, isFlushed };
+      return { lastIndex, messages: (this.#writes.shift() as PendingWrite).messages, isSynced };
     return {
       lastIndex,
-      promises: this.#writes.splice(0, count).flatMap(({ promises }) => promises),
-      isFlushed,
+      messages: this.#writes.splice(0, count).flatMap(({ messages }) => messages),
+      isSynced,
     };
   }
 }

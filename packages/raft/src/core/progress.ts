@@ -26,18 +26,18 @@ export class Progress {
    */
   recentlyActive = false;
   /** Its activity was last observed before the group became quiescent. */
-  isPresumed = false;
+  isActivityStale = false;
   /** This leader was elected too recently to know whether the follower is active. */
-  isUntried = false;
+  isActivityUnknown = false;
   /** It was in contact since the last quorum check. */
-  #heard = false;
+  #hadContact = false;
   /** It was in contact in the period before the last quorum check. */
-  #heardBefore = false;
+  #hadContactBefore = false;
   /** It was behind for a whole check period and stored nothing, so its disk may be hanging. */
-  #hangs = false;
+  #isStalled = false;
   /** The follower's match index and the leader's last index at the last check. */
-  #heldAtCheck: Index = 0;
-  #wantedAtCheck: Index;
+  #matchIndexAtCheck: Index = 0;
+  #lastIndexAtCheck: Index;
   /**
    * In `probe`, the probe is in flight. In `replicate`, the window is full. Cleared by an append or
    * heartbeat response.
@@ -53,12 +53,12 @@ export class Progress {
   /** The highest commit index sent in the current state. */
   sentCommit: Index = 0;
   /** The tick in which a heartbeat last lowered `sentCommit`. */
-  commitDoubtedInTick = -1;
+  commitResetInTick = -1;
   /** The first index being read from storage for this follower; 0 for none. */
   awaitingReadFrom: Index = 0;
   /** The tick in which that read times out and is retried. */
-  #readLostInTick = 0;
-  #readPatienceTicks = 0;
+  #readDeadlineTick = 0;
+  #readTimeoutTicks = 0;
   /** The latest read round that it confirmed. */
   confirmedReadRound = 0;
   due: SendDue = "nothing";
@@ -75,7 +75,7 @@ export class Progress {
     this.isLearner = isLearner;
     this.matchIndex = matchIndex;
     this.nextIndex = nextIndex;
-    this.#wantedAtCheck = nextIndex - 1;
+    this.#lastIndexAtCheck = nextIndex - 1;
     this.inflights = new Inflights(maxInflightMessages, maxInflightBytes);
   }
 
@@ -85,17 +85,17 @@ export class Progress {
    */
   beginRead(index: Index, tick: number, electionTicks: number): void {
     this.awaitingReadFrom = index;
-    this.#readPatienceTicks = Math.max(electionTicks, 2 * this.#readPatienceTicks);
-    this.#readLostInTick = tick + this.#readPatienceTicks;
+    this.#readTimeoutTicks = Math.max(electionTicks, 2 * this.#readTimeoutTicks);
+    this.#readDeadlineTick = tick + this.#readTimeoutTicks;
   }
 
   endRead(): void {
     this.awaitingReadFrom = 0;
-    this.#readPatienceTicks = 0;
+    this.#readTimeoutTicks = 0;
   }
 
   isReading(tick: number): boolean {
-    return this.awaitingReadFrom !== 0 && tick < this.#readLostInTick;
+    return this.awaitingReadFrom !== 0 && tick < this.#readDeadlineTick;
   }
 
   /** Whether replication to this follower is paused. */
@@ -107,33 +107,34 @@ export class Progress {
    * Starts a new activity period after a quorum check. @param lastIndex - the leader's last index.
    */
   beginActivityPeriod(isOwn: boolean, lastIndex: Index): void {
-    this.#hangs = this.matchIndex === this.#heldAtCheck && this.matchIndex < this.#wantedAtCheck;
-    this.#heldAtCheck = this.matchIndex;
-    this.#wantedAtCheck = lastIndex;
-    this.isUntried = false;
-    this.#heardBefore = this.#heard;
-    this.#heard = false;
+    this.#isStalled =
+      this.matchIndex === this.#matchIndexAtCheck && this.matchIndex < this.#lastIndexAtCheck;
+    this.#matchIndexAtCheck = this.matchIndex;
+    this.#lastIndexAtCheck = lastIndex;
+    this.isActivityUnknown = false;
+    this.#hadContactBefore = this.#hadContact;
+    this.#hadContact = false;
     this.recentlyActive = isOwn;
   }
 
   /** Records a response from the follower. */
-  answered(): void {
-    this.isPresumed = false;
+  recordResponse(): void {
+    this.isActivityStale = false;
     this.recentlyActive = true;
-    this.#heard = true;
+    this.#hadContact = true;
   }
 
   /** Records contact through a vote, which does not count as a response to this leader. */
-  heardOf(): void {
-    this.#heard = true;
+  recordVote(): void {
+    this.#hadContact = true;
   }
 
   /**
    * It was in contact within the last one or two election timeouts and is storing entries, so it
    * can help to commit.
    */
-  get worksLately(): boolean {
-    return (this.#heard || this.#heardBefore) && !this.#hangs;
+  get isResponsive(): boolean {
+    return (this.#hadContact || this.#hadContactBefore) && !this.#isStalled;
   }
 
   becomeProbe(): void {
@@ -169,10 +170,10 @@ export class Progress {
    * Records that the follower has everything up to `index`. @returns whether the match index
    * advanced.
    */
-  matchedTo(index: Index): boolean {
+  updateMatchIndex(index: Index): boolean {
     if (index <= this.matchIndex) return false;
     this.matchIndex = index;
-    this.#hangs = false;
+    this.#isStalled = false;
     this.nextIndex = Math.max(this.nextIndex, index + 1);
     this.flowPaused = false;
     return true;
@@ -183,7 +184,7 @@ export class Progress {
    * @param hint - the index at which the logs might match.
    * @returns false for a stale rejection, which changes nothing.
    */
-  steppedBack(rejectedIndex: Index, hint: Index): boolean {
+  handleRejection(rejectedIndex: Index, hint: Index): boolean {
     // Either the rejection predates an acknowledgement, or the follower lost acknowledged entries
     // and resending would not help.
     if (rejectedIndex <= this.matchIndex) return false;
@@ -206,7 +207,7 @@ export class Progress {
   }
 
   /** Records that entries up to `lastIndex` and `commitIndex` were sent. */
-  sent(count: number, lastIndex: Index, bytes: number, commitIndex: Index): void {
+  recordSent(count: number, lastIndex: Index, bytes: number, commitIndex: Index): void {
     if (this.state === "replicate") {
       if (count > 0) {
         this.nextIndex = lastIndex + 1;

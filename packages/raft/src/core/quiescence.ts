@@ -1,7 +1,7 @@
 import type { Message, Quiesce, Wake } from "../messages.js";
 import type { RaftInput } from "./input-output.js";
-import { beat } from "./read-index.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
+import { sendPeriodicHeartbeat } from "./read-index.js";
 import { isResponse } from "./well-formed.js";
 
 /**
@@ -11,7 +11,7 @@ import { isResponse } from "./well-formed.js";
  */
 
 /** Called on every leader tick. @returns whether the group became quiescent. */
-export function quiesceIfIdle(raft: Replica): boolean {
+export function quiesceIfIdle(raft: RaftState): boolean {
   if (raft.config.quiesceTicks === 0) return false;
   raft.idleTicks = isIdle(raft) ? raft.idleTicks + 1 : 0;
   if (raft.idleTicks < raft.config.quiesceTicks) return false;
@@ -27,14 +27,14 @@ export function quiesceIfIdle(raft: Replica): boolean {
  * Requires every member to be active and up to date. An absent member would miss `Quiesce` and
  * might never wake the group.
  */
-function isIdle({ id, log, reads, transferTarget, progress }: Replica): boolean {
+function isIdle({ id, log, reads, transferTarget, progress }: RaftState): boolean {
   if (log.appliedIndex < log.lastIndex || reads.size > 0 || transferTarget !== 0) return false;
   return progress.every(
-    (one) => one.matchIndex === log.lastIndex && (one.id === id || one.worksLately),
+    (one) => one.matchIndex === log.lastIndex && (one.id === id || one.isResponsive),
   );
 }
 
-export function handleQuiesce(raft: Replica, message: Quiesce): void {
+export function handleQuiesce(raft: RaftState, message: Quiesce): void {
   // Newer entries may have overtaken the message.
   if (raft.config.quiesceTicks === 0 || message.commitIndex !== raft.log.lastIndex)
     return raft.drop(message, "unexpected");
@@ -46,13 +46,13 @@ export function handleQuiesce(raft: Replica, message: Quiesce): void {
  * Wakes this node if the input needs it. A follower also wakes the voters, so that their election
  * timers run if the leader is gone.
  */
-export function wakeForInput(raft: Replica, input: RaftInput): void {
-  if (raft.config.quiesceTicks === 0 || !isDemanding(raft, input)) return;
+export function wakeForInput(raft: RaftState, input: RaftInput): void {
+  if (raft.config.quiesceTicks === 0 || !needsWake(raft, input)) return;
   if (raft.isQuiescent && raft.role !== "leader") wakeVoters(raft);
   wake(raft);
 }
 
-function isDemanding(raft: Replica, input: RaftInput): boolean {
+function needsWake(raft: RaftState, input: RaftInput): boolean {
   if (
     input.wake === true ||
     input.campaign === true ||
@@ -63,25 +63,25 @@ function isDemanding(raft: Replica, input: RaftInput): boolean {
   if (
     input.transferTo !== undefined ||
     input.change !== undefined ||
-    isFilled(input.proposals) ||
-    isFilled(input.reads)
+    isNonEmpty(input.proposals) ||
+    isNonEmpty(input.reads)
   )
     return true;
   // A network shared by several groups reports every unreachable peer to each group.
   return input.unreachable?.some((id) => raft.isMember(id)) ?? false;
 }
 
-const isFilled = (list: readonly unknown[] | undefined): boolean =>
+const isNonEmpty = (list: readonly unknown[] | undefined): boolean =>
   list !== undefined && list.length > 0;
 
-export function handleWake(raft: Replica, message: Wake): void {
+export function handleWake(raft: RaftState, message: Wake): void {
   if (raft.config.quiesceTicks === 0) raft.drop(message, "unexpected");
   else if (!raft.isMember(message.from)) raft.drop(message, "unknownSender");
   else wake(raft);
 }
 
 /** Every message wakes the node, except responses to the last heartbeats. */
-export function wakeForMessage(raft: Replica, message: Message): void {
+export function wakeForMessage(raft: RaftState, message: Message): void {
   if (raft.config.quiesceTicks === 0 || (isResponse(message) && message.term <= raft.currentTerm))
     return;
   // A node that missed its own removal sends pre-votes indefinitely.
@@ -98,30 +98,30 @@ export function wakeForMessage(raft: Replica, message: Message): void {
  * Called on every tick of a leaderless follower. The leader may be quiescent, so this wakes the
  * voters on the first tick and once per election timeout.
  */
-export function callForLeader(raft: Replica): void {
+export function wakeLeader(raft: RaftState): void {
   const { quiesceTicks, electionTicks } = raft.config;
   if (quiesceTicks > 0 && raft.tickCount % electionTicks === 1 && raft.isMember(raft.id))
     wakeVoters(raft);
 }
 
-function wakeVoters(raft: Replica): void {
+function wakeVoters(raft: RaftState): void {
   const { group, id: from, currentTerm: term, configuration } = raft;
   for (const to of new Set([...configuration.voters, ...configuration.votersOutgoing]))
     if (to !== from) raft.send({ type: "Wake", group, from, to, term });
 }
 
-function wake(raft: Replica): void {
+function wake(raft: RaftState): void {
   raft.idleTicks = 0;
   if (!raft.isQuiescent) return;
   setQuiescent(raft, false);
   // This step's ticks elapsed during quiescence, so they must not count.
   raft.electionElapsedTicks = -raft.ticksToCount;
   if (raft.role !== "leader") return;
-  for (const progress of raft.progress) progress.isPresumed = progress.id !== raft.id;
-  beat(raft);
+  for (const progress of raft.progress) progress.isActivityStale = progress.id !== raft.id;
+  sendPeriodicHeartbeat(raft);
 }
 
-function setQuiescent(raft: Replica, isQuiescent: boolean): void {
+function setQuiescent(raft: RaftState, isQuiescent: boolean): void {
   raft.isQuiescent = isQuiescent;
   raft.trace({ type: "quiescence", isQuiescent });
 }

@@ -2,59 +2,62 @@ import type { NodeId } from "@octopii/interfaces";
 import type { ReadIndexRequest, ReadIndexResponse, ReadRejection } from "../messages.js";
 import type { Index } from "../types.js";
 import type { ReadRequest } from "./input-output.js";
-import type { Replica } from "./replica.js";
-import { broadcastHeartbeat } from "./sending.js";
+import type { RaftState } from "./raft-state.js";
+import { broadcastHeartbeat } from "./send.js";
 
 /** The `from` value of local reads. */
-const ourselves: NodeId = 0;
+const localNode: NodeId = 0;
 
 /**
  * Requests a read index for a local read. A leader uses its lease or a heartbeat round, and a
  * follower queries the leader.
  */
-export function requestRead(raft: Replica, { id, lease }: ReadRequest): void {
-  if (raft.reads.isFull) return refuse(raft, ourselves, id, "tooManyReads");
-  if (raft.role === "leader") return readOnLeader(raft, ourselves, id, lease);
-  if (raft.leaderId === 0) return refuse(raft, ourselves, id, "noLeader");
+export function requestRead(raft: RaftState, { id, lease }: ReadRequest): void {
+  if (raft.reads.isFull) return rejectRead(raft, localNode, id, "tooManyReads");
+  if (raft.role === "leader") return readOnLeader(raft, localNode, id, lease);
+  if (raft.leaderId === 0) return rejectRead(raft, localNode, id, "noLeader");
   raft.reads.addForwarded(id);
   const { group, id: from, leaderId: to, currentTerm: term } = raft;
   raft.send({ type: "ReadIndex", group, from, to, term, requestId: id, lease });
 }
 
-export function handleReadIndex(raft: Replica, { from, requestId, lease }: ReadIndexRequest): void {
-  if (raft.role !== "leader") return refuse(raft, from, requestId, "noLeader");
-  if (raft.reads.isFull) return refuse(raft, from, requestId, "tooManyReads");
+export function handleReadIndex(
+  raft: RaftState,
+  { from, requestId, lease }: ReadIndexRequest,
+): void {
+  if (raft.role !== "leader") return rejectRead(raft, from, requestId, "noLeader");
+  if (raft.reads.isFull) return rejectRead(raft, from, requestId, "tooManyReads");
   readOnLeader(raft, from, requestId, lease);
 }
 
-function readOnLeader(raft: Replica, from: NodeId, id: number, lease: boolean): void {
+function readOnLeader(raft: RaftState, from: NodeId, id: number, lease: boolean): void {
   const { log } = raft;
   // The commit index may be stale until an entry of this term is committed. Source: thesis §6.4.
   if (log.termAt(log.committedIndex) !== raft.currentTerm) raft.reads.addEarly(from, id);
   else if (raft.isOnlyVoter || (lease && holdsLease(raft)))
-    answer(raft, from, id, log.committedIndex);
+    resolveRead(raft, from, id, log.committedIndex);
   else raft.reads.addConfirming(from, id, log.committedIndex);
 }
 
 /**
  * After a TimeoutNow the target may be elected at any time in this term, so the lease is revoked.
  */
-function holdsLease(raft: Replica): boolean {
+function holdsLease(raft: RaftState): boolean {
   return (
     raft.config.leaseReads &&
-    !raft.shieldGivenUp &&
+    !raft.leaseRevoked &&
     raft.now !== null &&
     raft.reads.lease.isValid(raft.now)
   );
 }
 
 /** Starts the reads that were waiting for the first commit of this term. */
-export function releaseEarlyReads(raft: Replica): void {
+export function releaseEarlyReads(raft: RaftState): void {
   for (const { from, id } of raft.reads.takeEarly()) readOnLeader(raft, from, id, false);
 }
 
 /** Ends a step by starting one heartbeat round for all of its reads. */
-export function confirmReadsOfStep(raft: Replica): void {
+export function confirmReadsOfStep(raft: RaftState): void {
   if (!raft.reads.needsRound) return;
   beginRound(raft);
   broadcastHeartbeat(raft);
@@ -63,26 +66,27 @@ export function confirmReadsOfStep(raft: Replica): void {
 /**
  * Sends the periodic heartbeat. With `leaseReads` it is also a read round and extends the lease.
  */
-export function beat(raft: Replica): void {
+export function sendPeriodicHeartbeat(raft: RaftState): void {
   if (raft.config.leaseReads || raft.reads.needsRound) beginRound(raft);
   broadcastHeartbeat(raft);
 }
 
-function beginRound(raft: Replica): void {
+function beginRound(raft: RaftState): void {
   const round = ++raft.reads.round;
   if (raft.config.leaseReads && raft.now !== null) raft.reads.lease.sent(round, raft.now);
-  const own = raft.progressOf(raft.id);
+  const own = raft.getProgress(raft.id);
   if (own !== undefined) own.confirmedReadRound = round;
 }
 
 /** Completes the reads whose round a quorum has confirmed. */
-export function confirmReads(raft: Replica): void {
+export function confirmReads(raft: RaftState): void {
   const round = raft.quorumReadRound();
   if (raft.config.leaseReads) raft.reads.lease.confirmed(round);
-  for (const read of raft.reads.takeConfirmed(round)) answer(raft, read.from, read.id, read.index);
+  for (const read of raft.reads.takeConfirmed(round))
+    resolveRead(raft, read.from, read.id, read.index);
 }
 
-export function handleReadIndexResponse(raft: Replica, message: ReadIndexResponse): void {
+export function handleReadIndexResponse(raft: RaftState, message: ReadIndexResponse): void {
   if (!raft.reads.takeForwarded(message.requestId)) return raft.drop(message, "unexpected");
   const { requestId: id, index, rejection } = message;
   raft.readyReads.push(
@@ -90,18 +94,18 @@ export function handleReadIndexResponse(raft: Replica, message: ReadIndexRespons
   );
 }
 
-function refuse(raft: Replica, from: NodeId, id: number, rejection: ReadRejection): void {
-  if (from === ourselves) raft.readyReads.push({ id, index: null, rejection });
+function rejectRead(raft: RaftState, from: NodeId, id: number, rejection: ReadRejection): void {
+  if (from === localNode) raft.readyReads.push({ id, index: null, rejection });
   else respond(raft, from, id, 0, rejection);
 }
 
-function answer(raft: Replica, from: NodeId, id: number, index: Index): void {
-  if (from === ourselves) raft.readyReads.push({ id, index, rejection: null });
+function resolveRead(raft: RaftState, from: NodeId, id: number, index: Index): void {
+  if (from === localNode) raft.readyReads.push({ id, index, rejection: null });
   else respond(raft, from, id, index, null);
 }
 
 function respond(
-  raft: Replica,
+  raft: RaftState,
   to: NodeId,
   requestId: number,
   index: Index,

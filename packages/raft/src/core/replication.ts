@@ -1,6 +1,6 @@
+import { appendItem } from "../append-item.js";
 import { encodeConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, HeartbeatResponse } from "../messages.js";
-import { withItem } from "../short-list.js";
 import {
   type Entry,
   type EntryKind,
@@ -10,9 +10,9 @@ import {
 } from "../types.js";
 import type { FetchedEntries } from "./input-output.js";
 import type { Progress } from "./progress.js";
+import type { RaftState } from "./raft-state.js";
 import { confirmReads, releaseEarlyReads } from "./read-index.js";
-import type { Replica } from "./replica.js";
-import { broadcastAppend, broadcastCommit, emitAppend } from "./sending.js";
+import { broadcastAppend, broadcastCommit, emitAppend } from "./send.js";
 import { continueTransfer } from "./transfer.js";
 
 const nothing = new Uint8Array(0);
@@ -21,30 +21,30 @@ const nothing = new Uint8Array(0);
  * Appends a new leader's no-op, which commits the entries of earlier terms. The first entry of a
  * group holds the initial configuration instead. Source: Raft §5.4.2, §8.
  */
-export function announceLeadership(raft: Replica): void {
+export function announceLeadership(raft: RaftState): void {
   if (raft.log.lastIndex === 0)
     appendOwn(raft, "bootstrap", [encodeConfiguration(raft.configuration)]);
   else appendOwn(raft, "noop", [nothing]);
   broadcastAppend(raft);
 }
 
-export function appendOwn(raft: Replica, kind: EntryKind, datas: readonly Uint8Array[]): void {
+export function appendOwn(raft: RaftState, kind: EntryKind, datas: readonly Uint8Array[]): void {
   let index = raft.log.lastIndex;
   const term = raft.currentTerm;
   let entries: Entry[] = [];
   for (const data of datas) {
-    entries = withItem(entries, { index: ++index, term, kind, data });
+    entries = appendItem(entries, { index: ++index, term, kind, data });
     raft.unappliedBytes += data.length + entryMemoryBytes;
   }
   raft.append(entries);
 }
 
 /** Sends a follower the entries that an earlier step requested from storage. */
-export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
-  const progress = raft.progressOf(fetched.peer);
+export function handleFetched(raft: RaftState, fetched: FetchedEntries): void {
+  const progress = raft.getProgress(fetched.peer);
   if (progress === undefined || progress.awaitingReadFrom !== fetched.from) return;
   progress.endRead();
-  raft.wantSend(progress, "entries");
+  raft.scheduleSend(progress, "entries");
   if (fetched.entries.length === 0 || progress.nextIndex !== fetched.from || progress.paused)
     return;
   // The log was compacted meanwhile, so the previous entry's term is gone.
@@ -56,24 +56,25 @@ export function handleFetched(raft: Replica, fetched: FetchedEntries): void {
   emitAppend(raft, progress, fetched.entries, bytes);
 }
 
-export function handleAppendEntriesResponse(raft: Replica, message: AppendEntriesResponse): void {
-  const progress = raft.progressOf(message.from);
+export function handleAppendEntriesResponse(raft: RaftState, message: AppendEntriesResponse): void {
+  const progress = raft.getProgress(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
   if (message.index > raft.log.lastIndex) return raft.drop(message, "malformed");
-  progress.answered();
+  progress.recordResponse();
   if (message.rejected) return stepBack(raft, progress, message);
-  const isNews = progress.matchedTo(message.index);
-  if (!isNews && !(progress.state === "probe" && progress.matchIndex === message.index)) return;
+  const hasAdvanced = progress.updateMatchIndex(message.index);
+  if (!hasAdvanced && !(progress.state === "probe" && progress.matchIndex === message.index))
+    return;
   resumeFlow(raft, progress, message.index);
   if (advanceCommit(raft, message.index)) broadcastCommit(raft);
   // Send the latest commit index now instead of waiting for a heartbeat.
-  else if (progress.canBumpCommit(raft.log.committedIndex)) raft.wantSend(progress, "commit");
+  else if (progress.canBumpCommit(raft.log.committedIndex)) raft.scheduleSend(progress, "commit");
   // The window opened: fill it.
-  raft.wantSend(progress, "entries");
+  raft.scheduleSend(progress, "entries");
   continueTransfer(raft, progress.id);
 }
 
-function resumeFlow(raft: Replica, progress: Progress, index: number): void {
+function resumeFlow(raft: RaftState, progress: Progress, index: number): void {
   if (progress.state === "probe") return progress.becomeReplicate();
   if (progress.state === "replicate") return progress.inflights.freeThrough(index);
   // Resume once the follower no longer needs compacted entries, however it caught up.
@@ -82,21 +83,21 @@ function resumeFlow(raft: Replica, progress: Progress, index: number): void {
   progress.becomeReplicate();
 }
 
-function stepBack(raft: Replica, progress: Progress, message: AppendEntriesResponse): void {
+function stepBack(raft: RaftState, progress: Progress, message: AppendEntriesResponse): void {
   const { index, hintIndex, hintTerm } = message;
   raft.trace({ type: "appendRejected", peer: progress.id, index, hintIndex, hintTerm });
   // Skip the follower's conflicting terms using its hint, and skip further using the local log.
   const probe = hintTerm > 0 ? raft.log.findConflict(hintIndex, hintTerm) : hintIndex;
-  if (!progress.steppedBack(index, probe)) return;
+  if (!progress.handleRejection(index, probe)) return;
   raft.traceProgress("steppedBack", progress);
   if (progress.state === "replicate") progress.becomeProbe();
-  raft.wantSend(progress, "always");
+  raft.scheduleSend(progress, "always");
 }
 
-export function handleHeartbeatResponse(raft: Replica, message: HeartbeatResponse): void {
-  const progress = raft.progressOf(message.from);
+export function handleHeartbeatResponse(raft: RaftState, message: HeartbeatResponse): void {
+  const progress = raft.getProgress(message.from);
   if (progress === undefined) return raft.drop(message, "unknownSender");
-  progress.answered();
+  progress.recordResponse();
   progress.applyProgress = message.applyProgress;
   progress.heartbeats++;
   const isBehind = progress.matchIndex < raft.log.lastIndex || progress.state === "probe";
@@ -104,7 +105,7 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
   // entries still in flight.
   if (isBehind && progress.resumedInTick !== raft.tickCount) {
     progress.resumedInTick = raft.tickCount;
-    askWhereItStands(raft, progress);
+    probeFollower(raft, progress);
   }
   if (message.readRound > progress.confirmedReadRound && message.readRound <= raft.reads.round) {
     progress.confirmedReadRound = message.readRound;
@@ -116,7 +117,7 @@ export function handleHeartbeatResponse(raft: Replica, message: HeartbeatRespons
  * Probes a follower that is alive but behind, with an empty append if necessary. Earlier appends
  * may have been lost.
  */
-function askWhereItStands(raft: Replica, progress: Progress): void {
+function probeFollower(raft: RaftState, progress: Progress): void {
   // The last probe may still be in flight, and resending it every tick could saturate a slow link.
   // If it was lost, the response to an empty append triggers a resend.
   const isProbed =
@@ -125,14 +126,14 @@ function askWhereItStands(raft: Replica, progress: Progress): void {
     progress.nextIndex > raft.log.compactedIndex;
   if (isProbed) return emitAppend(raft, progress, [], 0);
   progress.flowPaused = false;
-  raft.wantSend(progress, "always");
+  raft.scheduleSend(progress, "always");
 }
 
 /** Counts the leader's own durable entries towards the quorum. */
-export function handleOwnDurability(raft: Replica): void {
-  const own = raft.progressOf(raft.id);
+export function handleOwnDurability(raft: RaftState): void {
+  const own = raft.getProgress(raft.id);
   const { durableIndex } = raft.log;
-  if (own?.matchedTo(durableIndex) === true && advanceCommit(raft, durableIndex))
+  if (own?.updateMatchIndex(durableIndex) === true && advanceCommit(raft, durableIndex))
     broadcastCommit(raft);
 }
 
@@ -141,8 +142,8 @@ export function handleOwnDurability(raft: Replica): void {
  * §5.4.2, figure 8.
  * @param matchIndex - the match index that changed. The commit index cannot advance beyond it.
  */
-export function advanceCommit(raft: Replica, heldIndex: Index): boolean {
-  if (heldIndex <= raft.log.committedIndex) return false;
+export function advanceCommit(raft: RaftState, matchIndex: Index): boolean {
+  if (matchIndex <= raft.log.committedIndex) return false;
   const index = raft.quorumMatchIndex();
   if (raft.log.termAt(index) !== raft.currentTerm) return false;
   if (!raft.commitTo(index)) return false;

@@ -1,11 +1,11 @@
 import type { StallingPart } from "../trace.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 
 /**
  * Counts ticks in which storage or the state machine has work but completes none. Emits `stalled`
  * once when the limit is reached.
  */
-export function countStall(raft: Replica): void {
+export function countStall(raft: RaftState): void {
   const { log, writes } = raft;
   const wasStalled = stalledPart(raft) !== null;
   raft.unstoredTicks = writes.size > 0 ? raft.unstoredTicks + 1 : 0;
@@ -26,7 +26,7 @@ export function stalledPart({
   config,
   unstoredTicks,
   unappliedTicks,
-}: Replica): StallingPart | null {
+}: RaftState): StallingPart | null {
   const maxTicks = config.stallTimeouts * config.electionTicks;
   if (unstoredTicks >= maxTicks) return "storage";
   return unappliedTicks >= maxTicks ? "stateMachine" : null;

@@ -1,15 +1,15 @@
 import type { NodeId } from "@octopii/interfaces";
-import type { Replica } from "./replica.js";
-import { sendAllDue } from "./sending.js";
+import type { RaftState } from "./raft-state.js";
+import { sendAllDue } from "./send.js";
 
 /**
  * Starts a leadership transfer. It ends when the target is elected, or after an election timeout.
  * Source: thesis §3.10.
  */
-export function transferLeadership(raft: Replica, target: NodeId): void {
+export function transferLeadership(raft: RaftState, target: NodeId): void {
   if (raft.role !== "leader") return;
   const { currentTerm: term } = raft;
-  const progress = raft.progressOf(target);
+  const progress = raft.getProgress(target);
   if (target === raft.id || progress === undefined || !raft.isConfiguredVoter(target)) {
     return raft.trace({ type: "transfer", phase: "rejected", term, target });
   }
@@ -21,14 +21,14 @@ export function transferLeadership(raft: Replica, target: NodeId): void {
   raft.transferElapsedTicks = 0;
   raft.transferTarget = target;
   if (progress.matchIndex === raft.log.lastIndex) sendTimeoutNow(raft, target);
-  else raft.wantSend(progress, "always");
+  else raft.scheduleSend(progress, "always");
 }
 
 /**
  * Aborts a transfer that timed out or whose target is no longer a voter. Proposals are accepted
  * again.
  */
-export function abortTransfer(raft: Replica): void {
+export function abortTransfer(raft: RaftState): void {
   if (raft.transferTarget === 0) return;
   raft.trace({
     type: "transfer",
@@ -40,8 +40,8 @@ export function abortTransfer(raft: Replica): void {
 }
 
 /** Sends TimeoutNow if the transfer target has caught up. */
-export function continueTransfer(raft: Replica, target: NodeId): void {
-  if (raft.transferTarget === target && raft.progressOf(target)?.matchIndex === raft.log.lastIndex)
+export function continueTransfer(raft: RaftState, target: NodeId): void {
+  if (raft.transferTarget === target && raft.getProgress(target)?.matchIndex === raft.log.lastIndex)
     sendTimeoutNow(raft, target);
 }
 
@@ -49,10 +49,10 @@ export function continueTransfer(raft: Replica, target: NodeId): void {
  * Makes a caught-up follower campaign immediately. It may do so at any later time, so this revokes
  * the lease.
  */
-export function sendTimeoutNow(raft: Replica, to: NodeId): void {
+export function sendTimeoutNow(raft: RaftState, to: NodeId): void {
   // Send the commit index first, because the target ignores this leader once it enters a new term.
   sendAllDue(raft);
-  raft.shieldGivenUp = true;
+  raft.leaseRevoked = true;
   raft.trace({ type: "transfer", phase: "timeoutNow", term: raft.currentTerm, target: to });
   raft.send({ type: "TimeoutNow", group: raft.group, from: raft.id, to, term: raft.currentTerm });
 }

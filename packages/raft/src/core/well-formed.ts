@@ -52,7 +52,7 @@ export function isWellFormed(message: Message): boolean {
     case "Heartbeat":
       return message.term > 0 && isPosition(message.commitIndex) && isCount(message.readRound);
     case "HeartbeatResponse":
-      return isCount(message.readRound) && isWork(message.applyProgress);
+      return isCount(message.readRound) && isApplyProgress(message.applyProgress);
     case "InstallSnapshot":
       return (
         isSnapshot(message.snapshot) &&
@@ -155,7 +155,7 @@ function isPrefix(prefix: SnapshotPrefix): boolean {
   );
 }
 
-function isWork(applyProgress: ApplyProgress | undefined): boolean {
+function isApplyProgress(applyProgress: ApplyProgress | undefined): boolean {
   return (
     applyProgress === undefined ||
     (isObject(applyProgress) &&

@@ -78,7 +78,7 @@ export class EntryCache {
   }
 
   #add(entries: readonly Entry[]): void {
-    const dataBytes = dataBytesOf(entries, entries.length);
+    const dataBytes = sumDataBytes(entries, entries.length);
     const batch: Batch = {
       firstIndex: this.#nextIndex,
       entries,
@@ -86,7 +86,7 @@ export class EntryCache {
       dataBytesBefore: this.#dataBytes,
     };
     this.#batches.push(batch);
-    this.#bytes += memoryOf(batch);
+    this.#bytes += getMemoryBytes(batch);
     this.#dataBytes += dataBytes;
     this.#nextIndex += entries.length;
   }
@@ -123,7 +123,7 @@ export class EntryCache {
   #dataBytesBefore(index: Index): number {
     if (index === this.#nextIndex) return this.#dataBytes;
     const { firstIndex, entries, dataBytesBefore } = this.#batches[this.#find(index)] as Batch;
-    return dataBytesBefore + dataBytesOf(entries, index - firstIndex);
+    return dataBytesBefore + sumDataBytes(entries, index - firstIndex);
   }
 
   /** Drops `index` and everything after it. */
@@ -142,7 +142,7 @@ export class EntryCache {
     this.#smallCount = 0;
     while (this.#nextIndex > index) {
       const last = this.#batches.pop() as Batch;
-      this.#bytes -= memoryOf(last);
+      this.#bytes -= getMemoryBytes(last);
       this.#dataBytes = last.dataBytesBefore;
       this.#nextIndex = last.firstIndex;
     }
@@ -168,7 +168,7 @@ export class EntryCache {
   #dropFirst(upTo: Index): boolean {
     const first = this.#batches[this.#head];
     if (first === undefined || first.firstIndex + first.entries.length - 1 > upTo) return false;
-    this.#bytes -= memoryOf(first);
+    this.#bytes -= getMemoryBytes(first);
     this.#batches[this.#head++] = undefined;
     this.#firstIndex = first.firstIndex + first.entries.length;
     return true;
@@ -206,11 +206,11 @@ export class EntryCache {
   }
 }
 
-const memoryOf = ({ entries, dataBytes }: Batch): number =>
+const getMemoryBytes = ({ entries, dataBytes }: Batch): number =>
   dataBytes + entries.length * entryMemoryBytes;
 
 /** Sums the data bytes of the first `count` entries. */
-function dataBytesOf(entries: readonly Entry[], count: number): number {
+function sumDataBytes(entries: readonly Entry[], count: number): number {
   let bytes = 0;
   for (let position = 0; position < count; position++)
     bytes += (entries[position] as Entry).data.length;

@@ -1,4 +1,4 @@
-import { broken } from "../assert.js";
+import { failInvariant } from "../assert.js";
 import {
   type Entry,
   entryMemoryBytes,
@@ -46,7 +46,7 @@ export class RaftLog {
   /** Index of the last entry, on disk or not. */
   lastIndex: Index;
   /** Entries up to here were included in a write to storage. */
-  handedOverIndex: Index;
+  submittedIndex: Index;
   /** The current entries up to here are on stable storage. */
   durableIndex: Index;
   committedIndex: Index;
@@ -61,15 +61,15 @@ export class RaftLog {
 
   constructor(start: LogStart, maxCacheBytes: number) {
     if (start.appliedIndex > start.commitIndex)
-      broken(`applied ${start.appliedIndex} is beyond committed ${start.commitIndex}`);
+      failInvariant(`applied ${start.appliedIndex} is beyond committed ${start.commitIndex}`);
     if (start.commitIndex > start.lastIndex)
-      broken(`committed ${start.commitIndex} is beyond the last entry ${start.lastIndex}`);
+      failInvariant(`committed ${start.commitIndex} is beyond the last entry ${start.lastIndex}`);
     this.#terms = new TermRuns(start.terms);
     this.#cache = new EntryCache(start.lastIndex + 1);
     this.#maxCacheBytes = maxCacheBytes;
     this.compactedIndex = start.compactedIndex;
     this.lastIndex = start.lastIndex;
-    this.handedOverIndex = start.lastIndex;
+    this.submittedIndex = start.lastIndex;
     this.durableIndex = start.lastIndex;
     this.committedIndex = start.commitIndex;
     this.applyingIndex = start.appliedIndex;
@@ -110,9 +110,9 @@ export class RaftLog {
     const first = entries[0] as Entry;
     const last = entries[entries.length - 1] as Entry;
     if (first.index !== this.lastIndex + 1)
-      broken(`entry ${first.index} appended after ${this.lastIndex}`);
+      failInvariant(`entry ${first.index} appended after ${this.lastIndex}`);
     if (last.index !== this.lastIndex + entries.length)
-      broken(`entries ${first.index} to ${last.index} have gaps`);
+      failInvariant(`entries ${first.index} to ${last.index} have gaps`);
     // Terms never decrease, so equal first and last terms mean a single term.
     if (first.term === last.term) this.#terms.extend(first.index, first.term);
     else for (const { index, term } of entries) this.#terms.extend(index, term);
@@ -126,11 +126,11 @@ export class RaftLog {
    */
   truncate(index: Index): void {
     if (index <= this.committedIndex)
-      broken(`cannot truncate at ${index}: the commit index is ${this.committedIndex}`);
+      failInvariant(`cannot truncate at ${index}: the commit index is ${this.committedIndex}`);
     this.#terms.truncate(index);
     this.#cache.truncate(index);
     this.lastIndex = index - 1;
-    this.handedOverIndex = Math.min(this.handedOverIndex, index - 1);
+    this.submittedIndex = Math.min(this.submittedIndex, index - 1);
     this.durableIndex = Math.min(this.durableIndex, index - 1);
   }
 
@@ -138,20 +138,20 @@ export class RaftLog {
   commitTo(index: Index): boolean {
     if (index <= this.committedIndex) return false;
     if (index > this.lastIndex)
-      broken(`commit of ${index} beyond the last entry ${this.lastIndex}`);
+      failInvariant(`commit of ${index} beyond the last entry ${this.lastIndex}`);
     this.committedIndex = index;
     return true;
   }
 
   /** Returns the entries not yet included in a write, and marks them as submitted. */
   takeUnwritten(): readonly Entry[] {
-    if (this.handedOverIndex === this.lastIndex) return nothing;
+    if (this.submittedIndex === this.lastIndex) return nothing;
     const entries = this.#cache.slice(
-      this.handedOverIndex + 1,
+      this.submittedIndex + 1,
       this.lastIndex,
       Number.POSITIVE_INFINITY,
     );
-    this.handedOverIndex = this.lastIndex;
+    this.submittedIndex = this.lastIndex;
     return entries;
   }
 
@@ -162,7 +162,7 @@ export class RaftLog {
   /** Discards the entries up to `index` but keeps the term of `index`. */
   compact(index: Index): void {
     if (index > Math.min(this.appliedIndex, this.durableIndex))
-      broken(`entry ${index} compacted before it was applied and durable`);
+      failInvariant(`entry ${index} compacted before it was applied and durable`);
     if (index <= this.compactedIndex) return;
     this.#terms.compact(index);
     this.#cache.dropThrough(index);
@@ -172,13 +172,13 @@ export class RaftLog {
   /** Replaces the whole log with a snapshot. */
   restore({ index, term }: SnapshotMetadata): void {
     if (index <= this.committedIndex)
-      broken(`snapshot ${index} is not beyond the commit index ${this.committedIndex}`);
+      failInvariant(`snapshot ${index} is not beyond the commit index ${this.committedIndex}`);
     this.#terms = new TermRuns([{ firstIndex: index, term }]);
     this.#cache.reset(index + 1);
     this.durableIndex = Math.min(this.durableIndex, this.committedIndex);
     this.compactedIndex = index;
     this.lastIndex = index;
-    this.handedOverIndex = index;
+    this.submittedIndex = index;
     this.committedIndex = index;
     this.restoringIndex = index;
   }
@@ -204,8 +204,8 @@ export class RaftLog {
     // A snapshot has replaced these entries.
     if (this.restoringIndex !== 0) return;
     if (index > this.applyingIndex)
-      broken(`applied index ${index} is beyond the applying index ${this.applyingIndex}`);
-    if (index < this.appliedIndex) broken(`applied ${index} after ${this.appliedIndex}`);
+      failInvariant(`applied index ${index} is beyond the applying index ${this.applyingIndex}`);
+    if (index < this.appliedIndex) failInvariant(`applied ${index} after ${this.appliedIndex}`);
     this.appliedIndex = index;
     this.shrinkCache(Math.min(this.appliedIndex, this.durableIndex));
   }

@@ -1,4 +1,4 @@
-import { broken } from "../assert.js";
+import { failInvariant } from "../assert.js";
 import type { Index, Term, TermRun } from "../types.js";
 
 /**
@@ -26,7 +26,7 @@ export class TermRuns {
       const lastTerm = this.#terms[last] as Term;
       if (term === lastTerm) return;
       if (term <= lastTerm)
-        broken(`entry ${index} has term ${term} after an entry of term ${lastTerm}`);
+        failInvariant(`entry ${index} has term ${term} after an entry of term ${lastTerm}`);
     }
     this.#firsts.push(index);
     this.#terms.push(term);

@@ -1,5 +1,5 @@
 import type { ApplyRange } from "../core/input-output.js";
-import type { LogStorage, StateMachine } from "../ports.js";
+import type { LogStorage, StateMachine } from "../interfaces.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 
 /** Callbacks of the {@link Applier}. */
@@ -9,7 +9,7 @@ export interface ApplierEvents<Result> {
    * revert to a configuration whose members have been shut down.
    * @returns `undefined` if it is already durable.
    */
-  secureCommit(): Promise<void> | undefined;
+  persistCommit(): Promise<void> | undefined;
   /** @param results - one for each of the commands among `entries`, in order. */
   applied(entries: readonly Entry[], results: readonly Result[]): void;
   /** Part of a long range or a restore is done. */
@@ -79,11 +79,11 @@ export class Applier<Result> {
         await this.#apply(entries, configurations);
         this.#finished(range, configurations);
       });
-    } else this.#applyAtOnce(range, entries, configurations);
+    } else this.#applySync(range, entries, configurations);
   }
 
   /** Avoids allocating a promise for synchronous state machines. */
-  #applyAtOnce(range: ApplyRange, entries: readonly Entry[], configurations: Entry[]): void {
+  #applySync(range: ApplyRange, entries: readonly Entry[], configurations: Entry[]): void {
     if (this.#stopped) return;
     let pending: void | Promise<void>;
     try {
@@ -169,10 +169,10 @@ export class Applier<Result> {
     if (entries.every(isCommand)) return this.#applyTo(entries, entries);
     for (const entry of entries) if (changesMembership(entry)) configurations.push(entry);
     const commands = entries.filter(isCommand);
-    const secured = entries.some(changesMembership) ? this.#events.secureCommit() : undefined;
-    return secured === undefined
+    const persisted = entries.some(changesMembership) ? this.#events.persistCommit() : undefined;
+    return persisted === undefined
       ? this.#applyTo(entries, commands)
-      : secured.then(() => (this.#stopped ? undefined : this.#applyTo(entries, commands)));
+      : persisted.then(() => (this.#stopped ? undefined : this.#applyTo(entries, commands)));
   }
 
   #applyTo(entries: readonly Entry[], commands: readonly Entry[]): void | Promise<void> {
@@ -188,9 +188,9 @@ export class Applier<Result> {
     results: readonly Result[],
   ): void {
     if (results?.length !== commands.length) {
-      const given = Array.isArray(results) ? `${results.length} results` : String(results);
+      const received = Array.isArray(results) ? `${results.length} results` : String(results);
       throw new Error(
-        `apply() must return an array with one result per command, but it returned ${given} for ${commands.length} commands.`,
+        `apply() must return an array with one result per command, but it returned ${received} for ${commands.length} commands.`,
       );
     }
     if (commands.length < entries.length && entries.some(changesMembership))

@@ -20,11 +20,11 @@ import type { DropReason } from "../trace.js";
 import type { Entry, GroupId, Index, SnapshotMetadata } from "../types.js";
 import type { Applier } from "./applier.js";
 import type { Inbox } from "./inbox.js";
-import type { CompletePorts } from "./node-ports.js";
+import type { ResolvedDependencies } from "./node-dependencies.js";
 import { Outbox } from "./outbox.js";
 import type { Snapshots } from "./snapshots/snapshots.js";
-import { maxHoldMs, takingTurns } from "./taking-turns.js";
 import { WriteQueue } from "./write-queue.js";
+import { maxHoldMs, yieldPeriodically } from "./yield-periodically.js";
 
 /** The maximum number of extra steps per turn for work that completed synchronously. */
 const maxStepsPerTurn = 16;
@@ -41,11 +41,11 @@ export interface DriverHost {
   read(ready: ReadReady): void;
   /** @returns the reason for dropping the message; null if it was accepted or responded to. */
   takeForwarded(message: ForwardProposals): DropReason | null;
-  forwardAnswered(message: ForwardProposalsResponse): void;
+  handleForwardResponse(message: ForwardProposalsResponse): void;
   /** Everything applied so far is in effect and the state machine is idle. */
-  atRest(): void;
+  onApplierIdle(): void;
   /** A turn has ended. */
-  turned(): void;
+  onTurnEnd(): void;
   /** A fatal error occurred. The node must not acknowledge anything more. */
   failed(error: unknown): void;
 }
@@ -59,7 +59,7 @@ export class Driver<Result> {
   readonly #core: RaftCore;
   readonly #group: GroupId;
   readonly #id: NodeId;
-  readonly #ports: CompletePorts<Result>;
+  readonly #dependencies: ResolvedDependencies<Result>;
   readonly #inbox: Inbox;
   readonly #host: DriverHost;
   readonly #applier: Applier<Result>;
@@ -75,7 +75,7 @@ export class Driver<Result> {
   };
   #inTurn = false;
   /** Work completed in this turn requires another step. */
-  #goesOn = false;
+  #needsStep = false;
   #stopped = false;
   /** Resolves when no compaction is running. */
   #compacted: Promise<unknown> = Promise.resolve();
@@ -84,7 +84,7 @@ export class Driver<Result> {
     core: RaftCore;
     id: NodeId;
     group: GroupId;
-    ports: CompletePorts<Result>;
+    dependencies: ResolvedDependencies<Result>;
     inbox: Inbox;
     host: DriverHost;
     applier: Applier<Result>;
@@ -93,14 +93,14 @@ export class Driver<Result> {
     this.#core = parts.core;
     this.#id = parts.id;
     this.#group = parts.group;
-    this.#ports = parts.ports;
-    const { network } = parts.ports;
+    this.#dependencies = parts.dependencies;
+    const { network } = parts.dependencies;
     this.#sendBatch = (peer, messages) => network.send(peer, messages);
     this.#inbox = parts.inbox;
     this.#host = parts.host;
     this.#applier = parts.applier;
     this.#snapshots = parts.snapshots;
-    this.#writes = new WriteQueue(parts.ports.storage, parts.group, {
+    this.#writes = new WriteQueue(parts.dependencies.storage, parts.group, {
       durable: (sequence) => {
         this.#inbox.durableSequence = sequence;
         this.completed(false);
@@ -116,14 +116,14 @@ export class Driver<Result> {
    */
   completed(somethingFollows: boolean): void {
     if (!this.#inTurn) this.wake();
-    else if (somethingFollows) this.#goesOn = true;
+    else if (somethingFollows) this.#needsStep = true;
   }
 
   /** Schedules a turn unless one is pending. */
   wake(): void {
     if (this.#turnPending || this.#stopped) return;
     this.#turnPending = true;
-    this.#ports.scheduler.nextTurn(this.#onTurn);
+    this.#dependencies.scheduler.nextTurn(this.#onTurn);
   }
 
   /**
@@ -152,33 +152,34 @@ export class Driver<Result> {
   #take(message: Message): DropReason | null {
     switch (message.type) {
       case "ForwardProposals":
-        return this.#misfitOf(message) ?? this.#host.takeForwarded(message);
+        return this.#validate(message) ?? this.#host.takeForwarded(message);
       case "ForwardProposalsResponse": {
-        const misfit = this.#misfitOf(message);
-        if (misfit === null) this.#host.forwardAnswered(message);
-        return misfit;
+        const problem = this.#validate(message);
+        if (problem === null) this.#host.handleForwardResponse(message);
+        return problem;
       }
       case "SnapshotResumeOffset": {
-        const misfit =
-          this.#misfitOf(message) ?? (this.#core.knows(message.from) ? null : "unknownSender");
-        if (misfit === null) this.#snapshots?.kept(message);
-        return misfit;
+        const problem =
+          this.#validate(message) ??
+          (this.#core.isKnownMember(message.from) ? null : "unknownSender");
+        if (problem === null) this.#snapshots?.handleResumeOffset(message);
+        return problem;
       }
       case "InstallSnapshot":
         // This message is only valid through receiveSnapshot(), together with its data.
         return "unexpected";
       default:
-        if (message.type === "Heartbeat") this.#reportKept(message);
+        if (message.type === "Heartbeat") this.#sendResumeOffset(message);
         return this.#inbox.add(message) ? null : "inboxFull";
     }
   }
 
-  #reportKept(heartbeat: Heartbeat): void {
-    const report = this.#snapshots?.receptions.reportFor(heartbeat) ?? null;
+  #sendResumeOffset(heartbeat: Heartbeat): void {
+    const report = this.#snapshots?.receiver.getResumeOffset(heartbeat) ?? null;
     if (report !== null) this.#outbox.add(report);
   }
 
-  #misfitOf(message: Message): DropReason | null {
+  #validate(message: Message): DropReason | null {
     if (message.group !== this.#group || message.to !== this.#id) return "wrongRecipient";
     return isWellFormed(message) ? null : "malformed";
   }
@@ -193,7 +194,7 @@ export class Driver<Result> {
     const isOurs =
       message.type === "InstallSnapshot" &&
       message.from === from &&
-      this.#misfitOf(message) === null;
+      this.#validate(message) === null;
     if (!isOurs || message.term < currentTerm || this.#stopped)
       throw new Error(
         "Snapshot rejected: it is invalid, stale or addressed to another node, or this node has stopped.",
@@ -201,12 +202,12 @@ export class Driver<Result> {
     // An already committed snapshot needs no data. The core responds with its commit index.
     if (message.snapshot.index > commitIndex) {
       // Check now, before the snapshot replaces a valid log.
-      if (this.#snapshots === null || this.#ports.stateMachine.restore === undefined) {
+      if (this.#snapshots === null || this.#dependencies.stateMachine.restore === undefined) {
         throw new Error(
           "Snapshot rejected: this node has no snapshot storage, or its state machine has no restore() method.",
         );
       }
-      await this.#snapshots.receptions.receive(message, chunks);
+      await this.#snapshots.receiver.receive(message, chunks);
     }
     if (this.#stopped || !this.#inbox.add(message))
       throw new Error("Snapshot rejected: this node has stopped or its inbox is full.");
@@ -219,21 +220,21 @@ export class Driver<Result> {
   }
 
   /** Writes the pending commit index and waits for all storage operations. */
-  async settle(): Promise<void> {
-    await Promise.all([this.#writes.settle(), this.#compacted]);
+  async drain(): Promise<void> {
+    await Promise.all([this.#writes.drain(), this.#compacted]);
   }
 
   /** Waits for running storage operations without starting new ones. */
-  async atRest(): Promise<void> {
-    await Promise.all([this.#writes.atRest(), this.#compacted]);
+  async idle(): Promise<void> {
+    await Promise.all([this.#writes.idle(), this.#compacted]);
   }
 
   /**
    * Resolves when all writes so far are on stable storage. @returns `undefined` if they already
    * are.
    */
-  flush(): Promise<void> | undefined {
-    return this.#writes.flush();
+  sync(): Promise<void> | undefined {
+    return this.#writes.sync();
   }
 
   #turn(): void {
@@ -242,21 +243,21 @@ export class Driver<Result> {
       this.#step(this.#host.takeInput());
       // Lazy writes and synchronous state machines complete immediately, so continue in the same
       // turn.
-      const { clock } = this.#ports;
-      const giveWayAt = this.#goesOn ? clock.now() + maxHoldMs : 0;
-      for (let again = 0; again < maxStepsPerTurn && this.#goesOn && !this.#stopped; again++) {
-        this.#goesOn = false;
+      const { clock } = this.#dependencies;
+      const yieldAt = this.#needsStep ? clock.now() + maxHoldMs : 0;
+      for (let again = 0; again < maxStepsPerTurn && this.#needsStep && !this.#stopped; again++) {
+        this.#needsStep = false;
         this.#step(this.#inbox.take(undefined, nothing, nothing, nothing));
-        if (clock.now() >= giveWayAt) break;
+        if (clock.now() >= yieldAt) break;
       }
       this.#outbox.sendAll(this.#sendBatch);
-      this.#host.turned();
+      this.#host.onTurnEnd();
     } catch (error) {
       this.#host.failed(error);
     }
     this.#inTurn = false;
-    if (this.#goesOn) this.wake();
-    this.#goesOn = false;
+    if (this.#needsStep) this.wake();
+    this.#needsStep = false;
   }
 
   #step(input: RaftInput): void {
@@ -267,29 +268,29 @@ export class Driver<Result> {
     // Start the write first so that disk and network work in parallel.
     if (output.write !== null) this.#write(output.write);
     // These arrays are usually empty, and a length check is cheaper than an iterator.
-    if (output.messages.length > 0) for (const message of output.messages) this.#gather(message);
+    if (output.messages.length > 0) for (const message of output.messages) this.#enqueue(message);
     if (output.proposed !== null) this.#host.proposed(output.proposed);
     if (output.changed !== null) this.#host.changed(output.changed);
     if (output.reads.length > 0) for (const ready of output.reads) this.#host.read(ready);
     if (output.fetch.length > 0) for (const request of output.fetch) this.#fetch(request);
     if (input.compactTo !== undefined) this.#compact(input.compactTo);
-    if (this.#applier.isIdle) this.#host.atRest();
+    if (this.#applier.isIdle) this.#host.onApplierIdle();
     if (output.apply !== null) {
       if (output.apply.to - output.apply.from >= longApply) this.#outbox.sendAll(this.#sendBatch);
       this.#applier.start(output.apply);
     }
     if (output.commitBroadcastPending) this.wake();
-    if (output.write !== null) this.#stored(output.write);
+    if (output.write !== null) this.#completeWrite(output.write);
   }
 
   /** Handles a write that completed synchronously, usually without another step. */
-  #stored({ awaited, sequence }: LogWrite): void {
-    if (!awaited || this.#goesOn || this.#inbox.durableSequence !== sequence) return;
+  #completeWrite({ awaited, sequence }: LogWrite): void {
+    if (!awaited || this.#needsStep || this.#inbox.durableSequence !== sequence) return;
     const released = this.#core.completeWrite(sequence);
-    if (released === null) this.#goesOn = true;
+    if (released === null) this.#needsStep = true;
     else {
       this.#inbox.durableSequence = undefined;
-      for (const message of released) this.#gather(message);
+      for (const message of released) this.#enqueue(message);
     }
   }
 
@@ -300,16 +301,16 @@ export class Driver<Result> {
 
   /** Queues a message from the driver, to be sent with the turn's other messages. */
   post(message: Message): void {
-    this.#gather(message);
+    this.#enqueue(message);
   }
 
-  #gather(message: Message): void {
+  #enqueue(message: Message): void {
     if (message.type === "InstallSnapshot") return this.#snapshots?.send(message);
     this.#outbox.add(message);
   }
 
   #fetch({ peer, from, to, maxBytes }: FetchRequest): void {
-    this.#ports.storage.read(this.#group, from, to, maxBytes).then(
+    this.#dependencies.storage.read(this.#group, from, to, maxBytes).then(
       (entries: readonly Entry[]) => {
         this.#inbox.fetched.push({ peer, from, entries });
         this.wake();
@@ -319,11 +320,14 @@ export class Driver<Result> {
   }
 
   #restore(snapshot: SnapshotMetadata): void {
-    if (this.#snapshots === null || this.#ports.snapshots === undefined) return;
+    if (this.#snapshots === null || this.#dependencies.snapshots === undefined) return;
     this.#snapshots.installed(snapshot.index);
     this.#applier.restore(
       snapshot,
-      takingTurns(this.#ports.snapshots.read(this.#group, snapshot.index), this.#ports),
+      yieldPeriodically(
+        this.#dependencies.snapshots.read(this.#group, snapshot.index),
+        this.#dependencies,
+      ),
     );
   }
 
@@ -334,7 +338,9 @@ export class Driver<Result> {
     // snapshots.
     if (appliedIndex < compactedIndex) return;
     if (index > 0) {
-      const compacting = this.#ports.storage.compact(this.#group, compactedIndex).catch(failed);
+      const compacting = this.#dependencies.storage
+        .compact(this.#group, compactedIndex)
+        .catch(failed);
       this.#compacted = this.#compacted.then(() => compacting);
     }
     this.#snapshots?.removeBelow(snapshotIndex).catch(failed);

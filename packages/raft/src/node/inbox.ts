@@ -1,4 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
+import { appendItem } from "../append-item.js";
 import type {
   Applied,
   ChangeRequest,
@@ -8,7 +9,6 @@ import type {
   SnapshotReport,
 } from "../core/input-output.js";
 import type { Message } from "../messages.js";
-import { withItem } from "../short-list.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
 
 /** Collects everything that happened since the last turn into one input for the core. */
@@ -40,7 +40,7 @@ export class Inbox {
   /** @returns false if the inbox is full. The message is then lost, which Raft tolerates. */
   add(message: Message): boolean {
     if (this.#messages.length >= this.#maxMessages) return false;
-    this.#messages = withItem(this.#messages, message);
+    this.#messages = appendItem(this.#messages, message);
     return true;
   }
 

@@ -4,12 +4,12 @@ import type { TraceEvent, TraceSink } from "../trace.js";
 
 /** Returns a sink that logs the events relevant to operators and omits routine ones. */
 export function createEventLog(logger: Logger): TraceSink {
-  let misfitTerm = 0;
+  let lastLoggedTerm = 0;
   return (event) => {
     // The leader resends the entry after every heartbeat, so log it once per term.
     if (event.type === "drop" && event.reason === "unknownFormat") {
-      if (misfitTerm === event.message.term) return;
-      misfitTerm = event.message.term;
+      if (lastLoggedTerm === event.message.term) return;
+      lastLoggedTerm = event.message.term;
     }
     logEvent(logger, event);
   };

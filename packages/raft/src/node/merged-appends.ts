@@ -1,4 +1,4 @@
-import type { LogStorage } from "../ports.js";
+import type { LogStorage } from "../interfaces.js";
 import { type Entry, entryMemoryBytes, type GroupId, type HardState } from "../types.js";
 
 /**

@@ -1,13 +1,13 @@
-import { Assembly } from "./assembly.js";
-import type { RaftNodeOptions } from "./node-options.js";
+import { loadNodeStart } from "./load-node-start.js";
 import {
-  completePorts,
   type RaftNodeDependencies,
   type RaftNodeEvent,
   type RaftNodeIdentity,
-} from "./node-ports.js";
-import { readStart } from "./open.js";
+  resolveDependencies,
+} from "./node-dependencies.js";
+import type { RaftNodeOptions } from "./node-options.js";
 import { RaftNode } from "./raft-node.js";
+import { RaftNodeContext } from "./raft-node-context.js";
 
 /**
  * Loads the group from storage and starts the node.
@@ -18,12 +18,14 @@ import { RaftNode } from "./raft-node.js";
  */
 export async function openRaftNode<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodeDependencies<Result>,
+  dependencies: RaftNodeDependencies<Result>,
   options: RaftNodeOptions & { readonly signal?: AbortSignal } = {},
   onEvent: ((event: RaftNodeEvent) => void) | null = null,
 ): Promise<RaftNode<Result>> {
   const { signal } = options;
   signal?.throwIfAborted();
-  const start = await readStart(identity, ports, signal);
-  return new RaftNode(new Assembly(identity.id, start, completePorts(ports), options, onEvent));
+  const start = await loadNodeStart(identity, dependencies, signal);
+  return new RaftNode(
+    new RaftNodeContext(identity.id, start, resolveDependencies(dependencies), options, onEvent),
+  );
 }

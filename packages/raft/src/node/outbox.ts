@@ -1,6 +1,6 @@
 import type { NodeId } from "@octopii/interfaces";
+import { appendItem } from "../append-item.js";
 import type { Message } from "../messages.js";
-import { withItem } from "../short-list.js";
 
 interface Batch {
   readonly peer: NodeId;
@@ -20,7 +20,7 @@ export class Outbox {
     const { to } = message;
     for (const batch of this.#batches) {
       if (batch.peer !== to) continue;
-      batch.messages = withItem(batch.messages, message);
+      batch.messages = appendItem(batch.messages, message);
       return;
     }
     this.#batches.push({ peer: to, messages: [message] });

@@ -1,12 +1,25 @@
 import { maxTimerMs } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { type Configuration, type ConfigurationChange, membersOf } from "../configuration/index.js";
+import {
+  type Configuration,
+  type ConfigurationChange,
+  listMembers,
+} from "../configuration/index.js";
 import { isNodeId } from "../configuration/validate.js";
 import type { ChangeRequest, RaftStatus } from "../core/input-output.js";
 import { RaftError } from "../errors.js";
 import type { Index, SnapshotMetadata } from "../types.js";
-import type { Assembly } from "./assembly.js";
-import { changeOf } from "./calls/changes.js";
+import {
+  busy,
+  entryTooLarge,
+  isChange,
+  notAChange,
+  notANodeId,
+  notBytes,
+  notLeader,
+  validateTimeout,
+} from "./call-errors.js";
+import { createChange } from "./calls/changes.js";
 import {
   type ChangeOptions,
   type LearnerOptions,
@@ -15,17 +28,8 @@ import {
   type Waiter,
   type WaitOptions,
 } from "./calls/waiter.js";
-import {
-  busy,
-  entryTooLarge,
-  isChange,
-  misuseOf,
-  notAChange,
-  notANodeId,
-  notBytes,
-  notLeader,
-} from "./refusals.js";
-import { within } from "./within.js";
+import type { RaftNodeContext } from "./raft-node-context.js";
+import { withTimeout } from "./with-timeout.js";
 
 /**
  * A running Raft node: a `RaftCore` connected to storage, a network and a state machine. Everything
@@ -33,11 +37,11 @@ import { within } from "./within.js";
  * parallel with one batch of messages per peer.
  */
 export class RaftNode<Result> {
-  readonly #parts: Assembly<Result>;
+  readonly #context: RaftNodeContext<Result>;
   #closing: Promise<void> | null = null;
 
-  constructor(parts: Assembly<Result>) {
-    this.#parts = parts;
+  constructor(nodeContext: RaftNodeContext<Result>) {
+    this.#context = nodeContext;
   }
 
   /**
@@ -51,21 +55,21 @@ export class RaftNode<Result> {
    */
   propose(command: Uint8Array, options: WaitOptions = byDefault): Promise<Result> {
     return new Promise<Result>((resolve, reject) => {
-      const waiter = this.#parts.waiter(options, resolve, reject);
+      const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
-      const { callers, config, coreConfig } = this.#parts;
+      const { calls: callers, config, coreConfig } = this.#context;
       const { maxEntryBytes } = coreConfig;
       if (!(command instanceof Uint8Array)) return waiter.reject(notBytes(command));
       if (command.length > maxEntryBytes)
-        return callers.refuse(
+        return callers.rejectProposal(
           waiter,
           "entryTooLarge",
           entryTooLarge(command.length, maxEntryBytes),
         );
       if (callers.proposalCount >= config.maxQueuedProposals)
-        return callers.refuse(waiter, "busy", busy("proposals"));
+        return callers.rejectProposal(waiter, "busy", busy("proposals"));
       callers.proposals.enqueue(command, waiter);
-      this.#parts.driver.wake();
+      this.#context.driver.wake();
     });
   }
 
@@ -82,11 +86,11 @@ export class RaftNode<Result> {
    */
   readIndex(options: ReadOptions = {}): Promise<Index> {
     return this.#wait<Index>(options, (waiter) => {
-      if (this.#parts.callers.reads.count >= this.#parts.config.maxQueuedProposals)
+      if (this.#context.calls.reads.count >= this.#context.config.maxQueuedProposals)
         return waiter.reject(busy("reads"));
-      this.#parts.callers.reads.enqueue(
+      this.#context.calls.reads.enqueue(
         waiter,
-        this.#parts.ports.clock.now(),
+        this.#context.dependencies.clock.now(),
         options.lease ?? false,
       );
     });
@@ -109,13 +113,13 @@ export class RaftNode<Result> {
   #change(
     change: ConfigurationChange,
     options: ChangeOptions,
-    demands: Pick<ChangeRequest, "mustKeepVotes" | "mustGainVotes">,
+    constraints: Pick<ChangeRequest, "mustKeepVotes" | "mustGainVotes">,
   ): Promise<Configuration> {
     return this.#wait<Configuration>(options, (waiter) => {
       if (!isChange(change)) return waiter.reject(notAChange());
       const { force = false, membersOnly: mustBeMembers = false } = options;
-      this.#parts.callers.changes.enqueue(
-        { change, mustKeepQuorum: !force, mustBeMembers, ...demands },
+      this.#context.calls.changes.enqueue(
+        { change, mustKeepQuorum: !force, mustBeMembers, ...constraints },
         waiter,
       );
     });
@@ -123,7 +127,7 @@ export class RaftNode<Result> {
 
   /** Adds a non-voting member. Demotes an existing voter unless `keepVote` is set. */
   async addLearner(id: NodeId, options: LearnerOptions = {}): Promise<Configuration> {
-    return this.#change(changeOf("addLearner", id, options.context), options, {
+    return this.#change(createChange("addLearner", id, options.context), options, {
       mustKeepVotes: options.keepVote === true,
     });
   }
@@ -139,17 +143,20 @@ export class RaftNode<Result> {
     id: NodeId,
     options: ChangeOptions & { readonly context?: Uint8Array } = {},
   ): Promise<Configuration> {
-    const left = timeLeft(options, this.#parts.ports.clock);
+    const left = timeLeft(options, this.#context.dependencies.clock);
     // Propose the change even for an existing voter: the context may be new, and the local
     // configuration may be stale.
-    const isTold =
-      !this.#parts.core.status().configuration.voters.includes(id) &&
+    const isContextSent =
+      !this.#context.core.status().configuration.voters.includes(id) &&
       (await this.#addCaughtUp(id, left));
     // A node that was removed meanwhile may be shut down, so it must not be promoted.
-    return this.changeMembership(changeOf("addVoter", id, isTold ? undefined : options.context), {
-      ...left(),
-      membersOnly: true,
-    });
+    return this.changeMembership(
+      createChange("addVoter", id, isContextSent ? undefined : options.context),
+      {
+        ...left(),
+        membersOnly: true,
+      },
+    );
   }
 
   /**
@@ -157,7 +164,7 @@ export class RaftNode<Result> {
    * leadership.
    */
   async removeMember(id: NodeId, options: ChangeOptions = {}): Promise<Configuration> {
-    return this.changeMembership(changeOf("removeNode", id), options);
+    return this.changeMembership(createChange("removeNode", id), options);
   }
 
   /**
@@ -176,17 +183,17 @@ export class RaftNode<Result> {
       throw new RangeError(
         `Node ${oldId} cannot replace itself; give the new node a different id.`,
       );
-    const left = timeLeft(options, this.#parts.ports.clock);
-    const { voters } = this.#parts.core.status().configuration;
+    const left = timeLeft(options, this.#context.dependencies.clock);
+    const { voters } = this.#context.core.status().configuration;
     if (
-      this.#parts.core.leaderId === this.#parts.id &&
+      this.#context.core.leaderId === this.#context.id &&
       (!voters.includes(oldId) || voters.includes(newId))
     ) {
       const fact = voters.includes(newId)
         ? `node ${newId} is already a voter`
         : `node ${oldId} is not a voter`;
-      const isMade = voters.includes(newId) && !voters.includes(oldId);
-      const remedy = isMade
+      const isPartlyDone = voters.includes(newId) && !voters.includes(oldId);
+      const remedy = isPartlyDone
         ? `If an earlier replacement was interrupted, removeMember(${oldId}) completes it.`
         : "Add or remove members one by one instead.";
       const message = `Cannot replace node ${oldId} with node ${newId}: ${fact}. ${remedy}`;
@@ -196,13 +203,13 @@ export class RaftNode<Result> {
       });
     }
     const context = (await this.#addCaughtUp(newId, left)) ? undefined : options.context;
-    const newcomer = {
+    const promotion = {
       type: "addVoter",
       nodeId: newId,
       ...(context !== undefined && { context }),
     } as const;
     return this.#change(
-      { transition: "auto", changes: [newcomer, { type: "removeNode", nodeId: oldId }] },
+      { transition: "auto", changes: [promotion, { type: "removeNode", nodeId: oldId }] },
       { ...left(), membersOnly: true },
       { mustGainVotes: true },
     );
@@ -218,13 +225,13 @@ export class RaftNode<Result> {
   transferLeadership(target: NodeId, options: WaitOptions = {}): Promise<void> {
     return this.#wait<void>(options, (waiter) => {
       if (!isNodeId(target)) return waiter.reject(notANodeId(target));
-      if (this.#parts.core.leaderId !== this.#parts.id)
-        return waiter.reject(notLeader(this.#parts.core.leaderId));
-      const { transferTo } = this.#parts.inbox;
+      if (this.#context.core.leaderId !== this.#context.id)
+        return waiter.reject(notLeader(this.#context.core.leaderId));
+      const { transferTo } = this.#context.inbox;
       if (transferTo !== undefined && transferTo !== target)
-        this.#parts.callers.transfers.replaced(transferTo);
-      this.#parts.callers.transfers.add(target, waiter);
-      this.#parts.inbox.transferTo = target;
+        this.#context.calls.transfers.replaced(transferTo);
+      this.#context.calls.transfers.add(target, waiter);
+      this.#context.inbox.transferTo = target;
     });
   }
 
@@ -235,7 +242,9 @@ export class RaftNode<Result> {
    *   may still complete.
    */
   snapshot(options: WaitOptions = {}): Promise<SnapshotMetadata> {
-    return this.#wait<SnapshotMetadata>(options, (waiter) => this.#parts.snapshotCalls.add(waiter));
+    return this.#wait<SnapshotMetadata>(options, (waiter) =>
+      this.#context.snapshotCalls.add(waiter),
+    );
   }
 
   /**
@@ -248,8 +257,8 @@ export class RaftNode<Result> {
    * reason; call again later.
    */
   campaign(): void {
-    this.#parts.inbox.campaign = true;
-    this.#parts.driver.wake();
+    this.#context.inbox.campaign = true;
+    this.#context.driver.wake();
   }
 
   /**
@@ -257,8 +266,8 @@ export class RaftNode<Result> {
    * the node still votes, and still campaigns on {@link campaign} or a leadership transfer.
    */
   setElectionEnabled(isEnabled: boolean): void {
-    this.#parts.inbox.enableElection = isEnabled;
-    this.#parts.driver.wake();
+    this.#context.inbox.enableElection = isEnabled;
+    this.#context.driver.wake();
   }
 
   /**
@@ -266,8 +275,8 @@ export class RaftNode<Result> {
    * nothing with `leaseReads`.
    */
   forgetLeader(): void {
-    this.#parts.inbox.forgetLeader = true;
-    this.#parts.driver.wake();
+    this.#context.inbox.forgetLeader = true;
+    this.#context.driver.wake();
   }
 
   /**
@@ -275,22 +284,22 @@ export class RaftNode<Result> {
    * @throws {RaftError} `NOT_MEMBER` on a removed node, `TIMEOUT`, `STOPPED`, `BUSY`.
    */
   waitForLeader(options: WaitOptions = {}): Promise<NodeId> {
-    return this.#wait<NodeId>(options, (waiter) => this.#parts.callers.waitForLeader(waiter));
+    return this.#wait<NodeId>(options, (waiter) => this.#context.calls.waitForLeader(waiter));
   }
 
   /** The leader known to this node; 0 if unknown. */
   get leaderId(): NodeId {
-    return this.#parts.core.leaderId;
+    return this.#context.core.leaderId;
   }
 
   /** Returns this node's view of the group. A closed or stopped node returns its last state. */
   status(): RaftStatus {
-    return this.#parts.status();
+    return this.#context.status();
   }
 
   /** The fatal error that stopped the node, or null. */
   get stoppedBy(): unknown {
-    return this.#parts.stoppedBy;
+    return this.#context.stoppedBy;
   }
 
   /**
@@ -298,7 +307,7 @@ export class RaftNode<Result> {
    * this when its persisted state is known to be invalid. You must still call `close()`.
    */
   fail(error: unknown): void {
-    this.#parts.fail(error);
+    this.#context.fail(error);
   }
 
   /**
@@ -313,18 +322,18 @@ export class RaftNode<Result> {
    */
   async close({
     signal,
-    timeoutMs = this.#parts.config.requestTimeoutMs,
+    timeoutMs = this.#context.config.requestTimeoutMs,
   }: WaitOptions = {}): Promise<void> {
-    this.#closing ??= this.#parts.close();
-    const misuse = misuseOf({ timeoutMs });
-    if (misuse !== null) throw misuse;
-    const { logger, scheduler } = this.#parts.ports;
+    this.#closing ??= this.#context.close();
+    const timeoutProblem = validateTimeout({ timeoutMs });
+    if (timeoutProblem !== null) throw timeoutProblem;
+    const { logger, scheduler } = this.#context.dependencies;
     const late = (): void =>
       logger?.warn(
-        { id: this.#parts.id },
+        { id: this.#context.id },
         "Node closed while storage or the state machine was still busy",
       );
-    await within(
+    await withTimeout(
       this.#closing,
       { timeoutMs: Math.min(timeoutMs, maxTimerMs), signal },
       scheduler,
@@ -342,41 +351,42 @@ export class RaftNode<Result> {
     id: NodeId,
     left: () => ChangeOptions & { readonly context?: Uint8Array },
   ): Promise<boolean> {
-    const isNew = !membersOf(this.#parts.core.status().configuration).includes(id);
+    const isNew = !listMembers(this.#context.core.status().configuration).includes(id);
     if (isNew)
-      await this.#change(changeOf("addLearner", id, left().context), left(), {
+      await this.#change(createChange("addLearner", id, left().context), left(), {
         mustKeepVotes: true,
       });
-    await this.#caughtUp(id, left());
+    await this.#waitForCatchUp(id, left());
     return isNew;
   }
 
-  #caughtUp(id: NodeId, limits: WaitOptions): Promise<void> {
-    const patienceMs = limits.timeoutMs === undefined ? this.#parts.config.requestTimeoutMs : null;
+  #waitForCatchUp(id: NodeId, limits: WaitOptions): Promise<void> {
+    const idleTimeoutMs =
+      limits.timeoutMs === undefined ? this.#context.config.requestTimeoutMs : null;
     return this.#wait<void>(limits, (waiter) => {
-      const { leaderId } = this.#parts.core;
-      if (leaderId !== this.#parts.id) return waiter.reject(notLeader(leaderId));
-      this.#parts.callers.catchUp.add(
+      const { leaderId } = this.#context.core;
+      if (leaderId !== this.#context.id) return waiter.reject(notLeader(leaderId));
+      this.#context.calls.catchUp.add(
         id,
         waiter,
-        this.#parts.core.status().lastIndex,
-        this.#parts.ports.clock.now(),
-        patienceMs,
+        this.#context.core.status().lastIndex,
+        this.#context.dependencies.clock.now(),
+        idleTimeoutMs,
       );
     });
   }
 
   #wait<Value>(options: WaitOptions, begin: (waiter: Waiter<Value>) => void): Promise<Value> {
     return new Promise<Value>((resolve, reject) => {
-      const waiter = this.#parts.waiter(options, resolve, reject);
+      const waiter = this.#context.waiter(options, resolve, reject);
       if (waiter === null) return;
       if (
-        this.#parts.callers.controlCount + this.#parts.snapshotCalls.count >=
-        this.#parts.config.maxQueuedProposals
+        this.#context.calls.controlCount + this.#context.snapshotCalls.count >=
+        this.#context.config.maxQueuedProposals
       )
         return waiter.reject(busy("calls"));
       begin(waiter);
-      this.#parts.driver.wake();
+      this.#context.driver.wake();
     });
   }
 }

@@ -1,10 +1,10 @@
 import { getErrorMessage } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
 import { emptyConfiguration, encodeConfiguration } from "../configuration/index.js";
-import type { SnapshotStorage } from "../ports.js";
+import type { SnapshotStorage } from "../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata, Term } from "../types.js";
-import type { RaftNodeDependencies } from "./node-ports.js";
-import { inconsistent, newestOf } from "./open.js";
+import { findNewestSnapshot, inconsistent } from "./load-node-start.js";
+import type { RaftNodeDependencies } from "./node-dependencies.js";
 
 /** The log and snapshot storage of a stopped node. */
 export type GroupStorage = Pick<RaftNodeDependencies<unknown>, "storage" | "snapshots">;
@@ -50,7 +50,7 @@ export async function inspectGroup(
   const stored = await storage.load(group);
   const { hardState, compactedIndex, lastIndex, terms } = stored;
   const all = snapshots === undefined ? [] : await readable(snapshots.list(group));
-  const own = newestOf(all, stored);
+  const own = findNewestSnapshot(all, stored);
   const hasBeginning = compactedIndex === 0 || own !== null;
   const lastTerm = terms[terms.length - 1]?.term ?? 0;
   const log = hasBeginning ? { index: lastIndex, term: lastTerm } : { index: 0, term: 0 };
@@ -117,9 +117,9 @@ export async function recoverGroup(
   const data = encodeConfiguration({ ...emptyConfiguration, voters: [survivor] });
   // This may be the last copy, and a result from other storage could truncate it.
   const now = await inspectGroup({ storage, ...(snapshots !== undefined && { snapshots }) }, group);
-  const places = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
+  const fields = ["lastIndex", "lastTerm", "currentTerm", "resumesAfter"] as const;
   if (
-    places.some((place) => now[place] !== found[place]) ||
+    fields.some((field) => now[field] !== found[field]) ||
     now.snapshot?.index !== snapshot?.index
   ) {
     throw inconsistent(

@@ -1,5 +1,5 @@
 import type { LogWrite } from "../core/input-output.js";
-import type { LogStorage } from "../ports.js";
+import type { LogStorage } from "../interfaces.js";
 import type { GroupId, HardState, SnapshotMetadata } from "../types.js";
 import { MergedAppends } from "./merged-appends.js";
 
@@ -38,7 +38,7 @@ export class WriteQueue {
   readonly #inFlight: PendingWrite[] = [];
   #first = 0;
   #lastSequence = 0;
-  #carried: HardState | null = null;
+  #deferredHardState: HardState | null = null;
   #failed = false;
 
   constructor(storage: LogStorage, group: GroupId, events: WriteEvents) {
@@ -55,25 +55,25 @@ export class WriteQueue {
   push(write: LogWrite): void {
     this.#lastSequence = write.sequence;
     if (write.lazy) {
-      if (write.hardState !== null) this.#carried = write.hardState;
+      if (write.hardState !== null) this.#deferredHardState = write.hardState;
       if (this.#oldest === undefined) this.#events.durable(write.sequence);
       return;
     }
-    const hardState = write.hardState ?? this.#carried;
-    this.#carried = null;
-    this.#await(write.sequence - 1, write.snapshot, this.#store(write, hardState));
+    const hardState = write.hardState ?? this.#deferredHardState;
+    this.#deferredHardState = null;
+    this.#track(write.sequence - 1, write.snapshot, this.#store(write, hardState));
   }
 
   /**
    * Persists everything, including the deferred commit index, so that a restart need not relearn it
    * from the leader.
    */
-  async settle(): Promise<void> {
-    await this.flush();
+  async drain(): Promise<void> {
+    await this.sync();
   }
 
   /** Drops unsubmitted appends and waits for the writes in flight to settle. */
-  async atRest(): Promise<void> {
+  async idle(): Promise<void> {
     this.#appends.abandon(new Error("The node has stopped."));
     await Promise.allSettled(this.#inFlight.map(({ stored }) => stored ?? Promise.resolve()));
   }
@@ -82,10 +82,11 @@ export class WriteQueue {
    * Resolves when all writes, including the deferred commit index, are on stable storage. @returns
    * `undefined` if they already are.
    */
-  flush(): Promise<void> | undefined {
-    const carried = this.#carried;
-    this.#carried = null;
-    if (carried !== null) this.#await(this.#lastSequence, null, this.#appends.append(carried, []));
+  sync(): Promise<void> | undefined {
+    const deferred = this.#deferredHardState;
+    this.#deferredHardState = null;
+    if (deferred !== null)
+      this.#track(this.#lastSequence, null, this.#appends.append(deferred, []));
     this.#appends.release();
     if (this.#oldest === undefined) return undefined;
     return this.#allStored();
@@ -113,7 +114,7 @@ export class WriteQueue {
   }
 
   /** Tracks a write so that completions are reported in order, even synchronous or early ones. */
-  #await(
+  #track(
     before: number,
     snapshot: SnapshotMetadata | null,
     stored: Promise<void> | undefined,

@@ -37,13 +37,13 @@ export class Instruments {
   readonly quiescent: Gauge;
 
   readonly campaigns: ByBallot<"timeout" | "transfer">;
-  readonly campaignsRefused: Counters<CampaignObstacle>;
+  readonly campaignsSkipped: Counters<CampaignObstacle>;
   readonly electionsWon: Counter;
   readonly leaderChanges: Counter;
-  readonly laterTerms: Counter;
+  readonly higherTerms: Counter;
   readonly votes: ByBallot<"granted" | "rejected">;
   readonly votesCounted: ByBallot<"granted" | "rejected">;
-  readonly candidatesShielded: Counters<Ballot>;
+  readonly votesIgnoredInLease: Counters<Ballot>;
   readonly quorumsLost: Counter;
   readonly stalls: Counters<StallingPart>;
   readonly entriesLost: Counter;
@@ -54,7 +54,7 @@ export class Instruments {
   readonly entriesTruncated: Counter;
   readonly entriesCommitted: Counter;
   readonly entriesApplied: Counter;
-  readonly appendsRefused: Counter;
+  readonly appendMismatches: Counter;
   readonly appendsRejected: Counter;
   readonly progress: Counters<ProgressCause>;
   readonly proposalsDropped: Counters<ForwardRejection>;
@@ -62,7 +62,7 @@ export class Instruments {
   readonly commitBatch: Histogram;
 
   readonly changes: Counters<values.ChangeStep>;
-  readonly changesRefused: Counters<ChangeRejection>;
+  readonly changesRejected: Counters<ChangeRejection>;
   readonly snapshots: Counters<values.SnapshotPhase>;
   readonly compactions: Counter;
   readonly drops: Counters<DropReason>;
@@ -111,13 +111,13 @@ export class Instruments {
     this.quiescent = gauge("quiescent");
 
     this.campaigns = byBallot("campaigns_total", "kind", values.campaignKinds);
-    this.campaignsRefused = counters("campaigns_skipped_total", "obstacle", values.obstacles);
+    this.campaignsSkipped = counters("campaigns_skipped_total", "obstacle", values.obstacles);
     this.electionsWon = counter("elections_won_total");
     this.leaderChanges = counter("leader_changes_total");
-    this.laterTerms = counter("higher_terms_total");
+    this.higherTerms = counter("higher_terms_total");
     this.votes = byBallot("votes_total", "verdict", values.verdicts);
     this.votesCounted = byBallot("votes_counted_total", "verdict", values.verdicts);
-    this.candidatesShielded = counters("votes_ignored_in_lease_total", "ballot", values.ballots);
+    this.votesIgnoredInLease = counters("votes_ignored_in_lease_total", "ballot", values.ballots);
     this.quorumsLost = counter("quorums_lost_total");
     this.entriesLost = counter("entries_lost_total");
     this.stalls = counters("stalls_total", "part", values.stallingParts);
@@ -128,15 +128,19 @@ export class Instruments {
     this.entriesTruncated = counter("entries_truncated_total");
     this.entriesCommitted = counter("entries_committed_total");
     this.entriesApplied = counter("entries_applied_total");
-    this.appendsRefused = counter("append_mismatches_total");
+    this.appendMismatches = counter("append_mismatches_total");
     this.appendsRejected = counter("appends_rejected_total");
     this.progress = counters("progress_total", "cause", values.progressCauses);
-    this.proposalsDropped = counters("proposals_dropped_total", "reason", values.proposalRefusals);
+    this.proposalsDropped = counters(
+      "proposals_dropped_total",
+      "reason",
+      values.proposalRejections,
+    );
     this.appendBatch = metrics.histogram(full("append_batch_entries"), labels);
     this.commitBatch = metrics.histogram(full("commit_batch_entries"), labels);
 
     this.changes = counters("changes_total", "step", values.changeSteps);
-    this.changesRefused = counters("changes_rejected_total", "reason", values.changeRefusals);
+    this.changesRejected = counters("changes_rejected_total", "reason", values.changeRejections);
     this.snapshots = counters("snapshots_total", "phase", values.snapshotPhases);
     this.compactions = counter("compactions_total");
     this.drops = counters("drops_total", "reason", values.dropReasons);

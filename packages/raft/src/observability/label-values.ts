@@ -104,7 +104,7 @@ export const progressCauses: Values<ProgressCause> = {
   unreachable: true,
 };
 
-const coreRefusals: Values<ProposalRejection> = {
+const coreRejections: Values<ProposalRejection> = {
   notLeader: true,
   removed: true,
   transferring: true,
@@ -112,14 +112,14 @@ const coreRefusals: Values<ProposalRejection> = {
   entryTooLarge: true,
 };
 
-export const proposalRefusals: Values<ForwardRejection> = {
-  ...coreRefusals,
+export const proposalRejections: Values<ForwardRejection> = {
+  ...coreRejections,
   busy: true,
   notMember: true,
 };
 
-export const changeRefusals: Values<ChangeRejection> = {
-  ...coreRefusals,
+export const changeRejections: Values<ChangeRejection> = {
+  ...coreRejections,
   changePending: true,
   waking: true,
   wouldLoseQuorum: true,

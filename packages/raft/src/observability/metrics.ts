@@ -2,7 +2,7 @@ import type { MetricLabels, Metrics, NodeId } from "@octopii/interfaces";
 import type { Configuration } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import type { MessageType } from "../messages.js";
-import type { RaftNodeEvent } from "../node/node-ports.js";
+import type { RaftNodeEvent } from "../node/node-dependencies.js";
 import type { StepEvent, TraceEvent } from "../trace.js";
 import type { Entry, Index, Role, SnapshotMetadata } from "../types.js";
 import { Instruments } from "./instruments.js";
@@ -107,13 +107,13 @@ class Recorder {
       case "campaign":
         return to.campaigns[event.ballot][event.kind].add(1);
       case "campaignSkipped":
-        return to.campaignsRefused[event.obstacle].add(1);
+        return to.campaignsSkipped[event.obstacle].add(1);
       case "vote":
         return to.votes[event.ballot][event.granted ? "granted" : "rejected"].add(1);
       case "voteCounted":
         return to.votesCounted[event.ballot][event.granted ? "granted" : "rejected"].add(1);
       case "inLease":
-        return to.candidatesShielded[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
+        return to.votesIgnoredInLease[event.message.type === "PreVote" ? "preVote" : "vote"].add(1);
       case "quorumLost":
         return to.quorumsLost.add(1);
       case "quiescence":
@@ -121,7 +121,7 @@ class Recorder {
       case "stalled":
         return to.stalls[event.part].add(1);
       case "higherTerm":
-        return to.laterTerms.add(1);
+        return to.higherTerms.add(1);
       case "transfer":
         return to.transfers[event.phase].add(1);
       case "voteRequested":
@@ -143,7 +143,7 @@ class Recorder {
       case "commit":
         return this.#committed(event.index);
       case "appendMismatch":
-        return to.appendsRefused.add(1);
+        return to.appendMismatches.add(1);
       case "appendRejected":
         return to.appendsRejected.add(1);
       case "entriesLost":
@@ -158,7 +158,7 @@ class Recorder {
       case "changeProposed":
         return to.changes.proposed.add(1);
       case "changeRejected":
-        to.changesRefused[event.rejection].add(1);
+        to.changesRejected[event.rejection].add(1);
         return to.changes.rejected.add(1);
       case "changeIgnored":
         return to.changes.ignored.add(1);
@@ -173,7 +173,7 @@ class Recorder {
         return to.compactedIndex.set(event.index);
       case "drop":
         to.drops[event.reason].add(1);
-        return to.droppedMessages[typeOf(event.message.type)].add(1);
+        return to.droppedMessages[toTypeLabel(event.message.type)].add(1);
     }
   }
 
@@ -280,6 +280,6 @@ type ElectionLike = Extract<
 >;
 
 /** A dropped message may have an arbitrary type. */
-function typeOf(type: MessageType): MessageType | "unknown" {
+function toTypeLabel(type: MessageType): MessageType | "unknown" {
   return typeof type === "string" && Object.hasOwn(messageTypes, type) ? type : "unknown";
 }

@@ -137,7 +137,7 @@ export function tracedMessage(message: Message): TracedMessage | null {
   }
 }
 
-export const idsOf = (ids: readonly NodeId[]): string[] => ids.map(String);
+export const formatIds = (ids: readonly NodeId[]): string[] => ids.map(String);
 
 const actions: Readonly<
   Record<MemberChange["type"], "AddNewServer" | "AddLearner" | "RemoveServer" | null>

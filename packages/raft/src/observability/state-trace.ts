@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import { type Configuration, emptyConfiguration } from "../configuration/index.js";
 import type { AppendEntriesResponse, Message } from "../messages.js";
-import type { RaftNodeEvent } from "../node/node-ports.js";
+import type { RaftNodeEvent } from "../node/node-dependencies.js";
 import type { Entry, Role } from "../types.js";
 import {
-  idsOf,
+  formatIds,
   messageEventName,
   roleNames,
   type StateTraceEvent,
@@ -174,14 +174,14 @@ class StateTracer {
 
   /** The specification models the leader's own durable write as a response to itself. */
   #acknowledgeOwn(): void {
-    const answer = { rejected: false, index: this.#lastIndex, hintIndex: 0, hintTerm: 0 };
+    const fields = { rejected: false, index: this.#lastIndex, hintIndex: 0, hintTerm: 0 };
     const own: AppendEntriesResponse = {
       type: "AppendEntriesResponse",
       group: 0,
       from: this.#id,
       to: this.#id,
       term: this.#term,
-      ...answer,
+      ...fields,
     };
     this.#message("Send", own);
     this.#toSelf.push({ sequence: Number.POSITIVE_INFINITY, message: own });
@@ -192,7 +192,7 @@ class StateTracer {
     const isKnown =
       index === 1 && configuration.voters.join() === this.#configuration.voters.join();
     if (!isKnown)
-      this.#line("ApplyConfChange", { prop: { cc: { newconf: idsOf(configuration.voters) } } });
+      this.#line("ApplyConfChange", { prop: { cc: { newconf: formatIds(configuration.voters) } } });
     this.#configuration = configuration;
   }
 
@@ -220,7 +220,7 @@ class StateTracer {
       state: { term: this.#term, vote: String(this.#votedFor), commit: this.#commitIndex },
       role: roleNames[this.#role],
       log: this.#lastIndex,
-      conf: [idsOf(voters), idsOf(votersOutgoing)],
+      conf: [formatIds(voters), formatIds(votersOutgoing)],
       ...more,
     };
     this.#write(JSON.stringify({ tag: "trace", event }));

@@ -1,9 +1,9 @@
 export { jointCommittedIndex, jointVoteResult } from "./joint.js";
 export {
-  type MatchIndexOf,
+  type GetMatchIndex,
+  type GetVote,
   majorityCommittedIndex,
   majorityVoteResult,
   unboundedIndex,
-  type VoteOf,
   type VoteResult,
 } from "./majority.js";

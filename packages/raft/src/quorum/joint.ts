@@ -1,10 +1,10 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Index } from "../types.js";
 import {
-  type MatchIndexOf,
+  type GetMatchIndex,
+  type GetVote,
   majorityCommittedIndex,
   majorityVoteResult,
-  type VoteOf,
   type VoteResult,
 } from "./majority.js";
 
@@ -15,11 +15,11 @@ import {
 export function jointCommittedIndex(
   voters: readonly NodeId[],
   votersOutgoing: readonly NodeId[],
-  matchIndexOf: MatchIndexOf,
+  getMatchIndex: GetMatchIndex,
 ): Index {
-  const incoming = majorityCommittedIndex(voters, matchIndexOf);
+  const incoming = majorityCommittedIndex(voters, getMatchIndex);
   if (votersOutgoing.length === 0) return incoming;
-  const outgoing = majorityCommittedIndex(votersOutgoing, matchIndexOf);
+  const outgoing = majorityCommittedIndex(votersOutgoing, getMatchIndex);
   return Math.min(incoming, outgoing);
 }
 
@@ -30,10 +30,10 @@ export function jointCommittedIndex(
 export function jointVoteResult(
   voters: readonly NodeId[],
   votersOutgoing: readonly NodeId[],
-  voteOf: VoteOf,
+  getVote: GetVote,
 ): VoteResult {
-  const incoming = majorityVoteResult(voters, voteOf);
+  const incoming = majorityVoteResult(voters, getVote);
   if (votersOutgoing.length === 0 || incoming === "lost") return incoming;
-  const outgoing = majorityVoteResult(votersOutgoing, voteOf);
+  const outgoing = majorityVoteResult(votersOutgoing, getVote);
   return incoming === "won" ? outgoing : outgoing === "lost" ? "lost" : "pending";
 }

@@ -8,12 +8,12 @@ export type VoteResult = "won" | "lost" | "pending";
  * Returns a voter's match index, or 0 if unknown. Any monotonic counter works: the leader also
  * computes the confirmed read round this way. Must not itself compute a committed index.
  */
-export type MatchIndexOf = (voter: NodeId) => Index;
+export type GetMatchIndex = (voter: NodeId) => Index;
 
 /**
  * Returns true for a granted vote, false for a rejection, or undefined if there is no response yet.
  */
-export type VoteOf = (voter: NodeId) => boolean | undefined;
+export type GetVote = (voter: NodeId) => boolean | undefined;
 
 /**
  * The committed index of an empty voter set. It is neutral when taking the minimum of two halves.
@@ -26,7 +26,7 @@ export const unboundedIndex: Index = Number.MAX_SAFE_INTEGER;
  */
 const ascending: Index[] = Array.from({ length: 16 }, () => 0);
 
-function majorityOf(count: number): number {
+function getMajoritySize(count: number): number {
   return (count >> 1) + 1;
 }
 
@@ -40,35 +40,35 @@ function majorityOf(count: number): number {
  */
 export function majorityCommittedIndex(
   voters: readonly NodeId[],
-  matchIndexOf: MatchIndexOf,
+  getMatchIndex: GetMatchIndex,
 ): Index {
   const count = voters.length;
   if (count === 0) return unboundedIndex;
   for (let held = 0; held < count; held++) {
-    const index = matchIndexOf(voters[held] as NodeId);
+    const index = getMatchIndex(voters[held] as NodeId);
     let at = held;
     for (; at > 0 && (ascending[at - 1] as Index) > index; at--)
       ascending[at] = ascending[at - 1] as Index;
     ascending[at] = index;
   }
   // The voters at or above this position form a majority.
-  return ascending[count - majorityOf(count)] as Index;
+  return ascending[count - getMajoritySize(count)] as Index;
 }
 
 /**
  * The result of a vote among `voters`. An empty set always wins.
  * @param voters - each id once, in any order.
  */
-export function majorityVoteResult(voters: readonly NodeId[], voteOf: VoteOf): VoteResult {
+export function majorityVoteResult(voters: readonly NodeId[], getVote: GetVote): VoteResult {
   if (voters.length === 0) return "won";
   let granted = 0;
   let open = 0;
   for (const voter of voters) {
-    const vote = voteOf(voter);
+    const vote = getVote(voter);
     if (vote === undefined) open++;
     else if (vote) granted++;
   }
-  const needed = majorityOf(voters.length);
+  const needed = getMajoritySize(voters.length);
   if (granted >= needed) return "won";
   return granted + open >= needed ? "pending" : "lost";
 }

@@ -20,10 +20,10 @@ export class ByteWriter {
   #view: DataView = scratchView;
   #position = 0;
   readonly #chunks: Uint8Array[] = [];
-  #flushedBytes = 0;
+  #chunkedBytes = 0;
 
   get length(): number {
-    return this.#flushedBytes + this.#position;
+    return this.#chunkedBytes + this.#position;
   }
 
   u8(value: number): void {
@@ -47,9 +47,9 @@ export class ByteWriter {
 
   bytes(data: Uint8Array): void {
     if (data.length >= minChunkBytes) {
-      this.#flush();
+      this.#endChunk();
       this.#chunks.push(data);
-      this.#flushedBytes += data.length;
+      this.#chunkedBytes += data.length;
       return;
     }
     this.#reserve(data.length);
@@ -59,18 +59,18 @@ export class ByteWriter {
 
   /** Returns the chunks in order. Do not use the writer afterwards. */
   finish(): Uint8Array[] {
-    this.#flush();
+    this.#endChunk();
     return this.#chunks;
   }
 
-  #flush(): void {
+  #endChunk(): void {
     if (this.#position === 0) return;
     this.#chunks.push(
       this.#buffer === scratch
         ? scratch.slice(0, this.#position)
         : this.#buffer.subarray(0, this.#position),
     );
-    this.#flushedBytes += this.#position;
+    this.#chunkedBytes += this.#position;
     this.#buffer = scratch;
     this.#view = scratchView;
     this.#position = 0;

@@ -39,7 +39,7 @@ const messageTypes: readonly MessageType[] = [
  * Set in the type byte when an optional field follows: `omitted` in `InstallSnapshot`, or
  * `applyProgress` in `HeartbeatResponse`.
  */
-const sequelFlag = 0x40;
+const optionalFieldFlag = 0x40;
 const entryKinds: readonly EntryKind[] = ["command", "noop", "configuration", "bootstrap"];
 
 /** Minimum encoded sizes, for checking a count against the remaining bytes before allocating. */
@@ -96,7 +96,7 @@ export function decodeMessages(frame: Uint8Array): readonly Message[] | string {
 }
 
 function writeMessage(writer: ByteWriter, message: Message): void {
-  writer.u8(messageTypes.indexOf(message.type) | flagsOf(message));
+  writer.u8(messageTypes.indexOf(message.type) | getFlags(message));
   writer.u64(message.group);
   writer.u64(message.from);
   writer.u64(message.to);
@@ -145,7 +145,7 @@ function writeMessage(writer: ByteWriter, message: Message): void {
     case "ReadIndexResponse":
       writer.u64(message.requestId);
       writer.u64(message.index);
-      return writeRefusal(writer, message.rejection, readRejections);
+      return writeRejection(writer, message.rejection, readRejections);
     case "Quiesce":
       return writer.u64(message.commitIndex);
     case "Wake":
@@ -159,14 +159,16 @@ function writeMessage(writer: ByteWriter, message: Message): void {
       writer.u32(message.count);
       writer.u64(message.firstIndex);
       writer.u64(message.entryTerm);
-      return writeRefusal(writer, message.rejection, forwardRejections);
+      return writeRejection(writer, message.rejection, forwardRejections);
   }
 }
 
-function flagsOf(message: Message): number {
+function getFlags(message: Message): number {
   if (message.type === "HeartbeatResponse" && message.applyProgress !== undefined)
-    return sequelFlag;
-  return message.type === "InstallSnapshot" && message.omitted !== undefined ? sequelFlag : 0;
+    return optionalFieldFlag;
+  return message.type === "InstallSnapshot" && message.omitted !== undefined
+    ? optionalFieldFlag
+    : 0;
 }
 
 type Ballot = Extract<
@@ -192,8 +194,8 @@ function writeEntries(writer: ByteWriter, entries: readonly Entry[]): void {
 
 function readMessage(reader: ByteReader): Message {
   const number = reader.u8();
-  const flags = number & sequelFlag;
-  const message = readOfType(reader, messageTypes[number - flags]);
+  const flags = number & optionalFieldFlag;
+  const message = readMessageBody(reader, messageTypes[number - flags]);
   if (flags === 0) return message;
   if (message.type === "HeartbeatResponse")
     return Object.assign(message, {
@@ -203,7 +205,7 @@ function readMessage(reader: ByteReader): Message {
   throw new MalformedBytes("unknown message type");
 }
 
-function readOfType(reader: ByteReader, type: MessageType | undefined): Message {
+function readMessageBody(reader: ByteReader, type: MessageType | undefined): Message {
   if (type === undefined) throw new MalformedBytes("unknown message type");
   const envelope = {
     group: reader.u64(),
@@ -238,18 +240,45 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
         from,
         to,
         term,
-        rejected: flag(reader),
+        rejected: readBoolean(reader),
         index: reader.u64(),
         hintIndex: reader.u64(),
         hintTerm: reader.u64(),
       };
+    case "RequestVote":
+    case "PreVote":
+    case "RequestVoteResponse":
+    case "PreVoteResponse":
+      return readBallot(reader, type, envelope);
+    case "Heartbeat":
+      return { type, group, from, to, term, commitIndex: reader.u64(), readRound: reader.u64() };
+    case "HeartbeatResponse":
+      return { type, group, from, to, term, readRound: reader.u64() };
+    case "InstallSnapshot":
+      return { type, ...envelope, snapshot: readSnapshot(reader) };
+    case "SnapshotResumeOffset":
+      return { type, ...envelope, index: reader.u64(), prefix: readPrefix(reader) };
+    case "Quiesce":
+      return { type, ...envelope, commitIndex: reader.u64() };
+    case "Wake":
+    case "TimeoutNow":
+      return { type, ...envelope };
+    default:
+      return readRequest(reader, type, envelope);
+  }
+}
+
+type Envelope = Pick<Message, "group" | "from" | "to" | "term">;
+
+function readBallot(reader: ByteReader, type: Ballot["type"], envelope: Envelope): Ballot {
+  switch (type) {
     case "RequestVote":
       return {
         type,
         ...envelope,
         lastLogIndex: reader.u64(),
         lastLogTerm: reader.u64(),
-        leadershipTransfer: flag(reader),
+        leadershipTransfer: readBoolean(reader),
         commitIndex: reader.u64(),
         commitTerm: reader.u64(),
       };
@@ -267,20 +296,22 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
       return {
         type,
         ...envelope,
-        granted: flag(reader),
+        granted: readBoolean(reader),
         commitIndex: reader.u64(),
         commitTerm: reader.u64(),
       };
-    case "Heartbeat":
-      return { type, group, from, to, term, commitIndex: reader.u64(), readRound: reader.u64() };
-    case "HeartbeatResponse":
-      return { type, group, from, to, term, readRound: reader.u64() };
-    case "InstallSnapshot":
-      return { type, ...envelope, snapshot: readSnapshot(reader) };
-    case "SnapshotResumeOffset":
-      return { type, ...envelope, index: reader.u64(), prefix: readPrefix(reader) };
+  }
+}
+
+/** Reads a message that carries a request id. */
+function readRequest(
+  reader: ByteReader,
+  type: Extract<Message, { readonly requestId: number }>["type"],
+  { group, from, to, term }: Envelope,
+): Message {
+  switch (type) {
     case "ReadIndex":
-      return { type, group, from, to, term, requestId: reader.u64(), lease: flag(reader) };
+      return { type, group, from, to, term, requestId: reader.u64(), lease: readBoolean(reader) };
     case "ReadIndexResponse":
       return {
         type,
@@ -290,13 +321,8 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
         term,
         requestId: reader.u64(),
         index: reader.u64(),
-        rejection: readRefusal(reader, readRejections),
+        rejection: readRejection(reader, readRejections),
       };
-    case "Quiesce":
-      return { type, ...envelope, commitIndex: reader.u64() };
-    case "Wake":
-    case "TimeoutNow":
-      return { type, ...envelope };
     case "ForwardProposals":
       return {
         type,
@@ -322,7 +348,7 @@ function readOfType(reader: ByteReader, type: MessageType | undefined): Message 
         count,
         firstIndex,
         entryTerm,
-        rejection: readRefusal(reader, forwardRejections),
+        rejection: readRejection(reader, forwardRejections),
       };
     }
   }
@@ -362,15 +388,18 @@ function readCommands(reader: ByteReader): Uint8Array[] {
 }
 
 /** Code 0 means no rejection. */
-function writeRefusal<Refusal>(
+function writeRejection<Rejection>(
   writer: ByteWriter,
-  rejection: Refusal | null,
-  known: readonly Refusal[],
+  rejection: Rejection | null,
+  known: readonly Rejection[],
 ): void {
   writer.u8(rejection === null ? 0 : known.indexOf(rejection) + 1);
 }
 
-function readRefusal<Refusal>(reader: ByteReader, known: readonly Refusal[]): Refusal | null {
+function readRejection<Rejection>(
+  reader: ByteReader,
+  known: readonly Rejection[],
+): Rejection | null {
   const number = reader.u8();
   if (number === 0) return null;
   const rejection = known[number - 1];
@@ -406,7 +435,7 @@ function readPrefix(reader: ByteReader): SnapshotPrefix {
   return { bytes: reader.u64(), sha256: reader.bytes(32) };
 }
 
-function flag(reader: ByteReader): boolean {
+function readBoolean(reader: ByteReader): boolean {
   const value = reader.u8();
   if (value > 1) throw new MalformedBytes(`invalid boolean value ${value}`);
   return value === 1;

@@ -9,9 +9,9 @@ import {
   enterJoint,
   isJoint,
   leaveJoint,
+  listMembers,
   type MemberChange,
   type Membership,
-  membersOf,
   restoreMembership,
   simpleChange,
   type Transition,
@@ -45,7 +45,7 @@ const decides = ({ voters, votersOutgoing }: Configuration, isIn: IsIn): boolean
 
 /** A group that could decide by the old rules while all others decide by the new. */
 function splitBrain(before: Configuration, after: Configuration): NodeId[] | undefined {
-  const everybody = [...new Set([...membersOf(before), ...membersOf(after)])];
+  const everybody = [...new Set([...listMembers(before), ...listMembers(after)])];
   for (let group = 0; group < 2 ** everybody.length; group++) {
     const isIn: IsIn = (id) => ((group >> everybody.indexOf(id)) & 1) === 1;
     if (decides(before, isIn) && decides(after, (id) => !isIn(id))) return everybody.filter(isIn);
@@ -135,7 +135,7 @@ describe("any history of changes", () => {
           expectEqual(validateConfiguration(configuration), null);
           expectEqual(
             progress.map(({ id }) => id),
-            membersOf(configuration),
+            listMembers(configuration),
           );
           const restored = accepted(restoreMembership(configuration, 5));
           expectEqual(restored.configuration, configuration);

@@ -3,11 +3,11 @@ import {
   type Configuration,
   emptyConfiguration,
   isJoint,
+  listMembers,
   type MemberChangeType,
   maxChangeContextBytes,
   maxConfigurationChanges,
   maxConfigurationMembers,
-  membersOf,
   type Transition,
   validateConfiguration,
   validateConfigurationChange,
@@ -32,7 +32,7 @@ describe("a sound configuration", () => {
       learnersNext: [2],
       learners: [1],
     });
-    expect(membersOf(configuration)).toEqual([1, 2, 3, 10]);
+    expect(listMembers(configuration)).toEqual([1, 2, 3, 10]);
     expect(isJoint(configuration)).toBe(true);
     expect(isJoint(emptyConfiguration)).toBe(false);
   });

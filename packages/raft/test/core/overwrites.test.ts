@@ -221,7 +221,7 @@ describe("PendingWrites", () => {
     for (let at = 0; at < count; at++) writes.add(1, [promise], false);
     // Of the processor, so that a busy machine does not count. In one pass it takes a few milliseconds; with a copy per write, many seconds.
     const before = process.cpuUsage();
-    expect(writes.complete(count).promises).toHaveLength(count);
+    expect(writes.complete(count).messages).toHaveLength(count);
     const { user, system } = process.cpuUsage(before);
     expect((user + system) / 1_000).toBeLessThan(1_000);
   });
@@ -235,7 +235,7 @@ describe("PendingWrites", () => {
   it("voids what is replaced, and no more", () => {
     const writes = new PendingWrites();
     for (const lastIndex of [3, 5, 8]) writes.add(lastIndex, [], false);
-    writes.voidFrom(5);
+    writes.invalidateFrom(5);
     expect([1, 2, 3].map((sequence) => writes.complete(sequence).lastIndex)).toEqual([3, 4, 4]);
   });
 });

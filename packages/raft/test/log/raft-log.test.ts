@@ -57,7 +57,7 @@ describe("RaftLog", () => {
     expect(log).toMatchObject({
       lastIndex: 3,
       durableIndex: 3,
-      handedOverIndex: 3,
+      submittedIndex: 3,
       committedIndex: 2,
       appliedIndex: 1,
       applyingIndex: 1,
@@ -122,7 +122,7 @@ describe("RaftLog", () => {
     expect(log.takeUnwritten()).toEqual([]);
     log.markDurable(3);
     log.truncate(2);
-    expect(log).toMatchObject({ lastIndex: 1, durableIndex: 1, handedOverIndex: 1 });
+    expect(log).toMatchObject({ lastIndex: 1, durableIndex: 1, submittedIndex: 1 });
     for (const entry of entries(2, [4])) log.append([entry]);
     expect(log.takeUnwritten()).toMatchObject([{ index: 2, term: 4 }]);
   });

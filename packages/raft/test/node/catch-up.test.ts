@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import type { RaftStatus } from "../../src/index.js";
+import { stoppedError } from "../../src/node/call-errors.js";
 import { CatchUp } from "../../src/node/calls/catch-up.js";
 import { Waiter } from "../../src/node/calls/waiter.js";
-import { stoppedError } from "../../src/node/refusals.js";
 import { drain, votersOf } from "./group.js";
 
 const electionTimeoutMs = 100;

@@ -21,9 +21,9 @@ import {
   type RaftNodeEvent,
   type RaftNodeOptions,
 } from "../../src/index.js";
-import type { CompletePorts } from "../../src/node/node-ports.js";
+import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
 
-type Ports = CompletePorts<string | null>;
+type Ports = ResolvedDependencies<string | null>;
 
 /** Changes some of a member's ports. */
 export type ChangePorts = (ports: Ports) => Partial<Ports>;

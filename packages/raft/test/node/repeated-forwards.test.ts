@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { ForwardProposals, Message, PeerNetwork } from "../../src/index.js";
-import { idsPerProcess, TakenRequests } from "../../src/node/calls/taken-requests.js";
+import { idsPerProcess, RequestDeduplicator } from "../../src/node/calls/request-deduplicator.js";
 import { FakePeer, Group, outcomeOf, set } from "./group.js";
 
 /** Says proposals that are passed on twice, as a network may, and lets the second of two answers overtake. */
@@ -131,9 +131,9 @@ describe("proposals that were passed on, and that the network repeats", () => {
   );
 });
 
-describe("TakenRequests", () => {
+describe("RequestDeduplicator", () => {
   it("knows the requests of each process of each peer apart", () => {
-    const taken = new TakenRequests();
+    const taken = new RequestDeduplicator();
     const [first, second] = [7 * idsPerProcess, 3 * idsPerProcess];
     expect([
       taken.isRepeated(1, first),
@@ -150,7 +150,7 @@ describe("TakenRequests", () => {
   });
 
   it("knows the requests of a process that has made very many since", () => {
-    const taken = new TakenRequests();
+    const taken = new RequestDeduplicator();
     const first = 7 * idsPerProcess;
     for (let made = 0; made < 5; made++)
       expect(taken.isRepeated(1, first + made * (idsPerProcess - 1))).toBe(false);
@@ -158,7 +158,7 @@ describe("TakenRequests", () => {
   });
 
   it("remembers as many processes as can matter, and no more", () => {
-    const taken = new TakenRequests();
+    const taken = new RequestDeduplicator();
     for (let process = 0; process < 1_000; process++)
       expect(taken.isRepeated(1, 2 * process * idsPerProcess)).toBe(false);
     expect(taken.isRepeated(1, 2 * 999 * idsPerProcess)).toBe(true);

@@ -41,7 +41,7 @@ const chunk = Uint8Array.of(1);
 function lab() {
   const time = createManualTime();
   const parent = new AbortController();
-  const watchdog = new Watchdog(time.scheduler, { stallMs: 100, flushMs: 1_000 }, parent.signal);
+  const watchdog = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
   const from = source();
   const iterator = watchdog.watch(from);
   const pass = async (ms: number): Promise<void> => {
@@ -118,7 +118,7 @@ describe("the watchdog", () => {
     expect(await ended).toBe("closed");
     expect(from.returned).toBe(1);
     watchdog.end();
-    const late = new Watchdog(time.scheduler, { stallMs: 100, flushMs: 1_000 }, parent.signal);
+    const late = new Watchdog(time.scheduler, { stallMs: 100, syncMs: 1_000 }, parent.signal);
     expect(await outcomeOf(late.watch(source()).next())).toBe("closed");
     expect(time.pending).toBe(0);
   });

@@ -80,7 +80,7 @@ describe("the write queue", () => {
     const count = 100_000;
     for (let sequence = 1; sequence <= count; sequence++)
       queue.push(write(sequence, { entries: [entry(sequence)] }));
-    void queue.flush();
+    void queue.sync();
     const before = process.cpuUsage();
     for (const { resolve } of held) resolve();
     await drain();
@@ -133,11 +133,11 @@ describe("the write queue", () => {
     held[0]?.resolve();
     await drain();
     expect(told).toEqual([1, 4]);
-    const settled = queue.settle();
+    const settled = queue.drain();
     expect(held[1]?.hardState?.commitIndex).toBe(4);
     held[1]?.resolve();
     await settled;
-    await queue.settle();
+    await queue.drain();
     expect(held).toHaveLength(2);
   });
 
@@ -159,7 +159,7 @@ describe("the write queue", () => {
     queue.push(write(1, { entries: [entry(1)] }));
     queue.push(write(2, { hardState: committed(1) }));
     let isFlushed = false;
-    void queue.flush()?.then(() => {
+    void queue.sync()?.then(() => {
       isFlushed = true;
     });
     expect(held.map(({ hardState }) => hardState?.commitIndex)).toEqual([undefined, 1]);
@@ -176,7 +176,7 @@ describe("the write queue", () => {
     queue.push(write(1, { entries: [entry(1)] }));
     queue.push(write(2, { hardState: committed(1) }));
     let isFlushed = false;
-    void queue.flush()?.then(() => {
+    void queue.sync()?.then(() => {
       isFlushed = true;
     });
     held[0]?.resolve();

@@ -4,8 +4,8 @@ import {
   type ConfigurationChange,
   emptyConfiguration,
   jointVoteResult,
+  listMembers,
   type Message,
-  membersOf,
   type RaftCoreOptions,
   type TraceEvent,
 } from "../../src/index.js";
@@ -223,7 +223,7 @@ export class SimulatedCluster implements ReplicaHost {
     const { configuration, lastIndex } = leader.status;
     const isBehind = (id: NodeId): boolean =>
       !gone.has(id) && this.at(id).status.appliedIndex < lastIndex;
-    return this.oracle.committedIndex > before && !membersOf(configuration).some(isBehind);
+    return this.oracle.committedIndex > before && !listMembers(configuration).some(isBehind);
   }
 
   describe(): string {

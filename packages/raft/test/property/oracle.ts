@@ -3,8 +3,8 @@ import {
   type Entry,
   isJoint,
   jointVoteResult,
+  listMembers,
   type Message,
-  membersOf,
   type RaftStatus,
   type SnapshotMetadata,
 } from "../../src/index.js";
@@ -256,7 +256,7 @@ export class Oracle {
 function isSuccessor(before: Configuration, after: Configuration): boolean {
   const same = (some: readonly number[], others: readonly number[]): boolean =>
     some.join() === others.join();
-  if (membersOf(before).length === 0) return true;
+  if (listMembers(before).length === 0) return true;
   if (isJoint(before)) return !isJoint(after) && same(before.voters, after.voters);
   if (isJoint(after)) return same(after.votersOutgoing, before.voters);
   const changed = [...before.voters, ...after.voters].filter(

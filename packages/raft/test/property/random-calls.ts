@@ -1,5 +1,5 @@
 import { isRaftError, type StateMachine } from "../../src/index.js";
-import type { CompletePorts } from "../../src/node/node-ports.js";
+import type { ResolvedDependencies } from "../../src/node/node-dependencies.js";
 import { Group, type Member, set } from "../node/group.js";
 import { Seeded } from "./seeded.js";
 
@@ -207,7 +207,7 @@ async function openGroup(random: Seeded): Promise<Group> {
 
 /** The state machine, which takes its time for each range. */
 function slowed(
-  { stateMachine, scheduler }: CompletePorts<string | null>,
+  { stateMachine, scheduler }: ResolvedDependencies<string | null>,
   milliseconds: () => number,
 ): StateMachine<string | null> {
   const apply: StateMachine<string | null>["apply"] = async (entries) => {

@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import {
-  type MatchIndexOf,
+  type GetMatchIndex,
+  type GetVote,
   unboundedIndex,
-  type VoteOf,
   type VoteResult,
 } from "../../src/quorum/index.js";
 
@@ -14,7 +14,7 @@ function isQuorum(halves: readonly (readonly NodeId[])[], hasIt: (id: NodeId) =>
 /** Tries every index that anybody reported, highest first. */
 export function slowCommittedIndex(
   halves: readonly (readonly NodeId[])[],
-  matchIndexOf: MatchIndexOf,
+  matchIndexOf: GetMatchIndex,
 ): number {
   const ids = [...new Set(halves.flat())];
   if (ids.length === 0) return unboundedIndex;
@@ -25,7 +25,10 @@ export function slowCommittedIndex(
 }
 
 /** Plays every way in which the open votes can still turn out. */
-export function slowVoteResult(halves: readonly (readonly NodeId[])[], voteOf: VoteOf): VoteResult {
+export function slowVoteResult(
+  halves: readonly (readonly NodeId[])[],
+  voteOf: GetVote,
+): VoteResult {
   const ids = [...new Set(halves.flat())];
   const open = ids.filter((id) => voteOf(id) === undefined);
   const endings = new Set<boolean>();

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { LogStorage, StoredLog } from "../../ports.js";
+import type { LogStorage, StoredLog } from "../../interfaces.js";
 import type { Entry, HardState, SnapshotMetadata } from "../../types.js";
 import { LogImage } from "../memory/log-image.js";
 
@@ -46,7 +46,7 @@ export function perform(
 }
 
 /** Returns the expected log after `operations`. */
-export function modelOf(operations: readonly Operation[]): LogImage {
+export function buildModel(operations: readonly Operation[]): LogImage {
   const image = new LogImage();
   for (const operation of operations) {
     const { hardState } = operation;
@@ -66,7 +66,7 @@ export interface LogContents {
   readonly entries: readonly string[];
 }
 
-export function contentsOf(log: StoredLog, entries: readonly Entry[]): LogContents {
+export function toContents(log: StoredLog, entries: readonly Entry[]): LogContents {
   const { hardState, compactedIndex, lastIndex, terms: runs } = log;
   const terms = Array.from({ length: Math.max(0, lastIndex - compactedIndex + 1) }, (_, at) =>
     termAt(runs, compactedIndex + at),
@@ -81,7 +81,7 @@ export function contentsOf(log: StoredLog, entries: readonly Entry[]): LogConten
 }
 
 export function modelContents(image: LogImage): LogContents {
-  return contentsOf(
+  return toContents(
     image,
     image.read(image.compactedIndex + 1, image.lastIndex, Number.POSITIVE_INFINITY),
   );

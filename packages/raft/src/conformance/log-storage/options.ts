@@ -1,4 +1,4 @@
-import type { LogStorage } from "../../ports.js";
+import type { LogStorage } from "../../interfaces.js";
 
 /** An empty {@link LogStorage} with fault injection, created for each case. */
 export interface LogStorageFixture {

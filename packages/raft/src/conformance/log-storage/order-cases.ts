@@ -1,88 +1,91 @@
 import assert from "node:assert/strict";
 import type { CaseTable } from "../case.js";
-import { entriesOf, hardStateOf, sampleEntries, sampleSnapshot } from "../samples.js";
-import type { LogLab } from "./lab.js";
+import { sampleEntries, sampleHardState, sampleSnapshot, sizedEntries } from "../samples.js";
+import type { LogHarness } from "./harness.js";
 import { append, install, type Operation } from "./model.js";
 
 /** Writes the same indexes three times, truncating the log in between. */
 const overwrites: readonly Operation[] = [
-  append(sampleEntries(1, 6, 1), hardStateOf(1, 1, 0)),
+  append(sampleEntries(1, 6, 1), sampleHardState(1, 1, 0)),
   append(sampleEntries(7, 8, 1)),
-  append(sampleEntries(3, 9, 2), hardStateOf(2, 3, 2)),
-  append([], hardStateOf(3, 0, 2)),
+  append(sampleEntries(3, 9, 2), sampleHardState(2, 3, 2)),
+  append([], sampleHardState(3, 0, 2)),
   append(sampleEntries(3, 3, 3)),
-  append(sampleEntries(4, 7, 3), hardStateOf(3, 2, 3)),
+  append(sampleEntries(4, 7, 3), sampleHardState(3, 2, 3)),
 ];
 
 const installs: readonly Operation[] = [
-  append(sampleEntries(1, 6, 1), hardStateOf(1, 1, 0)),
-  install(sampleSnapshot(20, 2), hardStateOf(2, 1, 20)),
+  append(sampleEntries(1, 6, 1), sampleHardState(1, 1, 0)),
+  install(sampleSnapshot(20, 2), sampleHardState(2, 1, 20)),
   append(sampleEntries(21, 24, 2)),
-  append(sampleEntries(23, 23, 3), hardStateOf(3, 1, 21)),
+  append(sampleEntries(23, 23, 3), sampleHardState(3, 1, 21)),
   install(sampleSnapshot(31, 3)),
   append(sampleEntries(32, 33, 3)),
 ];
 
-async function inOrder(lab: LogLab): Promise<void> {
+async function inOrder(harness: LogHarness): Promise<void> {
   for (const operations of [overwrites, installs]) {
-    const bench = await lab.open();
-    const { resolved, all } = bench.begin(operations);
+    const subject = await harness.open();
+    const { resolved, all } = subject.begin(operations);
     await all;
     assert.deepEqual(
       resolved,
       [...operations.keys()],
       "calls must resolve in the order in which they were made",
     );
-    await bench.expect(operations);
-    await bench.crash();
-    await bench.expect(operations);
+    await subject.expect(operations);
+    await subject.crash();
+    await subject.expect(operations);
   }
 }
 
-const appendsCrash = (lab: LogLab): Promise<void> => lab.crashDuring([], overwrites);
+const appendsCrash = (harness: LogHarness): Promise<void> => harness.crashDuring([], overwrites);
 
-const replacingCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring(
-    [append(sampleEntries(1, 30, 1), hardStateOf(1, 1, 3))],
-    [append(sampleEntries(5, 25, 2), hardStateOf(2, 2, 4))],
+const replacingCrash = (harness: LogHarness): Promise<void> =>
+  harness.crashDuring(
+    [append(sampleEntries(1, 30, 1), sampleHardState(1, 1, 3))],
+    [append(sampleEntries(5, 25, 2), sampleHardState(2, 2, 4))],
   );
 
-const manyCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring(
-    [append(entriesOf(20, 1, 300), hardStateOf(1, 1, 3))],
-    [append(entriesOf(20, 100, 2_100, 2), hardStateOf(2, 2, 4))],
+const manyCrash = (harness: LogHarness): Promise<void> =>
+  harness.crashDuring(
+    [append(sizedEntries(20, 1, 300), sampleHardState(1, 1, 3))],
+    [append(sizedEntries(20, 100, 2_100, 2), sampleHardState(2, 2, 4))],
   );
 
-const bulkyCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring(
-    [append(entriesOf(8_192, 1, 8), hardStateOf(1, 1, 3))],
-    [append(entriesOf(8_192, 5, 130, 2), hardStateOf(2, 2, 4))],
+const bulkyCrash = (harness: LogHarness): Promise<void> =>
+  harness.crashDuring(
+    [append(sizedEntries(8_192, 1, 8), sampleHardState(1, 1, 3))],
+    [append(sizedEntries(8_192, 5, 130, 2), sampleHardState(2, 2, 4))],
   );
 
-const installCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring(
-    [append(sampleEntries(1, 9, 1), hardStateOf(1, 1, 4)), append([], hardStateOf(2, 0, 4))],
-    [install(sampleSnapshot(8, 2), hardStateOf(2, 0, 8))],
+const installCrash = (harness: LogHarness): Promise<void> =>
+  harness.crashDuring(
+    [
+      append(sampleEntries(1, 9, 1), sampleHardState(1, 1, 4)),
+      append([], sampleHardState(2, 0, 4)),
+    ],
+    [install(sampleSnapshot(8, 2), sampleHardState(2, 0, 8))],
   );
 
-const mixedCrash = (lab: LogLab): Promise<void> =>
-  lab.crashDuring(installs.slice(0, 1), installs.slice(1));
+const mixedCrash = (harness: LogHarness): Promise<void> =>
+  harness.crashDuring(installs.slice(0, 1), installs.slice(1));
 
-async function interleavedGroups(lab: LogLab): Promise<void> {
-  for (let steps = 0; steps < lab.crashPoints; steps++) {
-    const bench = await lab.open([1, 2]);
-    const first = bench.begin(overwrites, 1);
-    const second = bench.begin(installs, 2);
-    for (let step = 0; step < steps; step++) await bench.step();
+async function interleavedGroups(harness: LogHarness): Promise<void> {
+  for (let steps = 0; steps < harness.crashPoints; steps++) {
+    const subject = await harness.open([1, 2]);
+    const first = subject.begin(overwrites, 1);
+    const second = subject.begin(installs, 2);
+    for (let step = 0; step < steps; step++) await subject.step();
     const least = [first.acknowledged.size, second.acknowledged.size] as const;
-    await bench.crash();
-    await bench.expectPrefix(overwrites, least[0], 1);
-    await bench.expectPrefix(installs, least[1], 2);
+    await subject.crash();
+    await subject.expectPrefix(overwrites, least[0], 1);
+    await subject.expectPrefix(installs, least[1], 2);
   }
 }
 
 /** Overlapping calls, and crashes during them. */
-export const orderCases: CaseTable<LogLab> = {
+export const orderCases: CaseTable<LogHarness> = {
   "applies and resolves overlapping calls in order": inOrder,
   "keeps many appends atomic and ordered in a crash": appendsCrash,
   "keeps the entries and hard state of an overwrite atomic in a crash": replacingCrash,

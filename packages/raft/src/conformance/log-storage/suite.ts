@@ -1,8 +1,8 @@
-import { type ConformanceCase, casesOf } from "../case.js";
+import { type ConformanceCase, createCases } from "../case.js";
 import { appendCases } from "./append-cases.js";
-import { damageCases, failWritesCases } from "./fault-cases.js";
+import { corruptionCases, failWritesCases } from "./fault-cases.js";
+import { LogHarness } from "./harness.js";
 import { installCases } from "./install-cases.js";
-import { LogLab } from "./lab.js";
 import type { LogStorageFactory, LogStorageSuiteOptions } from "./options.js";
 import { orderCases } from "./order-cases.js";
 
@@ -20,6 +20,6 @@ export function testLogStorage(
   const { crashPoints = 12, faults = [] } = options;
   const tables = [appendCases, orderCases, installCases];
   if (faults.includes("failWrites")) tables.push(failWritesCases);
-  if (faults.includes("corrupt")) tables.push(damageCases);
-  return casesOf(name, tables, () => new LogLab(factory, crashPoints));
+  if (faults.includes("corrupt")) tables.push(corruptionCases);
+  return createCases(name, tables, () => new LogHarness(factory, crashPoints));
 }

@@ -1,4 +1,4 @@
-import type { StateMachine } from "../../ports.js";
+import type { StateMachine } from "../../interfaces.js";
 import type { Entry } from "../../types.js";
 
 /** A command for {@link createMemoryKeyValue}. A null `value` removes the key. */
@@ -49,7 +49,7 @@ class KeyValue implements MemoryKeyValue {
 
   /** Copies the state now. A generator's body would not run until the first read. */
   snapshot(): AsyncIterable<Uint8Array> {
-    return linesOf([...this.#values]);
+    return encodeLines([...this.#values]);
   }
 
   /** Chunks may split a line anywhere, even within a character. */
@@ -73,7 +73,7 @@ class KeyValue implements MemoryKeyValue {
   }
 }
 
-async function* linesOf(
+async function* encodeLines(
   values: readonly [string, string][],
 ): AsyncGenerator<Uint8Array, void, void> {
   for (let at = 0; at < values.length; at += linesPerChunk) {

@@ -1,5 +1,5 @@
 import type { Scheduler } from "@octopii/interfaces";
-import type { LogStorage, StoredLog } from "../../ports.js";
+import type { LogStorage, StoredLog } from "../../interfaces.js";
 import type { Entry, GroupId, HardState, Index, SnapshotMetadata } from "../../types.js";
 import { LogImage } from "./log-image.js";
 
@@ -34,7 +34,7 @@ export interface MemoryLogStorage extends LogStorage {
 /** The state that survives a crash. */
 interface Disk {
   readonly images: Map<GroupId, LogImage>;
-  readonly damaged: Set<GroupId>;
+  readonly corrupted: Set<GroupId>;
 }
 
 interface PendingWrite {
@@ -59,11 +59,11 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   async load(group: GroupId): Promise<StoredLog> {
-    if (this.#disk.damaged.has(group))
+    if (this.#disk.corrupted.has(group))
       throw new Error(
         `An entry of group ${group} is corrupt; restore the log, or replace the node.`,
       );
-    this.#compactForGood(group);
+    this.#persistCompaction(group);
     const { hardState, compactedIndex, lastIndex, terms } = this.#image(group);
     return { hardState, compactedIndex, lastIndex, terms };
   }
@@ -103,7 +103,7 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   corrupt(group: GroupId): void {
-    this.#disk.damaged.add(group);
+    this.#disk.corrupted.add(group);
   }
 
   /** Applies writes atomically and in call order. */
@@ -111,7 +111,7 @@ class MemoryLog implements MemoryLogStorage {
     if (this.#failed) return Promise.reject(this.#failure);
     if (this.#crashed) return new Promise(() => undefined);
     const perform = (): void => {
-      this.#compactForGood(group);
+      this.#persistCompaction(group);
       change();
     };
     const { scheduler } = this.#options;
@@ -141,7 +141,7 @@ class MemoryLog implements MemoryLogStorage {
   }
 
   /** A compaction becomes durable with the next write. */
-  #compactForGood(group: GroupId): void {
+  #persistCompaction(group: GroupId): void {
     const index = this.#compacted.get(group);
     if (index === undefined) return;
     this.#image(group).compact(index);
@@ -160,5 +160,5 @@ class MemoryLog implements MemoryLogStorage {
 
 /** Creates an empty in-memory log, for tests and for groups that need not survive a restart. */
 export function createMemoryLogStorage(options: MemoryLogStorageOptions = {}): MemoryLogStorage {
-  return new MemoryLog({ images: new Map(), damaged: new Set() }, options);
+  return new MemoryLog({ images: new Map(), corrupted: new Set() }, options);
 }

@@ -1,8 +1,8 @@
 import type { NodeId, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
+import type { PeerNetwork, PeerReceiver } from "../../interfaces.js";
 import type { InstallSnapshot, Message } from "../../messages.js";
 import { orAborted, untilAborted } from "../../node/or-aborted.js";
-import type { PeerNetwork, PeerReceiver } from "../../ports.js";
 import type { GroupId } from "../../types.js";
 
 /** Options of {@link createMemoryNetwork}. */
@@ -61,7 +61,7 @@ class Hub implements MemoryNetwork {
   }
 
   cut(a: NodeId, b: NodeId): void {
-    this.#cut.add(linkOf(a, b));
+    this.#cut.add(toLinkKey(a, b));
     this.#breakStreams();
   }
 
@@ -139,11 +139,13 @@ class Hub implements MemoryNetwork {
   }
 
   #isUp(from: NodeId, to: NodeId): boolean {
-    return !this.#cut.has(linkOf(from, to)) && !this.#isolated.has(from) && !this.#isolated.has(to);
+    return (
+      !this.#cut.has(toLinkKey(from, to)) && !this.#isolated.has(from) && !this.#isolated.has(to)
+    );
   }
 }
 
-const linkOf = (a: NodeId, b: NodeId): string => `${Math.min(a, b)}-${Math.max(a, b)}`;
+const toLinkKey = (a: NodeId, b: NodeId): string => `${Math.min(a, b)}-${Math.max(a, b)}`;
 
 /** Creates an in-process network. */
 export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork {

@@ -1,4 +1,4 @@
-import type { SnapshotStorage, SnapshotWriter } from "../../ports.js";
+import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
 import type { GroupId, Index, SnapshotMetadata } from "../../types.js";
 
 /** An in-memory {@link SnapshotStorage} that can simulate power loss and corruption. */
@@ -15,7 +15,7 @@ export interface MemorySnapshotStorage extends SnapshotStorage {
 interface StoredSnapshot {
   readonly metadata: SnapshotMetadata;
   readonly chunks: readonly Uint8Array[];
-  isDamaged: boolean;
+  isCorrupt: boolean;
 }
 
 /** Complete snapshots by group and index. They survive a crash. */
@@ -30,7 +30,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
   }
 
   async list(group: GroupId): Promise<readonly SnapshotMetadata[]> {
-    const stored = [...this.#ofGroup(group).values()];
+    const stored = [...this.#getGroup(group).values()];
     return stored.map(({ metadata }) => metadata).sort((a, b) => a.index - b.index);
   }
 
@@ -46,7 +46,7 @@ class MemorySnapshots implements MemorySnapshotStorage {
         if (isOver || this.#crashed)
           throw new Error(`The snapshot at index ${metadata.index} was aborted.`);
         isOver = true;
-        this.#ofGroup(group).set(metadata.index, { metadata, chunks, isDamaged: false });
+        this.#getGroup(group).set(metadata.index, { metadata, chunks, isCorrupt: false });
       },
       abort: async () => {
         isOver = true;
@@ -56,18 +56,18 @@ class MemorySnapshots implements MemorySnapshotStorage {
 
   async *read(group: GroupId, index: Index): AsyncGenerator<Uint8Array, void, void> {
     // This reference keeps the snapshot readable if it is removed or replaced.
-    const stored = this.#ofGroup(group).get(index);
+    const stored = this.#getGroup(group).get(index);
     if (stored === undefined) throw new Error(`Group ${group} has no snapshot at index ${index}.`);
     for (const chunk of stored.chunks) {
-      if (stored.isDamaged) break;
+      if (stored.isCorrupt) break;
       yield new Uint8Array(chunk);
     }
-    if (stored.isDamaged)
+    if (stored.isCorrupt)
       throw new Error(`The snapshot at index ${index} of group ${group} is corrupt.`);
   }
 
   async removeBelow(group: GroupId, index: Index): Promise<void> {
-    const stored = this.#ofGroup(group);
+    const stored = this.#getGroup(group);
     for (const at of [...stored.keys()]) if (at < index) stored.delete(at);
   }
 
@@ -77,11 +77,11 @@ class MemorySnapshots implements MemorySnapshotStorage {
   }
 
   corrupt(group: GroupId, index: Index): void {
-    const stored = this.#ofGroup(group).get(index);
-    if (stored !== undefined) stored.isDamaged = true;
+    const stored = this.#getGroup(group).get(index);
+    if (stored !== undefined) stored.isCorrupt = true;
   }
 
-  #ofGroup(group: GroupId): Map<Index, StoredSnapshot> {
+  #getGroup(group: GroupId): Map<Index, StoredSnapshot> {
     let stored = this.#disk.get(group);
     if (stored === undefined) {
       stored = new Map();

@@ -1,4 +1,4 @@
-import type { SnapshotStorage } from "../../ports.js";
+import type { SnapshotStorage } from "../../interfaces.js";
 import type { GroupId, Index } from "../../types.js";
 
 /** An empty {@link SnapshotStorage} with fault injection, created for each case. */

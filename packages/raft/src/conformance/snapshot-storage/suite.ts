@@ -1,7 +1,7 @@
-import { type ConformanceCase, casesOf } from "../case.js";
-import { damageCases, keepingCases } from "./keeping-cases.js";
-import { SnapshotLab } from "./lab.js";
+import { type ConformanceCase, createCases } from "../case.js";
+import { SnapshotHarness } from "./harness.js";
 import type { SnapshotStorageFactory, SnapshotStorageSuiteOptions } from "./options.js";
+import { corruptionCases, retentionCases } from "./retention-cases.js";
 import { writingCases } from "./writing-cases.js";
 
 /**
@@ -15,7 +15,7 @@ export function testSnapshotStorage(
   options: SnapshotStorageSuiteOptions = {},
 ): readonly ConformanceCase[] {
   const { crashPoints = 12, largeBytes = 1024 * 1024, faults = [] } = options;
-  const tables = [writingCases, keepingCases];
-  if (faults.includes("corrupt")) tables.push(damageCases);
-  return casesOf(name, tables, () => new SnapshotLab(factory, crashPoints, largeBytes));
+  const tables = [writingCases, retentionCases];
+  if (faults.includes("corrupt")) tables.push(corruptionCases);
+  return createCases(name, tables, () => new SnapshotHarness(factory, crashPoints, largeBytes));
 }

@@ -1,79 +1,79 @@
 import assert from "node:assert/strict";
 import type { CaseTable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
-import { dataOf, notAssertion, type SnapshotLab } from "./lab.js";
+import { notAssertion, type SnapshotHarness, sampleData } from "./harness.js";
 
-async function empty(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  assert.deepEqual(await bench.list(), []);
-  await bench.expectNone(1);
-  await bench.storage.removeBelow(0, 100);
+async function empty(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  assert.deepEqual(await subject.list(), []);
+  await subject.expectNone(1);
+  await subject.storage.removeBelow(0, 100);
 }
 
-async function kept(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  await bench.store(10);
-  await bench.crash();
-  await bench.expectData(10);
-  assert.deepEqual(await bench.list(), [10]);
-  await bench.expectData(10);
+async function kept(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  await subject.store(10);
+  await subject.crash();
+  await subject.expectData(10);
+  assert.deepEqual(await subject.list(), [10]);
+  await subject.expectData(10);
 }
 
-async function metadata(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
+async function metadata(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
   const snapshots = [
     sampleSnapshot(4, 2),
     sampleSnapshot(5, 3),
     { ...sampleSnapshot(2 ** 52, 2 ** 50) },
   ];
   for (const snapshot of snapshots) {
-    const writer = await bench.storage.create(0, snapshot);
+    const writer = await subject.storage.create(0, snapshot);
     await writer.write(Uint8Array.of(1));
     await writer.commit();
   }
   for (let time = 0; time < 2; time++) {
-    const listed = (await bench.storage.list(0)).map(({ index, term, configuration }) => ({
+    const listed = (await subject.storage.list(0)).map(({ index, term, configuration }) => ({
       index,
       term,
       configuration: { ...configuration },
     }));
     assert.deepEqual(listed, snapshots);
-    await bench.crash();
+    await subject.crash();
   }
 }
 
-async function chunks(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  const data = dataOf(9);
+async function chunks(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  const data = sampleData(9);
   for (const [at, chunkBytes] of [1, 7, 1_024, data.length, 10_000].entries()) {
-    const empty = await bench.write(at + 100, new Uint8Array(0));
+    const empty = await subject.write(at + 100, new Uint8Array(0));
     for (const chunk of [new Uint8Array(0), data, new Uint8Array(0)]) await empty.write(chunk);
     await empty.commit();
-    await bench.expectData(at + 100, data);
-    const writer = await bench.write(at + 1, data, 0, chunkBytes);
+    await subject.expectData(at + 100, data);
+    const writer = await subject.write(at + 1, data, 0, chunkBytes);
     await writer.commit();
-    await bench.expectData(at + 1, data);
+    await subject.expectData(at + 1, data);
   }
 }
 
-async function sizes(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  const large = sampleBytes(lab.largeBytes, 3);
-  await bench.store(1, new Uint8Array(0));
-  const writer = await bench.write(2, large, 0, 100_000);
+async function sizes(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  const large = sampleBytes(harness.largeBytes, 3);
+  await subject.store(1, new Uint8Array(0));
+  const writer = await subject.write(2, large, 0, 100_000);
   await writer.commit();
-  await bench.crash();
-  await bench.expectData(1, new Uint8Array(0));
-  await bench.expectData(2, large);
-  assert.deepEqual(await bench.list(), [1, 2]);
+  await subject.crash();
+  await subject.expectData(1, new Uint8Array(0));
+  await subject.expectData(2, large);
+  assert.deepEqual(await subject.list(), [1, 2]);
 }
 
-async function reusedBuffer(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  const data = dataOf(4);
+async function reusedBuffer(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  const data = sampleData(4);
   // Use a Buffer, as files and sockets do, because its `slice` does not copy.
   const buffer = Buffer.alloc(500);
-  const writer = await bench.storage.create(0, sampleSnapshot(4, 1));
+  const writer = await subject.storage.create(0, sampleSnapshot(4, 1));
   for (let at = 0; at < data.length; at += buffer.length) {
     const piece = data.subarray(at, at + buffer.length);
     buffer.set(piece);
@@ -81,70 +81,70 @@ async function reusedBuffer(lab: SnapshotLab): Promise<void> {
     buffer.fill(0xee);
   }
   await writer.commit();
-  await bench.expectData(4, data);
+  await subject.expectData(4, data);
 }
 
-async function invisible(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  await bench.store(3);
-  const writer = await bench.write(8);
-  await bench.expectNone(8);
-  assert.deepEqual(await bench.list(), [3]);
+async function invisible(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  await subject.store(3);
+  const writer = await subject.write(8);
+  await subject.expectNone(8);
+  assert.deepEqual(await subject.list(), [3]);
   await writer.commit();
-  await bench.expectData(8);
-  assert.deepEqual(await bench.list(), [3, 8]);
+  await subject.expectData(8);
+  assert.deepEqual(await subject.list(), [3, 8]);
 }
 
-async function unfinished(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  await bench.store(3);
-  const writer = await bench.write(8);
+async function unfinished(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  await subject.store(3);
+  const writer = await subject.write(8);
   await writer.write(sampleBytes(100_000, 1));
-  await bench.crash();
-  assert.deepEqual(await bench.list(), [3]);
-  await bench.expectNone(8);
-  await bench.store(8);
-  await bench.expectData(8);
+  await subject.crash();
+  assert.deepEqual(await subject.list(), [3]);
+  await subject.expectNone(8);
+  await subject.store(8);
+  await subject.expectData(8);
 }
 
-async function aborted(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  await bench.store(3);
-  const untouched = await bench.storage.create(0, sampleSnapshot(7, 1));
+async function aborted(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  await subject.store(3);
+  const untouched = await subject.storage.create(0, sampleSnapshot(7, 1));
   await untouched.abort();
-  const writer = await bench.write(8);
+  const writer = await subject.write(8);
   await writer.abort();
   await writer.abort();
-  await bench.expectNone(7);
-  await bench.expectNone(8);
+  await subject.expectNone(7);
+  await subject.expectNone(8);
   await assert.rejects(
     writer.commit(),
     notAssertion,
     "an aborted snapshot must not be committable",
   );
-  await bench.expectNone(8);
-  await bench.crash();
-  assert.deepEqual(await bench.list(), [3]);
-  await bench.store(8);
-  await bench.expectData(8);
+  await subject.expectNone(8);
+  await subject.crash();
+  assert.deepEqual(await subject.list(), [3]);
+  await subject.store(8);
+  await subject.expectData(8);
 }
 
-async function abortAfterCommit(lab: SnapshotLab): Promise<void> {
-  const bench = await lab.open();
-  const writer = await bench.write(8);
+async function abortAfterCommit(harness: SnapshotHarness): Promise<void> {
+  const subject = await harness.open();
+  const writer = await subject.write(8);
   await writer.commit();
   await writer.abort();
-  await bench.expectData(8);
-  await bench.crash();
-  assert.deepEqual(await bench.list(), [8]);
-  await bench.expectData(8);
+  await subject.expectData(8);
+  await subject.crash();
+  assert.deepEqual(await subject.list(), [8]);
+  await subject.expectData(8);
 }
 
-async function commitCrash(lab: SnapshotLab): Promise<void> {
-  for (let steps = 0; steps < lab.crashPoints; steps++) {
-    const bench = await lab.open();
-    await bench.store(3);
-    const writer = await bench.write(8);
+async function commitCrash(harness: SnapshotHarness): Promise<void> {
+  for (let steps = 0; steps < harness.crashPoints; steps++) {
+    const subject = await harness.open();
+    await subject.store(3);
+    const writer = await subject.write(8);
     let isCommitted = false;
     writer.commit().then(
       () => {
@@ -152,23 +152,23 @@ async function commitCrash(lab: SnapshotLab): Promise<void> {
       },
       () => undefined,
     );
-    for (let step = 0; step < steps; step++) await bench.step();
+    for (let step = 0; step < steps; step++) await subject.step();
     const acknowledged = isCommitted;
-    await bench.crash();
-    const listed = await bench.list();
+    await subject.crash();
+    const listed = await subject.list();
     assert.deepEqual(
       listed,
       acknowledged || listed.includes(8) ? [3, 8] : [3],
       "a committed snapshot must survive a crash",
     );
-    await bench.expectData(3);
-    if (listed.includes(8)) await bench.expectData(8);
-    else await bench.expectNone(8);
+    await subject.expectData(3);
+    if (listed.includes(8)) await subject.expectData(8);
+    else await subject.expectNone(8);
   }
 }
 
 /** Writing, committing and aborting snapshots. */
-export const writingCases: CaseTable<SnapshotLab> = {
+export const writingCases: CaseTable<SnapshotHarness> = {
   "starts empty": empty,
   "keeps a committed snapshot after a crash": kept,
   "lists metadata unchanged, oldest first": metadata,

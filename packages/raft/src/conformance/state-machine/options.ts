@@ -1,4 +1,4 @@
-import type { StateMachine } from "../../ports.js";
+import type { StateMachine } from "../../interfaces.js";
 
 /** An empty {@link StateMachine}. Each case creates several. */
 export interface StateMachineFixture<Result> {

@@ -1,6 +1,6 @@
-import { type ConformanceCase, casesOf } from "../case.js";
+import { type ConformanceCase, createCases } from "../case.js";
 import { applyCases } from "./apply-cases.js";
-import { MachineLab } from "./lab.js";
+import { MachineHarness } from "./harness.js";
 import type { StateMachineSuiteOptions } from "./options.js";
 import { snapshotCases } from "./snapshot-cases.js";
 
@@ -18,5 +18,9 @@ export function testStateMachine<Result>(
       "testStateMachine needs at least four commands, and later ones should depend on earlier ones.",
     );
   const tables = options.snapshots === false ? [applyCases] : [applyCases, snapshotCases];
-  return casesOf<MachineLab<unknown>>(name, tables, () => new MachineLab<unknown>(options));
+  return createCases<MachineHarness<unknown>>(
+    name,
+    tables,
+    () => new MachineHarness<unknown>(options),
+  );
 }

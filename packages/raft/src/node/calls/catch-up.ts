@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { PeerProgress, RaftStatus } from "../../core/input-output.js";
 import { RaftError } from "../../errors.js";
 import type { Index } from "../../types.js";
-import { timeoutError } from "../refusals.js";
+import { timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 interface Learner {
@@ -18,7 +18,7 @@ interface Learner {
    */
   applyTarget?: Index;
   /** How long the learner may make no progress; null if the caller set an overall deadline. */
-  readonly patienceMs: number | null;
+  readonly idleTimeoutMs: number | null;
   deadline: number;
   matchIndex: Index;
   /** The index of the snapshot being sent; 0 for none. */
@@ -29,15 +29,15 @@ interface Learner {
    */
   heartbeatsBefore?: number;
   appliedIndex: Index;
-  workSteps: number;
+  applySteps: number;
   /**
    * The highest values reported, and how often they decreased because of a restart or reordered
    * responses.
    */
-  readonly best: { appliedIndex: Index; workSteps: number; relapses: number };
+  readonly best: { appliedIndex: Index; applySteps: number; regressions: number };
   failedSnapshots: number;
   /** Snapshots that were delivered, or whose partial transfer was lost. */
-  spentSnapshots: number;
+  usedSnapshots: number;
 }
 
 /**
@@ -70,19 +70,26 @@ export class CatchUp {
     waiter: Waiter<void>,
     lastIndex: Index,
     now: number,
-    patienceMs: number | null,
+    idleTimeoutMs: number | null,
   ): void {
     const round = { round: 1, roundStartedAt: now, roundTarget: lastIndex };
     const seen = {
       appliedIndex: 0,
-      workSteps: 0,
-      best: { appliedIndex: 0, workSteps: 0, relapses: 0 },
+      applySteps: 0,
+      best: { appliedIndex: 0, applySteps: 0, regressions: 0 },
       matchIndex: 0,
       pendingSnapshot: 0,
       failedSnapshots: 0,
-      spentSnapshots: 0,
+      usedSnapshots: 0,
     };
-    this.#learners.push({ id, waiter, ...round, patienceMs, deadline: waiter.deadline, ...seen });
+    this.#learners.push({
+      id,
+      waiter,
+      ...round,
+      idleTimeoutMs,
+      deadline: waiter.deadline,
+      ...seen,
+    });
   }
 
   /** Resets the failure count, because the interrupted snapshot transfers made progress. */
@@ -92,7 +99,7 @@ export class CatchUp {
 
   /** Records that the learner lost a partially transferred snapshot. */
   setBack(id: NodeId): void {
-    for (const learner of this.#learners) if (learner.id === id) learner.spentSnapshots++;
+    for (const learner of this.#learners) if (learner.id === id) learner.usedSnapshots++;
   }
 
   /** Checks every learner. Called in each turn that may have brought acknowledgements. */
@@ -126,8 +133,8 @@ export class CatchUp {
         catchUpFailed(`${what} See the logged warnings for the cause, fix it and retry.`),
       );
     }
-    if (learner.spentSnapshots > this.#maxRounds) {
-      const what = `Node ${id} was sent ${learner.spentSnapshots} snapshots but could not catch up from any of them. It remains a learner.`;
+    if (learner.usedSnapshots > this.#maxRounds) {
+      const what = `Node ${id} was sent ${learner.usedSnapshots} snapshots but could not catch up from any of them. It remains a learner.`;
       return waiter.reject(
         catchUpFailed(`${what} Raise maxCatchUpBytes, or retry under less load.`),
       );
@@ -157,25 +164,25 @@ export class CatchUp {
     // After a successful transfer, nextIndex is beyond the snapshot.
     if (pendingSnapshot === 0 && nextIndex <= learner.pendingSnapshot) learner.failedSnapshots++;
     else if (learner.pendingSnapshot > 0 && pendingSnapshot !== learner.pendingSnapshot)
-      learner.spentSnapshots++;
-    const { appliedIndex = learner.appliedIndex, steps = learner.workSteps } = work ?? {};
+      learner.usedSnapshots++;
+    const { appliedIndex = learner.appliedIndex, steps = learner.applySteps } = work ?? {};
     learner.heartbeatsBefore ??= heartbeats;
     const { best } = learner;
-    if (appliedIndex < learner.appliedIndex || steps < learner.workSteps) best.relapses++;
+    if (appliedIndex < learner.appliedIndex || steps < learner.applySteps) best.regressions++;
     // A learner in a crash loop keeps reporting progress, so after too many regressions compare
     // with its best values.
-    const before = best.relapses < this.#maxRounds ? learner : best;
-    const hasWorked = appliedIndex > before.appliedIndex || steps > before.workSteps;
+    const before = best.regressions < this.#maxRounds ? learner : best;
+    const hasWorked = appliedIndex > before.appliedIndex || steps > before.applySteps;
     best.appliedIndex = Math.max(best.appliedIndex, appliedIndex);
-    best.workSteps = Math.max(best.workSteps, steps);
+    best.applySteps = Math.max(best.applySteps, steps);
     // Receiving more entries is not progress once only applying remains.
     const hasReceived = matchIndex > learner.matchIndex && learner.matchIndex < learner.roundTarget;
     // These values decrease after a restart.
     learner.appliedIndex = appliedIndex;
-    learner.workSteps = steps;
+    learner.applySteps = steps;
     // A snapshot transfer counts as progress because it has its own stall timeout.
     const hasMoved = hasWorked || hasReceived || pendingSnapshot > 0;
-    if (hasMoved && learner.patienceMs !== null) learner.deadline = now + learner.patienceMs;
+    if (hasMoved && learner.idleTimeoutMs !== null) learner.deadline = now + learner.idleTimeoutMs;
     learner.matchIndex = matchIndex;
     learner.pendingSnapshot = pendingSnapshot;
   }

@@ -14,8 +14,8 @@ import {
   notANodeId,
   resultMissed,
   timeoutError,
-  unsettledChange,
-} from "../refusals.js";
+  unconfirmedChange,
+} from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 interface Change {
@@ -43,7 +43,7 @@ const codes: Partial<Record<ChangeRejection, RaftErrorCode>> = {
  * @throws RangeError for an invalid node id. Id 0 would otherwise succeed without changing
  *   anything.
  */
-export function changeOf(
+export function createChange(
   type: MemberChangeType,
   nodeId: NodeId,
   context?: Uint8Array,
@@ -61,7 +61,7 @@ export function changeOf(
  */
 export class Changes {
   #queued: Change[] = [];
-  #judging: Change | null = null;
+  #submitted: Change | null = null;
   #appended: AppendedChange[] = [];
   /** An earlier change is not applied yet, so no other can be proposed. */
   #isBlocked = false;
@@ -89,13 +89,13 @@ export class Changes {
   /** Returns the next change for the core. {@link handleResult} must follow. */
   submit(): ChangeRequest | undefined {
     this.#queued = this.#queued.filter(({ waiter }) => !waiter.settled);
-    this.#judging = this.#queued.shift() ?? null;
-    return this.#judging?.request;
+    this.#submitted = this.#queued.shift() ?? null;
+    return this.#submitted?.request;
   }
 
-  judged(result: ChangeResult, leaderId: NodeId): void {
-    const change = this.#judging;
-    this.#judging = null;
+  handleResult(result: ChangeResult, leaderId: NodeId): void {
+    const change = this.#submitted;
+    this.#submitted = null;
     if (change === null) return;
     if (result.accepted) {
       this.#appended.push({
@@ -166,24 +166,24 @@ export class Changes {
   }
 
   /** A quorum of voters has persisted the commit of every change in effect. */
-  settled(): void {
+  confirmed(): void {
     this.#resolve(() => true);
   }
 
   /** This node is not the leader, so it cannot confirm changes. */
   deposed(): void {
-    this.#reject(({ configuration }) => configuration !== null, unsettledChange);
+    this.#reject(({ configuration }) => configuration !== null, unconfirmedChange);
   }
 
   /** The committed change at `index` was ignored because it conflicts with an earlier change. */
-  voided(index: Index, reason: string): void {
+  ignored(index: Index, reason: string): void {
     const message = `Membership change rejected. ${reason}.`;
-    const refused = (): RaftError =>
+    const createError = (): RaftError =>
       new RaftError("OCTOPII_RAFT_CHANGE_REJECTED", message, {
         outcome: "failed",
         details: { rejection: "changeIgnored" },
       });
-    this.#reject((change) => change.index === index, refused);
+    this.#reject((change) => change.index === index, createError);
   }
 
   expire(now: number): void {
@@ -200,9 +200,9 @@ export class Changes {
 
   rejectAll(error: (outcome: "failed" | "unknown") => RaftError): void {
     for (const { waiter } of this.#queued) waiter.reject(error("failed"));
-    this.#judging?.waiter.reject(error("unknown"));
+    this.#submitted?.waiter.reject(error("unknown"));
     this.#queued = [];
-    this.#judging = null;
+    this.#submitted = null;
     this.#reject(
       () => true,
       () => error("unknown"),
@@ -210,18 +210,18 @@ export class Changes {
   }
 
   /** Resolves the matching calls whose change is in effect. */
-  #resolve(isMeant: (change: AppendedChange) => boolean): void {
+  #resolve(matches: (change: AppendedChange) => boolean): void {
     const appended = this.#appended;
-    this.#appended = appended.filter((change) => change.configuration === null || !isMeant(change));
+    this.#appended = appended.filter((change) => change.configuration === null || !matches(change));
     for (const change of appended)
-      if (change.configuration !== null && isMeant(change))
+      if (change.configuration !== null && matches(change))
         change.waiter.resolve(change.configuration);
   }
 
-  #reject(isMeant: (change: AppendedChange) => boolean, error: () => RaftError): void {
-    const meant = this.#appended.filter(isMeant);
-    if (meant.length === 0) return;
-    this.#appended = this.#appended.filter((change) => !isMeant(change));
-    for (const { waiter } of meant) waiter.reject(error());
+  #reject(matches: (change: AppendedChange) => boolean, error: () => RaftError): void {
+    const matching = this.#appended.filter(matches);
+    if (matching.length === 0) return;
+    this.#appended = this.#appended.filter((change) => !matches(change));
+    for (const { waiter } of matching) waiter.reject(error());
   }
 }

@@ -1,7 +1,7 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { RaftError } from "../../errors.js";
 import type { TraceEvent } from "../../trace.js";
-import { timeoutError } from "../refusals.js";
+import { timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 /** Pending `waitForLeader` calls. */

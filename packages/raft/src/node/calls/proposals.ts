@@ -1,13 +1,13 @@
 import type { NodeId } from "@octopii/interfaces";
+import { appendItem } from "../../append-item.js";
 import { RaftError, type RaftErrorCode } from "../../errors.js";
 import type { ForwardRejection } from "../../messages.js";
-import { withItem } from "../../short-list.js";
 import type { Entry, Index, Term } from "../../types.js";
-import { leadershipLost, removed, resultMissed, timeoutError } from "../refusals.js";
+import { leadershipLost, removed, resultMissed, timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 import { WaitingEntries } from "./waiting-entries.js";
 
-const refusals: Record<ForwardRejection, { code: RaftErrorCode; message: string }> = {
+const rejectionErrors: Record<ForwardRejection, { code: RaftErrorCode; message: string }> = {
   notLeader: {
     code: "OCTOPII_RAFT_NOT_LEADER",
     message: "This node is not the leader; send the proposal to the leader.",
@@ -18,20 +18,20 @@ const refusals: Record<ForwardRejection, { code: RaftErrorCode; message: string 
   },
   notMember: { code: "OCTOPII_RAFT_NOT_MEMBER", message: removed },
   transferring: {
-    code: "A leadership transfer is in progress; retry shortly.",
-    message: "Leadership is being handed over; propose again in a moment.",
+    code: "OCTOPII_RAFT_TRANSFERRING",
+    message: "A leadership transfer is in progress; retry shortly.",
   },
   tooManyUncommittedBytes: {
-    code: "The leader has reached maxUncommittedBytes; retry later.",
-    message: "Too many bytes wait for their commit; propose again later.",
+    code: "OCTOPII_RAFT_BUSY",
+    message: "The leader has reached maxUncommittedBytes; retry later.",
   },
   entryTooLarge: {
     code: "OCTOPII_RAFT_ENTRY_TOO_LARGE",
     message: "The command is larger than maxEntryBytes; split it or raise the limit.",
   },
   busy: {
-    code: "Too many proposals are queued on the leader; retry later.",
-    message: "Too many proposals wait at the leader; propose again later.",
+    code: "OCTOPII_RAFT_BUSY",
+    message: "Too many proposals are queued on the leader; retry later.",
   },
 };
 
@@ -45,7 +45,7 @@ export interface Batch<Result> {
  * The first `count` proposals of a batch were appended from `firstIndex` on. The rest were
  * rejected.
  */
-interface Judgement {
+interface BatchResult {
   readonly count: number;
   readonly firstIndex: Index;
   readonly term: Term;
@@ -66,7 +66,7 @@ export class Proposals<Result> {
    * Proposals whose entries were truncated. They settle when their index is applied, and do not
    * count towards the limit meanwhile.
    */
-  readonly #cut = new WaitingEntries<Result>();
+  readonly #truncated = new WaitingEntries<Result>();
   /**
    * The last applied entry, for detecting a leader's response that arrives after the entry was
    * applied.
@@ -84,12 +84,12 @@ export class Proposals<Result> {
   }
 
   get isEmpty(): boolean {
-    return this.#queued.length + this.#entries.count + this.#cut.count === 0;
+    return this.#queued.length + this.#entries.count + this.#truncated.count === 0;
   }
 
   enqueue(command: Uint8Array, waiter: Waiter<Result>): void {
-    this.#commands = withItem(this.#commands, command);
-    this.#queued = withItem(this.#queued, waiter);
+    this.#commands = appendItem(this.#commands, command);
+    this.#queued = appendItem(this.#queued, waiter);
   }
 
   /** Takes the queue, omitting proposals that were already aborted or timed out. */
@@ -119,7 +119,7 @@ export class Proposals<Result> {
   }
 
   /** Handles the core's result for the submitted batch. */
-  judged(result: Judgement, leaderId: NodeId): void {
+  handleResult(result: BatchResult, leaderId: NodeId): void {
     const submitted = this.#submitted;
     this.#submitted = [];
     this.place(submitted, result, leaderId);
@@ -128,14 +128,14 @@ export class Proposals<Result> {
   /** Assigns log positions to the first `count` waiters and rejects the rest. */
   place(
     waiters: readonly Waiter<Result>[],
-    { count, firstIndex, term, rejection }: Judgement,
+    { count, firstIndex, term, rejection }: BatchResult,
     leaderId: NodeId,
   ): void {
     const placed = Math.min(count, waiters.length);
     for (let i = 0; i < placed; i++)
       this.#place(firstIndex + i, term, waiters[i] as Waiter<Result>);
     if (placed === waiters.length) return;
-    const { code, message } = refusals[rejection ?? "busy"];
+    const { code, message } = rejectionErrors[rejection ?? "busy"];
     for (let i = placed; i < waiters.length; i++) {
       waiters[i]?.reject(
         new RaftError(code, message, { outcome: "failed", details: { leaderId } }),
@@ -153,13 +153,13 @@ export class Proposals<Result> {
       replaced = this.#entries.place(index, replaced);
     // The newer leader overwrote that entry, but a future leader may still have it.
     replaced?.reject(leadershipLost("unknown"));
-    this.#cut.take(index)?.reject(leadershipLost("unknown"));
+    this.#truncated.take(index)?.reject(leadershipLost("unknown"));
   }
 
   /** Another leader's entries replace those from `index` on. */
   truncated(index: Index): void {
     this.#entries.takeFrom(index, (at, waiter) =>
-      this.#cut.place(at, waiter)?.reject(leadershipLost("unknown")),
+      this.#truncated.place(at, waiter)?.reject(leadershipLost("unknown")),
     );
   }
 
@@ -169,16 +169,17 @@ export class Proposals<Result> {
    */
   applied(entries: readonly Entry[], results: readonly Result[]): void {
     this.#appliedIndex = entries[entries.length - 1]?.index ?? this.#appliedIndex;
-    for (const waiting of [this.#entries, this.#cut]) settleApplied(waiting, entries, results);
+    for (const waiting of [this.#entries, this.#truncated])
+      settleApplied(waiting, entries, results);
     const term = entries[entries.length - 1]?.term ?? 0;
-    if (term > this.#appliedTerm) this.#outdate(term);
+    if (term > this.#appliedTerm) this.#failEarlierTerms(term);
   }
 
   /**
    * Fails proposals from earlier terms. Terms never decrease along the log, so they can no longer
    * commit.
    */
-  #outdate(term: Term): void {
+  #failEarlierTerms(term: Term): void {
     this.#appliedTerm = term;
     this.#sweep((waiter) => {
       if (waiter.term < term) waiter.reject(leadershipLost("failed"));
@@ -191,7 +192,7 @@ export class Proposals<Result> {
    * unknown.
    */
   skippedTo(index: Index): void {
-    for (const waiting of [this.#entries, this.#cut])
+    for (const waiting of [this.#entries, this.#truncated])
       waiting.dropThrough(index, (waiter) => waiter.reject(resultMissed()));
     this.#appliedIndex = Math.max(this.#appliedIndex, index);
   }
@@ -221,7 +222,7 @@ export class Proposals<Result> {
 
   #sweep(visit: (waiter: Waiter<Result>) => boolean): void {
     this.#entries.sweep(visit);
-    this.#cut.sweep(visit);
+    this.#truncated.sweep(visit);
   }
 }
 

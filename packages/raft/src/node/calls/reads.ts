@@ -1,13 +1,13 @@
 import type { ReadReady, ReadRequest } from "../../core/input-output.js";
 import type { RaftError } from "../../errors.js";
 import type { Index } from "../../types.js";
-import { busy, timeoutError } from "../refusals.js";
+import { busy, timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 /** One read index request, shared by all reads of a turn with the same `lease` setting. */
-interface Question extends ReadRequest {
+interface SharedRead extends ReadRequest {
   waiters: Waiter<Index>[];
-  askedAt: number;
+  sentAt: number;
   /**
    * The next turn submits it even without waiters, because the core can only abandon requests it
    * has seen.
@@ -23,18 +23,18 @@ export class Reads {
   readonly #retryMs: number;
   #nextId: number;
   /** The requests for the next turn. */
-  #queued: Question[] = [];
+  #queued: SharedRead[] = [];
   /**
    * Requests that new reads may join. They must be unsent, or the read index could predate the
    * read.
    */
-  #open: { byQuorum: Question | null; byLease: Question | null } = {
+  #open: { byQuorum: SharedRead | null; byLease: SharedRead | null } = {
     byQuorum: null,
     byLease: null,
   };
   #abandoned: number[] = [];
-  readonly #asked = new Map<number, Question>();
-  #askedCount = 0;
+  readonly #pending = new Map<number, SharedRead>();
+  #pendingCount = 0;
   #awaitingApply: { waiter: Waiter<Index>; index: Index }[] = [];
 
   /**
@@ -47,27 +47,27 @@ export class Reads {
   }
 
   get count(): number {
-    return this.#askedCount + this.#awaitingApply.length;
+    return this.#pendingCount + this.#awaitingApply.length;
   }
 
   enqueue(waiter: Waiter<Index>, now: number, lease: boolean): void {
     const way = lease ? "byLease" : "byQuorum";
-    const question = this.#open[way] ?? this.#begin(now, lease);
-    this.#open[way] = question;
-    question.waiters.push(waiter);
-    this.#askedCount++;
+    const request = this.#open[way] ?? this.#begin(now, lease);
+    this.#open[way] = request;
+    request.waiters.push(waiter);
+    this.#pendingCount++;
   }
 
-  #begin(askedAt: number, lease: boolean): Question {
-    const question: Question = { id: this.#nextId++, lease, askedAt, isQueued: false, waiters: [] };
-    this.#asked.set(question.id, question);
-    this.#queue(question);
-    return question;
+  #begin(sentAt: number, lease: boolean): SharedRead {
+    const request: SharedRead = { id: this.#nextId++, lease, sentAt, isQueued: false, waiters: [] };
+    this.#pending.set(request.id, request);
+    this.#queue(request);
+    return request;
   }
 
-  #queue(question: Question): void {
-    question.isQueued = true;
-    this.#queued.push(question);
+  #queue(request: SharedRead): void {
+    request.isQueued = true;
+    this.#queued.push(request);
   }
 
   /** Takes the ids of requests that the core may drop. */
@@ -80,7 +80,7 @@ export class Reads {
   takeQueued(): readonly ReadRequest[] {
     const queued = this.#queued;
     if (queued.length === 0) return queued;
-    for (const question of queued) question.isQueued = false;
+    for (const request of queued) request.isQueued = false;
     this.#queued = [];
     this.#open = { byQuorum: null, byLease: null };
     return queued;
@@ -91,9 +91,9 @@ export class Reads {
    * @param noLeader - creates the error for a read that no leader could confirm.
    */
   ready(read: ReadReady, readableIndex: Index, noLeader: () => RaftError): void {
-    const question = this.#forget(read.id);
-    if (question === undefined) return;
-    for (const waiter of question.waiters) {
+    const request = this.#forget(read.id);
+    if (request === undefined) return;
+    for (const waiter of request.waiters) {
       if (read.rejection !== null)
         waiter.reject(read.rejection === "noLeader" ? noLeader() : busy("reads"));
       else if (read.index <= readableIndex) waiter.resolve(read.index);
@@ -101,12 +101,12 @@ export class Reads {
     }
   }
 
-  #forget(id: number): Question | undefined {
-    const question = this.#asked.get(id);
-    if (question === undefined) return undefined;
-    this.#asked.delete(id);
-    this.#askedCount -= question.waiters.length;
-    return question;
+  #forget(id: number): SharedRead | undefined {
+    const request = this.#pending.get(id);
+    if (request === undefined) return undefined;
+    this.#pending.delete(id);
+    this.#pendingCount -= request.waiters.length;
+    return request;
   }
 
   appliedTo(appliedIndex: Index): void {
@@ -121,19 +121,19 @@ export class Reads {
 
   /** Rejects reads that are past their deadline and resends overdue requests. */
   expire(now: number): void {
-    for (const question of this.#asked.values()) {
-      const { id, waiters } = question;
-      question.waiters = waiters.filter(
+    for (const request of this.#pending.values()) {
+      const { id, waiters } = request;
+      request.waiters = waiters.filter(
         (waiter) => !waiter.expire(now, () => timeoutError("confirmation")),
       );
-      this.#askedCount -= waiters.length - question.waiters.length;
-      if (question.isQueued) continue;
-      if (question.waiters.length === 0) {
-        this.#asked.delete(id);
+      this.#pendingCount -= waiters.length - request.waiters.length;
+      if (request.isQueued) continue;
+      if (request.waiters.length === 0) {
+        this.#pending.delete(id);
         this.#abandoned.push(id);
-      } else if (now - question.askedAt >= this.#retryMs) {
-        question.askedAt = now;
-        this.#queue(question);
+      } else if (now - request.sentAt >= this.#retryMs) {
+        request.sentAt = now;
+        this.#queue(request);
       }
     }
     for (const { waiter } of this.#awaitingApply)
@@ -142,12 +142,12 @@ export class Reads {
   }
 
   rejectAll(error: RaftError): void {
-    for (const { waiters } of this.#asked.values())
+    for (const { waiters } of this.#pending.values())
       for (const waiter of waiters) waiter.reject(error);
     for (const { waiter } of this.#awaitingApply) waiter.reject(error);
     this.takeQueued();
-    this.#asked.clear();
-    this.#askedCount = 0;
+    this.#pending.clear();
+    this.#pendingCount = 0;
     this.#awaitingApply = [];
   }
 }

@@ -1,19 +1,19 @@
 import type { NodeId, Outcome } from "@octopii/interfaces";
 import { RaftError } from "../../errors.js";
 import type { TraceEvent } from "../../trace.js";
-import { timeoutError } from "../refusals.js";
+import { timeoutError } from "../call-errors.js";
 import type { Waiter } from "./waiter.js";
 
 interface PendingTransfer {
   readonly target: NodeId;
   readonly waiter: Waiter<void>;
   /** The deadline for a new leader to appear; null while one is known. */
-  leaderBy: number | null;
+  leaderDeadline: number | null;
   /**
    * The core has seen this request. Before that, an aborted transfer to the same target is an
    * earlier one.
    */
-  isBegun: boolean;
+  hasStarted: boolean;
 }
 
 /** Pending `transferLeadership` calls. */
@@ -26,7 +26,7 @@ export class Transfers {
    * The node that was sent TimeoutNow and may be elected even if the transfer is aborted; 0 for
    * none.
    */
-  #toldTarget: NodeId = 0;
+  #timeoutNowTarget: NodeId = 0;
 
   constructor(electionTimeoutMs: number) {
     this.#electionTimeoutMs = electionTimeoutMs;
@@ -38,7 +38,7 @@ export class Transfers {
 
   add(target: NodeId, waiter: Waiter<void>): void {
     this.#isLeaderless = false;
-    this.#pending.push({ target, waiter, leaderBy: null, isBegun: false });
+    this.#pending.push({ target, waiter, leaderDeadline: null, hasStarted: false });
   }
 
   /** Another target was requested before the core saw this one. */
@@ -47,8 +47,9 @@ export class Transfers {
   }
 
   observe(event: TraceEvent): void {
-    if (event.type === "role") this.#toldTarget = 0;
-    if (event.type === "transfer" && event.phase === "timeoutNow") this.#toldTarget = event.target;
+    if (event.type === "role") this.#timeoutNowTarget = 0;
+    if (event.type === "transfer" && event.phase === "timeoutNow")
+      this.#timeoutNowTarget = event.target;
     if (this.#pending.length === 0) return;
     if (event.type === "role" || event.type === "leader") this.#follow(event.leaderId);
     else if (event.type === "transfer") this.#phase(event.phase, event.target);
@@ -69,7 +70,7 @@ export class Transfers {
 
   #phase(phase: (TraceEvent & { type: "transfer" })["phase"], target: NodeId): void {
     if (phase === "started" || phase === "repeated")
-      for (const pending of this.#pending) pending.isBegun ||= pending.target === target;
+      for (const pending of this.#pending) pending.hasStarted ||= pending.target === target;
     const why =
       phase === "rejected"
         ? "the target is not a voter or is already the leader"
@@ -79,20 +80,21 @@ export class Transfers {
             ? "another transfer was requested"
             : null;
     if (why === null) return;
-    const outcome = phase !== "rejected" && target === this.#toldTarget ? "unknown" : "failed";
+    const outcome =
+      phase !== "rejected" && target === this.#timeoutNowTarget ? "unknown" : "failed";
     this.#settle(
-      (pending) => pending.target === target && (pending.isBegun || phase !== "aborted"),
+      (pending) => pending.target === target && (pending.hasStarted || phase !== "aborted"),
       ({ waiter }) => waiter.reject(failed(why, outcome)),
     );
   }
 
   #settle(
-    isMeant: (pending: PendingTransfer) => boolean,
+    matches: (pending: PendingTransfer) => boolean,
     settle: (pending: PendingTransfer) => void,
   ): void {
-    const meant = this.#pending.filter(isMeant);
-    this.#pending = this.#pending.filter((pending) => !isMeant(pending));
-    for (const pending of meant) settle(pending);
+    const matching = this.#pending.filter(matches);
+    this.#pending = this.#pending.filter((pending) => !matches(pending));
+    for (const pending of matching) settle(pending);
   }
 
   expire(now: number): void {
@@ -108,9 +110,9 @@ export class Transfers {
    * may still be elected.
    */
   #expireLeaderless(now: number): void {
-    for (const pending of this.#pending) pending.leaderBy ??= now + this.#electionTimeoutMs;
+    for (const pending of this.#pending) pending.leaderDeadline ??= now + this.#electionTimeoutMs;
     this.#settle(
-      ({ leaderBy }) => leaderBy !== null && leaderBy <= now,
+      ({ leaderDeadline }) => leaderDeadline !== null && leaderDeadline <= now,
       ({ waiter }) =>
         waiter.reject(failed("the leader stepped down and no new leader is known", "unknown")),
     );

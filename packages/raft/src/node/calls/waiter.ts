@@ -1,7 +1,7 @@
 import { addAbortListener, removeAbortListener } from "@octopii/common";
 import type { Clock } from "@octopii/interfaces";
 import type { Term } from "../../types.js";
-import { misuseOf } from "../refusals.js";
+import { validateTimeout } from "../call-errors.js";
 
 /** Deadline and cancellation of one call. */
 export interface WaitOptions {
@@ -99,8 +99,8 @@ export function timeLeft<Options extends WaitOptions>(
   options: Options,
   clock: Clock,
 ): () => Options {
-  const misuse = misuseOf(options);
-  if (misuse !== null) throw misuse;
+  const problem = validateTimeout(options);
+  if (problem !== null) throw problem;
   const { timeoutMs } = options;
   if (timeoutMs === undefined) return () => options;
   const deadline = clock.now() + timeoutMs;

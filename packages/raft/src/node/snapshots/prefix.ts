@@ -25,7 +25,7 @@ export class PrefixHash {
  * @param watch - wraps the chunks while the prefix is read.
  * @returns the remaining chunks, or null if `source` does not start with `prefix`.
  */
-export async function behindPrefix(
+export async function skipPrefix(
   source: AsyncIterator<Uint8Array>,
   prefix: SnapshotPrefix,
   watch: (chunks: AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>,

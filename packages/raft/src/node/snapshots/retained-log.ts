@@ -102,10 +102,14 @@ export class RetainedLog {
    * @param wanted - the index that the compaction policy allows.
    * @param getMatchIndex - returns a follower's match index.
    */
-  compactableTo(snapshotIndex: Index, wanted: Index, matchIndexOf: (peer: NodeId) => Index): Index {
+  compactableTo(
+    snapshotIndex: Index,
+    wanted: Index,
+    getMatchIndex: (peer: NodeId) => Index,
+  ): Index {
     let compactTo = wanted;
     for (const [peer, held] of this.#held) {
-      if (held.isDelivered) this.#follow(held, matchIndexOf(peer));
+      if (held.isDelivered) this.#follow(held, getMatchIndex(peer));
       if (this.#hasEnded(held, snapshotIndex) || this.#isTooMuch(peer, held, wanted))
         this.#held.delete(peer);
       else compactTo = Math.min(compactTo, held.index);
@@ -130,7 +134,7 @@ export class RetainedLog {
 
   #isTooMuch(peer: NodeId, { index }: Held, wanted: Index): boolean {
     if (index >= wanted) return false;
-    const bytes = this.#bytesBehind(index);
+    const bytes = this.#bytesAfter(index);
     if (bytes <= this.#maxBytes) return false;
     this.#logger?.warn(
       { peer, bytes, maxCatchUpBytes: this.#maxBytes },
@@ -140,7 +144,7 @@ export class RetainedLog {
   }
 
   /** Returns an upper bound of the bytes applied after `index`. */
-  #bytesBehind(index: Index): number {
+  #bytesAfter(index: Index): number {
     const mark = this.#marks.findLast((one) => one.index <= index);
     return this.#bytes - (mark?.bytes ?? 0);
   }

@@ -1,7 +1,7 @@
 import type { Logger } from "@octopii/interfaces";
 import type { SnapshotMetadata } from "../../types.js";
+import { snapshotFailed, timeoutError } from "../call-errors.js";
 import type { Waiter } from "../calls/waiter.js";
-import { snapshotFailed, timeoutError } from "../refusals.js";
 import type { Snapshots } from "./snapshots.js";
 
 /** Pending snapshot requests, from callers and from the thresholds. */
@@ -9,9 +9,9 @@ export class SnapshotCalls {
   readonly #snapshots: Snapshots | null;
   readonly #logger: Logger | undefined;
   readonly #onFailure: (error: unknown) => void;
-  /** Callers waiting for a snapshot to start. */
+  /** PendingCalls waiting for a snapshot to start. */
   #waiting: Waiter<SnapshotMetadata>[] = [];
-  /** Callers whose snapshot is in progress. */
+  /** PendingCalls whose snapshot is in progress. */
   #begun: Waiter<SnapshotMetadata>[] = [];
   #isDue = false;
 

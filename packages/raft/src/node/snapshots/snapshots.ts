@@ -1,18 +1,18 @@
 import type { NodeId } from "@octopii/interfaces";
-import { begun } from "../../begun.js";
-import { membersOf } from "../../configuration/index.js";
+import { listMembers } from "../../configuration/index.js";
 import type { SnapshotReport } from "../../core/input-output.js";
+import { eagerIterator } from "../../eager-iterator.js";
+import type { SnapshotWriter } from "../../interfaces.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
-import type { SnapshotWriter } from "../../ports.js";
 import type { TraceEvent } from "../../trace.js";
 import { type Entry, entryMemoryBytes, type Index, type SnapshotMetadata } from "../../types.js";
+import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
-import { snapshotFailed } from "../refusals.js";
 import { RetainedLog } from "./retained-log.js";
-import { SnapshotReceptions } from "./snapshot-receptions.js";
-import { SnapshotSends } from "./snapshot-sends.js";
-import { type SnapshotPorts, SnapshotWork } from "./snapshot-work.js";
+import { SnapshotContext, type SnapshotDependencies } from "./snapshot-context.js";
+import { SnapshotReceiver } from "./snapshot-receiver.js";
+import { SnapshotSender } from "./snapshot-sender.js";
 
 /** Callbacks of {@link Snapshots}. */
 export interface SnapshotEvents {
@@ -22,11 +22,11 @@ export interface SnapshotEvents {
   /** A failed transfer still made progress. */
   advanced(peer: NodeId): void;
   /** A follower's partial snapshot was lost to a newer snapshot or a restart. */
-  setBack(peer: NodeId): void;
+  progressLost(peer: NodeId): void;
   /** A new snapshot should be taken as soon as possible. */
   wanted(): void;
   /** Returns a follower's match index; 0 if unknown or not a follower of this node. */
-  matchIndexOf(peer: NodeId): Index;
+  getMatchIndex(peer: NodeId): Index;
 }
 
 /**
@@ -34,11 +34,11 @@ export interface SnapshotEvents {
  * All three are throttled streams that run in the background and never block proposals.
  */
 export class Snapshots {
-  readonly receptions: SnapshotReceptions;
-  readonly #work: SnapshotWork;
+  readonly receiver: SnapshotReceiver;
+  readonly #context: SnapshotContext;
   readonly #events: SnapshotEvents;
   readonly #retained: RetainedLog;
-  readonly #sends: SnapshotSends;
+  readonly #sender: SnapshotSender;
   #taking: Promise<SnapshotMetadata> | null = null;
   #lastIndex: Index;
   #entriesSince = 0;
@@ -50,21 +50,21 @@ export class Snapshots {
 
   /** @param lastIndex - the index of the newest snapshot; 0 for none. */
   constructor(
-    ports: SnapshotPorts,
+    dependencies: SnapshotDependencies,
     config: RaftNodeConfig,
     lastIndex: Index,
     events: SnapshotEvents,
   ) {
     const limits = { maxBytes: config.maxCatchUpBytes, stallMs: config.snapshotStallMs };
-    this.#work = new SnapshotWork(ports, config);
-    this.receptions = new SnapshotReceptions(this.#work);
+    this.#context = new SnapshotContext(dependencies, config);
+    this.receiver = new SnapshotReceiver(this.#context);
     this.#lastIndex = lastIndex;
     this.#events = events;
-    this.#retained = new RetainedLog(ports.clock, ports.logger, limits, lastIndex);
-    this.#sends = new SnapshotSends(this.#work, this.#retained, {
+    this.#retained = new RetainedLog(dependencies.clock, dependencies.logger, limits, lastIndex);
+    this.#sender = new SnapshotSender(this.#context, this.#retained, {
       reported: (report) => events.reported(report),
       advanced: (peer) => events.advanced(peer),
-      setBack: (peer) => events.setBack(peer),
+      progressLost: (peer) => events.progressLost(peer),
       unreadable: (index) => this.#replace(index),
     });
   }
@@ -76,8 +76,9 @@ export class Snapshots {
     for (const entry of entries) bytes += entry.data.length + entryMemoryBytes;
     this.#bytesSince += bytes;
     this.#retained.applied(bytes);
-    if (this.#taking !== null || this.#work.ports.stateMachine.snapshot === undefined) return false;
-    const { snapshotThreshold, snapshotBytes } = this.#work.config;
+    if (this.#taking !== null || this.#context.dependencies.stateMachine.snapshot === undefined)
+      return false;
+    const { snapshotThreshold, snapshotBytes } = this.#context.config;
     return (
       (snapshotThreshold > 0 && this.#entriesSince >= snapshotThreshold) ||
       (snapshotBytes > 0 && this.#bytesSince >= snapshotBytes)
@@ -95,7 +96,7 @@ export class Snapshots {
     this.#entriesSince = 0;
     this.#bytesSince = 0;
     this.#retained.snapshotAt(metadata.index);
-    const taking = this.#work.track(this.#takeNow(metadata));
+    const taking = this.#context.track(this.#takeNow(metadata));
     this.#taking = taking;
     const done = (): void => {
       this.#taking = null;
@@ -106,16 +107,16 @@ export class Snapshots {
 
   /** Starts the state machine's snapshot before the first `await`. */
   async #takeNow(metadata: SnapshotMetadata): Promise<SnapshotMetadata> {
-    const watchdog = this.#work.watchdog();
+    const watchdog = this.#context.watchdog();
     try {
-      const snapshot = this.#work.ports.stateMachine.snapshot?.();
+      const snapshot = this.#context.dependencies.stateMachine.snapshot?.();
       if (snapshot === undefined) throw new Error("The state machine has no `snapshot` method.");
-      const source = begun(snapshot);
+      const source = eagerIterator(snapshot);
       const { signal } = watchdog;
-      const chunks = this.#work.throttle().limit(untilAborted(source, signal), signal);
-      const writer = await this.#work.create(metadata, signal).catch(async (error: unknown) => {
+      const chunks = this.#context.throttle().limit(untilAborted(source, signal), signal);
+      const writer = await this.#context.create(metadata, signal).catch(async (error: unknown) => {
         // Close the unread iterator, which may hold resources.
-        await this.#work.ended(source.return());
+        await this.#context.waitWithTimeout(source.return());
         throw error;
       });
       await this.#fill(writer, watchdog.watch(chunks), signal);
@@ -130,15 +131,15 @@ export class Snapshots {
   #taken(metadata: SnapshotMetadata): SnapshotMetadata {
     if (metadata.index >= this.#unreadableIndex) this.#unreadableIndex = 0;
     // A newer snapshot may have arrived from the leader.
-    if (this.#work.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
+    if (this.#context.stopping.aborted || metadata.index <= this.#lastIndex) return metadata;
     this.#lastIndex = metadata.index;
-    const { trailingEntries, snapshotBytes } = this.#work.config;
+    const { trailingEntries, snapshotBytes } = this.#context.config;
     const wanted = Math.max(
       metadata.index - trailingEntries,
       snapshotBytes === 0 ? 0 : this.#retained.snapshotBefore(snapshotBytes),
     );
     const compactTo = this.#retained.compactableTo(metadata.index, wanted, (peer) =>
-      this.#events.matchIndexOf(peer),
+      this.#events.getMatchIndex(peer),
     );
     this.#events.taken(metadata, compactTo);
     return metadata;
@@ -153,21 +154,21 @@ export class Snapshots {
 
   /** Sends `message.snapshot` to a follower. */
   send(message: InstallSnapshot): void {
-    this.#sends.send(message);
+    this.#sender.send(message);
   }
 
   /** Records a follower's resume offset. */
-  kept(message: SnapshotResumeOffset): void {
-    this.#sends.kept(message);
+  handleResumeOffset(message: SnapshotResumeOffset): void {
+    this.#sender.handleResumeOffset(message);
   }
 
   /** Aborts transfers when this node loses leadership or their receiver is removed. */
   observe(event: TraceEvent): void {
-    this.receptions.observe(event);
+    this.receiver.observe(event);
     if (event.type === "role" && event.role !== "leader")
-      this.#sends.giveUp("this node is no longer the leader");
+      this.#sender.abortAll("this node is no longer the leader");
     else if (event.type === "configuration")
-      this.#sends.keepOnly(new Set(membersOf(event.configuration)));
+      this.#sender.keepOnly(new Set(listMembers(event.configuration)));
   }
 
   /** Records that the leader's snapshot at `index` replaced the log. */
@@ -181,20 +182,23 @@ export class Snapshots {
   /** Removes snapshots below `index`, except those whose transfer may be resumed. */
   async removeBelow(index: Index): Promise<void> {
     const below =
-      this.#work.config.snapshotResumeMs === 0
+      this.#context.config.snapshotResumeMs === 0
         ? index
         : Math.min(index, this.#retained.oldestUndelivered);
-    const removed = this.#work.ports.storage.removeBelow(this.#work.ports.group, below);
-    await this.#work.track(this.#work.ended(removed));
+    const removed = this.#context.dependencies.storage.removeBelow(
+      this.#context.dependencies.group,
+      below,
+    );
+    await this.#context.track(this.#context.waitWithTimeout(removed));
     return removed;
   }
 
   /** Aborts all operations and waits for them to end. */
   async stop(): Promise<void> {
-    this.#sends.giveUp("the node was closed");
-    this.receptions.discard();
-    await this.#work.stop();
-    await this.#sends.readsEnded();
+    this.#sender.abortAll("the node was closed");
+    this.receiver.discard();
+    await this.#context.stop();
+    await this.#sender.readsEnded();
   }
 
   async #fill(
@@ -204,12 +208,12 @@ export class Snapshots {
   ): Promise<void> {
     try {
       for await (const chunk of chunks) {
-        this.#work.stopping.throwIfAborted();
+        this.#context.stopping.throwIfAborted();
         await orAborted(writer.write(chunk), signal);
       }
       await orAborted(writer.commit(), signal);
     } finally {
-      await this.#work.ended(writer.abort());
+      await this.#context.waitWithTimeout(writer.abort());
     }
   }
 }

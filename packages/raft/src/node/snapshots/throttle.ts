@@ -1,5 +1,5 @@
 import type { Clock, Scheduler } from "@octopii/interfaces";
-import { takingTurns } from "../taking-turns.js";
+import { yieldPeriodically } from "../yield-periodically.js";
 
 /** The burst allowed after a pause, in milliseconds of the rate. */
 const burstMs = 100;
@@ -32,7 +32,7 @@ export class Throttle {
     source: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array, void, void> {
-    for await (const chunk of takingTurns(source, {
+    for await (const chunk of yieldPeriodically(source, {
       clock: this.#clock,
       scheduler: this.#scheduler,
     })) {

@@ -2,33 +2,33 @@ import type { Scheduler, Timer } from "@octopii/interfaces";
 import { untilAborted } from "../or-aborted.js";
 
 /** The timeouts of a {@link Watchdog}. */
-export interface Patience {
+export interface WatchdogTimeouts {
   /** For a chunk to be produced or consumed. */
   readonly stallMs: number;
   /**
    * From the last chunk until the snapshot is durable. Storage may fsync only then, without visible
    * progress.
    */
-  readonly flushMs: number;
+  readonly syncMs: number;
 }
 
 /** Aborts its signal when a stream makes no progress for too long, or when `parent` is aborted. */
 export class Watchdog {
   readonly #scheduler: Scheduler;
-  readonly #patience: Patience;
+  readonly #timeouts: WatchdogTimeouts;
   readonly #parent: AbortSignal;
   readonly #controller = new AbortController();
   readonly #parentAborted: () => void;
   #timer: Timer | null = null;
 
-  constructor(scheduler: Scheduler, patience: Patience, parent: AbortSignal) {
+  constructor(scheduler: Scheduler, timeouts: WatchdogTimeouts, parent: AbortSignal) {
     this.#scheduler = scheduler;
-    this.#patience = patience;
+    this.#timeouts = timeouts;
     this.#parent = parent;
     this.#parentAborted = () => this.#controller.abort(parent.reason);
     if (parent.aborted) this.#parentAborted();
     else parent.addEventListener("abort", this.#parentAborted, { once: true });
-    this.#stalls();
+    this.#resetStallTimer();
   }
 
   get signal(): AbortSignal {
@@ -41,13 +41,13 @@ export class Watchdog {
    */
   async *watch(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of untilAborted(source, this.signal)) {
-      this.#stalls();
+      this.#resetStallTimer();
       yield chunk;
     }
-    const { flushMs } = this.#patience;
+    const { syncMs } = this.#timeouts;
     this.#rearm(
-      flushMs,
-      `The snapshot was not synced to stable storage within ${flushMs} ms of its last chunk.`,
+      syncMs,
+      `The snapshot was not synced to stable storage within ${syncMs} ms of its last chunk.`,
     );
   }
 
@@ -59,8 +59,8 @@ export class Watchdog {
     this.#controller.abort(new Error("The transfer has ended."));
   }
 
-  #stalls(): void {
-    const { stallMs } = this.#patience;
+  #resetStallTimer(): void {
+    const { stallMs } = this.#timeouts;
     this.#rearm(stallMs, `No progress for ${stallMs} ms.`);
   }
 

@@ -1,6 +1,6 @@
 import { isNodeId } from "../configuration/validate.js";
-import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
-import { notANodeId } from "./refusals.js";
+import { notANodeId } from "./call-errors.js";
+import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
 
 /** The required methods of each dependency, checked at startup rather than on first use. */
 const methods = {
@@ -15,25 +15,25 @@ const lists = ["voters", "votersOutgoing", "learners", "learnersNext"] as const;
  * Validates the arguments of `openRaftNode`, for callers without a type checker.
  * @throws TypeError or RangeError that names the problem and the remedy.
  */
-export function refuseMisuse<Result>(
+export function validateArguments<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodeDependencies<Result>,
+  dependencies: RaftNodeDependencies<Result>,
 ): void {
   const { id, group = 0, configuration } = identity;
   if (!isNodeId(id)) throw notANodeId(id);
   if (!Number.isSafeInteger(group) || group < 0)
     throw new RangeError(`Invalid group id ${String(group)}: ids are non-negative safe integers.`);
-  const isWhole =
+  const isComplete =
     lists.every((name) => Array.isArray(configuration?.[name])) &&
     typeof configuration.autoLeave === "boolean";
-  if (!isWhole) {
+  if (!isComplete) {
     const remedy =
       "Pass { ...emptyConfiguration, voters: [1, 2, 3] } with the initial members' ids, or emptyConfiguration for a node that joins later.";
     throw new TypeError(`The node's configuration is missing or incomplete. ${remedy}`);
   }
   for (const [name, needed] of Object.entries(methods))
-    refusePort(name, ports?.[name as keyof typeof methods], needed);
-  const { snapshot, restore } = ports.stateMachine;
+    validateDependency(name, dependencies?.[name as keyof typeof methods], needed);
+  const { snapshot, restore } = dependencies.stateMachine;
   if (snapshot !== undefined && restore === undefined) {
     throw new TypeError(
       "The state machine has snapshot() but no restore(), so it could not restart after log compaction. Add restore().",
@@ -41,14 +41,18 @@ export function refuseMisuse<Result>(
   }
 }
 
-function refusePort(name: string, port: object | undefined, needed: readonly string[]): void {
-  if (port === undefined && name === "snapshots") return;
+function validateDependency(
+  name: string,
+  dependency: object | undefined,
+  needed: readonly string[],
+): void {
+  if (dependency === undefined && name === "snapshots") return;
   const missing = needed.filter(
     (method) =>
-      typeof (port as Record<string, unknown> | null | undefined)?.[method] !== "function",
+      typeof (dependency as Record<string, unknown> | null | undefined)?.[method] !== "function",
   );
   if (missing.length === 0) return;
-  const what = port == null ? "is missing" : `has no ${missing.join(", ")}`;
+  const what = dependency == null ? "is missing" : `has no ${missing.join(", ")}`;
   throw new TypeError(
     `The dependency ${name} ${what}. A node needs storage, network and stateMachine; @octopii/raft/conformance provides in-memory implementations.`,
   );

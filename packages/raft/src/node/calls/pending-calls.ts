@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { membersOf } from "../../configuration/index.js";
+import { listMembers } from "../../configuration/index.js";
 import type {
   ChangeResult,
   ProposalResult,
@@ -17,27 +17,27 @@ import { maxForwardedCommands } from "../../messages.js";
 import type { RaftCoreConfig } from "../../options.js";
 import type { DropReason, TraceEvent } from "../../trace.js";
 import { type Entry, entryWireBytes, type GroupId, type Index, type Term } from "../../types.js";
+import { notMember, unconfirmedRead } from "../call-errors.js";
 import type { Inbox } from "../inbox.js";
 import type { RaftNodeConfig } from "../node-options.js";
-import { notMember, unconfirmedRead } from "../refusals.js";
 import { CatchUp } from "./catch-up.js";
 import { Changes } from "./changes.js";
 import { FairShares } from "./fair-shares.js";
-import { Forwarding } from "./forwarding.js";
+import { ForwardedBatches, type PartResult, rejectBatch } from "./forwarded-batches.js";
+import { ForwardedProposals } from "./forwarded-proposals.js";
 import { LeaderWaits } from "./leader-waits.js";
 import { type Batch, Proposals } from "./proposals.js";
 import { Reads } from "./reads.js";
-import { ForwardedBatches, type PartResult, refused } from "./submission.js";
-import { idsPerProcess } from "./taken-requests.js";
+import { idsPerProcess } from "./request-deduplicator.js";
 import { Transfers } from "./transfers.js";
 import type { Waiter } from "./waiter.js";
 
 /** What {@link PendingCalls} needs from its node. */
-export interface CallersHost {
+export interface PendingCallsHost {
   readonly id: NodeId;
   readonly group: GroupId;
   /** The members at startup. */
-  readonly firstMembers: readonly NodeId[];
+  readonly startupMembers: readonly NodeId[];
   leaderId(): NodeId;
   currentTerm(): number;
   restoringIndex(): Index;
@@ -47,15 +47,15 @@ export interface CallersHost {
    */
   hasAppliedChanges(): boolean;
   /** Whether `id` is a member in this node's view. */
-  knows(id: NodeId): boolean;
+  isKnownMember(id: NodeId): boolean;
   send(message: Message): void;
   trace(event: TraceEvent): void;
 }
 
 /** Tracks every pending call on this node, from submission to outcome. */
-export class Callers<Result> {
+export class PendingCalls<Result> {
   readonly proposals: Proposals<Result> = new Proposals<Result>();
-  readonly forwarding: Forwarding<Result>;
+  readonly forwarding: ForwardedProposals<Result>;
   readonly reads: Reads;
   readonly changes: Changes = new Changes();
   readonly catchUp: CatchUp;
@@ -68,25 +68,29 @@ export class Callers<Result> {
    * Limit on unacknowledged forwarded bytes. More would overflow the network's queue and be lost
    * with an unknown outcome.
    */
-  readonly #maxUnansweredBytes: number;
+  readonly #maxInflightBytes: number;
   /** Limit on command bytes per forwarded message. A larger command is sent alone. */
   readonly #maxForwardBytes: number;
-  readonly #host: CallersHost;
+  readonly #host: PendingCallsHost;
   /** Every node that has been a member since startup. */
   readonly #everMembers: Set<NodeId>;
   /** The first term that this process led. */
   #ledSince: Term = Number.POSITIVE_INFINITY;
 
   /** @param processId - differs between restarts of a node. */
-  constructor(host: CallersHost, config: RaftNodeConfig & RaftCoreConfig, processId: number) {
+  constructor(host: PendingCallsHost, config: RaftNodeConfig & RaftCoreConfig, processId: number) {
     const electionTimeoutMs = config.electionTicks * config.tickMs;
     this.#host = host;
-    this.#everMembers = new Set(host.firstMembers);
+    this.#everMembers = new Set(host.startupMembers);
     this.#maxForwardBytes = config.maxAppendBytes;
     this.#mayForward = config.forwardProposals;
-    this.#maxUnansweredBytes = config.maxInflightBytes;
+    this.#maxInflightBytes = config.maxInflightBytes;
     this.reads = new Reads(electionTimeoutMs, processId * idsPerProcess);
-    this.forwarding = new Forwarding(this.proposals, electionTimeoutMs, processId * idsPerProcess);
+    this.forwarding = new ForwardedProposals(
+      this.proposals,
+      electionTimeoutMs,
+      processId * idsPerProcess,
+    );
     this.#shares = new FairShares(config.maxUncommittedBytes, config.electionTicks);
     this.#forwarded = new ForwardedBatches(
       config.maxQueuedProposals,
@@ -135,18 +139,17 @@ export class Callers<Result> {
     const own =
       isForwarding || this.proposals.queuedCount === 0 ? nothing : this.proposals.submit();
     const proposals = this.#forwarded.submit(own);
-    if (proposals.length === 0 && this.#forwarded.isJudging) this.proposed(noneAdmitted);
+    if (proposals.length === 0 && this.#forwarded.hasSubmission) this.proposed(noneAdmitted);
     if (this.changes.hasNext) inbox.change = this.changes.submit();
     return inbox.take(now, proposals, this.reads.takeQueued(), this.reads.takeAbandoned());
   }
 
   /** Forwards queued proposals. Those over the limit stay queued until responses arrive. */
   #forward(leaderId: NodeId): void {
-    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxUnansweredBytes)
-      return;
+    if (this.proposals.queuedCount === 0 || this.forwarding.bytes >= this.#maxInflightBytes) return;
     const { commands, waiters } = this.proposals.takeQueued();
     for (let from = 0; from < commands.length; ) {
-      if (this.forwarding.bytes >= this.#maxUnansweredBytes || from === maxForwardedCommands) {
+      if (this.forwarding.bytes >= this.#maxInflightBytes || from === maxForwardedCommands) {
         return this.proposals.putBack(commands.slice(from), waiters.slice(from));
       }
       const to = Math.min(endOfBatch(commands, from, this.#maxForwardBytes), maxForwardedCommands);
@@ -175,16 +178,16 @@ export class Callers<Result> {
 
   proposed(result: ProposalResult): void {
     this.#dropped(result.rejection ?? "tooManyUncommittedBytes", this.#forwarded.withheldCount);
-    const own = this.#forwarded.judged(result, this.#answer);
+    const own = this.#forwarded.handleResult(result, this.#respond);
     const isRemoved = own.rejection === "notLeader" && this.#isRemoved;
-    this.proposals.judged(
+    this.proposals.handleResult(
       isRemoved ? { ...own, rejection: "notMember" } : own,
       this.#host.leaderId(),
     );
   }
 
   /** Rejects a proposal before it is queued. */
-  refuse(waiter: Waiter<Result>, rejection: ForwardRejection, error: RaftError): void {
+  rejectProposal(waiter: Waiter<Result>, rejection: ForwardRejection, error: RaftError): void {
     waiter.reject(error);
     this.#dropped(rejection, 1);
   }
@@ -202,7 +205,7 @@ export class Callers<Result> {
   /** Whether this node has applied its own removal, after which no leader will contact it. */
   get #isRemoved(): boolean {
     return (
-      !this.#host.knows(this.#host.id) &&
+      !this.#host.isKnownMember(this.#host.id) &&
       this.#everMembers.has(this.#host.id) &&
       this.#host.hasAppliedChanges()
     );
@@ -216,7 +219,7 @@ export class Callers<Result> {
   }
 
   changed(result: ChangeResult): void {
-    this.changes.judged(result, this.#host.leaderId());
+    this.changes.handleResult(result, this.#host.leaderId());
   }
 
   read(ready: ReadReady, readableIndex: Index): void {
@@ -231,7 +234,7 @@ export class Callers<Result> {
    */
   takeForwarded(message: ForwardProposals): DropReason | null {
     const { from, requestId, term } = message;
-    const dropped = this.#host.knows(from) ? null : "unknownSender";
+    const dropped = this.#host.isKnownMember(from) ? null : "unknownSender";
     // Do not respond to nodes that were never members.
     if (dropped !== null && !this.#everMembers.has(from)) return dropped;
     // Either it was sent to an earlier process of this node, which may have appended it, or its
@@ -247,12 +250,12 @@ export class Callers<Result> {
       rejection ?? "entryTooLarge",
       message.commands.length - (this.#forwarded.count - before),
     );
-    if (rejection !== null) this.#answer(from, requestId, refused(rejection));
+    if (rejection !== null) this.#respond(from, requestId, rejectBatch(rejection));
     return dropped;
   }
 
-  forwardAnswered(message: ForwardProposalsResponse): void {
-    this.forwarding.answered(message);
+  handleForwardResponse(message: ForwardProposalsResponse): void {
+    this.forwarding.handleResponse(message);
   }
 
   /** The state machine has applied `entries`. */
@@ -291,11 +294,11 @@ export class Callers<Result> {
       if (event.leaderId !== this.#host.id) this.changes.deposed();
     } else if (event.type === "configuration") {
       this.changes.configured(event.configuration, event.index);
-      for (const id of membersOf(event.configuration)) this.#everMembers.add(id);
+      for (const id of listMembers(event.configuration)) this.#everMembers.add(id);
       if (this.#host.leaderId() !== this.#host.id) this.changes.deposed();
     } else if (event.type === "truncate") this.proposals.truncated(event.index);
-    else if (event.type === "changeConfirmed") this.changes.settled();
-    else if (event.type === "changeIgnored") this.changes.voided(event.index, event.reason);
+    else if (event.type === "changeConfirmed") this.changes.confirmed();
+    else if (event.type === "changeIgnored") this.changes.ignored(event.index, event.reason);
     this.transfers.observe(event);
     this.leaderWaits.observe(event);
   }
@@ -326,7 +329,7 @@ export class Callers<Result> {
     this.leaderWaits.rejectAll(error("failed"));
   }
 
-  readonly #answer = (
+  readonly #respond = (
     to: NodeId,
     requestId: number,
     { count, firstIndex, term: entryTerm, rejection }: PartResult,

@@ -39,7 +39,7 @@ export interface ConfigChangeError {
 }
 
 /** Creates a {@link ConfigChangeError}. */
-export function refuse(
+export function createChangeError(
   code: ConfigChangeErrorCode,
   message: string,
   nodes: readonly NodeId[] = [],

@@ -1,14 +1,19 @@
 import type { Clock, Logger, Scheduler } from "@octopii/interfaces";
-import type { PeerNetwork, SnapshotStorage, SnapshotWriter, StateMachine } from "../../ports.js";
+import type {
+  PeerNetwork,
+  SnapshotStorage,
+  SnapshotWriter,
+  StateMachine,
+} from "../../interfaces.js";
 import type { GroupId, SnapshotMetadata } from "../../types.js";
+import { snapshotFailed } from "../call-errors.js";
 import type { RaftNodeConfig } from "../node-options.js";
 import { orAborted } from "../or-aborted.js";
-import { snapshotFailed } from "../refusals.js";
 import { Throttle } from "./throttle.js";
 import { Watchdog } from "./watchdog.js";
 
 /** The dependencies of snapshot operations. */
-export interface SnapshotPorts {
+export interface SnapshotDependencies {
   readonly group: GroupId;
   readonly storage: SnapshotStorage;
   readonly stateMachine: Pick<StateMachine<unknown>, "snapshot">;
@@ -19,15 +24,15 @@ export interface SnapshotPorts {
 }
 
 /** State shared by taking, sending and receiving snapshots: their limits and their shutdown. */
-export class SnapshotWork {
-  readonly ports: SnapshotPorts;
+export class SnapshotContext {
+  readonly dependencies: SnapshotDependencies;
   readonly config: RaftNodeConfig;
   readonly #stopping = new AbortController();
   /** Running operations, which `stop` waits for. */
   readonly #running = new Set<Promise<unknown>>();
 
-  constructor(ports: SnapshotPorts, config: RaftNodeConfig) {
-    this.ports = ports;
+  constructor(dependencies: SnapshotDependencies, config: RaftNodeConfig) {
+    this.dependencies = dependencies;
     this.config = config;
   }
 
@@ -46,14 +51,18 @@ export class SnapshotWork {
   }
 
   throttle(): Throttle {
-    return new Throttle(this.ports.clock, this.ports.scheduler, this.config.snapshotBytesPerSecond);
+    return new Throttle(
+      this.dependencies.clock,
+      this.dependencies.scheduler,
+      this.config.snapshotBytesPerSecond,
+    );
   }
 
   watchdog(): Watchdog {
     const { snapshotStallMs, snapshotSyncMs } = this.config;
     return new Watchdog(
-      this.ports.scheduler,
-      { stallMs: snapshotStallMs, flushMs: snapshotSyncMs },
+      this.dependencies.scheduler,
+      { stallMs: snapshotStallMs, syncMs: snapshotSyncMs },
       this.stopping,
     );
   }
@@ -63,11 +72,11 @@ export class SnapshotWork {
    * `stop` waits for that.
    */
   async create(metadata: SnapshotMetadata, signal: AbortSignal): Promise<SnapshotWriter> {
-    const created = this.ports.storage.create(this.ports.group, metadata);
+    const created = this.dependencies.storage.create(this.dependencies.group, metadata);
     try {
       return await orAborted(created, signal);
     } catch (error) {
-      void this.track(this.ended(created.then((writer) => writer.abort())));
+      void this.track(this.waitWithTimeout(created.then((writer) => writer.abort())));
       throw error;
     }
   }
@@ -76,9 +85,9 @@ export class SnapshotWork {
    * Waits for work that cannot be aborted, for at most `snapshotStallMs`, so that a hang does not
    * block other work or closing.
    */
-  ended(work: Promise<unknown>): Promise<void> {
+  waitWithTimeout(work: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.ports.scheduler.setTimer(this.config.snapshotStallMs, resolve);
+      const timer = this.dependencies.scheduler.setTimer(this.config.snapshotStallMs, resolve);
       const over = (): void => {
         timer.cancel();
         resolve();

@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import type { AppendEntries } from "../messages.js";
 import type { Entry } from "../types.js";
 import type { Progress } from "./progress.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 
 const nothing: readonly Entry[] = [];
 
@@ -10,25 +10,25 @@ const nothing: readonly Entry[] = [];
  * Schedules an append to every follower, with entries if it lacks any and otherwise only the commit
  * index.
  */
-export function broadcastAppend(raft: Replica): void {
+export function broadcastAppend(raft: RaftState): void {
   for (const progress of raft.progress)
-    if (progress.id !== raft.id) raft.wantSend(progress, "always");
+    if (progress.id !== raft.id) raft.scheduleSend(progress, "always");
 }
 
 /** Schedules the new commit index for every follower, in this step or the next. */
-export function broadcastCommit(raft: Replica): void {
+export function broadcastCommit(raft: RaftState): void {
   for (const progress of raft.progress)
-    if (progress.id !== raft.id) raft.wantSend(progress, "commit");
+    if (progress.id !== raft.id) raft.scheduleSend(progress, "commit");
 }
 
 /** Schedules the new entries for every follower, subject to batching. */
-export function broadcastEntries(raft: Replica): void {
+export function broadcastEntries(raft: RaftState): void {
   for (const progress of raft.progress)
-    if (progress.id !== raft.id) raft.wantSend(progress, "entries");
+    if (progress.id !== raft.id) raft.scheduleSend(progress, "entries");
 }
 
 /** Sends the scheduled appends at the end of a step, as far as each follower's window allows. */
-export function sendDue(raft: Replica): void {
+export function sendDue(raft: RaftState): void {
   for (const progress of raft.progress) {
     const { due } = progress;
     if (due === "nothing") continue;
@@ -43,16 +43,16 @@ export function sendDue(raft: Replica): void {
 }
 
 /** Forces a deferred commit index out with the next {@link sendDue}. */
-export function endLingering(raft: Replica): void {
+export function broadcastCommitIndex(raft: RaftState): void {
   if (!raft.commitBroadcastPending) return;
   raft.commitBroadcastPending = false;
   for (const progress of raft.progress) if (progress.due === "commit") progress.due = "always";
 }
 
 /** Sends everything scheduled, including a deferred commit index. */
-export function sendAllDue(raft: Replica): void {
+export function sendAllDue(raft: RaftState): void {
   sendDue(raft);
-  endLingering(raft);
+  broadcastCommitIndex(raft);
   sendDue(raft);
 }
 
@@ -60,7 +60,7 @@ export function sendAllDue(raft: Replica): void {
  * Sends the entries that the follower lacks, if flow control allows.
  * @param evenIfEmpty - send the commit index even without entries.
  */
-function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): boolean {
+function sendAppend(raft: RaftState, progress: Progress, evenIfEmpty: boolean): boolean {
   if (progress.paused || progress.isReading(raft.tickCount)) return false;
   const { log, config } = raft;
   const from = progress.nextIndex;
@@ -88,7 +88,7 @@ function sendAppend(raft: Replica, progress: Progress, evenIfEmpty: boolean): bo
 
 /** Once `maxEagerAppends` messages are in flight, the next one waits until it is full. */
 function isTimeForEntries(
-  { log, config }: Replica,
+  { log, config }: RaftState,
   { nextIndex, state, inflights }: Progress,
 ): boolean {
   if (state !== "replicate") return true;
@@ -100,7 +100,7 @@ function isTimeForEntries(
 
 /** Sends `entries`, which start at the follower's next index. @param bytes - their wire size. */
 export function emitAppend(
-  raft: Replica,
+  raft: RaftState,
   progress: Progress,
   entries: readonly Entry[],
   bytes: number,
@@ -121,11 +121,11 @@ export function emitAppend(
     leaderCommit,
   };
   raft.send(message);
-  progress.sent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
+  progress.recordSent(entries.length, prevLogIndex + entries.length, bytes, leaderCommit);
 }
 
 /** @returns false, because nothing more can be sent in either case. Source: Raft §7. */
-function sendSnapshot(raft: Replica, progress: Progress): false {
+function sendSnapshot(raft: RaftState, progress: Progress): false {
   const { snapshot, group, id: from, currentTerm: term } = raft;
   // Snapshots are expensive, so wait until a member that may be dead responds.
   if (snapshot === null || !progress.recentlyActive) return false;
@@ -147,8 +147,8 @@ function sendSnapshot(raft: Replica, progress: Progress): false {
  * Handles the result of a snapshot transfer. Replication resumes with the follower's next append or
  * heartbeat response.
  */
-export function handleSnapshotReport(raft: Replica, id: NodeId, delivered: boolean): void {
-  const progress = raft.progressOf(id);
+export function handleSnapshotReport(raft: RaftState, id: NodeId, delivered: boolean): void {
+  const progress = raft.getProgress(id);
   if (progress === undefined || progress.state !== "snapshot") return;
   // Clear this before becomeProbe(), or probing would start after a snapshot that never arrived.
   if (!delivered) progress.pendingSnapshot = 0;
@@ -157,12 +157,12 @@ export function handleSnapshotReport(raft: Replica, id: NodeId, delivered: boole
   progress.flowPaused = true;
 }
 
-export function broadcastHeartbeat(raft: Replica): void {
+export function broadcastHeartbeat(raft: RaftState): void {
   raft.heartbeatElapsedTicks = 0;
   for (const progress of raft.progress) if (progress.id !== raft.id) sendHeartbeat(raft, progress);
 }
 
-function sendHeartbeat(raft: Replica, progress: Progress): void {
+function sendHeartbeat(raft: RaftState, progress: Progress): void {
   // Never exceed the match index: the follower's tail may still be from another leader.
   const commitIndex = Math.min(progress.matchIndex, raft.log.committedIndex);
   const { group, id: from, currentTerm: term } = raft;
@@ -178,14 +178,14 @@ function sendHeartbeat(raft: Replica, progress: Progress): void {
   // An append with a higher commit index may have been lost, so lower `sentCommit` to resend it
   // after the next acknowledgement. Do so only once per tick, because reads cause thousands of
   // heartbeats.
-  if (progress.commitDoubtedInTick === raft.tickCount) return;
-  progress.commitDoubtedInTick = raft.tickCount;
+  if (progress.commitResetInTick === raft.tickCount) return;
+  progress.commitResetInTick = raft.tickCount;
   progress.sentCommit = commitIndex;
 }
 
 /** Falls back to probing, since the messages in flight were probably lost. */
-export function handleUnreachable(raft: Replica, id: NodeId): void {
-  const progress = raft.progressOf(id);
+export function handleUnreachable(raft: RaftState, id: NodeId): void {
+  const progress = raft.getProgress(id);
   if (progress === undefined || id === raft.id) return;
   if (progress.state === "replicate") progress.becomeProbe();
   raft.traceProgress("unreachable", progress);

@@ -9,18 +9,18 @@ import type { MemberProgress, Membership } from "./membership.js";
  * lists.
  */
 interface Member {
-  votes: boolean;
-  votesOutgoing: boolean;
-  learns: "no" | "now" | "afterJoint";
+  isVoter: boolean;
+  isOutgoingVoter: boolean;
+  learner: "no" | "now" | "afterJoint";
   /** Its progress before the change; null if it gets fresh progress. */
-  known: MemberProgress | null;
+  previousProgress: MemberProgress | null;
 }
 
 /**
  * A mutable form of a membership. Apply steps to it, then call
  * {@link MembershipBuilder.toMembership}.
  */
-export class Roster {
+export class MembershipBuilder {
   readonly #members = new Map<NodeId, Member>();
   #autoLeave: boolean;
 
@@ -28,40 +28,40 @@ export class Roster {
     this.#autoLeave = configuration.autoLeave;
     for (const record of progress) {
       this.#members.set(record.id, {
-        votes: false,
-        votesOutgoing: false,
-        learns: "no",
-        known: record,
+        isVoter: false,
+        isOutgoingVoter: false,
+        learner: "no",
+        previousProgress: record,
       });
     }
-    for (const id of configuration.voters) this.#member(id).votes = true;
-    for (const id of configuration.votersOutgoing) this.#member(id).votesOutgoing = true;
-    for (const id of configuration.learners) this.#member(id).learns = "now";
-    for (const id of configuration.learnersNext) this.#member(id).learns = "afterJoint";
+    for (const id of configuration.voters) this.#member(id).isVoter = true;
+    for (const id of configuration.votersOutgoing) this.#member(id).isOutgoingVoter = true;
+    for (const id of configuration.learners) this.#member(id).learner = "now";
+    for (const id of configuration.learnersNext) this.#member(id).learner = "afterJoint";
   }
 
   get hasVoters(): boolean {
-    for (const member of this.#members.values()) if (member.votes) return true;
+    for (const member of this.#members.values()) if (member.isVoter) return true;
     return false;
   }
 
   /** Copies the current voters into the outgoing half. */
   splitVoters(autoLeave: boolean): void {
     this.#autoLeave = autoLeave;
-    for (const member of this.#members.values()) member.votesOutgoing = member.votes;
+    for (const member of this.#members.values()) member.isOutgoingVoter = member.isVoter;
   }
 
   /** Drops the outgoing half, removing members that have no other role. */
   dropOutgoing(): void {
     this.#autoLeave = false;
     for (const [id, member] of this.#members) {
-      member.votesOutgoing = false;
-      if (member.learns === "afterJoint") member.learns = "now";
-      this.#forgetIdle(id, member);
+      member.isOutgoingVoter = false;
+      if (member.learner === "afterJoint") member.learner = "now";
+      this.#dropIfUnused(id, member);
     }
   }
 
-  perform(changes: readonly MemberChange[]): void {
+  applySteps(changes: readonly MemberChange[]): void {
     for (const { type, nodeId } of changes) {
       if (nodeId === 0) continue;
       if (type === "addVoter") this.#addVoter(nodeId);
@@ -75,60 +75,64 @@ export class Roster {
     const pick = (has: (member: Member) => boolean): NodeId[] =>
       ids.filter((id) => has(this.#member(id)));
     const configuration: Configuration = {
-      voters: pick((member) => member.votes),
-      votersOutgoing: pick((member) => member.votesOutgoing),
-      learners: pick((member) => member.learns === "now"),
-      learnersNext: pick((member) => member.learns === "afterJoint"),
+      voters: pick((member) => member.isVoter),
+      votersOutgoing: pick((member) => member.isOutgoingVoter),
+      learners: pick((member) => member.learner === "now"),
+      learnersNext: pick((member) => member.learner === "afterJoint"),
       autoLeave: this.#autoLeave,
     };
-    return { configuration, progress: ids.map((id) => this.#progressOf(id, lastIndex)) };
+    return { configuration, progress: ids.map((id) => this.#buildProgress(id, lastIndex)) };
   }
 
   /** Returns the members that keep their progress. */
   keptMembers(): Set<NodeId> {
     const kept = new Set<NodeId>();
-    for (const [id, member] of this.#members) if (member.known !== null) kept.add(id);
+    for (const [id, member] of this.#members) if (member.previousProgress !== null) kept.add(id);
     return kept;
   }
 
   #addVoter(id: NodeId): void {
     const member = this.#member(id);
-    member.votes = true;
-    member.learns = "no";
+    member.isVoter = true;
+    member.learner = "no";
   }
 
   #addLearner(id: NodeId): void {
     const member = this.#member(id);
-    member.votes = false;
+    member.isVoter = false;
     // An outgoing voter still counts towards a quorum, so it cannot become a learner yet.
-    member.learns = member.votesOutgoing ? "afterJoint" : "now";
+    member.learner = member.isOutgoingVoter ? "afterJoint" : "now";
   }
 
   #remove(id: NodeId): void {
     const member = this.#members.get(id);
     if (member === undefined) return;
-    member.votes = false;
-    member.learns = "no";
-    this.#forgetIdle(id, member);
+    member.isVoter = false;
+    member.learner = "no";
+    this.#dropIfUnused(id, member);
   }
 
-  #forgetIdle(id: NodeId, member: Member): void {
-    if (!member.votes && !member.votesOutgoing && member.learns === "no") this.#members.delete(id);
+  #dropIfUnused(id: NodeId, member: Member): void {
+    if (!member.isVoter && !member.isOutgoingVoter && member.learner === "no")
+      this.#members.delete(id);
   }
 
   #member(id: NodeId): Member {
     let member = this.#members.get(id);
     if (member === undefined) {
-      member = { votes: false, votesOutgoing: false, learns: "no", known: null };
+      member = { isVoter: false, isOutgoingVoter: false, learner: "no", previousProgress: null };
       this.#members.set(id, member);
     }
     return member;
   }
 
-  #progressOf(id: NodeId, lastIndex: Index): MemberProgress {
-    const { known, learns } = this.#member(id);
-    const isLearner = learns === "now";
-    if (known === null) return { id, matchIndex: 0, nextIndex: Math.max(lastIndex, 1), isLearner };
-    return known.isLearner === isLearner ? known : { ...known, isLearner };
+  #buildProgress(id: NodeId, lastIndex: Index): MemberProgress {
+    const { previousProgress, learner } = this.#member(id);
+    const isLearner = learner === "now";
+    if (previousProgress === null)
+      return { id, matchIndex: 0, nextIndex: Math.max(lastIndex, 1), isLearner };
+    return previousProgress.isLearner === isLearner
+      ? previousProgress
+      : { ...previousProgress, isLearner };
   }
 }

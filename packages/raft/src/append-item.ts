@@ -3,7 +3,7 @@
  * array grows, and a turn creates a dozen lists that rarely exceed two items. Avoiding those slots
  * halves the memory allocated per turn.
  */
-export function withItem<Item>(list: Item[], item: Item): Item[] {
+export function appendItem<Item>(list: Item[], item: Item): Item[] {
   if (list.length === 0) return [item];
   if (list.length === 1) return [list[0] as Item, item];
   list.push(item);

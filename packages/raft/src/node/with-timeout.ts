@@ -5,7 +5,7 @@ import { orAborted } from "./or-aborted.js";
  * Waits for `work`, or calls `late` and resolves at the timeout. Never cancels `work`. Rejects only
  * if `work` does or the signal is aborted.
  */
-export async function within(
+export async function withTimeout(
   work: Promise<void>,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal: AbortSignal | undefined },
   scheduler: Scheduler,

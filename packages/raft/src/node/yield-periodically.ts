@@ -11,7 +11,7 @@ export const maxHoldMs = 10;
  * does real I/O they would block it throughout, and a leader could lose leadership by taking a
  * snapshot.
  */
-export async function* takingTurns(
+export async function* yieldPeriodically(
   chunks: AsyncIterable<Uint8Array>,
   { clock, scheduler }: { readonly clock: Clock; readonly scheduler: Scheduler },
 ): AsyncGenerator<Uint8Array, void, void> {

@@ -31,7 +31,7 @@ interface SeenProcess {
 }
 
 /** Detects duplicate requests. Request ids ascend within each process of a peer. */
-export class TakenRequests {
+export class RequestDeduplicator {
   /** By peer; the newest process last. */
   readonly #seen = new Map<NodeId, SeenProcess[]>();
 

@@ -1,5 +1,5 @@
 import type { Index } from "../types.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 
 /**
  * A node that joins with empty storage may have been a voter under the same id before. The log that
@@ -12,14 +12,14 @@ import type { Replica } from "./replica.js";
  */
 
 /** The value of `nonVotingUntilIndex` until a leader has contacted the joining node. */
-export const untold: Index = Number.MAX_SAFE_INTEGER;
+export const unknownIndex: Index = Number.MAX_SAFE_INTEGER;
 
 /**
  * Records the first commit index received. It is persisted before any acknowledgement, and
  * therefore before this node can be promoted.
  */
-export function heedCommit(raft: Replica, leaderCommit: Index): void {
-  if (raft.nonVotingUntilIndex === untold) raft.nonVotingUntilIndex = leaderCommit;
+export function recordLeaderCommit(raft: RaftState, leaderCommit: Index): void {
+  if (raft.nonVotingUntilIndex === unknownIndex) raft.nonVotingUntilIndex = leaderCommit;
 }
 
 /**
@@ -28,6 +28,9 @@ export function heedCommit(raft: Replica, leaderCommit: Index): void {
  *   configuration in which this node was added again. This node may then vote even before it has
  *   caught up, since otherwise no leader might ever be elected.
  */
-export function mustAbstain({ nonVotingUntilIndex, log }: Replica, toldCommit: Index = 0): boolean {
-  return Math.max(log.committedIndex, toldCommit) < nonVotingUntilIndex;
+export function mustAbstain(
+  { nonVotingUntilIndex, log }: RaftState,
+  candidateCommit: Index = 0,
+): boolean {
+  return Math.max(log.committedIndex, candidateCommit) < nonVotingUntilIndex;
 }

@@ -1,11 +1,11 @@
-import { untold } from "../core/newcomer.js";
+import { unknownIndex } from "../core/joining.js";
 import { RaftError } from "../errors.js";
+import type { StoredLog } from "../interfaces.js";
 import type { LogStart } from "../log/raft-log.js";
-import type { StoredLog } from "../ports.js";
 import type { GroupId, HardState, SnapshotMetadata, TermRun } from "../types.js";
-import { refuseMisuse } from "./misuse.js";
-import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-ports.js";
+import type { RaftNodeDependencies, RaftNodeIdentity } from "./node-dependencies.js";
 import { orAborted, untilAborted } from "./or-aborted.js";
+import { validateArguments } from "./validate-arguments.js";
 
 /** A node's initial state, loaded from storage. */
 export interface NodeStart {
@@ -16,28 +16,30 @@ export interface NodeStart {
   readonly log: LogStart;
 }
 
-const nothingYet: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
+const initialHardState: HardState = { currentTerm: 0, votedFor: 0, commitIndex: 0 };
 
 /**
  * Loads the log and restores the state machine from the newest snapshot that matches it.
  * @throws TypeError or RangeError for invalid arguments.
  * @throws {RaftError} `STORAGE_INCONSISTENT` if acknowledged data is missing.
  */
-export async function readStart<Result>(
+export async function loadNodeStart<Result>(
   identity: RaftNodeIdentity,
-  ports: RaftNodeDependencies<Result>,
+  dependencies: RaftNodeDependencies<Result>,
   signal: AbortSignal = new AbortController().signal,
 ): Promise<NodeStart> {
-  refuseMisuse(identity, ports);
+  validateArguments(identity, dependencies);
   const { group = 0 } = identity;
-  const stored = await orAborted(ports.storage.load(group), signal);
+  const stored = await orAborted(dependencies.storage.load(group), signal);
   const snapshots =
-    ports.snapshots === undefined ? [] : await orAborted(ports.snapshots.list(group), signal);
-  const snapshot = newestOf(snapshots, stored);
-  const isNewcomer = identity.configuration.voters.length === 0;
+    dependencies.snapshots === undefined
+      ? []
+      : await orAborted(dependencies.snapshots.list(group), signal);
+  const snapshot = findNewestSnapshot(snapshots, stored);
+  const isJoining = identity.configuration.voters.length === 0;
   const hardState = stored.hardState ?? {
-    ...nothingYet,
-    ...(isNewcomer && { nonVotingUntilIndex: untold }),
+    ...initialHardState,
+    ...(isJoining && { nonVotingUntilIndex: unknownIndex }),
   };
   const { compactedIndex, lastIndex, terms } = stored;
   if (hardState.commitIndex > lastIndex) {
@@ -50,19 +52,19 @@ export async function readStart<Result>(
     throw inconsistent(message, { lastTerm, currentTerm: hardState.currentTerm });
   }
   if (compactedIndex > 0 && snapshot === null) {
-    const message = `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries: ${ports.snapshots === undefined ? "provide the snapshots dependency" : "restore the snapshot"}, or replace this node with a new one.`;
+    const message = `The log starts after entry ${compactedIndex}, but no snapshot covers the earlier entries: ${dependencies.snapshots === undefined ? "provide the snapshots dependency" : "restore the snapshot"}, or replace this node with a new one.`;
     throw inconsistent(message, { compactedIndex });
   }
-  if (snapshot !== null && ports.snapshots !== undefined) {
-    if (ports.stateMachine.restore === undefined)
+  if (snapshot !== null && dependencies.snapshots !== undefined) {
+    if (dependencies.stateMachine.restore === undefined)
       throw inconsistent(
         "Cannot load the stored snapshot: the state machine has no restore() method.",
         {
           index: snapshot.index,
         },
       );
-    await ports.stateMachine.restore(
-      untilAborted(ports.snapshots.read(group, snapshot.index), signal),
+    await dependencies.stateMachine.restore(
+      untilAborted(dependencies.snapshots.read(group, snapshot.index), signal),
     );
     signal.throwIfAborted();
   }
@@ -82,7 +84,7 @@ export async function readStart<Result>(
  * Returns the newest snapshot that matches the log. A snapshot beyond the log came from a leader
  * and was not installed before a crash. One with a conflicting term cannot belong to this group.
  */
-export function newestOf(
+export function findNewestSnapshot(
   snapshots: readonly SnapshotMetadata[],
   { compactedIndex, lastIndex, terms }: StoredLog,
 ): SnapshotMetadata | null {

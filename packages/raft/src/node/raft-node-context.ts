@@ -1,5 +1,5 @@
 import type { NodeId, Timer } from "@octopii/interfaces";
-import { membersOf } from "../configuration/index.js";
+import { listMembers } from "../configuration/index.js";
 import type { RaftStatus } from "../core/input-output.js";
 import { RaftCore } from "../core/raft-core.js";
 import { createRaftMetrics, type RaftMetrics } from "../observability/metrics.js";
@@ -7,20 +7,20 @@ import { type RaftCoreConfig, resolveRaftCoreOptions } from "../options.js";
 import type { TraceEvent, TraceSink } from "../trace.js";
 import type { GroupId, Index } from "../types.js";
 import { Applier } from "./applier.js";
-import { Callers, type CallersHost } from "./calls/callers.js";
-import { newProcessId } from "./calls/taken-requests.js";
+import { stoppedError, validateTimeout } from "./call-errors.js";
+import { PendingCalls, type PendingCallsHost } from "./calls/pending-calls.js";
+import { newProcessId } from "./calls/request-deduplicator.js";
 import { Waiter, type WaitOptions } from "./calls/waiter.js";
 import { Driver, type DriverHost } from "./driver.js";
 import { Inbox } from "./inbox.js";
+import type { NodeStart } from "./load-node-start.js";
 import { createEventLog } from "./log-event.js";
+import type { RaftNodeEvent, ResolvedDependencies } from "./node-dependencies.js";
 import {
   type RaftNodeConfig,
   type RaftNodeOptions,
   resolveRaftNodeOptions,
 } from "./node-options.js";
-import type { CompletePorts, RaftNodeEvent } from "./node-ports.js";
-import type { NodeStart } from "./open.js";
-import { misuseOf, stoppedError } from "./refusals.js";
 import { SnapshotCalls } from "./snapshots/snapshot-calls.js";
 import { Snapshots } from "./snapshots/snapshots.js";
 
@@ -28,12 +28,12 @@ import { Snapshots } from "./snapshots/snapshots.js";
  * Wires the components of a running node to each other and to its dependencies, and owns their
  * lifecycle.
  */
-export class Assembly<Result> {
+export class RaftNodeContext<Result> {
   readonly core: RaftCore;
   readonly id: NodeId;
   readonly config: RaftNodeConfig;
   readonly coreConfig: RaftCoreConfig;
-  readonly ports: CompletePorts<Result>;
+  readonly dependencies: ResolvedDependencies<Result>;
   readonly #onEvent: ((event: RaftNodeEvent) => void) | null;
   readonly #log: TraceSink | null;
   readonly #metrics: RaftMetrics | null;
@@ -41,7 +41,7 @@ export class Assembly<Result> {
   readonly driver: Driver<Result>;
   readonly #applier: Applier<Result>;
   readonly #snapshots: Snapshots | null;
-  readonly callers: Callers<Result>;
+  readonly calls: PendingCalls<Result>;
   readonly #detach: () => void;
   readonly snapshotCalls: SnapshotCalls;
   #tickTimer: Timer | null = null;
@@ -53,33 +53,33 @@ export class Assembly<Result> {
   constructor(
     id: NodeId,
     start: NodeStart,
-    ports: CompletePorts<Result>,
+    dependencies: ResolvedDependencies<Result>,
     options: RaftNodeOptions,
     onEvent: ((event: RaftNodeEvent) => void) | null,
   ) {
     this.id = id;
-    this.ports = ports;
+    this.dependencies = dependencies;
     this.#onEvent = onEvent;
-    this.#log = ports.logger === undefined ? null : createEventLog(ports.logger);
+    this.#log = dependencies.logger === undefined ? null : createEventLog(dependencies.logger);
     this.config = resolveRaftNodeOptions(options);
     this.coreConfig = resolveRaftCoreOptions(options);
     const { group } = start;
     this.#metrics =
-      ports.metrics === undefined
+      dependencies.metrics === undefined
         ? null
-        : createRaftMetrics(ports.metrics, { node: `${id}`, group: `${group}` });
+        : createRaftMetrics(dependencies.metrics, { node: `${id}`, group: `${group}` });
     this.inbox = new Inbox(this.config.maxInboxMessages);
-    this.callers = this.#createCallers(group, membersOf(start.configuration));
+    this.calls = this.#createCalls(group, listMembers(start.configuration));
     this.core = new RaftCore(
       { id, ...start },
       options,
-      ports.random.fork(`raft ${group} ${id}`),
+      dependencies.random.fork(`raft ${group} ${id}`),
       (event) => this.#traced(event),
     );
-    this.callers.restored(start.log.appliedIndex);
+    this.calls.restored(start.log.appliedIndex);
     this.#snapshots = this.#createSnapshots(group, start.snapshot?.index ?? 0);
-    this.snapshotCalls = new SnapshotCalls(this.#snapshots, ports.logger, (error) =>
-      this.#tell({ type: "snapshotFailed", error }),
+    this.snapshotCalls = new SnapshotCalls(this.#snapshots, dependencies.logger, (error) =>
+      this.#emit({ type: "snapshotFailed", error }),
     );
     this.#applier = this.#createApplier(group);
     this.driver = this.#createDriver(group);
@@ -101,10 +101,10 @@ export class Assembly<Result> {
     this.#stop(null);
     // Write now or not at all. A caller that stops waiting may reopen the node, and a late write
     // could overwrite its next vote.
-    const stored = (wasRunning ? this.driver.settle() : this.driver.atRest()).catch(
+    const stored = (wasRunning ? this.driver.drain() : this.driver.idle()).catch(
       (error: unknown) => {
         // Not fatal: the commit index only speeds up the next start.
-        this.ports.logger?.warn({ error }, "Failed to persist the commit index on close");
+        this.dependencies.logger?.warn({ error }, "Failed to persist the commit index on close");
       },
     );
     await this.#applier.stop();
@@ -120,9 +120,9 @@ export class Assembly<Result> {
   ): Waiter<Value> | null {
     if (this.#stopped) reject(stoppedError(this.stoppedBy, "failed"));
     else if (options.signal?.aborted === true) reject(options.signal.reason);
-    else if (options.timeoutMs !== undefined && misuseOf(options) !== null)
-      reject(misuseOf(options));
-    else return new Waiter<Value>(this.#deadlineOf(options), options.signal, resolve, reject);
+    else if (options.timeoutMs !== undefined && validateTimeout(options) !== null)
+      reject(validateTimeout(options));
+    else return new Waiter<Value>(this.#getDeadline(options), options.signal, resolve, reject);
     return null;
   }
 
@@ -130,57 +130,59 @@ export class Assembly<Result> {
    * Calls without a timeout share one deadline per turn, because reading the clock for thousands of
    * calls is measurably slow.
    */
-  #deadlineOf({ timeoutMs }: WaitOptions): number {
-    if (timeoutMs !== undefined) return this.ports.clock.now() + timeoutMs;
+  #getDeadline({ timeoutMs }: WaitOptions): number {
+    if (timeoutMs !== undefined) return this.dependencies.clock.now() + timeoutMs;
     // In a quiescent group the next turn may be days away.
-    if (this.core.isQuiescent) return this.ports.clock.now() + this.config.requestTimeoutMs;
-    this.#defaultDeadline ??= this.ports.clock.now() + this.config.requestTimeoutMs;
+    if (this.core.isQuiescent) return this.dependencies.clock.now() + this.config.requestTimeoutMs;
+    this.#defaultDeadline ??= this.dependencies.clock.now() + this.config.requestTimeoutMs;
     return this.#defaultDeadline;
   }
 
-  #createCallers(group: GroupId, firstMembers: readonly NodeId[]): Callers<Result> {
-    const host: CallersHost = {
+  #createCalls(group: GroupId, firstMembers: readonly NodeId[]): PendingCalls<Result> {
+    const host: PendingCallsHost = {
       id: this.id,
       group,
-      firstMembers,
+      startupMembers: firstMembers,
       leaderId: () => this.core.leaderId,
       currentTerm: () => this.core.currentTerm,
       restoringIndex: () => this.core.restoringIndex,
       hasAppliedChanges: () => this.core.hasAppliedChanges,
-      knows: (id) => this.core.knows(id),
+      isKnownMember: (id) => this.core.isKnownMember(id),
       send: (message) => this.driver.post(message),
       trace: (event) => this.#traced(event),
     };
     const config = { ...this.coreConfig, ...this.config };
-    return new Callers<Result>(host, config, newProcessId(this.ports));
+    return new PendingCalls<Result>(host, config, newProcessId(this.dependencies));
   }
 
   /** The time in ticks. Only leases need it. */
   #now(): number | undefined {
-    return this.coreConfig.leaseReads ? this.ports.clock.now() / this.config.tickMs : undefined;
+    return this.coreConfig.leaseReads
+      ? this.dependencies.clock.now() / this.config.tickMs
+      : undefined;
   }
 
   #createDriver(group: GroupId): Driver<Result> {
-    const callers = this.callers;
+    const calls = this.calls;
     const host: DriverHost = {
       takeInput: () => {
         this.#defaultDeadline = null;
-        if (this.coreConfig.quiesceTicks > 0) this.inbox.wake = !callers.isIdle;
-        return callers.takeInput(this.inbox, this.#now());
+        if (this.coreConfig.quiesceTicks > 0) this.inbox.wake = !calls.isIdle;
+        return calls.takeInput(this.inbox, this.#now());
       },
-      proposed: (result) => callers.proposed(result),
-      changed: (result) => callers.changed(result),
-      read: (ready) => callers.read(ready, this.core.readableIndex),
-      takeForwarded: (message) => callers.takeForwarded(message),
-      forwardAnswered: (message) => callers.forwardAnswered(message),
-      atRest: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
-      turned: () => {
+      proposed: (result) => calls.proposed(result),
+      changed: (result) => calls.changed(result),
+      read: (ready) => calls.read(ready, this.core.readableIndex),
+      takeForwarded: (message) => calls.takeForwarded(message),
+      handleForwardResponse: (message) => calls.handleForwardResponse(message),
+      onApplierIdle: () => this.snapshotCalls.beginIfWanted(() => this.core.describeSnapshot()),
+      onTurnEnd: () => {
         if (this.core.isQuiescent) this.#defaultDeadline = null;
         if (this.#tickTimer === null && !this.#stopped) this.#scheduleTick();
-        if (callers.catchUp.count > 0)
-          callers.catchUp.check(this.core.status(), this.ports.clock.now());
+        if (calls.catchUp.count > 0)
+          calls.catchUp.check(this.core.status(), this.dependencies.clock.now());
         // The core accepts one change per turn.
-        if (callers.changes.hasNext) this.driver.wake();
+        if (calls.changes.hasNext) this.driver.wake();
       },
       failed: (error) => this.fail(error),
     };
@@ -188,7 +190,7 @@ export class Assembly<Result> {
       core: this.core,
       id: this.id,
       group,
-      ports: this.ports,
+      dependencies: this.dependencies,
       inbox: this.inbox,
       host,
       applier: this.#applier,
@@ -197,28 +199,28 @@ export class Assembly<Result> {
   }
 
   #createApplier(group: GroupId): Applier<Result> {
-    const { stateMachine, storage } = this.ports;
+    const { stateMachine, storage } = this.dependencies;
     return new Applier(stateMachine, storage, group, this.coreConfig.maxApplyBytes, {
-      secureCommit: () => this.driver.flush(),
+      persistCommit: () => this.driver.sync(),
       applied: (entries, results) => {
-        if (this.#isWatched) this.#tell({ type: "applied", entries });
+        if (this.#hasListeners) this.#emit({ type: "applied", entries });
         if (this.#snapshots?.isDueAfter(entries) === true) this.snapshotCalls.due();
-        this.callers.applied(entries, results);
+        this.calls.applied(entries, results);
       },
       progressed: () => {
         this.inbox.isApplying = true;
       },
       finished: ({ to, hasNext }, configurations) => {
         this.inbox.applied(to, configurations);
-        this.callers.finished(to, configurations);
+        this.calls.finished(to, configurations);
         this.driver.completed(hasNext || configurations.length > 0);
       },
       restored: (snapshot) => {
         this.inbox.restoredIndex = snapshot.index;
-        this.callers.restored(snapshot.index);
+        this.calls.restored(snapshot.index);
         // Remove the snapshots that it replaced.
         this.inbox.compactTo ??= 0;
-        this.#tell({ type: "restored", snapshot });
+        this.#emit({ type: "restored", snapshot });
         this.driver.wake();
       },
       failed: (error) => this.fail(error),
@@ -226,7 +228,14 @@ export class Assembly<Result> {
   }
 
   #createSnapshots(group: GroupId, lastIndex: Index): Snapshots | null {
-    const { snapshots: storage, stateMachine, network, clock, scheduler, logger } = this.ports;
+    const {
+      snapshots: storage,
+      stateMachine,
+      network,
+      clock,
+      scheduler,
+      logger,
+    } = this.dependencies;
     if (storage === undefined && stateMachine.snapshot !== undefined)
       logger?.warn(
         {},
@@ -250,23 +259,23 @@ export class Assembly<Result> {
           if (report.delivered) this.inbox.compactTo ??= 0;
           this.driver.wake();
         },
-        advanced: (peer) => this.callers.catchUp.advanced(peer),
-        setBack: (peer) => this.callers.catchUp.setBack(peer),
+        advanced: (peer) => this.calls.catchUp.advanced(peer),
+        progressLost: (peer) => this.calls.catchUp.setBack(peer),
         wanted: () => {
           this.snapshotCalls.due();
           this.driver.wake();
         },
-        matchIndexOf: (peer) =>
+        getMatchIndex: (peer) =>
           this.core.status().progress.find(({ id }) => id === peer)?.matchIndex ?? 0,
       },
     );
   }
 
   #attach(group: GroupId): () => void {
-    return this.ports.network.attach(group, {
+    return this.dependencies.network.attach(group, {
       receive: (from, messages) => {
         this.driver.receive(from, messages, (message, reason) => {
-          if (message === null) this.#tell({ type: "invalidMessage", from });
+          if (message === null) this.#emit({ type: "invalidMessage", from });
           else this.#traced({ type: "drop", message, reason });
         });
       },
@@ -274,16 +283,16 @@ export class Assembly<Result> {
         this.driver.receiveSnapshot(from, message, chunks),
       unreachable: (peer) => {
         this.inbox.unreachable.push(peer);
-        this.callers.forwarding.unreachable(peer);
+        this.calls.forwarding.unreachable(peer);
         this.driver.wake();
       },
     });
   }
 
   #scheduleTick(): void {
-    this.#tickTimer = this.ports.scheduler.setTimer(this.config.tickMs, () => {
-      const now = this.ports.clock.now();
-      this.callers.expire(now);
+    this.#tickTimer = this.dependencies.scheduler.setTimer(this.config.tickMs, () => {
+      const now = this.dependencies.clock.now();
+      this.calls.expire(now);
       this.snapshotCalls.expire(now);
       this.#metrics?.sample(this.status());
       this.#tickTimer = null;
@@ -291,7 +300,7 @@ export class Assembly<Result> {
       if (
         this.core.isQuiescent &&
         this.#applier.isIdle &&
-        this.callers.isIdle &&
+        this.calls.isIdle &&
         this.snapshotCalls.count === 0
       )
         return;
@@ -301,11 +310,11 @@ export class Assembly<Result> {
     });
   }
 
-  get #isWatched(): boolean {
+  get #hasListeners(): boolean {
     return this.#onEvent !== null || this.#metrics !== null;
   }
 
-  #tell(event: RaftNodeEvent): void {
+  #emit(event: RaftNodeEvent): void {
     this.#onEvent?.(event);
     this.#metrics?.observe(event);
   }
@@ -313,17 +322,17 @@ export class Assembly<Result> {
   #traced(event: TraceEvent): void {
     // Update pending calls first, so that this event does not settle a call made by its own
     // listener.
-    this.callers.observe(event);
-    this.#tell(event);
+    this.calls.observe(event);
+    this.#emit(event);
     this.#snapshots?.observe(event);
     this.#log?.(event);
   }
 
   fail(error: unknown): void {
     if (this.#stopped) return;
-    this.ports.logger?.error({ error }, "Raft node stopped after a fatal error");
+    this.dependencies.logger?.error({ error }, "Raft node stopped after a fatal error");
     this.#stop(error);
-    this.#tell({ type: "stopped", error });
+    this.#emit({ type: "stopped", error });
   }
 
   #stop(error: unknown): void {
@@ -337,7 +346,7 @@ export class Assembly<Result> {
     this.#metrics?.sample({ ...this.status(), role: "follower", leaderId: 0, progress: [] });
     void this.#snapshots?.stop();
     void this.#applier.stop();
-    this.callers.rejectAll((outcome) => stoppedError(error, outcome));
+    this.calls.rejectAll((outcome) => stoppedError(error, outcome));
     this.snapshotCalls.rejectAll((outcome) => stoppedError(error, outcome));
   }
 }

@@ -1,10 +1,10 @@
 import type { NodeId, Random } from "@octopii/interfaces";
-import { type Configuration, membersOf } from "../configuration/index.js";
+import { appendItem } from "../append-item.js";
+import { type Configuration, listMembers } from "../configuration/index.js";
 import type { RaftLog } from "../log/raft-log.js";
 import type { Message } from "../messages.js";
 import type { RaftCoreConfig } from "../options.js";
 import { jointCommittedIndex, jointVoteResult, type VoteResult } from "../quorum/index.js";
-import { withItem } from "../short-list.js";
 import type { DropReason, ProgressCause, TraceEvent, TraceSink } from "../trace.js";
 import type { Entry, GroupId, HardState, Index, Role, SnapshotMetadata, Term } from "../types.js";
 import type { FetchRequest, ReadReady } from "./input-output.js";
@@ -14,7 +14,7 @@ import { PendingWrites } from "./pending-writes.js";
 import { Progress, type SendDue } from "./progress.js";
 
 /** The initial {@link RaftState}, loaded from storage by the driver. */
-export interface ReplicaStart {
+export interface RaftStateStart {
   readonly id: NodeId;
   readonly group: GroupId;
   readonly hardState: HardState;
@@ -28,7 +28,7 @@ export interface ReplicaStart {
  * role, sending and appending. Elections, replication, membership and reads are functions over this
  * state, each in its own file.
  */
-export class Replica {
+export class RaftState {
   readonly id: NodeId;
   readonly group: GroupId;
   readonly config: RaftCoreConfig;
@@ -68,15 +68,15 @@ export class Replica {
   /** Ticks with pending work since the state machine last made progress. */
   unappliedTicks = 0;
   /** The number of progress reports from the state machine. */
-  workReports = 0;
+  applyReports = 0;
   /** This step's ticks. They are counted after its messages but elapsed before them. */
   ticksToCount = 0;
   /** The random part of the election timeout. */
-  #chance = 0;
+  #timeoutJitter = 0;
   /** The duration of the last two synced writes, in ticks. */
   #writeTicks: [number, number] = [0, 0];
   /** Remaining ticks of a lease granted before a restart or in an earlier term. */
-  olderShieldTicks: number;
+  carriedLeaseTicks: number;
   /** The vote responses of the current campaign. */
   readonly votes: Map<NodeId, boolean> = new Map();
 
@@ -90,7 +90,7 @@ export class Replica {
    * remove the leader, which then cannot resend it. A heartbeat clears this, since a live leader
    * resends as needed.
    */
-  isToldToCampaign = false;
+  campaignRequested = false;
   /**
    * The duration of the current transfer. A separate counter, so that repeated transfers cannot
    * delay the quorum check.
@@ -102,11 +102,11 @@ export class Replica {
    * Candidate only: the campaign was requested explicitly, so disabling elections does not abort
    * it.
    */
-  isCampaignOrdered = false;
+  isForcedCampaign = false;
   /** Elections started since this node last knew a leader. */
-  vainCampaigns = 0;
+  failedElections = 0;
   /** A TimeoutNow was sent in this term, so voters may ignore this leader's lease. */
-  shieldGivenUp = false;
+  leaseRevoked = false;
   /**
    * Leader only: the memory used by cached entries after the applied index. Entries count until
    * they are committed, durable and applied, so slow followers, a slow disk and a slow state
@@ -116,23 +116,23 @@ export class Replica {
   /** Leader only: no change may be proposed until this index is applied. */
   pendingChangeIndex: Index = 0;
   /** Leader only: the barrier entry whose commit confirms a configuration change, or 0. */
-  settlingIndex: Index = 0;
+  barrierIndex: Index = 0;
   /** Ascending indexes of the unapplied configuration entries appended since startup. */
-  changesAhead: Index[] = [];
+  unappliedChangeIndexes: Index[] = [];
   /** The leader whose heartbeats timed out, until a leader makes contact. Otherwise 0. */
-  silentLeader: NodeId = 0;
+  timedOutLeaderId: NodeId = 0;
   /** The last term in which `entriesLost` was emitted. */
-  lossToldInTerm: Term = 0;
+  lossReportedInTerm: Term = 0;
   /**
    * The last index at startup. Entries up to here may contain changes that `unappliedChangeIndexes`
    * does not list.
    */
-  readonly unseenUpTo: Index;
+  readonly startupLastIndex: Index;
 
   /** Messages to send in this step. */
   messages: Message[] = [];
   /** Messages to send once this step's write is durable. */
-  promises: Message[] = [];
+  messagesAfterAppend: Message[] = [];
   /** A new commit index will be sent in the next step, with entries if there are any. */
   commitBroadcastPending = false;
   fetches: FetchRequest[] = [];
@@ -140,12 +140,12 @@ export class Replica {
   /** A snapshot to include in this step's write. */
   unwrittenSnapshot: SnapshotMetadata | null = null;
 
-  readonly #matchIndexOf = (id: NodeId): Index => this.#progressById.get(id)?.matchIndex ?? 0;
-  readonly #readRoundOf = (id: NodeId): number =>
+  readonly #getMatchIndex = (id: NodeId): Index => this.#progressById.get(id)?.matchIndex ?? 0;
+  readonly #getReadRound = (id: NodeId): number =>
     this.#progressById.get(id)?.confirmedReadRound ?? 0;
 
   constructor(
-    start: ReplicaStart,
+    start: RaftStateStart,
     config: RaftCoreConfig,
     random: Random,
     trace: TraceSink | null,
@@ -164,9 +164,9 @@ export class Replica {
       config.maxPendingReads,
       new Lease(config.electionTicks, config.maxClockDrift),
     );
-    this.unseenUpTo = start.log.lastIndex;
+    this.startupLastIndex = start.log.lastIndex;
     // Also in term 0, because a heartbeat response does not wait for the term to be persisted.
-    this.olderShieldTicks = config.leaseReads ? config.electionTicks : 0;
+    this.carriedLeaseTicks = config.leaseReads ? config.electionTicks : 0;
     this.#random = random;
     this.#trace = trace;
     this.resetElectionTimer();
@@ -180,7 +180,7 @@ export class Replica {
 
   /** Whether this leader is no longer a voter and only remains until the change is confirmed. */
   get isLeaving(): boolean {
-    return this.settlingIndex !== 0 && !this.isVoter;
+    return this.barrierIndex !== 0 && !this.isVoter;
   }
 
   get isOnlyVoter(): boolean {
@@ -189,7 +189,7 @@ export class Replica {
     return votersOutgoing.length === 0 || votersOutgoing.every((id) => id === this.id);
   }
 
-  progressOf(id: NodeId): Progress | undefined {
+  getProgress(id: NodeId): Progress | undefined {
     return this.#progressById.get(id);
   }
 
@@ -209,7 +209,7 @@ export class Replica {
     return jointCommittedIndex(
       this.configuration.voters,
       this.configuration.votersOutgoing,
-      this.#matchIndexOf,
+      this.#getMatchIndex,
     );
   }
 
@@ -218,7 +218,7 @@ export class Replica {
     return jointCommittedIndex(
       this.configuration.voters,
       this.configuration.votersOutgoing,
-      this.#readRoundOf,
+      this.#getReadRound,
     );
   }
 
@@ -228,7 +228,7 @@ export class Replica {
 
   resetElectionTimer(): void {
     this.electionElapsedTicks = 0;
-    this.#chance = this.#random.uint32();
+    this.#timeoutJitter = this.#random.uint32();
   }
 
   /**
@@ -247,14 +247,14 @@ export class Replica {
     return (
       electionTicks +
       2 * writeTicks +
-      (this.#chance % Math.max(electionTicks, 4 * writeTicks)) +
+      (this.#timeoutJitter % Math.max(electionTicks, 4 * writeTicks)) +
       electionDelayTicks
     );
   }
 
   /** Records a completed write. @param isSynced - the write needed an fsync. */
-  stored(isFlushed: boolean): void {
-    if (isFlushed) this.#writeTicks = [this.#writeTicks[1], this.unstoredTicks];
+  recordWrite(isSynced: boolean): void {
+    if (isSynced) this.#writeTicks = [this.#writeTicks[1], this.unstoredTicks];
     this.unstoredTicks = 0;
   }
 
@@ -262,20 +262,20 @@ export class Replica {
     this.#reset(term);
     this.role = "follower";
     this.leaderId = leaderId;
-    if (leaderId !== 0) this.vainCampaigns = 0;
+    if (leaderId !== 0) this.failedElections = 0;
     this.#traceRole();
   }
 
   /** Sets a follower's leader for the current term; 0 for none. */
   follow(leaderId: NodeId): void {
     this.leaderId = leaderId;
-    if (leaderId !== 0) this.vainCampaigns = 0;
+    if (leaderId !== 0) this.failedElections = 0;
     this.trace({ type: "leader", term: this.currentTerm, leaderId });
   }
 
   becomePreCandidate(): void {
     this.votes.clear();
-    this.reads.refuseAll(this.readyReads);
+    this.reads.rejectAll(this.readyReads);
     this.role = "preCandidate";
     this.leaderId = 0;
     this.#traceRole();
@@ -285,7 +285,7 @@ export class Replica {
     this.#reset(this.currentTerm + 1);
     this.role = "candidate";
     this.votedFor = this.id;
-    this.vainCampaigns++;
+    this.failedElections++;
     this.#traceRole();
   }
 
@@ -294,18 +294,19 @@ export class Replica {
     this.#reset(this.currentTerm);
     this.role = "leader";
     this.leaderId = this.id;
-    this.vainCampaigns = 0;
+    this.failedElections = 0;
     // The entries of earlier leaders may contain an unapplied change.
     this.pendingChangeIndex = this.log.lastIndex;
     this.unappliedBytes = this.log.memoryBytes(this.log.appliedIndex + 1, this.log.lastIndex);
     this.#traceRole();
     const { learners } = this.configuration;
-    for (const id of membersOf(this.configuration))
+    for (const id of listMembers(this.configuration))
       this.#addProgress(id, learners.includes(id), this.log.lastIndex + 1);
-    for (const id of electors) this.progressOf(id)?.heardOf();
-    for (const progress of this.progress) progress.isUntried = progress.id !== this.silentLeader;
-    this.silentLeader = 0;
-    const own = this.progressOf(this.id);
+    for (const id of electors) this.getProgress(id)?.recordVote();
+    for (const progress of this.progress)
+      progress.isActivityUnknown = progress.id !== this.timedOutLeaderId;
+    this.timedOutLeaderId = 0;
+    const own = this.getProgress(this.id);
     if (own === undefined) return;
     own.matchIndex = this.log.durableIndex;
     own.becomeReplicate();
@@ -324,7 +325,7 @@ export class Replica {
     for (const id of added) known.delete(id);
     this.progress = [];
     this.#progressById.clear();
-    for (const id of membersOf(configuration)) {
+    for (const id of listMembers(configuration)) {
       const isLearner = configuration.learners.includes(id);
       const progress = known.get(id);
       if (progress === undefined) {
@@ -344,7 +345,7 @@ export class Replica {
     if (entries.length === 0) return;
     this.log.append(entries);
     for (const { kind, index } of entries)
-      if (kind === "configuration" || kind === "bootstrap") this.changesAhead.push(index);
+      if (kind === "configuration" || kind === "bootstrap") this.unappliedChangeIndexes.push(index);
     if (this.#trace !== null) this.#trace({ type: "append", entries });
   }
 
@@ -362,15 +363,15 @@ export class Replica {
 
   /** Outputs a message that was already traced. */
   release(message: Message): void {
-    this.messages = withItem(this.messages, message);
+    this.messages = appendItem(this.messages, message);
   }
 
   /**
    * Sends a message once this step's write is durable (invariant: persist before acknowledging).
    */
-  promise(message: Message): void {
+  sendAfterAppend(message: Message): void {
     this.traceMessage("sent", message);
-    this.promises = withItem(this.promises, message);
+    this.messagesAfterAppend = appendItem(this.messagesAfterAppend, message);
   }
 
   /** Emits an event only with `traceSteps`. */
@@ -379,7 +380,7 @@ export class Replica {
   }
 
   /** Schedules a message to the follower for the end of the step. */
-  wantSend(progress: Progress, due: SendDue): void {
+  scheduleSend(progress: Progress, due: SendDue): void {
     if (progress.due === "always" || (progress.due === "commit" && due === "entries")) return;
     progress.due = due === "commit" && this.config.eagerCommits ? "always" : due;
   }
@@ -408,15 +409,15 @@ export class Replica {
     this.leaderId = 0;
     this.heartbeatElapsedTicks = 0;
     this.transferTarget = 0;
-    this.shieldGivenUp = false;
-    this.isToldToCampaign = false;
+    this.leaseRevoked = false;
+    this.campaignRequested = false;
     this.unappliedBytes = 0;
-    this.settlingIndex = 0;
+    this.barrierIndex = 0;
     this.pendingChangeIndex = 0;
     this.votes.clear();
     this.progress = [];
     this.#progressById.clear();
-    this.reads.refuseAll(this.readyReads);
+    this.reads.rejectAll(this.readyReads);
     this.resetElectionTimer();
   }
 

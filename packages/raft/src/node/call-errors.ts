@@ -50,7 +50,11 @@ export function notANodeId(id: unknown): RangeError {
  * Returns an error for an invalid timeout, or null. An infinite timeout is invalid because every
  * call must end.
  */
-export function misuseOf({ timeoutMs = 0 }: { readonly timeoutMs?: number }): RangeError | null {
+export function validateTimeout({
+  timeoutMs = 0,
+}: {
+  readonly timeoutMs?: number;
+}): RangeError | null {
   if (typeof timeoutMs === "number" && Number.isFinite(timeoutMs) && timeoutMs >= 0) return null;
   return new RangeError(
     `timeoutMs must be a finite number of milliseconds, 0 or more, not ${String(timeoutMs)}.`,
@@ -86,7 +90,7 @@ export function unconfirmedRead(leaderId: NodeId): RaftError {
 
 /** @param why - a clause without a full stop. */
 export function snapshotFailed(why: string, cause?: unknown): RaftError {
-  return new RaftError(`Snapshot failed: ${why}.`, `The snapshot failed: ${why}.`, {
+  return new RaftError("OCTOPII_RAFT_SNAPSHOT_FAILED", `Snapshot failed: ${why}.`, {
     outcome: "failed",
     cause,
   });
@@ -141,9 +145,9 @@ const timeouts = {
   },
 } as const;
 
-/** @param missed - the stage that the call was waiting for. */
-export function timeoutError(missed: keyof typeof timeouts): RaftError {
-  const { outcome, message } = timeouts[missed];
+/** @param stage - the stage that the call was waiting for. */
+export function timeoutError(stage: keyof typeof timeouts): RaftError {
+  const { outcome, message } = timeouts[stage];
   return new RaftError("OCTOPII_RAFT_TIMEOUT", message, { outcome });
 }
 
@@ -159,7 +163,7 @@ export function leadershipLost(outcome: "failed" | "unknown"): RaftError {
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome });
 }
 
-export function unsettledChange(): RaftError {
+export function unconfirmedChange(): RaftError {
   const message =
     "The membership change was applied on this node, but leadership was lost before a quorum confirmed it. Retry the change (it is idempotent) before shutting down any removed node.";
   return new RaftError("OCTOPII_RAFT_LEADERSHIP_LOST", message, { outcome: "unknown" });

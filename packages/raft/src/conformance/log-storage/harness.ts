@@ -1,15 +1,15 @@
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import type { LogStorage } from "../../ports.js";
+import type { LogStorage } from "../../interfaces.js";
 import type { Entry, GroupId, HardState } from "../../types.js";
 import type { Disposable } from "../case.js";
 import {
-  contentsOf,
+  buildModel,
   type LogContents,
   modelContents,
-  modelOf,
   type Operation,
   perform,
+  toContents,
 } from "./model.js";
 import type { LogStorageFactory, LogStorageFixture } from "./options.js";
 
@@ -17,7 +17,7 @@ import type { LogStorageFactory, LogStorageFixture } from "./options.js";
 const readBytes = 200;
 
 /** One storage under test. */
-export class LogBench {
+export class LogUnderTest {
   readonly fixture: LogStorageFixture;
   readonly #groups: readonly GroupId[];
   storage: LogStorage;
@@ -29,10 +29,13 @@ export class LogBench {
   }
 
   /** @param groups - the groups that the case uses. */
-  static async start(fixture: LogStorageFixture, groups: readonly GroupId[]): Promise<LogBench> {
-    const bench = new LogBench(fixture, groups);
-    await bench.#load();
-    return bench;
+  static async start(
+    fixture: LogStorageFixture,
+    groups: readonly GroupId[],
+  ): Promise<LogUnderTest> {
+    const subject = new LogUnderTest(fixture, groups);
+    await subject.#load();
+    return subject;
   }
 
   /** Loads first, as nodes do, because storage may open its files only then. */
@@ -104,7 +107,7 @@ export class LogBench {
         "term runs must ascend strictly by index and term",
       );
     }
-    return contentsOf(log, await this.readAll(log.compactedIndex + 1, log.lastIndex, group));
+    return toContents(log, await this.readAll(log.compactedIndex + 1, log.lastIndex, group));
   }
 
   async readAll(from: number, to: number, group = 0): Promise<Entry[]> {
@@ -120,7 +123,7 @@ export class LogBench {
 
   /** Asserts that the log is the result of `operations`. */
   async expect(operations: readonly Operation[], group = 0): Promise<void> {
-    assert.deepEqual(await this.contents(group), modelContents(modelOf(operations)));
+    assert.deepEqual(await this.contents(group), modelContents(buildModel(operations)));
   }
 
   /**
@@ -130,7 +133,7 @@ export class LogBench {
   async expectPrefix(operations: readonly Operation[], least: number, group = 0): Promise<number> {
     const found = await this.contents(group);
     for (let count = operations.length; count >= least; count--) {
-      if (isDeepStrictEqual(found, modelContents(modelOf(operations.slice(0, count)))))
+      if (isDeepStrictEqual(found, modelContents(buildModel(operations.slice(0, count)))))
         return count;
     }
     const expected = `the result of the first ${least} to ${operations.length} writes, each applied atomically`;
@@ -143,7 +146,7 @@ export class LogBench {
 }
 
 /** Creates storages for one case. */
-export class LogLab implements Disposable {
+export class LogHarness implements Disposable {
   readonly crashPoints: number;
   readonly #factory: LogStorageFactory;
   readonly #fixtures: LogStorageFixture[] = [];
@@ -153,10 +156,10 @@ export class LogLab implements Disposable {
     this.crashPoints = crashPoints;
   }
 
-  async open(groups: readonly GroupId[] = [0]): Promise<LogBench> {
+  async open(groups: readonly GroupId[] = [0]): Promise<LogUnderTest> {
     const fixture = await this.#factory();
     this.#fixtures.push(fixture);
-    return LogBench.start(fixture, groups);
+    return LogUnderTest.start(fixture, groups);
   }
 
   /**
@@ -166,20 +169,20 @@ export class LogLab implements Disposable {
    */
   async crashDuring(before: readonly Operation[], operations: readonly Operation[]): Promise<void> {
     for (let steps = 0; steps < this.crashPoints; steps++) {
-      const bench = await this.open();
-      await bench.perform(before);
-      const { acknowledged } = bench.begin(operations);
-      for (let step = 0; step < steps; step++) await bench.step();
+      const subject = await this.open();
+      await subject.perform(before);
+      const { acknowledged } = subject.begin(operations);
+      for (let step = 0; step < steps; step++) await subject.step();
       const least = before.length + 1 + Math.max(-1, ...acknowledged);
-      await bench.crash();
-      const stored = await bench.expectPrefix([...before, ...operations], least);
+      await subject.crash();
+      const stored = await subject.expectPrefix([...before, ...operations], least);
       // The recovered log must accept further appends.
-      const { lastIndex } = modelOf([...before, ...operations].slice(0, stored));
-      await bench.append([
+      const { lastIndex } = buildModel([...before, ...operations].slice(0, stored));
+      await subject.append([
         { index: lastIndex + 1, term: 99, kind: "command", data: Uint8Array.of(steps) },
       ]);
-      await bench.crash();
-      assert.equal((await bench.contents()).lastIndex, lastIndex + 1);
+      await subject.crash();
+      assert.equal((await subject.contents()).lastIndex, lastIndex + 1);
     }
   }
 

@@ -1,15 +1,15 @@
 import type { Timer } from "@octopii/interfaces";
+import type { SnapshotWriter } from "../../interfaces.js";
 import type { Heartbeat, InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
-import type { SnapshotWriter } from "../../ports.js";
 import type { TraceEvent } from "../../trace.js";
 import type { Term } from "../../types.js";
+import { snapshotFailed } from "../call-errors.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
-import { snapshotFailed } from "../refusals.js";
 import { PrefixHash } from "./prefix.js";
-import type { SnapshotWork } from "./snapshot-work.js";
+import type { SnapshotContext } from "./snapshot-context.js";
 
 /** A partially received snapshot. */
-interface Unfinished {
+interface PartialSnapshot {
   readonly writer: SnapshotWriter;
   readonly hash: PrefixHash;
 }
@@ -19,17 +19,17 @@ interface Unfinished {
  * heartbeats arrive, and the sender is sent the resume offset. Otherwise a link that fails more
  * often than a transfer takes could never deliver one.
  */
-export class SnapshotReceptions {
-  readonly #work: SnapshotWork;
+export class SnapshotReceiver {
+  readonly #context: SnapshotContext;
   #receiving: {
     readonly term: Term;
-    readonly given: AbortController;
-    readonly ended: Promise<unknown>;
+    readonly abort: AbortController;
+    readonly waitWithTimeout: Promise<unknown>;
   } | null = null;
-  #kept: (Unfinished & { readonly report: SnapshotResumeOffset; timer: Timer }) | null = null;
+  #kept: (PartialSnapshot & { readonly report: SnapshotResumeOffset; timer: Timer }) | null = null;
 
-  constructor(work: SnapshotWork) {
-    this.#work = work;
+  constructor(work: SnapshotContext) {
+    this.#context = work;
   }
 
   /**
@@ -39,14 +39,18 @@ export class SnapshotReceptions {
   async receive(message: InstallSnapshot, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const before = this.#receiving;
     if (before !== null && before.term < message.term) {
-      before.given.abort(snapshotFailed("a newer leader is sending another snapshot"));
-      await before.ended;
+      before.abort.abort(snapshotFailed("a newer leader is sending another snapshot"));
+      await before.waitWithTimeout;
     }
-    if (this.#work.stopping.aborted || this.#receiving !== null)
+    if (this.#context.stopping.aborted || this.#receiving !== null)
       throw snapshotFailed("this node is stopping or already receiving a snapshot");
-    const given = new AbortController();
-    const received = this.#work.track(this.#receive(message, chunks, given.signal));
-    this.#receiving = { term: message.term, given, ended: received.catch(() => undefined) };
+    const abort = new AbortController();
+    const received = this.#context.track(this.#receive(message, chunks, abort.signal));
+    this.#receiving = {
+      term: message.term,
+      abort,
+      waitWithTimeout: received.catch(() => undefined),
+    };
     try {
       await received;
     } finally {
@@ -58,7 +62,7 @@ export class SnapshotReceptions {
    * Returns the resume offset, or null. It must be sent before the heartbeat response, which makes
    * the leader resend.
    */
-  reportFor({ from, term }: Heartbeat): SnapshotResumeOffset | null {
+  getResumeOffset({ from, term }: Heartbeat): SnapshotResumeOffset | null {
     const kept = this.#kept;
     if (kept === null || kept.report.to !== from || kept.report.term !== term) return null;
     kept.timer.cancel();
@@ -83,17 +87,19 @@ export class SnapshotReceptions {
   }
 
   #discardLater(): Timer {
-    return this.#work.ports.scheduler.setTimer(this.#work.config.snapshotResumeMs, () =>
-      this.discard(),
+    return this.#context.dependencies.scheduler.setTimer(
+      this.#context.config.snapshotResumeMs,
+      () => this.discard(),
     );
   }
 
   async #discard(): Promise<void> {
     const kept = this.#takeKept();
-    if (kept !== null) await this.#work.track(this.#work.ended(kept.writer.abort()));
+    if (kept !== null)
+      await this.#context.track(this.#context.waitWithTimeout(kept.writer.abort()));
   }
 
-  #takeKept(): Unfinished | null {
+  #takeKept(): PartialSnapshot | null {
     const kept = this.#kept;
     this.#kept = null;
     kept?.timer.cancel();
@@ -103,15 +109,15 @@ export class SnapshotReceptions {
   async #receive(
     message: InstallSnapshot,
     chunks: AsyncIterable<Uint8Array>,
-    given: AbortSignal,
+    abort: AbortSignal,
   ): Promise<void> {
-    const watchdog = this.#work.watchdog();
+    const watchdog = this.#context.watchdog();
     try {
-      const unfinished = await this.#begin(message, watchdog.signal);
+      const partial = await this.#begin(message, watchdog.signal);
       await this.#fill(
         message,
-        unfinished,
-        untilAborted(watchdog.watch(chunks), given),
+        partial,
+        untilAborted(watchdog.watch(chunks), abort),
         watchdog.signal,
       );
     } finally {
@@ -122,10 +128,10 @@ export class SnapshotReceptions {
   async #begin(
     { snapshot, term, omitted }: InstallSnapshot,
     signal: AbortSignal,
-  ): Promise<Unfinished> {
+  ): Promise<PartialSnapshot> {
     if (omitted === undefined) {
       await this.#discard();
-      return { writer: await this.#work.create(snapshot, signal), hash: new PrefixHash() };
+      return { writer: await this.#context.create(snapshot, signal), hash: new PrefixHash() };
     }
     const kept = this.#kept;
     if (
@@ -141,7 +147,7 @@ export class SnapshotReceptions {
 
   async #fill(
     message: InstallSnapshot,
-    { writer, hash }: Unfinished,
+    { writer, hash }: PartialSnapshot,
     chunks: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
   ): Promise<void> {
@@ -149,7 +155,7 @@ export class SnapshotReceptions {
     let isStoring = false;
     try {
       for await (const chunk of chunks) {
-        this.#work.stopping.throwIfAborted();
+        this.#context.stopping.throwIfAborted();
         isStoring = true;
         hash.add(chunk);
         await orAborted(writer.write(chunk), signal);
@@ -161,20 +167,20 @@ export class SnapshotReceptions {
       const isWorthKeeping =
         !isStoring &&
         hash.bytes > 0 &&
-        this.#work.config.snapshotResumeMs > 0 &&
-        !this.#work.stopping.aborted;
+        this.#context.config.snapshotResumeMs > 0 &&
+        !this.#context.stopping.aborted;
       if (isWorthKeeping) this.#keep(message, { writer, hash });
-      else await this.#work.ended(writer.abort());
+      else await this.#context.waitWithTimeout(writer.abort());
     }
   }
 
   #keep(
     { group, from, to, term, snapshot: { index } }: InstallSnapshot,
-    unfinished: Unfinished,
+    partial: PartialSnapshot,
   ): void {
     const timer = this.#discardLater();
     this.#kept = {
-      ...unfinished,
+      ...partial,
       timer,
       report: {
         type: "SnapshotResumeOffset",
@@ -183,7 +189,7 @@ export class SnapshotReceptions {
         to: from,
         term,
         index,
-        prefix: unfinished.hash.prefix,
+        prefix: partial.hash.prefix,
       },
     };
   }

@@ -1,5 +1,5 @@
 import assert from "node:assert/strict";
-import type { SnapshotStorage, SnapshotWriter } from "../../ports.js";
+import type { SnapshotStorage, SnapshotWriter } from "../../interfaces.js";
 import type { Disposable } from "../case.js";
 import { sampleBytes, sampleSnapshot } from "../samples.js";
 import type { SnapshotStorageFactory, SnapshotStorageFixture } from "./options.js";
@@ -8,11 +8,11 @@ import type { SnapshotStorageFactory, SnapshotStorageFixture } from "./options.j
  * Returns data that is unique to `index` and `version`, with a length that is not a round chunk
  * size.
  */
-export const dataOf = (index: number, version = 0): Uint8Array =>
+export const sampleData = (index: number, version = 0): Uint8Array =>
   sampleBytes(3_000 + index * 7, index + 1_000 * version);
 
 /** One storage under test. */
-export class SnapshotBench {
+export class SnapshotsUnderTest {
   readonly fixture: SnapshotStorageFixture;
   storage: SnapshotStorage;
 
@@ -24,7 +24,7 @@ export class SnapshotBench {
   /** Starts a snapshot and writes `data` in chunks, without committing. */
   async write(
     index: number,
-    data: Uint8Array = dataOf(index),
+    data: Uint8Array = sampleData(index),
     group = 0,
     chunkBytes = 1_000,
   ): Promise<SnapshotWriter> {
@@ -35,7 +35,7 @@ export class SnapshotBench {
   }
 
   /** Writes a whole snapshot. */
-  async store(index: number, data: Uint8Array = dataOf(index), group = 0): Promise<void> {
+  async store(index: number, data: Uint8Array = sampleData(index), group = 0): Promise<void> {
     const writer = await this.write(index, data, group);
     await writer.commit();
   }
@@ -49,7 +49,7 @@ export class SnapshotBench {
     return collect(this.storage.read(group, index)[Symbol.asyncIterator]());
   }
 
-  async expectData(index: number, data: Uint8Array = dataOf(index), group = 0): Promise<void> {
+  async expectData(index: number, data: Uint8Array = sampleData(index), group = 0): Promise<void> {
     assertBytes(await this.read(index, group), data, `the data of snapshot ${index}`);
   }
 
@@ -97,7 +97,7 @@ export function assertBytes(actual: Uint8Array, expected: Uint8Array, what: stri
 }
 
 /** Creates storages for one case. */
-export class SnapshotLab implements Disposable {
+export class SnapshotHarness implements Disposable {
   readonly crashPoints: number;
   readonly largeBytes: number;
   readonly #factory: SnapshotStorageFactory;
@@ -109,10 +109,10 @@ export class SnapshotLab implements Disposable {
     this.largeBytes = largeBytes;
   }
 
-  async open(): Promise<SnapshotBench> {
+  async open(): Promise<SnapshotsUnderTest> {
     const fixture = await this.#factory();
     this.#fixtures.push(fixture);
-    return new SnapshotBench(fixture);
+    return new SnapshotsUnderTest(fixture);
   }
 
   async dispose(): Promise<void> {

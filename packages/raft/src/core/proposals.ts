@@ -7,20 +7,20 @@ import type {
   ChangeResult,
   ProposalResult,
 } from "./input-output.js";
-import { changeFor, judgeChange } from "./membership.js";
-import type { Replica } from "./replica.js";
+import { resolveChange, validateChange } from "./membership.js";
+import type { RaftState } from "./raft-state.js";
 import { appendOwn } from "./replication.js";
-import { broadcastEntries } from "./sending.js";
+import { broadcastEntries } from "./send.js";
 
 /** Appends as many of the commands as the limits allow, in order. */
-export function propose(raft: Replica, commands: readonly Uint8Array[]): ProposalResult {
+export function propose(raft: RaftState, commands: readonly Uint8Array[]): ProposalResult {
   const firstIndex = raft.log.lastIndex + 1;
-  let rejection = refusalOfAny(raft);
+  let rejection = validateLeadership(raft);
   let count = 0;
   let bytes = 0;
   if (rejection === null) {
     for (const command of commands) {
-      rejection = refusalOfSize(raft, command.length, bytes);
+      rejection = validateSize(raft, command.length, bytes);
       if (rejection !== null) break;
       bytes += command.length + entryMemoryBytes;
       count++;
@@ -41,16 +41,16 @@ export function propose(raft: Replica, commands: readonly Uint8Array[]): Proposa
 }
 
 /** Returns the reason why no proposal can be accepted now, or null. */
-function refusalOfAny(raft: Replica): ProposalRejection | null {
+function validateLeadership(raft: RaftState): ProposalRejection | null {
   if (raft.role !== "leader") return "notLeader";
   if (raft.isLeaving) return "transferring";
-  if (raft.progressOf(raft.id) === undefined) return "removed";
+  if (raft.getProgress(raft.id) === undefined) return "removed";
   return raft.transferTarget === 0 ? null : "transferring";
 }
 
 /** @param bytesBefore - the size of the commands already accepted in this step. */
-function refusalOfSize(
-  raft: Replica,
+function validateSize(
+  raft: RaftState,
   bytes: number,
   bytesBefore: number,
 ): ProposalRejection | null {
@@ -65,20 +65,20 @@ function refusalOfSize(
 /**
  * Appends a membership change if it is valid and no other is pending. Source: Raft §6, thesis §4.
  */
-export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResult {
-  const dropped = refusalOfAny(raft);
+export function proposeChange(raft: RaftState, wanted: ChangeRequest): ChangeResult {
+  const dropped = validateLeadership(raft);
   if (dropped !== null) {
     raft.trace({ type: "proposalsDropped", rejection: dropped, count: 1, term: raft.currentTerm });
-    return { accepted: false, rejection: dropped, reason: refusalReasons[dropped] };
+    return { accepted: false, rejection: dropped, reason: rejectionReasons[dropped] };
   }
-  const change = changeFor(raft, wanted);
+  const change = resolveChange(raft, wanted);
   const request = { ...wanted, change };
-  const refused = raft.config.validateChanges
-    ? (pendingChange(raft) ?? judgeChange(raft, request))
+  const invalid = raft.config.validateChanges
+    ? (pendingChange(raft) ?? validateChange(raft, request))
     : null;
-  if (refused !== null) {
-    raft.trace({ type: "changeRejected", change, ...refused });
-    return { accepted: false, ...refused };
+  if (invalid !== null) {
+    raft.trace({ type: "changeRejected", change, ...invalid });
+    return { accepted: false, ...invalid };
   }
   appendOwn(raft, "configuration", [encodeConfigurationChange(change)]);
   const index = raft.log.lastIndex;
@@ -88,7 +88,7 @@ export function proposeChange(raft: Replica, wanted: ChangeRequest): ChangeResul
   return { accepted: true, index, term: raft.currentTerm };
 }
 
-const refusalReasons: Readonly<Record<ProposalRejection, string>> = {
+const rejectionReasons: Readonly<Record<ProposalRejection, string>> = {
   notLeader: "This node is not the leader",
   removed: "This node was removed from the group",
   transferring: "A leadership transfer is in progress",
@@ -100,7 +100,7 @@ const refusalReasons: Readonly<Record<ProposalRejection, string>> = {
  * Only one change may be pending: the next must wait until this one is applied and any automatic
  * joint configuration is left.
  */
-function pendingChange(raft: Replica): { rejection: ChangeRejection; reason: string } | null {
+function pendingChange(raft: RaftState): { rejection: ChangeRejection; reason: string } | null {
   const { pendingChangeIndex, log, configuration } = raft;
   if (pendingChangeIndex <= log.appliedIndex && !configuration.autoLeave) return null;
   const where = `possible unapplied change at index ${pendingChangeIndex}, applied to ${log.appliedIndex}`;

@@ -1,8 +1,8 @@
 import type { NodeId } from "@octopii/interfaces";
 import type { Configuration } from "../configuration/index.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 import { appendOwn } from "./replication.js";
-import { broadcastAppend } from "./sending.js";
+import { broadcastAppend } from "./send.js";
 import { sendTimeoutNow } from "./transfer.js";
 
 /**
@@ -18,37 +18,37 @@ const nothing = new Uint8Array(0);
  * Appends a barrier if applied changes altered the voters. @param former - the configuration before
  * them.
  */
-export function beginSettling(raft: Replica, former: Configuration): void {
+export function appendConfigBarrier(raft: RaftState, former: Configuration): void {
   const { configuration, configurationIndex: index, config, role } = raft;
   if (role !== "leader" || configuration === former) return;
   // The entry that leaves the joint configuration follows anyway.
   if (configuration.autoLeave) return;
   if (!config.confirmChanges || haveSameVoters(former, configuration)) {
     // A pending barrier also confirms this change.
-    if (raft.settlingIndex === 0) raft.trace({ type: "changeConfirmed", index });
+    if (raft.barrierIndex === 0) raft.trace({ type: "changeConfirmed", index });
     return;
   }
   appendOwn(raft, "noop", [nothing]);
-  raft.settlingIndex = raft.log.lastIndex;
+  raft.barrierIndex = raft.log.lastIndex;
   broadcastAppend(raft);
 }
 
 /** Called at the end of a step. Confirms the change once its barrier is committed. */
-export function endSettling(raft: Replica): void {
-  if (raft.settlingIndex === 0 || raft.log.committedIndex < raft.settlingIndex) return;
+export function finishConfigChange(raft: RaftState): void {
+  if (raft.barrierIndex === 0 || raft.log.committedIndex < raft.barrierIndex) return;
   raft.trace({ type: "changeConfirmed", index: raft.configurationIndex });
-  if (raft.isLeaving) handOver(raft);
-  raft.settlingIndex = 0;
+  if (raft.isLeaving) transferToSuccessor(raft);
+  raft.barrierIndex = 0;
 }
 
 /**
  * A leaving leader accepts no proposals, so any voter that has the last entry can be elected
  * immediately.
  */
-function handOver(raft: Replica): void {
+function transferToSuccessor(raft: RaftState): void {
   const { log, currentTerm, configuration, transferTarget } = raft;
   const isReady = (id: NodeId): boolean =>
-    raft.isConfiguredVoter(id) && raft.progressOf(id)?.matchIndex === log.lastIndex;
+    raft.isConfiguredVoter(id) && raft.getProgress(id)?.matchIndex === log.lastIndex;
   // Choose only one, or the candidates would split the vote.
   const successor = isReady(transferTarget) ? transferTarget : configuration.voters.find(isReady);
   if (successor !== undefined) sendTimeoutNow(raft, successor);

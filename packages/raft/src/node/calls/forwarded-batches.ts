@@ -3,10 +3,10 @@ import type { ProposalResult } from "../../core/input-output.js";
 import type { ForwardProposals, ForwardRejection } from "../../messages.js";
 import type { Index, Term } from "../../types.js";
 import type { FairShares } from "./fair-shares.js";
-import { TakenRequests } from "./taken-requests.js";
+import { RequestDeduplicator } from "./request-deduplicator.js";
 
 /** The share key of this node's own callers. */
-const ourselves: NodeId = 0;
+const localNode: NodeId = 0;
 const nothing: readonly never[] = [];
 
 /** The core's result for one member's part of a submission. */
@@ -31,7 +31,7 @@ export class ForwardedBatches {
   readonly #maxBytes: number;
   readonly #maxEntryBytes: number;
   readonly #shares: FairShares;
-  readonly #taken = new TakenRequests();
+  readonly #deduplicator = new RequestDeduplicator();
   #batches: WaitingBatch[] = [];
   #count = 0;
   #bytes = 0;
@@ -60,7 +60,7 @@ export class ForwardedBatches {
    * be appended twice.
    */
   isRepeated({ from, requestId }: ForwardProposals): boolean {
-    return this.#taken.isRepeated(from, requestId);
+    return this.#deduplicator.isRepeated(from, requestId);
   }
 
   /**
@@ -84,14 +84,14 @@ export class ForwardedBatches {
   }
 
   /** Whether a submission awaits {@link handleResult}, even one with nothing admitted. */
-  get isJudging(): boolean {
+  get hasSubmission(): boolean {
     return this.#ownCount > 0 || this.#submitted.length > 0;
   }
 
   /** Returns the local commands followed by the forwarded ones, limited by each member's share. */
   submit(own: readonly Uint8Array[]): readonly Uint8Array[] {
     this.#ownCount = own.length;
-    this.#own = this.#shares.admit(ourselves, own);
+    this.#own = this.#shares.admit(localNode, own);
     if (this.#batches.length === 0) return this.#own;
     this.#submitted = this.#batches.map((batch) => ({
       batch,
@@ -112,21 +112,21 @@ export class ForwardedBatches {
   }
 
   /** Splits the core's result, responding to each forwarded batch and returning the local part. */
-  judged(
+  handleResult(
     result: ProposalResult,
-    answer: (to: NodeId, requestId: number, part: PartResult) => void,
+    respond: (to: NodeId, requestId: number, part: PartResult) => void,
   ): PartResult {
     let offset = this.#own.length;
     for (const { batch, admitted } of this.#submitted) {
-      const part = this.#partOf(result, offset, batch.from, admitted, batch.commands.length);
-      answer(
+      const part = this.#extractPart(result, offset, batch.from, admitted, batch.commands.length);
+      respond(
         batch.from,
         batch.requestId,
         batch.isCut && part.rejection === null ? { ...part, rejection: "entryTooLarge" } : part,
       );
       offset += admitted.length;
     }
-    const own = this.#partOf(result, 0, ourselves, this.#own, this.#ownCount);
+    const own = this.#extractPart(result, 0, localNode, this.#own, this.#ownCount);
     this.#submitted = nothing;
     this.#own = nothing;
     this.#ownCount = 0;
@@ -137,7 +137,7 @@ export class ForwardedBatches {
    * Extracts the result for a member's `wanted` commands, of which `admitted` were submitted at
    * `offset`.
    */
-  #partOf(
+  #extractPart(
     result: ProposalResult,
     offset: number,
     member: NodeId,
@@ -147,13 +147,13 @@ export class ForwardedBatches {
     const count = Math.max(0, Math.min(admitted.length, result.count - offset));
     const firstIndex = result.firstIndex + offset;
     const rejection = count < wanted ? (result.rejection ?? "tooManyUncommittedBytes") : null;
-    this.#shares.judged(member, admitted, count, firstIndex);
-    if (rejection === "tooManyUncommittedBytes") this.#shares.ranShort(member);
+    this.#shares.handleResult(member, admitted, count, firstIndex);
+    if (rejection === "tooManyUncommittedBytes") this.#shares.recordRejection(member);
     return { count, firstIndex, term: result.term, rejection };
   }
 }
 
 /** The result for a batch that was rejected entirely. */
-export function refused(rejection: ForwardRejection): PartResult {
+export function rejectBatch(rejection: ForwardRejection): PartResult {
   return { count: 0, firstIndex: 0, term: 0, rejection };
 }

@@ -1,13 +1,13 @@
 import assert from "node:assert/strict";
-import { type BegunIterator, begun } from "../../begun.js";
-import type { StateMachine } from "../../ports.js";
+import { type EagerIterator, eagerIterator } from "../../eager-iterator.js";
+import type { StateMachine } from "../../interfaces.js";
 import type { Entry } from "../../types.js";
 import type { Disposable } from "../case.js";
 import { inLargerBuffer } from "../samples.js";
 import type { StateMachineFixture, StateMachineSuiteOptions } from "./options.js";
 
 /** A state machine under test and its position in the command list. */
-export class Replayed<Result> {
+export class MachineUnderTest<Result> {
   readonly stateMachine: StateMachine<Result>;
   readonly #commands: readonly Uint8Array[];
   /** The number of commands applied. */
@@ -41,13 +41,13 @@ export class Replayed<Result> {
   }
 
   /** Starts a snapshot immediately, as a node does. */
-  snapshot(): BegunIterator {
+  snapshot(): EagerIterator {
     const snapshot = this.stateMachine.snapshot?.();
     assert.ok(
       snapshot !== undefined,
       "the state machine has no snapshot() method; add it or set `snapshots: false`",
     );
-    return begun(snapshot);
+    return eagerIterator(snapshot);
   }
 
   /** Restores a snapshot that was taken after `count` commands. */
@@ -78,7 +78,7 @@ export async function* inChunks(
 }
 
 /** Creates state machines for one case. */
-export class MachineLab<Result> implements Disposable {
+export class MachineHarness<Result> implements Disposable {
   readonly commands: readonly Uint8Array[];
   readonly #options: StateMachineSuiteOptions<Result>;
   readonly #fixtures: StateMachineFixture<Result>[] = [];
@@ -89,10 +89,10 @@ export class MachineLab<Result> implements Disposable {
     this.commands = options.commands;
   }
 
-  async create(): Promise<Replayed<Result>> {
+  async create(): Promise<MachineUnderTest<Result>> {
     const fixture = await this.#options.create();
     this.#fixtures.push(fixture);
-    return new Replayed(fixture.stateMachine, this.commands);
+    return new MachineUnderTest(fixture.stateMachine, this.commands);
   }
 
   /** A few command counts at which to snapshot, from the start, middle and end of the list. */
@@ -114,7 +114,7 @@ export class MachineLab<Result> implements Disposable {
    * Applies the commands after the first `count` and compares the results with those of a machine
    * that applied them all.
    */
-  async expectAt(machine: Replayed<Result>, count: number, what: string): Promise<void> {
+  async expectAt(machine: MachineUnderTest<Result>, count: number, what: string): Promise<void> {
     this.#expected ??= await (await this.create()).applyTo(this.commands.length);
     const results = await machine.applyTo(this.commands.length);
     assert.deepEqual(

@@ -2,7 +2,7 @@ import type { NodeId } from "@octopii/interfaces";
 import { RaftError } from "../../errors.js";
 import type { ForwardProposalsResponse } from "../../messages.js";
 import type { Term } from "../../types.js";
-import { timeoutError } from "../refusals.js";
+import { timeoutError } from "../call-errors.js";
 import type { Batch, Proposals } from "./proposals.js";
 import type { Waiter } from "./waiter.js";
 
@@ -15,14 +15,14 @@ interface Forwarded<Result> {
   /** The time of the first tick after sending; null before it. */
   sentAt: number | null;
   /** When to stop waiting for the response; null while that leader is current. */
-  answerBy: number | null;
+  responseDeadline: number | null;
 }
 
 /**
  * Proposals forwarded to the leader whose log position is not known yet. Once the leader responds,
  * they wait for the local state machine like any other proposal.
  */
-export class Forwarding<Result> {
+export class ForwardedProposals<Result> {
   readonly #proposals: Proposals<Result>;
   readonly #electionTimeoutMs: number;
   readonly #pending = new Map<number, Forwarded<Result>>();
@@ -32,9 +32,9 @@ export class Forwarding<Result> {
   #count = 0;
   #bytes = 0;
   /** The highest request id with a response. */
-  #answeredId = -1;
+  #lastResponseId = -1;
   /** The time of the first tick after the last response; null before that tick. */
-  #answeredAt: number | null = 0;
+  #lastResponseAt: number | null = 0;
 
   /**
    * @param firstRequestId - must differ between restarts, or a late response could match a new
@@ -61,18 +61,25 @@ export class Forwarding<Result> {
     const requestId = this.#nextRequestId++;
     let bytes = 0;
     for (const { length } of commands) bytes += length;
-    this.#pending.set(requestId, { leaderId, term, waiters, bytes, sentAt: null, answerBy: null });
+    this.#pending.set(requestId, {
+      leaderId,
+      term,
+      waiters,
+      bytes,
+      sentAt: null,
+      responseDeadline: null,
+    });
     this.#count += waiters.length;
     this.#bytes += bytes;
     return requestId;
   }
 
-  answered(message: ForwardProposalsResponse): void {
+  handleResponse(message: ForwardProposalsResponse): void {
     const forwarded = this.#pending.get(message.requestId);
     if (forwarded === undefined || forwarded.leaderId !== message.from) return;
     this.#remove(message.requestId, forwarded);
-    this.#answeredId = Math.max(this.#answeredId, message.requestId);
-    this.#answeredAt = null;
+    this.#lastResponseId = Math.max(this.#lastResponseId, message.requestId);
+    this.#lastResponseAt = null;
     const { count, firstIndex, entryTerm: term, rejection } = message;
     // Do not redirect callers to a node that reported it is not the leader.
     const leaderId = rejection === "notLeader" || rejection === "removed" ? 0 : message.from;
@@ -93,17 +100,19 @@ export class Forwarding<Result> {
   }
 
   expire(now: number): void {
-    this.#answeredAt ??= now;
+    this.#lastResponseAt ??= now;
     for (const [requestId, forwarded] of this.#pending) {
       forwarded.sentAt ??= now;
-      if (this.#isLost(requestId, forwarded.sentAt, now)) this.#makeRoom(forwarded);
+      if (this.#isLost(requestId, forwarded.sentAt, now)) this.#releaseBytes(forwarded);
       for (const waiter of forwarded.waiters)
         if (waiter.deadline <= now) waiter.reject(timeoutError("commit"));
       if (forwarded.waiters.every(({ settled }) => settled)) this.#remove(requestId, forwarded);
       const isCurrent = forwarded.leaderId === this.#leaderId && forwarded.term === this.#term;
-      forwarded.answerBy = isCurrent ? null : (forwarded.answerBy ?? now + this.#electionTimeoutMs);
+      forwarded.responseDeadline = isCurrent
+        ? null
+        : (forwarded.responseDeadline ?? now + this.#electionTimeoutMs);
     }
-    this.#abandon(({ answerBy }) => answerBy !== null && answerBy <= now);
+    this.#abandon(({ responseDeadline }) => responseDeadline !== null && responseDeadline <= now);
   }
 
   /**
@@ -111,10 +120,10 @@ export class Forwarding<Result> {
    * is not enough: a later request must have a response, or responses must have stopped altogether.
    */
   #isLost(requestId: number, sentAt: number, now: number): boolean {
-    const patienceMs = 2 * this.#electionTimeoutMs;
+    const timeoutMs = 2 * this.#electionTimeoutMs;
     return (
-      now - sentAt >= patienceMs &&
-      (requestId < this.#answeredId || now - (this.#answeredAt ?? now) >= patienceMs)
+      now - sentAt >= timeoutMs &&
+      (requestId < this.#lastResponseId || now - (this.#lastResponseAt ?? now) >= timeoutMs)
     );
   }
 
@@ -122,7 +131,7 @@ export class Forwarding<Result> {
    * Stops counting a request as in flight. Its callers keep waiting, since it may still be
    * committed.
    */
-  #makeRoom(forwarded: Forwarded<Result>): void {
+  #releaseBytes(forwarded: Forwarded<Result>): void {
     this.#bytes -= forwarded.bytes;
     forwarded.bytes = 0;
   }
@@ -149,6 +158,6 @@ export class Forwarding<Result> {
   #remove(requestId: number, forwarded: Forwarded<Result>): void {
     this.#pending.delete(requestId);
     this.#count -= forwarded.waiters.length;
-    this.#makeRoom(forwarded);
+    this.#releaseBytes(forwarded);
   }
 }

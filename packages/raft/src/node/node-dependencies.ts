@@ -1,7 +1,7 @@
 import type { Clock, Logger, Metrics, NodeId, Random, Scheduler } from "@octopii/interfaces";
 import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
 import type { Configuration } from "../configuration/index.js";
-import type { LogStorage, PeerNetwork, SnapshotStorage, StateMachine } from "../ports.js";
+import type { LogStorage, PeerNetwork, SnapshotStorage, StateMachine } from "../interfaces.js";
 import type { TraceEvent } from "../trace.js";
 import type { Entry, GroupId, SnapshotMetadata } from "../types.js";
 
@@ -27,12 +27,14 @@ export interface RaftNodeDependencies<Result> {
 }
 
 /** {@link RaftNodeDependencies} with the defaults filled in. */
-export type CompletePorts<Result> = RaftNodeDependencies<Result> &
+export type ResolvedDependencies<Result> = RaftNodeDependencies<Result> &
   Required<Pick<RaftNodeDependencies<Result>, "clock" | "scheduler" | "random">>;
 
-export function completePorts<Result>(ports: RaftNodeDependencies<Result>): CompletePorts<Result> {
-  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = ports;
-  return { ...ports, clock, scheduler, random };
+export function resolveDependencies<Result>(
+  dependencies: RaftNodeDependencies<Result>,
+): ResolvedDependencies<Result> {
+  const { clock = systemClock, scheduler = systemScheduler, random = systemRandom } = dependencies;
+  return { ...dependencies, clock, scheduler, random };
 }
 
 /** Identifies a {@link RaftNode} and its group. */

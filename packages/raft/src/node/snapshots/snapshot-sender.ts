@@ -2,24 +2,24 @@ import type { NodeId } from "@octopii/interfaces";
 import type { SnapshotReport } from "../../core/input-output.js";
 import type { InstallSnapshot, SnapshotResumeOffset } from "../../messages.js";
 import type { Index, SnapshotMetadata } from "../../types.js";
+import { snapshotFailed } from "../call-errors.js";
 import { orAborted, untilAborted } from "../or-aborted.js";
-import { snapshotFailed } from "../refusals.js";
-import { takingTurns } from "../taking-turns.js";
-import { behindPrefix } from "./prefix.js";
+import { yieldPeriodically } from "../yield-periodically.js";
+import { skipPrefix } from "./prefix.js";
 import type { RetainedLog } from "./retained-log.js";
-import type { SnapshotWork } from "./snapshot-work.js";
+import type { SnapshotContext } from "./snapshot-context.js";
 
 /** Callbacks of the {@link SnapshotSender}. */
 export interface SnapshotSendEvents {
   reported(report: SnapshotReport): void;
   advanced(peer: NodeId): void;
-  setBack(peer: NodeId): void;
+  progressLost(peer: NodeId): void;
   /** The local snapshot at `index` is corrupt or missing. */
   unreadable(index: Index): void;
 }
 
 /** The retry state of one follower, kept until a snapshot is delivered. */
-interface Tries {
+interface RetryState {
   /** Consecutive failures without progress. */
   failures: number;
   /** The snapshot of the last attempt. */
@@ -28,29 +28,29 @@ interface Tries {
    * Until when this snapshot is retried instead of a newer one, since the follower may notice the
    * interruption much later. Null until it fails.
    */
-  insistUntil: number | null;
+  pinnedUntil: number | null;
   /** The bytes skipped in the last resumed attempt. */
   omittedBytes: number;
   /** The resume offset reported by the follower. */
-  kept: SnapshotResumeOffset | null;
+  handleResumeOffset: SnapshotResumeOffset | null;
 }
 
 /** The bounds of the exponential backoff after a failed delivery. */
 const retryAfterMs = { least: 100, most: 10_000 };
 
 /** Sends snapshots to followers, one at a time per follower. */
-export class SnapshotSends {
-  readonly #work: SnapshotWork;
+export class SnapshotSender {
+  readonly #context: SnapshotContext;
   readonly #retained: RetainedLog;
   readonly #events: SnapshotSendEvents;
   /** Reads of local snapshots that storage has not closed yet. */
   readonly #reading = new Set<Promise<void>>();
   /** The abort controller of each follower's transfer. */
   readonly #sending = new Map<NodeId, AbortController>();
-  readonly #tries = new Map<NodeId, Tries>();
+  readonly #retries = new Map<NodeId, RetryState>();
 
-  constructor(work: SnapshotWork, retained: RetainedLog, events: SnapshotSendEvents) {
-    this.#work = work;
+  constructor(work: SnapshotContext, retained: RetainedLog, events: SnapshotSendEvents) {
+    this.#context = work;
     this.#retained = retained;
     this.#events = events;
   }
@@ -59,41 +59,41 @@ export class SnapshotSends {
   send(message: InstallSnapshot): void {
     const { to } = message;
     if (this.#sending.has(to)) return this.#events.reported({ peer: to, delivered: false });
-    const given = new AbortController();
-    this.#sending.set(to, given);
-    const reported = this.#send(message, given.signal).then((delivered) => {
+    const abort = new AbortController();
+    this.#sending.set(to, abort);
+    const reported = this.#send(message, abort.signal).then((delivered) => {
       // The follower was removed, and perhaps added again, so this result is obsolete.
-      if (this.#sending.get(to) !== given) return;
+      if (this.#sending.get(to) !== abort) return;
       this.#sending.delete(to);
-      if (!this.#work.stopping.aborted) this.#events.reported({ peer: to, delivered });
+      if (!this.#context.stopping.aborted) this.#events.reported({ peer: to, delivered });
     });
-    void this.#work.track(reported);
+    void this.#context.track(reported);
   }
 
   /** Records a follower's resume offset for the next attempt. */
-  kept(message: SnapshotResumeOffset): void {
-    const tries = this.#tries.get(message.from);
-    if (tries !== undefined) tries.kept = message;
+  handleResumeOffset(message: SnapshotResumeOffset): void {
+    const retry = this.#retries.get(message.from);
+    if (retry !== undefined) retry.handleResumeOffset = message;
   }
 
   /** Aborts transfers to removed nodes. A node that is added again starts from scratch. */
   keepOnly(members: ReadonlySet<NodeId>): void {
-    for (const [to, given] of this.#sending) {
+    for (const [to, abort] of this.#sending) {
       if (members.has(to)) continue;
       this.#sending.delete(to);
-      given.abort(snapshotFailed(`node ${to} is no longer a member`));
+      abort.abort(snapshotFailed(`node ${to} is no longer a member`));
     }
-    for (const peer of this.#tries.keys()) {
+    for (const peer of this.#retries.keys()) {
       if (members.has(peer)) continue;
-      this.#tries.delete(peer);
+      this.#retries.delete(peer);
       this.#retained.release(peer);
     }
   }
 
   /** Aborts all transfers. @param why - a clause without a full stop. */
-  giveUp(why: string): void {
-    for (const given of this.#sending.values()) given.abort(snapshotFailed(why));
-    this.#tries.clear();
+  abortAll(why: string): void {
+    for (const abort of this.#sending.values()) abort.abort(snapshotFailed(why));
+    this.#retries.clear();
     this.#retained.releaseAll();
   }
 
@@ -102,61 +102,67 @@ export class SnapshotSends {
    * files.
    */
   async readsEnded(): Promise<void> {
-    await this.#work.ended(Promise.all(this.#reading));
+    await this.#context.waitWithTimeout(Promise.all(this.#reading));
   }
 
   /**
    * @returns whether this snapshot, or an older interrupted one, was delivered. On failure it
    *   resolves after the backoff.
    */
-  async #send(message: InstallSnapshot, given: AbortSignal): Promise<boolean> {
+  async #send(message: InstallSnapshot, abort: AbortSignal): Promise<boolean> {
     const { to, snapshot } = message;
-    const tries = this.#tries.get(to) ?? {
+    const retry = this.#retries.get(to) ?? {
       failures: 0,
       snapshot,
-      insistUntil: null,
+      pinnedUntil: null,
       omittedBytes: 0,
-      kept: null,
+      handleResumeOffset: null,
     };
-    this.#tries.set(to, tries);
+    this.#retries.set(to, retry);
     try {
       const isResumed =
-        tries.kept !== null &&
-        (await this.#resume({ ...message, snapshot: tries.snapshot }, tries, tries.kept, given));
-      if (!isResumed) await this.#begin(message, tries, given);
-      this.#tries.delete(to);
+        retry.handleResumeOffset !== null &&
+        (await this.#resume(
+          { ...message, snapshot: retry.snapshot },
+          retry,
+          retry.handleResumeOffset,
+          abort,
+        ));
+      if (!isResumed) await this.#begin(message, retry, abort);
+      this.#retries.delete(to);
       this.#retained.delivered(to);
       return true;
     } catch (error) {
-      if (given.aborted) return false;
-      this.#retained.interrupted(to, this.#work.config.snapshotResumeMs);
-      tries.insistUntil ??= this.#work.ports.clock.now() + this.#work.config.snapshotResumeMs;
-      const failures = ++tries.failures;
+      if (abort.aborted) return false;
+      this.#retained.interrupted(to, this.#context.config.snapshotResumeMs);
+      retry.pinnedUntil ??=
+        this.#context.dependencies.clock.now() + this.#context.config.snapshotResumeMs;
+      const failures = ++retry.failures;
       const retryMs = Math.min(
         retryAfterMs.most,
         retryAfterMs.least * 2 ** Math.min(10, failures - 1),
       );
-      const details = { peer: to, index: tries.snapshot.index, failures, retryMs, error };
-      this.#work.ports.logger?.warn(details, "Failed to send a snapshot; retrying");
-      await this.#pause(retryMs, given);
+      const details = { peer: to, index: retry.snapshot.index, failures, retryMs, error };
+      this.#context.dependencies.logger?.warn(details, "Failed to send a snapshot; retrying");
+      await this.#sleep(retryMs, abort);
       return false;
     }
   }
 
-  #begin(message: InstallSnapshot, tries: Tries, given: AbortSignal): Promise<void> {
+  #begin(message: InstallSnapshot, retry: RetryState, abort: AbortSignal): Promise<void> {
     const { to } = message;
-    given.throwIfAborted();
-    const insists =
-      this.#work.ports.clock.now() < (tries.insistUntil ?? 0) &&
-      this.#retained.holds(to, tries.snapshot.index);
-    const { snapshot } = insists ? tries : message;
-    if (snapshot.index !== tries.snapshot.index) {
-      this.#setBack(to, tries);
-      tries.insistUntil = null;
+    abort.throwIfAborted();
+    const isPinned =
+      this.#context.dependencies.clock.now() < (retry.pinnedUntil ?? 0) &&
+      this.#retained.holds(to, retry.snapshot.index);
+    const { snapshot } = isPinned ? retry : message;
+    if (snapshot.index !== retry.snapshot.index) {
+      this.#resetProgress(to, retry);
+      retry.pinnedUntil = null;
     }
-    tries.snapshot = snapshot;
+    retry.snapshot = snapshot;
     this.#retained.hold(to, snapshot.index);
-    return this.#deliver({ ...message, snapshot }, this.#readOwn(snapshot.index), given);
+    return this.#deliver({ ...message, snapshot }, this.#readOwn(snapshot.index), abort);
   }
 
   /**
@@ -165,25 +171,25 @@ export class SnapshotSends {
    */
   async #resume(
     message: InstallSnapshot,
-    tries: Tries,
+    retry: RetryState,
     { index, term, prefix }: SnapshotResumeOffset,
-    given: AbortSignal,
+    abort: AbortSignal,
   ): Promise<boolean> {
     const { to, snapshot } = message;
-    tries.kept = null;
+    retry.handleResumeOffset = null;
     if (index !== snapshot.index || term !== message.term || !this.#retained.holds(to, index))
       return false;
     this.#retained.hold(to, index);
     const source = this.#readOwn(index);
-    const watchdog = this.#work.watchdog();
+    const watchdog = this.#context.watchdog();
     try {
-      const rest = await behindPrefix(source, prefix, (chunks) =>
-        untilAborted(watchdog.watch(takingTurns(chunks, this.#work.ports)), given),
+      const rest = await skipPrefix(source, prefix, (chunks) =>
+        untilAborted(watchdog.watch(yieldPeriodically(chunks, this.#context.dependencies)), abort),
       );
       if (rest === null) return false;
       watchdog.end();
-      this.#reached(to, tries, prefix.bytes);
-      await this.#deliver({ ...message, omitted: prefix }, rest, given);
+      this.#reached(to, retry, prefix.bytes);
+      await this.#deliver({ ...message, omitted: prefix }, rest, abort);
       return true;
     } finally {
       watchdog.end();
@@ -193,38 +199,38 @@ export class SnapshotSends {
   }
 
   /** Resets the failure count if the follower made progress. */
-  #reached(peer: NodeId, tries: Tries, bytes: number): void {
-    if (bytes < tries.omittedBytes) this.#setBack(peer, tries);
-    if (bytes === tries.omittedBytes) return;
-    tries.omittedBytes = bytes;
-    tries.failures = 0;
-    tries.insistUntil = null;
+  #reached(peer: NodeId, retry: RetryState, bytes: number): void {
+    if (bytes < retry.omittedBytes) this.#resetProgress(peer, retry);
+    if (bytes === retry.omittedBytes) return;
+    retry.omittedBytes = bytes;
+    retry.failures = 0;
+    retry.pinnedUntil = null;
     this.#events.advanced(peer);
   }
 
-  #setBack(peer: NodeId, tries: Tries): void {
-    if (tries.omittedBytes > 0) this.#events.setBack(peer);
-    tries.omittedBytes = 0;
+  #resetProgress(peer: NodeId, retry: RetryState): void {
+    if (retry.omittedBytes > 0) this.#events.progressLost(peer);
+    retry.omittedBytes = 0;
   }
 
   async #deliver(
     message: InstallSnapshot,
     source: AsyncIterable<Uint8Array>,
-    given: AbortSignal,
+    abort: AbortSignal,
   ): Promise<void> {
-    const watchdog = this.#work.watchdog();
+    const watchdog = this.#context.watchdog();
     try {
       const chunks = untilAborted(
-        watchdog.watch(this.#work.throttle().limit(source, watchdog.signal)),
-        given,
+        watchdog.watch(this.#context.throttle().limit(source, watchdog.signal)),
+        abort,
       );
-      const sent = this.#work.ports.network.sendSnapshot(
+      const sent = this.#context.dependencies.network.sendSnapshot(
         message.to,
         message,
         chunks,
         watchdog.signal,
       );
-      await orAborted(orAborted(sent, watchdog.signal), given);
+      await orAborted(orAborted(sent, watchdog.signal), abort);
     } finally {
       watchdog.end();
     }
@@ -241,10 +247,10 @@ export class SnapshotSends {
     });
     this.#reading.add(reading);
     try {
-      yield* this.#work.ports.storage.read(this.#work.ports.group, index);
+      yield* this.#context.dependencies.storage.read(this.#context.dependencies.group, index);
     } catch (error) {
       // No transfer of this snapshot can be resumed.
-      for (const [peer, { snapshot }] of this.#tries)
+      for (const [peer, { snapshot }] of this.#retries)
         if (snapshot.index === index) this.#retained.release(peer);
       this.#events.unreadable(index);
       throw error;
@@ -255,14 +261,14 @@ export class SnapshotSends {
   }
 
   /** Sleeps for `delayMs`, or until aborted. */
-  #pause(delayMs: number, given: AbortSignal): Promise<void> {
+  #sleep(delayMs: number, abort: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#work.ports.scheduler.setTimer(delayMs, resolve);
+      const timer = this.#context.dependencies.scheduler.setTimer(delayMs, resolve);
       const over = (): void => {
         timer.cancel();
         resolve();
       };
-      given.addEventListener("abort", over, { once: true });
+      abort.addEventListener("abort", over, { once: true });
     });
   }
 }

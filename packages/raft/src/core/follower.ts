@@ -6,17 +6,17 @@ import {
 } from "../configuration/index.js";
 import type { AppendEntries, Heartbeat, InstallSnapshot } from "../messages.js";
 import type { Entry, Index, SnapshotMetadata } from "../types.js";
+import { recordLeaderCommit, unknownIndex } from "./joining.js";
 import { hasUnappliedChange, switchTo } from "./membership.js";
-import { heedCommit, untold } from "./newcomer.js";
-import type { Replica } from "./replica.js";
+import type { RaftState } from "./raft-state.js";
 
 /**
  * Appends the leader's entries, or responds with a hint of where the logs may match. Source: Raft
  * §5.3.
  */
-export function handleAppendEntries(raft: Replica, message: AppendEntries): void {
+export function handleAppendEntries(raft: RaftState, message: AppendEntries): void {
   const { log } = raft;
-  heedCommit(raft, message.leaderCommit);
+  recordLeaderCommit(raft, message.leaderCommit);
   // These entries are already committed here, so let the leader continue from the commit index.
   if (message.prevLogIndex < log.committedIndex)
     return acknowledge(raft, message.from, log.committedIndex);
@@ -25,7 +25,7 @@ export function handleAppendEntries(raft: Replica, message: AppendEntries): void
   const conflict = message.entries[fresh];
   if (conflict !== undefined) {
     // Do not help to commit a membership change that this node cannot decode.
-    if (message.entries.some(isOfLaterVersion)) return raft.drop(message, "unknownFormat");
+    if (message.entries.some(hasUnknownFormat)) return raft.drop(message, "unknownFormat");
     if (conflict.index <= log.committedIndex) return raft.drop(message, "contradictsCommitted");
     if (conflict.index <= log.lastIndex) replaceFrom(raft, conflict);
     raft.append(fresh === 0 ? message.entries : message.entries.slice(fresh));
@@ -35,7 +35,7 @@ export function handleAppendEntries(raft: Replica, message: AppendEntries): void
   acknowledge(raft, message.from, lastNewIndex);
 }
 
-function isOfLaterVersion({ kind, data }: Entry): boolean {
+function hasUnknownFormat({ kind, data }: Entry): boolean {
   if (kind !== "configuration" && kind !== "bootstrap") return false;
   const decoded =
     kind === "bootstrap" ? decodeConfiguration(data) : decodeConfigurationChange(data);
@@ -45,7 +45,7 @@ function isOfLaterVersion({ kind, data }: Entry): boolean {
 /**
  * Returns the position of the first entry that is missing from the local log or conflicts with it.
  */
-function firstNewEntry(raft: Replica, entries: readonly Entry[]): number {
+function firstNewEntry(raft: RaftState, entries: readonly Entry[]): number {
   let position = 0;
   for (const entry of entries) {
     if (!raft.log.matches(entry.index, entry.term)) break;
@@ -55,7 +55,7 @@ function firstNewEntry(raft: Replica, entries: readonly Entry[]): number {
 }
 
 /** Truncates the local log at the conflicting entry. */
-function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
+function replaceFrom(raft: RaftState, { index, term: newTerm }: Entry): void {
   const { durableIndex, lastIndex } = raft.log;
   raft.trace({
     type: "truncate",
@@ -66,14 +66,14 @@ function replaceFrom(raft: Replica, { index, term: newTerm }: Entry): void {
     lastIndex,
   });
   raft.log.truncate(index);
-  raft.writes.voidFrom(index);
-  raft.changesAhead = raft.changesAhead.filter((ahead) => ahead < index);
+  raft.writes.invalidateFrom(index);
+  raft.unappliedChangeIndexes = raft.unappliedChangeIndexes.filter((ahead) => ahead < index);
 }
 
 /** The response waits for this step's write (invariant: persist before acknowledging). */
-export function acknowledge(raft: Replica, to: NodeId, index: Index): void {
+export function acknowledge(raft: RaftState, to: NodeId, index: Index): void {
   const { group, id: from, currentTerm: term } = raft;
-  raft.promise({
+  raft.sendAfterAppend({
     type: "AppendEntriesResponse",
     group,
     from,
@@ -86,7 +86,7 @@ export function acknowledge(raft: Replica, to: NodeId, index: Index): void {
   });
 }
 
-function reject(raft: Replica, message: AppendEntries): void {
+function reject(raft: RaftState, message: AppendEntries): void {
   const { group, id: from, currentTerm: term, log } = raft;
   const { from: leader, prevLogIndex, prevLogTerm } = message;
   raft.trace({
@@ -98,7 +98,7 @@ function reject(raft: Replica, message: AppendEntries): void {
   });
   const hintIndex = log.findConflict(prevLogIndex, prevLogTerm);
   const hintTerm = log.termAt(hintIndex);
-  raft.promise({
+  raft.sendAfterAppend({
     type: "AppendEntriesResponse",
     group,
     from,
@@ -111,16 +111,16 @@ function reject(raft: Replica, message: AppendEntries): void {
   });
 }
 
-export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
+export function handleHeartbeat(raft: RaftState, message: Heartbeat): void {
   // A correct leader never exceeds the acknowledged index. A faulty one must not crash this node.
   if (message.commitIndex > raft.log.lastIndex) {
-    tellOfLoss(raft, message);
+    reportLostEntries(raft, message);
     return raft.drop(message, "malformed");
   }
-  raft.isToldToCampaign = false;
+  raft.campaignRequested = false;
   raft.commitTo(message.commitIndex);
   const { group, id: from, currentTerm: term } = raft;
-  const answer = {
+  const response = {
     type: "HeartbeatResponse",
     group,
     from,
@@ -132,19 +132,19 @@ export function handleHeartbeat(raft: Replica, message: Heartbeat): void {
   const mayBeLearner = !raft.isVoter || hasUnappliedChange(raft, raft.log.lastIndex);
   raft.send(
     mayBeLearner
-      ? Object.assign(answer, {
-          applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.workReports },
+      ? Object.assign(response, {
+          applyProgress: { appliedIndex: raft.log.appliedIndex, steps: raft.applyReports },
         })
-      : answer,
+      : response,
   );
 }
 
-function tellOfLoss(
-  raft: Replica,
+function reportLostEntries(
+  raft: RaftState,
   { from: leader, term, commitIndex: acknowledgedIndex }: Heartbeat,
 ): void {
-  if (raft.lossToldInTerm === term) return;
-  raft.lossToldInTerm = term;
+  if (raft.lossReportedInTerm === term) return;
+  raft.lossReportedInTerm = term;
   raft.trace({
     type: "entriesLost",
     leader,
@@ -158,17 +158,17 @@ function tellOfLoss(
  * Replaces the log with a snapshot if needed, and acknowledges the resulting index. Source: Raft
  * §7.
  */
-export function handleInstallSnapshot(raft: Replica, message: InstallSnapshot): void {
+export function handleInstallSnapshot(raft: RaftState, message: InstallSnapshot): void {
   const { from, snapshot } = message;
   const accepted = restoreSnapshot(raft, snapshot);
   // An acknowledgement may get a joining node promoted, so it must first learn
   // `nonVotingUntilIndex` from an append.
-  if (raft.nonVotingUntilIndex === untold) return;
+  if (raft.nonVotingUntilIndex === unknownIndex) return;
   acknowledge(raft, from, accepted ? raft.log.lastIndex : raft.log.committedIndex);
 }
 
 /** Ignores stale and duplicate snapshots. @returns whether the snapshot replaced the log. */
-function restoreSnapshot(raft: Replica, snapshot: SnapshotMetadata): boolean {
+function restoreSnapshot(raft: RaftState, snapshot: SnapshotMetadata): boolean {
   const { log } = raft;
   const ignored = (): false => {
     raft.trace({ type: "snapshot", phase: "ignored", snapshot });
@@ -186,8 +186,8 @@ function restoreSnapshot(raft: Replica, snapshot: SnapshotMetadata): boolean {
   }
   raft.trace({ type: "snapshot", phase: "restoring", snapshot });
   log.restore(snapshot);
-  raft.writes.voidAll();
-  raft.changesAhead = [];
+  raft.writes.invalidateAll();
+  raft.unappliedChangeIndexes = [];
   raft.snapshot = snapshot;
   raft.unwrittenSnapshot = snapshot;
   switchTo(raft, outcome.membership.configuration, snapshot.index, []);

@@ -1,0 +1,59 @@
+import { campaign, mayCampaign } from "./election.js";
+import { leaveJointIfDue } from "./membership.js";
+import { quiesceIfIdle, wakeLeader } from "./quiescence.js";
+import type { RaftState } from "./raft-state.js";
+import { sendPeriodicHeartbeat } from "./read-index.js";
+import { countStall, stalledPart } from "./stall.js";
+import { abortTransfer, continueTransfer } from "./transfer.js";
+
+/** Advances the election, heartbeat and stall timers by one tick. */
+export function tick(raft: RaftState): void {
+  if (raft.isQuiescent) return countStall(raft);
+  raft.tickCount++;
+  if (raft.carriedLeaseTicks > 0) raft.carriedLeaseTicks--;
+  raft.electionElapsedTicks++;
+  countStall(raft);
+  if (raft.role === "leader") return tickLeader(raft);
+  if (raft.role === "follower" && raft.leaderId === 0) wakeLeader(raft);
+  if (raft.electionElapsedTicks < raft.electionTimeoutTicks) return;
+  if (raft.leaderId !== 0) raft.timedOutLeaderId = raft.leaderId;
+  // A skipped campaign leaves the timer expired, so the node retries on the next tick and is not
+  // in a lease.
+  if (mayCampaign(raft)) campaign(raft, "timeout", !raft.isElectionEnabled);
+  // Do not redirect callers to a leader that has timed out.
+  if (raft.role === "follower" && raft.leaderId !== 0) {
+    raft.reads.rejectAll(raft.readyReads);
+    raft.follow(0);
+  }
+}
+
+function tickLeader(raft: RaftState): void {
+  raft.heartbeatElapsedTicks++;
+  if (stalledPart(raft) !== null && !raft.isOnlyVoter)
+    return raft.becomeFollower(raft.currentTerm, 0);
+  if (raft.electionElapsedTicks >= raft.config.electionTicks) {
+    raft.electionElapsedTicks = 0;
+    // Track activity even without checkQuorum, because validating a membership change needs it.
+    const hasQuorum = hasActiveQuorum(raft);
+    if (raft.config.checkQuorum && !hasQuorum) {
+      raft.trace({ type: "quorumLost", term: raft.currentTerm });
+      return raft.becomeFollower(raft.currentTerm, 0);
+    }
+  }
+  if (raft.transferTarget !== 0 && ++raft.transferElapsedTicks >= raft.config.electionTicks) {
+    abortTransfer(raft);
+    // Leaving may have been deferred by the transfer.
+    leaveJointIfDue(raft);
+  }
+  if (quiesceIfIdle(raft)) return;
+  if (raft.heartbeatElapsedTicks >= raft.config.heartbeatTicks) sendPeriodicHeartbeat(raft);
+  // Resend TimeoutNow: it may be lost, or arrive before the target has applied its own promotion.
+  if (raft.transferTarget !== 0) continueTransfer(raft, raft.transferTarget);
+}
+
+function hasActiveQuorum(raft: RaftState): boolean {
+  const result = raft.quorumVote((id) => raft.getProgress(id)?.recentlyActive ?? false);
+  for (const progress of raft.progress)
+    progress.beginActivityPeriod(progress.id === raft.id, raft.log.lastIndex);
+  return result === "won";
+}
