@@ -1,19 +1,26 @@
 /**
- * Which package may import which (docs/ARCHITECTURE.md draws it). `pnpm check` runs it by tools/lint/dependency-rules.ts, and
- * tools/lint/test/dependency-rules.test.ts proves that every rule bites.
- *
- * packages: workspace packages; lazy: those only by `import()` or as types; npm: packages from the registry.
- * Every package may import the types of `interfaces`, and all but two may import `system`, whose code their builds carry inside.
+ * The dependency rules, which `pnpm check imports` enforces. docs/ARCHITECTURE.md explains them,
+ * and tools/lint/test/dependency-rules.test.ts shows that each one fires.
  */
-const arrows = {
+
+/**
+ * What each package may import, in addition to `common` and the types of `interfaces`:
+ *
+ * - `packages`: other workspace packages.
+ * - `lazy`: workspace packages that may only be loaded with `import()` or imported as types.
+ * - `npm`: packages from the registry.
+ * - `system`: false if the package may not import `system`.
+ */
+const allowedImports = {
   interfaces: { system: false },
   common: { system: false },
   system: { system: false },
   testing: { system: false },
   raft: {},
   walrus: { npm: ["xxhash-wasm"] },
-  "transport-quic": { npm: ["@matrixai/quic"] },
-  "transport-tcp": {},
+  "transport-common": {},
+  "transport-quic": { packages: ["transport-common"], npm: ["@matrixai/quic"] },
+  "transport-tcp": { packages: ["transport-common"] },
   certificates: { npm: ["@peculiar/x509", "reflect-metadata"] },
   rpc: { npm: ["cbor-x"] },
   "shipping-lane": {},
@@ -21,139 +28,181 @@ const arrows = {
   core: {
     packages: ["raft", "walrus", "rpc", "shipping-lane", "certificates"],
     lazy: ["transport-quic", "transport-tcp"],
-    npm: ["lmdb", "piscina"],
+    npm: ["piscina"],
   },
-  cli: { packages: ["[^/]+"] },
+  cli: { packages: ["[^/]+"], npm: ["commander"] },
   simulator: { packages: ["[^/]+"] },
 };
 
-/** What the tests of every package may import besides what the package itself may. */
-const forTests = ["testing", "certificates", "transport-quic", "transport-tcp", "system"];
+/** Additional packages that the tests of any package may import. */
+const allowedInTests = ["testing", "certificates", "transport-quic", "transport-tcp", "system"];
 
-/** `import type` and `typeof import()`: gone when the program runs. */
-const types = ["type-only", "type-import"];
+/** Packages that are bundled into the published ones, so users cannot import them. */
+const privatePackages = Object.keys(allowedImports).filter(
+  (name) => require(`./packages/${name}/package.json`).private === true,
+);
 
-const either = (names) => `(${names.join("|")})`;
-const sources = (names) => `^packages/${either(names)}/(src|dist)/`;
+/** The folders of packages/core/src, top layer first. A folder may import only lower layers. */
+const coreLayers = [
+  ["server"],
+  // Below the server, because a joining node uses the client to reach the cluster.
+  ["client"],
+  ["machines"],
+  ["replication"],
+  ["protocol"],
+  ["storage", "network", "runtime"],
+  ["types"],
+];
 
-function rulesOf(name) {
-  const { packages = [], lazy = [], npm = [], system = true } = arrows[name];
-  const allowed = [name, "interfaces", "common", ...packages, ...lazy, ...(system ? ["system"] : [])];
+/** `import type` and `typeof import()`, which do not exist at run time. */
+const typeImports = ["type-only", "type-import"];
+
+const anyOf = (names) => `(${names.join("|")})`;
+const matchSources = (names) => `^packages/${anyOf(names)}/(src|dist)/`;
+
+function createPackageRules(name) {
+  const { packages = [], lazy = [], npm = [], system = true } = allowedImports[name];
+  const shared = name === "interfaces" ? [] : ["interfaces", "common"];
+  const others = [...shared, ...packages, ...lazy, ...(system ? ["system"] : [])];
+  const allowed = [name, ...others];
   const from = { path: `^packages/${name}/src/` };
   const rules = [
     {
-      name: `arrow-${name}`,
-      comment: `packages/${name} may import only ${allowed.slice(1).join(", ")}`,
-      severity: "error",
+      name: `packages-${name}`,
+      comment: `Workspace packages that ${name} may import: ${others.join(", ") || "none"}.`,
       from,
-      to: { path: "^packages/", pathNot: sources(name === "interfaces" ? [name] : allowed) },
+      to: { path: "^packages/", pathNot: matchSources(allowed) },
     },
     {
       name: `npm-${name}`,
-      comment: `packages/${name} may import ${npm.length === 0 ? "nothing" : npm.join(", ")} from the registry`,
-      severity: "error",
+      comment: `Registry packages that ${name} may import: ${npm.join(", ") || "none"}.`,
       from,
       to: {
         path: "node_modules/",
-        ...(npm.length > 0 && { pathNot: `node_modules/${either(npm)}/` }),
+        ...(npm.length > 0 && { pathNot: `node_modules/${anyOf(npm)}/` }),
       },
     },
     {
-      name: `test-arrow-${name}`,
-      comment: `tests of packages/${name} may import what the package may, and ${forTests.join(", ")}`,
-      severity: "error",
+      name: `tests-${name}`,
+      comment: `Tests of ${name} may import its dependencies and ${allowedInTests.join(", ")}.`,
       from: { path: `^packages/${name}/test/` },
       to: {
         path: "^packages/",
-        pathNot: [sources([...allowed, ...forTests]), `^packages/${name}/`],
+        pathNot: [matchSources([...allowed, ...allowedInTests]), `^packages/${name}/`],
       },
     },
   ];
   if (lazy.length > 0) {
     rules.push({
       name: `lazy-${name}`,
-      comment: `packages/${name} must run without its optional peers: load them by import() on first use`,
-      severity: "error",
+      comment: `${name} must run without its optional peers. Load them with import() on first use.`,
       from,
-      to: { path: sources(lazy), dynamic: false, dependencyTypesNot: types },
+      to: { path: matchSources(lazy), dynamic: false, dependencyTypesNot: typeImports },
     });
   }
   return rules;
 }
 
+const coreRules = [
+  ...coreLayers.flatMap((layer, index) => {
+    const lower = coreLayers.slice(index + 1).flat();
+    return layer.map((folder) => ({
+      name: `core-layer-${folder}`,
+      comment: `Folders of core that ${folder}/ may import: ${lower.join(", ") || "none"}.`,
+      from: { path: `^packages/core/src/${folder}/` },
+      to: {
+        path: "^packages/core/src/",
+        pathNot: `^packages/core/src/${anyOf([folder, ...lower])}/`,
+      },
+    }));
+  }),
+  {
+    name: "core-known-folder",
+    comment: "Move the file into a layer of core, or add its folder to .dependency-cruiser.cjs.",
+    from: {},
+    to: {
+      path: "^packages/core/src/",
+      pathNot: `^packages/core/src/(index\\.ts$|${anyOf(coreLayers.flat())}/)`,
+    },
+  },
+  {
+    name: "core-no-folder-cycle",
+    comment: "Folders of core must not import each other. Move the shared code to a lower layer.",
+    scope: "folder",
+    from: { path: "^packages/core/src/" },
+    to: { circular: true },
+  },
+];
+
+const rules = [
+  ...Object.keys(allowedImports).flatMap(createPackageRules),
+  ...coreRules,
+  {
+    name: "known-package",
+    comment: "Add the new package to allowedImports in .dependency-cruiser.cjs.",
+    from: { path: "^packages/", pathNot: `^packages/${anyOf(Object.keys(allowedImports))}/` },
+    to: {},
+  },
+  {
+    name: "interfaces-are-types",
+    comment: "@octopii/interfaces contains no code. Use `import type`.",
+    from: { pathNot: "^packages/interfaces/" },
+    to: { path: "^packages/interfaces/", dependencyTypesNot: typeImports },
+  },
+  {
+    name: "interfaces-without-node",
+    comment: "@octopii/interfaces is platform-independent and must not import Node.js modules.",
+    from: { path: "^packages/interfaces/src/" },
+    to: { dependencyTypes: ["core"] },
+  },
+  {
+    name: "no-deep-import",
+    comment: "Import another package by its name, not by a file path.",
+    from: { path: "^packages/([^/]+)/" },
+    to: { path: "^packages/", pathNot: "^packages/$1/", dependencyTypesNot: ["aliased"] },
+  },
+  {
+    name: "examples-are-users",
+    comment: "An example may import only published packages, as a user would.",
+    from: { path: "^examples/([^/]+)/" },
+    to: {
+      path: `^(packages/${anyOf(privatePackages)}|scripts|tools|bench|examples)/`,
+      pathNot: "^examples/$1/",
+    },
+  },
+  {
+    name: "no-deep-import-outside",
+    comment: "Examples and benchmarks must import packages by name.",
+    from: { path: "^(examples|bench)/" },
+    to: { path: "^packages/", dependencyTypesNot: ["aliased"] },
+  },
+  {
+    name: "source-without-tests",
+    comment: "Published code must not import tests, scripts, tools, examples or benchmarks.",
+    from: { path: "^packages/[^/]+/src/" },
+    to: { path: "^(packages/[^/]+/test|scripts|tools|examples|bench)/" },
+  },
+  {
+    name: "no-cycle",
+    comment: "Files must not import each other, even as types. Move the shared part to a new file.",
+    from: {},
+    to: { circular: true },
+  },
+  {
+    name: "resolvable",
+    comment: "The import cannot be resolved. Check package.json and the target's `exports`.",
+    from: {},
+    to: { couldNotResolve: true },
+  },
+];
+
 module.exports = {
-  forbidden: [
-    ...Object.keys(arrows).flatMap(rulesOf),
-    {
-      name: "known-package",
-      comment: "a new package needs its line in the table of .dependency-cruiser.cjs",
-      severity: "error",
-      from: { path: "^packages/", pathNot: `^packages/${either(Object.keys(arrows))}/` },
-      to: {},
-    },
-    {
-      name: "interfaces-are-types",
-      comment: "@octopii/interfaces has no code: write `import type`",
-      severity: "error",
-      from: { pathNot: "^packages/interfaces/" },
-      to: { path: "^packages/interfaces/", dependencyTypesNot: types },
-    },
-    {
-      name: "interfaces-need-nothing",
-      comment:
-        "the shared ports are types of the language alone, whatever platform implements them",
-      severity: "error",
-      from: { path: "^packages/interfaces/src/" },
-      to: { dependencyTypes: ["core"] },
-    },
-    {
-      name: "no-deep-import",
-      comment: "import another package by its name; its files are its own business",
-      severity: "error",
-      from: { path: "^packages/([^/]+)/" },
-      to: { path: "^packages/", pathNot: "^packages/$1/", dependencyTypesNot: ["aliased"] },
-    },
-    {
-      name: "examples-are-users",
-      comment: "an example imports published packages by name, as a user would",
-      severity: "error",
-      from: { path: "^examples/([^/]+)/" },
-      to: { path: "^(packages/common|packages/system|scripts|bench|examples)/", pathNot: "^examples/$1/" },
-    },
-    {
-      name: "no-deep-import-outside",
-      comment: "examples and benchmarks import packages by name",
-      severity: "error",
-      from: { path: "^(examples|bench)/" },
-      to: { path: "^packages/", dependencyTypesNot: ["aliased"] },
-    },
-    {
-      name: "source-without-tests",
-      comment: "what ships never imports tests, scripts, examples or benchmarks",
-      severity: "error",
-      from: { path: "^packages/[^/]+/src/" },
-      to: { path: "^(packages/[^/]+/test|scripts|examples|bench)/" },
-    },
-    {
-      name: "no-cycle",
-      comment:
-        "of two modules that import each other neither can be read, tested or loaded first; types alone may refer both ways",
-      severity: "error",
-      from: {},
-      to: { circular: true, viaOnly: { dependencyTypesNot: types } },
-    },
-    {
-      name: "resolvable",
-      comment:
-        "the import leads nowhere: name it in package.json, or look at the target's `exports`",
-      severity: "error",
-      from: {},
-      to: { couldNotResolve: true, pathNot: "^lmdb$" },
-    },
-  ],
+  forbidden: rules.map((rule) => ({ ...rule, severity: "error" })),
   options: {
-    // Imports of types are arrows too.
+    // Include type-only imports.
     tsPreCompilationDeps: true,
+    // Rules with `scope: "folder"` need the folder graph, which is computed with the metrics.
+    metrics: true,
     parser: "tsc",
     doNotFollow: { path: ["node_modules", "(^|/)dist/"] },
     combinedDependencies: true,

@@ -75,7 +75,7 @@ describe("a voter that comes without its data directory", () => {
       expect(stopped).toMatchObject({
         error: {
           code: "OCTOPII_CORE_LOG_MISSING",
-          message: expect.stringContaining("have it join again"),
+          message: expect.stringContaining("let it join again"),
         },
       });
     },
@@ -159,7 +159,7 @@ it("whoever kept its directory has nothing to do with members that have begun an
     await world.runUntilSettled(keyValueClient(survivor).get("new", { consistency: "stale" })),
   ).toBeNull();
   expect(await world.runUntilSettled(keyValueClient(others[0] as Node).get("old"))).toBeNull();
-  expect(heard.warnings.join("\n")).toMatch(/some of them began anew/);
+  expect(heard.warnings.join("\n")).toMatch(/some were bootstrapped again/);
 });
 
 describe("a node that was set up as a cluster of its own", () => {
@@ -177,7 +177,7 @@ describe("a node that was set up as a cluster of its own", () => {
     await world.runFor(5_000);
     expect(node.status()).toMatchObject({ role: "leader", members: [{ id: 4 }] });
     expect(text(store.entries()[0]?.[1] ?? null)).toBe("mine");
-    expect(heard.warnings.join("\n")).toMatch(/founders of different clusters.* needs join/);
+    expect(heard.warnings.join("\n")).toMatch(/cluster ID mismatch.* needs the join option/);
     const attempt = leader().promote(4, { timeoutMs: 2_000 });
     expect(
       await world.runUntilSettled(

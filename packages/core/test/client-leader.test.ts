@@ -36,7 +36,10 @@ async function lab({ listsLeader = true } = {}) {
   };
   const random = { uint32: () => 0, bytes: (n: number) => new Uint8Array(n), fork: () => random };
   const client = createClient({ addresses }, { transport, clock, scheduler, random });
-  /** Who answers the last of some queries, none of which has time to wait for a member that is silent. */
+  /**
+   * Who answers the last of some queries, none of which has time to wait for a member that is
+   * silent.
+   */
   const servedBy = async (queries: number): Promise<number | undefined> => {
     let id: number | undefined;
     for (let i = 0; i < queries; i++) {

@@ -26,8 +26,9 @@ class Doors implements Transport {
   async connect(address: string, options?: ConnectOptions): Promise<Connection> {
     this.dials.push(address);
     await this.slow.get(address);
-    const refusal = this.refusals.get(address);
-    if (refusal !== undefined) throw Object.assign(new Error("refused"), { details: { refusal } });
+    const rejection = this.refusals.get(address);
+    if (rejection !== undefined)
+      throw Object.assign(new Error("refused"), { details: { rejection } });
     return this.#inner.connect(address, options);
   }
 
@@ -94,10 +95,10 @@ describe("a client whose identity is refused", () => {
         code: refusedCode,
         outcome: "failed",
         message: expect.stringMatching(
-          /^The identity of this client is refused by n1:7000, n2:7000, n3:7000: unknown authority; .*certificate.*\.$/,
+          /^The identity of this client was rejected by n1:7000, n2:7000, n3:7000: unknown authority; .*certificate.*\.$/,
         ),
         details: {
-          refusals: addresses.map((address) => ({
+          rejections: addresses.map((address) => ({
             address,
             by: "remote",
             reason: "unknown authority",
@@ -116,7 +117,7 @@ describe("a client whose identity is refused", () => {
     expect(error).toMatchObject({
       code: refusedCode,
       message: expect.stringMatching(
-        /^The identity of n1:7000, n2:7000 is refused by this client: of cluster x; the identity of this client is refused by n3:7000: expired; /,
+        /^This client rejected the identity of n1:7000, n2:7000: of cluster x; the identity of this client was rejected by n3:7000: expired; /,
       ),
     });
   });
@@ -129,7 +130,7 @@ describe("a client whose identity is refused", () => {
     expect(error).toMatchObject({
       code: refusedCode,
       message: expect.stringMatching(
-        /refused by n1:7000, n3:7000: .*; n2:7000 cannot be reached; /,
+        /rejected by n1:7000, n3:7000: .*; n2:7000 cannot be reached; /,
       ),
     });
     expect(tookMs).toBeLessThan(1_500);

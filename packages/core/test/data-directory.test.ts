@@ -136,7 +136,7 @@ describe("a data directory, and the authority of its cluster", () => {
     await lab.expectRefusal(
       b,
       foreign,
-      /^\/data belongs to node 1 of another cluster dev: .*, if the authority was replaced, start once with both in authorities\.$/,
+      /^\/data belongs to node 1 of another cluster named dev: .* If you replaced the CA, start once with both the old and the new one in authorities\.$/,
     );
     await lab.use(a);
   });
@@ -148,8 +148,8 @@ describe("a data directory, and the authority of its cluster", () => {
     expect(lab.recorded.authorities).toEqual([fingerprint, fingerprint]);
     await lab.use(b);
     expect(lab.recorded.authorities).toEqual([fingerprint]);
-    await lab.expectRefusal(a, foreign, /another cluster dev/);
-    await lab.expectRefusal(c + a, foreign, /another cluster dev/);
+    await lab.expectRefusal(a, foreign, /another cluster named dev/);
+    await lab.expectRefusal(c + a, foreign, /another cluster named dev/);
   });
 
   it("writes the record only where it changes", async () => {
@@ -176,12 +176,13 @@ describe("a data directory, and the authority of its cluster", () => {
     expect(lab.recorded.authorities).toEqual([fingerprint]);
     await lab.use(null);
     expect(lab.recorded.authorities).toEqual([fingerprint]);
-    await lab.expectRefusal(b, foreign, /another cluster dev/);
+    await lab.expectRefusal(b, foreign, /another cluster named dev/);
   });
 
   it("keeps its record when a start is refused for another reason", async () => {
     const lab = new Lab();
-    // Sealed bytes, which only the reading of the whole log finds damaged: the very last step before the node could vote.
+    // Sealed bytes, which only the reading of the whole log finds damaged: the very last step
+    // before the node could vote.
     await lab.use(a, 3);
     const before = lab.image.get("/data/node.json");
     lab.tamper((image) => {
@@ -212,7 +213,7 @@ describe("a data directory, and the authority of its cluster", () => {
       lab.tamper((image) =>
         image.set("/data/node.json", bytes(JSON.stringify({ ...lab.recorded, ...nonsense }))),
       );
-      await lab.expectRefusal(a, foreign, /^\/data\/node\.json is damaged; restore it/);
+      await lab.expectRefusal(a, foreign, /^\/data\/node\.json is corrupt\. Restore it/);
     }
   });
 
@@ -235,7 +236,7 @@ describe("a data directory, and the log in it", () => {
       "the whole log is gone",
       () => true,
       missing,
-      /^The log of node 1 of cluster dev in \/data\/log is missing.*; restore .*another id\.$/,
+      /^The log of node 1 of cluster dev in \/data\/log is missing.*\. Restore .*a different ID\.$/,
     ],
     [
       "the segments of a log that was not closed are gone",
@@ -247,7 +248,7 @@ describe("a data directory, and the log in it", () => {
       "the segments of a closed log are gone",
       isSegment,
       "OCTOPII_WALRUS_CORRUPT",
-      /\/data\/log\/.*missing.*restore/,
+      /\/data\/log\/.*missing.*Restore/,
     ],
   ] as const)("does not begin anew where %s", async (_what, isGone, code, sentence) => {
     const lab = new Lab();
@@ -295,7 +296,7 @@ describe("a data directory, and the log in it", () => {
       await lab.expectRefusal(
         a,
         missing,
-        /^The log of node 1 .* in a repair, .*; replace the node .*members replace/,
+        /^The log of node 1 .* in a repair, .*\. Replace it .*members replace/,
       );
     else await lab.use(a);
   });

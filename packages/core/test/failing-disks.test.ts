@@ -1,11 +1,16 @@
-/** Octopii's sweeps over I/O errors: 5 to 30 % of all disk operations fail, all the time, on clusters of 3, 5 and 7. */
+/**
+ * Octopii's sweeps over I/O errors: 5 to 30 % of all disk operations fail, all the time, on
+ * clusters of 3, 5 and 7.
+ */
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { RestlessCluster, type Surroundings } from "./support/restless-cluster.js";
 
 beforeAll(() => prepareWalrus());
 
-/** `pnpm test` runs one seed of each sweep, with so many writes at most; `pnpm test:long` runs all. */
+/**
+ * `pnpm test` runs one seed of each sweep, with so many writes at most; `pnpm test:long` runs all.
+ */
 const isLong = process.env.OCTOPII_TEST_LONG === "1";
 const shortWrites = 30;
 
@@ -21,7 +26,8 @@ interface Sweep {
 const networks = {
   sound: {},
   lossy: { network: { lossPerMillion: 50_000, duplicatePerMillion: 50_000, meanDelayMs: 5 } },
-  // Packets overtake each other by 50 to 250 ms, and a window of 2 KiB for each round trip lets some 10 bytes a millisecond through.
+  // Packets overtake each other by 50 to 250 ms, and a window of 2 KiB for each round trip lets
+  // some 10 bytes a millisecond through.
   narrow: { network: { minDelayMs: 50, meanDelayMs: 50 }, transport: { streamWindowBytes: 2_048 } },
 } satisfies Record<string, Surroundings>;
 

@@ -221,7 +221,7 @@ it("a newcomer asks on, and says why, while its contact, cut off, still counts i
   await world.runFor(40_000);
   expect(node.status().lastIndex).toBe(0);
   expect(warnings).toEqual([
-    expect.stringContaining(`${address(contact)} answers, but follows no leader`),
+    expect.stringContaining(`${address(contact)} has no leader or has not applied`),
   ]);
   faults.get(contact)?.clear();
   await world.runUntil(() => node.membership().some(({ id }) => id === again), {
@@ -244,7 +244,7 @@ it("a newcomer that nobody can reach says so, and is a member once the others kn
   await world.runUntilSettled(node.start());
   await world.runFor(10_000);
   expect(warnings).toEqual([
-    expect.stringContaining("see that the others can reach it at nowhere:7000"),
+    expect.stringContaining("Check that the other members can reach nowhere:7000"),
   ]);
   await world.runUntilSettled(leader().addLearner(4, "n4:7000"));
   await world.runUntil(() => node.status().lastIndex > 0, { withinMs: 30_000 });

@@ -53,7 +53,7 @@ describe("key-value codec", () => {
     );
     const unknownVersionError = encodeKeyValueRequest({ operation: "get", key: "k" });
     unknownVersionError[0] = 7;
-    expect(decodeKeyValueRequest(unknownVersionError)).toMatch(/format 7 are unknown/);
+    expect(decodeKeyValueRequest(unknownVersionError)).toMatch(/has format 7, but/);
   });
 });
 
@@ -92,7 +92,7 @@ describe("key-value store", () => {
 
   it("takes no key that is no text: two of them would come to one", async () => {
     const { kv, store } = local();
-    await expect(kv.put("\uD83D", new Uint8Array(1))).rejects.toThrow(/half of a character/);
+    await expect(kv.put("\uD83D", new Uint8Array(1))).rejects.toThrow(/lone surrogate/);
     expect(await kv.put("\uD83D\uDC19", new Uint8Array(1))).toBe(false);
     expect(store.size).toBe(1);
   });
@@ -102,9 +102,9 @@ describe("key-value store", () => {
     expect(() => store.apply(new Uint8Array([1]), context)).toThrow(Rejection);
     expect(() =>
       store.apply(encodeKeyValueRequest({ operation: "get", key: "k" }), context),
-    ).toThrow(/send it as a query/);
+    ).toThrow(/Send it as a query/);
     expect(() => store.query(encodeKeyValueRequest({ operation: "delete", key: "k" }))).toThrow(
-      /propose it/,
+      /Send it with propose/,
     );
     expect(store.size).toBe(0);
   });

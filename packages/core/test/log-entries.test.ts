@@ -93,9 +93,7 @@ describe("the entries of a node's log", () => {
     expect(some.length).toBeGreaterThan(0);
     expect(some.length).toBeLessThan(6);
     expect(await read(commitIndex + 1)).toEqual([]);
-    await expect(leader().logEntries(0)).rejects.toThrow(
-      "from must be a whole number from 1 on, not 0.",
-    );
+    await expect(leader().logEntries(0)).rejects.toThrow("from must be a positive integer, got 0.");
   });
 
   it("begin after the snapshot where the log was compacted", async () => {

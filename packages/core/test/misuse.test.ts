@@ -61,7 +61,9 @@ describe("what the types forbid", () => {
       expect(await world.runUntilSettled(outcomeOf(leader().propose(bytes("x"))))).toMatchObject({
         code: "OCTOPII_CORE_HALTED",
       });
-      expect(leader().status().halted?.reason).toMatch(/^What apply returns is a Uint8Array, not /);
+      expect(leader().status().halted?.reason).toMatch(
+        /^The return value of apply\(\) must be a Uint8Array, got /,
+      );
     },
   );
 
@@ -101,7 +103,7 @@ describe("a data directory that the system refuses", () => {
     await rm(parent, { recursive: true });
     expect(error).toMatchObject({ code: "OCTOPII_CORE_DIRECTORY_UNUSABLE", outcome: "failed" });
     expect(String(error)).toMatch(
-      new RegExp(`The data directory ${directory} cannot be used: .*; give a directory`),
+      new RegExp(`Cannot use the data directory ${directory}: .*\\. Use a directory`),
     );
   });
 });

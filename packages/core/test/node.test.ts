@@ -126,12 +126,12 @@ it("is refused what cannot work, at once: a state machine without methods, and a
   const options = { id: 1, cluster: "test", directory: "/data", members };
   for (const parts of [{}, undefined, { stateMachine: { query: () => bytes("") } }]) {
     expect(() => createNode(options, parts as unknown as NodeDependencies)).toThrow(
-      /needs a stateMachine with the methods apply and query/,
+      /must have a stateMachine with apply\(\) and query\(\) methods/,
     );
   }
   const services = { greet: () => "hello" } as unknown as NonNullable<NodeDependencies["services"]>;
   expect(() => createNode(options, { stateMachine: keyValueStore(), services })).toThrow(
-    /services must be a router, as createRouter/,
+    /services must be a router created by createRouter/,
   );
   const { world, leader } = await start(117);
   const began = world.now();

@@ -12,14 +12,20 @@ import {
 } from "../src/index.js";
 import { bytes, identityOf, members, nodeIn, start, text } from "./support/cluster.js";
 
-/** Whole clusters in the very situations in which Octopii in Rust loses data, stops, or answers wrongly. docs/PARITY.md names each. */
+/**
+ * Whole clusters in the very situations in which Octopii in Rust loses data, stops, or answers
+ * wrongly. docs/PARITY.md names each.
+ */
 
 beforeAll(() => prepareWalrus());
 
 const caught = (promise: Promise<unknown>): Promise<unknown> =>
   promise.catch((error: unknown) => error);
 
-/** A ledger of fifteen lines that is nobody's key-value store; it refuses what it cannot read, and breaks on nothing. */
+/**
+ * A ledger of fifteen lines that is nobody's key-value store; it refuses what it cannot read, and
+ * breaks on nothing.
+ */
 function ledger(): StateMachine & { readonly lines: string[] } {
   const lines: string[] = [];
   return {

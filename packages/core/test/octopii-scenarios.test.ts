@@ -1,4 +1,7 @@
-/** What Octopii's tests do to a cluster, at their numbers and above: simple_smoke, openraft_*, raft_cluster, read_index, wal_persistence and others. */
+/**
+ * What Octopii's tests do to a cluster, at their numbers and above: simple_smoke, openraft_*,
+ * raft_cluster, read_index, wal_persistence and others.
+ */
 import { prepareWalrus } from "@octopii/walrus";
 import { beforeAll, describe, expect, it } from "vitest";
 import { type Counter, counter, counterClient, keyValueClient, type Node } from "../src/index.js";

@@ -73,7 +73,8 @@ describe("members who dial each other", () => {
       }
       expect(participants.flatMap((one) => one.closes)).toHaveLength(closes.length);
     }
-    // The seeds hold what the test is about: connections that gave way, and some of each side that stayed.
+    // The seeds hold what the test is about: connections that gave way, and some of each side that
+    // stayed.
     expect(gaveWay).toBeGreaterThan(20);
     expect(byHigher).toBeGreaterThan(20);
   });

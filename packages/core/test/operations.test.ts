@@ -42,7 +42,7 @@ describe("an operation", () => {
       const promoted = (whom === "client" ? clientOf(cluster) : cluster[whom]()).promote(4, {
         timeoutMs: 2_000,
       });
-      const why = { outcome: "failed", message: expect.stringContaining("caught up") };
+      const why = { outcome: "failed", message: expect.stringContaining("learner to catch up") };
       await expect(cluster.world.runUntilSettled(promoted)).rejects.toMatchObject(why);
     },
   );
@@ -249,7 +249,8 @@ describe("an operation", () => {
     const getAddress = (node: Node): string | null | undefined =>
       node.membership().find(({ id }) => id === moved.id)?.address;
     await world.runUntil(() => [back, leader()].every((node) => getAddress(node) === newHome));
-    // Into a snapshot with it, and out again: whoever starts with the founders' addresses learns it all the same.
+    // Into a snapshot with it, and out again: whoever starts with the founders' addresses learns it
+    // all the same.
     for (let i = 0; i < 20; i++)
       await world.runUntilSettled(keyValueClient(leader()).put(`k${i}`, bytes(`v${i}`)));
     const other = nodes.find((node) => !node.isLeader && node.id !== moved.id) as Node;

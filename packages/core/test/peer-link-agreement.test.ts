@@ -37,8 +37,8 @@ function lab(ownId: 1 | 2, answer: Uint8Array | null) {
   const observer = {
     dialed: nothing,
     disconnected: () => failures.push(time.clock.now()),
-    isHomeOf: () => false,
-    refused: nothing,
+    isAddressOf: () => false,
+    rejected: nothing,
   };
   const ports = {
     ...time,
@@ -93,7 +93,9 @@ describe("two members that agree on a connection", () => {
       });
       expect(link.connection).toBe(ownId === 1 ? null : theirs);
       expect(dialed[0]?.closes).toEqual(
-        ownId === 1 ? [] : [{ code: superseded, reason: "the peer's own connection is used" }],
+        ownId === 1
+          ? []
+          : [{ code: superseded, reason: "using the connection dialed by the peer" }],
       );
       expect(failures).toEqual([]);
     }

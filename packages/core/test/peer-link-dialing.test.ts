@@ -52,8 +52,8 @@ function lab(seed = 1) {
   const observer = {
     dialed: nothing,
     disconnected: nothing,
-    isHomeOf: () => false,
-    refused: nothing,
+    isAddressOf: () => false,
+    rejected: nothing,
   };
   const link = new PeerLink(
     2,

@@ -9,7 +9,7 @@ type Outcome = Error | PeerIdentity;
 
 const node2: PeerIdentity = { name: "node-2", cluster: "test", nodeId: 2 };
 const refused = (by: "local" | "remote", reason: string): Error =>
-  Object.assign(new Error("refused"), { details: { refusal: { by, reason } } });
+  Object.assign(new Error("refused"), { details: { rejection: { by, reason } } });
 const unreachable = (): Error =>
   Object.assign(new Error("no answer"), {
     code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
@@ -40,8 +40,8 @@ class Lab {
     const observer = {
       dialed: nothing,
       disconnected: nothing,
-      isHomeOf: () => false,
-      refused: nothing,
+      isAddressOf: () => false,
+      rejected: nothing,
     };
     this.#link = new PeerLink(
       2,
@@ -93,13 +93,13 @@ describe("a link to a peer", () => {
     );
     expect(lab.warnings).toEqual([
       expect.stringMatching(
-        /^Node 2 at 10\.0\.0\.2:7001 refuses the identity of this node: TLS alert 48, unknown authority; .*certificate.*\.$/,
+        /^Node 2 at 10\.0\.0\.2:7001 rejected the identity of this node: TLS alert 48, unknown authority\. .*certificate.*\.$/,
       ),
     ]);
     await lab.dial(refused("local", reason), refused("local", reason));
     expect(lab.warnings.slice(1)).toEqual([
       expect.stringMatching(
-        /^This node refuses the identity of node 2 at 10\.0\.0\.2:7001: TLS alert 48, unknown authority; /,
+        /^This node rejected the identity of node 2 at 10\.0\.0\.2:7001: TLS alert 48, unknown authority\. /,
       ),
     ]);
     expect(lab.dials).toBe(6);
@@ -119,7 +119,7 @@ describe("a link to a peer", () => {
     await lab.dial(node3, node3);
     expect(lab.warnings).toEqual([
       expect.stringMatching(
-        /^This node refuses .* node 2 at 10\.0\.0\.2:7001: .*node-3.*; .*members/,
+        /^This node rejected .* node 2 at 10\.0\.0\.2:7001: .*node-3.*\. .*members/,
       ),
     ]);
   });

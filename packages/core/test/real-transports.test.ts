@@ -149,7 +149,7 @@ describe.each(["quic", "tcp"] satisfies Kind[])("identity on %s", (transport) =>
     });
     const refused = open(await client("eve"), identifyServer).connect(address);
     await expect(refused).rejects.toMatchObject({
-      details: { refusal: { by: "remote", reason: expect.stringContaining("client/eve") } },
+      details: { rejection: { by: "remote", reason: expect.stringContaining("client/eve") } },
     });
     expect(accepted).toHaveLength(1);
   });

@@ -94,7 +94,10 @@ class LoneNode {
   }
 }
 
-/** A node with the keys 2 to 31, and a snapshot of those up to 20. Its log begins with entry 13, or keeps more if `trailingEntries` says so. */
+/**
+ * A node with the keys 2 to 31, and a snapshot of those up to 20. Its log begins with entry 13, or
+ * keeps more if `trailingEntries` says so.
+ */
 async function compactedNode(seed: number, trailingEntries = 8): Promise<LoneNode> {
   const lone = new LoneNode(createSimulation({ seed }), trailingEntries);
   await lone.run(async (node) => {
@@ -196,7 +199,7 @@ describe("what nobody can go on with", () => {
         await expect(call()).rejects.toMatchObject({
           code: "OCTOPII_RAFT_STORAGE_INCONSISTENT",
           message: expect.stringMatching(
-            /begins after entry \d+, and no snapshot.+take another survivor/,
+            /starts after entry \d+, but no snapshot.+Use another survivor/,
           ),
         });
       }
@@ -212,7 +215,7 @@ describe("what nobody can go on with", () => {
       isSnapshot(path) ? content.fill(0, content.length / 2, content.length / 2 + 1) : content,
     );
     await expect(lone.recover()).rejects.toThrow(
-      /snapshot \/data\/snapshots\/.+ is damaged .+ take that snapshot away/,
+      /Snapshot \/data\/snapshots\/.+ is corrupt .+ remove that snapshot/,
     );
     lone.restart();
     await lone.spoil((path, content) => (isSnapshot(path) ? null : content));

@@ -119,7 +119,7 @@ describe("a cluster that has lost its quorum for ever", () => {
     const { world } = await start(405);
     const refused = world.runUntilSettled(recoverCluster(optionsOf(1), world.process("n9")));
     await expect(refused).rejects.toThrow(
-      "/data holds nothing that a cluster could go on with; take another survivor",
+      "/data contains no log to recover from. Use another surviving node",
     );
   });
 });

@@ -82,7 +82,7 @@ it("a replica that has applied what the cluster skips, and has no state from bef
   ).forRaft();
   const decision = { index: 9, term: 1, kind: "command", data: encodeSkip(5) } as const;
   await expect(replica.apply([decision])).rejects.toThrow(
-    "This node has applied entry 5, which the cluster skips",
+    "Cannot skip entry 5: this node has applied it",
   );
 });
 

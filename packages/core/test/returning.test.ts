@@ -15,7 +15,10 @@ function join(world: World, id: number, address: string): Node {
   return nodeIn(world.process(`n${id}`), id, keyValueStore(), [], own);
 }
 
-/** Node 1 was one of three voters and goes on alone. The two others come again at the same time, with empty disks, and have a part of the log. */
+/**
+ * Node 1 was one of three voters and goes on alone. The two others come again at the same time,
+ * with empty disks, and have a part of the log.
+ */
 async function returning(seed: number): Promise<{ world: World; first: Node; returned: Node[] }> {
   const world = createSimulation({ seed, transport: { idleTimeoutMs: 1_000 } });
   for (const { id } of members) world.process(`n${id}`, identityOf(id));

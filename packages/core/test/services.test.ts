@@ -152,7 +152,7 @@ describe("a node's own methods", () => {
       code: "OCTOPII_RPC_UNIMPLEMENTED",
     });
     expect(
-      warnings.filter((text) => text.includes('"octopii.propose" will never be asked')),
+      warnings.filter((text) => text.includes('"octopii.propose" will never be called')),
     ).toHaveLength(3);
   });
 

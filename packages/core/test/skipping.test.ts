@@ -17,7 +17,10 @@ beforeAll(() => prepareWalrus());
 
 const decode = (value: Uint8Array): string => text(value) ?? "";
 
-/** Keeps all that it was told, in order. A poisonous command is half applied when it throws. @param isMended - it throws no more. */
+/**
+ * Keeps all that it was told, in order. A poisonous command is half applied when it throws. @param
+ * isMended - it throws no more.
+ */
 function diary(isMended = false): StateMachine {
   let lines: string[] = [];
   return {
@@ -175,14 +178,14 @@ describe("a command on which the state machine breaks (RULE 9)", () => {
     const index = await poisoned(cluster);
     expect(await world.runUntilSettled(failure(leader().skipEntry(index - 1)))).toMatchObject({
       code: "OCTOPII_CORE_CHANGE_REJECTED",
-      message: `Nothing is skipped: node ${leader().id}, the leader, has not halted at entry ${index - 1}, but at entry ${index}.`,
+      message: `Cannot skip the entry: the leader, node ${leader().id}, has not halted at entry ${index - 1}, but at entry ${index}.`,
     });
     const other = nodes.find((node) => !node.isLeader)?.id ?? 0;
     const mended = await restart(cluster, other, diary(true));
     await world.runUntil(() => mended.status().appliedIndex >= index);
     expect(await world.runUntilSettled(failure(leader().skipEntry(index)))).toMatchObject({
       code: "OCTOPII_CORE_CHANGE_REJECTED",
-      message: expect.stringContaining(`node ${other} could apply entry ${index}`),
+      message: expect.stringContaining(`node ${other} applied entry ${index}`),
     });
     // So the others are mended as well, and nothing is lost.
     for (const { id } of members) if (id !== other) await restart(cluster, id, diary(true));

@@ -39,6 +39,6 @@ it("a member's place that a newcomer has taken, its address too, is no reason to
   expect(await warningsOf(members)).toEqual([]);
   const elsewhere = members.map(({ id }) => ({ id, address: `10.0.0.${id}:7001` }));
   expect(await warningsOf(elsewhere)).toEqual([
-    expect.stringMatching(/refuses the identity of node 2 at 10\.0\.0\.2:7001/),
+    expect.stringMatching(/rejected the identity of node 2 at 10\.0\.0\.2:7001/),
   ]);
 });

@@ -54,8 +54,8 @@ export interface ClusterAdmin {
    */
   updateAddress(id: NodeId, address: string, options?: CallOptions): Promise<void>;
   /**
-   * Transfers leadership to a voter and resolves once it is the leader. @throws {CoreError}
-   * `TRANSFER_FAILED`.
+   * Transfers leadership to a voter and resolves once it is the leader.
+   * @throws {CoreError} `TRANSFER_FAILED`.
    */
   transferLeadership(id: NodeId, options?: CallOptions): Promise<void>;
   /**

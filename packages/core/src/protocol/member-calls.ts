@@ -34,8 +34,8 @@ export class MemberCalls {
   }
 
   /**
-   * Sends the request without waiting for a connection. @throws {CoreError} `UNAVAILABLE` if there
-   * is none.
+   * Sends the request without waiting for a connection.
+   * @throws {CoreError} `UNAVAILABLE` if there is none.
    */
   callNow<Request, Response>(
     member: NodeId,

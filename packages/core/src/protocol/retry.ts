@@ -53,8 +53,8 @@ export class RetryContext {
   }
 
   /**
-   * Like {@link options}. @throws {RangeError} if `timeoutMs` is invalid; or the signal's reason if
-   * it has aborted.
+   * Like {@link options}.
+   * @throws {RangeError} if `timeoutMs` is invalid; or the signal's reason if it has aborted.
    */
   checked(): { timeoutMs: number; signal?: AbortSignal } {
     this.#check();
@@ -62,8 +62,8 @@ export class RetryContext {
   }
 
   /**
-   * Waits for the retry delay. @returns False, immediately, if there is no time for another
-   * attempt.
+   * Waits for the retry delay.
+   * @returns False, immediately, if there is no time for another attempt.
    */
   async sleepIfTimeRemains(): Promise<boolean> {
     if (this.#clock.now() + retryDelayMs >= this.#deadline) return false;

@@ -62,8 +62,8 @@ export class SessionTable {
   }
 
   /**
-   * Applies a command, or returns its cached result if it was applied before. @param apply - Called
-   * at most once.
+   * Applies a command, or returns its cached result if it was applied before.
+   * @param apply - Called at most once.
    */
   apply(command: SessionCommand, apply: () => CachedResult): CachedResult | SessionError {
     const session = this.#sessions.get(command.session);
@@ -158,8 +158,8 @@ export class SessionTable {
   }
 
   /**
-   * Evicts sessions until the limits hold. @param spared - The session just used, which is never
-   * evicted.
+   * Evicts sessions until the limits hold.
+   * @param spared - The session just used, which is never evicted.
    */
   #evict(spared: number): void {
     for (const session of this.#sessions.values()) {

@@ -77,7 +77,7 @@ async function callWorker(
     // Node.js 20 turns a DataCloneError into an empty object when it crosses threads.
     if (isDeepStrictEqual(error, {})) {
       throw new DOMException(
-        `The result of "${name}" cannot be cloned. Return plain data without functions or symbols.`,
+        `The result of "${name}" could not be cloned. Return plain data without functions or symbols.`,
         "DataCloneError",
       );
     }

@@ -21,8 +21,8 @@ export interface WorkerPool {
 }
 
 /**
- * Creates a pool of `workers` threads. Called on the first `run`. @param onFailure - Called when an
- * idle thread crashes.
+ * Creates a pool of `workers` threads. Called on the first `run`.
+ * @param onFailure - Called when an idle thread crashes.
  */
 export type CreateWorkerPool = (
   workers: number,

@@ -1,6 +1,6 @@
 import { getErrorMessage } from "@octopii/common";
 import type { NodeId } from "@octopii/interfaces";
-import { membersOf, type RaftStatus } from "@octopii/raft";
+import { listMembers, type RaftStatus } from "@octopii/raft";
 import { createClient } from "../client/client.js";
 import type { TaskContext } from "../runtime/task.js";
 import type { Halt } from "../types/halt.js";
@@ -52,7 +52,7 @@ export async function joinCluster(
   try {
     for (
       let delayMs = pollDelayMs.initial;
-      raft.stoppedBy === null && !membersOf(raft.status().configuration).includes(config.id);
+      raft.stoppedBy === null && !listMembers(raft.status().configuration).includes(config.id);
     ) {
       try {
         const status = await client.status(seedAddress, { signal });

@@ -1,4 +1,4 @@
-import { membersOf as idsOf, type RaftStatus } from "@octopii/raft";
+import { listMembers, type RaftStatus } from "@octopii/raft";
 import type { AddressBook } from "../replication/address-book.js";
 import type { RaftGroup } from "../replication/raft-group.js";
 import type { MemberStatus, NodeStatus, PeerProgress } from "../types/status.js";
@@ -36,7 +36,7 @@ function toMemberStatuses(
   addressBook: AddressBook,
 ): MemberStatus[] {
   const { voters, learners } = configuration;
-  return idsOf(configuration).map((id): MemberStatus => {
+  return listMembers(configuration).map((id): MemberStatus => {
     const membership = voters.includes(id)
       ? "voter"
       : learners.includes(id)

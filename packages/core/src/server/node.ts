@@ -86,8 +86,8 @@ export interface Node extends ClusterAdmin {
     options?: CallOptions & { readonly metadata?: RpcMetadata },
   ): Promise<Response>;
   /**
-   * Sends a one-way message to the application on another member. @returns False if it will not be
-   * sent.
+   * Sends a one-way message to the application on another member.
+   * @returns False if it will not be sent.
    */
   notify<Message>(
     member: NodeId,

@@ -29,7 +29,12 @@ export function createDataDirectory({ config, dependencies }: StorageContext): D
     clusterId: join ? 0 : computeClusterId(members.map((member) => member.id)),
     isInitialMember: !join,
   };
-  return new DataDirectory(fileSystem, directory, { cluster, nodeId: id, authorities, initialIdentity });
+  return new DataDirectory(fileSystem, directory, {
+    cluster,
+    nodeId: id,
+    authorities,
+    initialIdentity,
+  });
 }
 
 /** Creates the node's snapshot storage. Performs no I/O. */

@@ -55,8 +55,8 @@ const rules: Partial<Rules<NodeOptions>> = {
 };
 
 /**
- * Validates the options and fills in defaults. @throws {CoreError} `CONFIGURATION_INVALID`, listing
- * every problem.
+ * Validates the options and fills in defaults.
+ * @throws {CoreError} `CONFIGURATION_INVALID`, listing every problem.
  */
 export function resolveNodeOptions(options: NodeOptions, hasTransport: boolean): NodeConfig {
   if (typeof options !== "object" || options === null)

@@ -1,8 +1,12 @@
-const addressPattern = /^(?:\[[0-9a-fA-F:.%a-z]+\]|[^\s:[\]]+):(\d{1,5})$/;
+import { parseAddress } from "@octopii/common";
 
-/** Whether `address` is a host and a port. @param minPort - 0 where "any free port" makes sense. */
+/** A name, or an IPv6 address with an optional zone in brackets. */
+const hostPattern = /^(?:\[[0-9a-zA-F:.%]+\]|[^[]+)$/;
+
+/**
+ * Whether `address` is a string of the form `host:port`.
+ * @param minPort - 0 to accept port 0, which picks any free port.
+ */
 export function isAddress(address: unknown, minPort: 0 | 1): boolean {
-  if (typeof address !== "string") return false;
-  const port = addressPattern.exec(address)?.[1];
-  return port !== undefined && Number(port) >= minPort && Number(port) <= 65_535;
+  return typeof address === "string" && parseAddress(address, { minPort, hostPattern }) !== null;
 }

@@ -17,8 +17,8 @@ export interface Halt {
 }
 
 /**
- * Builds the error for callers of a halted replica. @param outcome - `unknown` if the command is
- * already in the log and may be applied later.
+ * Builds the error for callers of a halted replica.
+ * @param outcome - `unknown` if the command is already in the log and may be applied later.
  */
 export function haltedError(
   { index, term, reason }: Halt,

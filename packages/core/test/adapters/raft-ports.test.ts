@@ -11,7 +11,9 @@ import { WalrusLogStorage } from "../../src/storage/log/walrus-log-storage.js";
 import { FileSnapshotStorage } from "../../src/storage/snapshots/file-snapshot-storage.js";
 import { noting } from "./snapshot-lab.js";
 
-/** How far apart the points are at which the cases crash: within one write to the simulated disk. */
+/**
+ * How far apart the points are at which the cases crash: within one write to the simulated disk.
+ */
 const stepMs = 0.05;
 
 async function openLog({ fileSystem, scheduler, random }: SimulatedProcess): Promise<LogStorage> {
@@ -30,7 +32,10 @@ interface Fixture<Storage> {
   crash(): Promise<Storage>;
 }
 
-/** A suite whose every storage is on a simulated disk that loses power; each draws what it keeps of what was not flushed. */
+/**
+ * A suite whose every storage is on a simulated disk that loses power; each draws what it keeps of
+ * what was not flushed.
+ */
 function onSimulatedDisks<Storage>(
   suite: (name: string, factory: () => Promise<Fixture<Storage>>) => readonly ConformanceCase[],
   name: string,

@@ -2,18 +2,25 @@ import type { PowerLossOptions } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { content, metadataOf, print, SnapshotLab, store } from "./snapshot-lab.js";
 
-// Of two chunks, and of three: what is written when the crash comes has a first, a middle and a last one.
+// Of two chunks, and of three: what is written when the crash comes has a first, a middle and a
+// last one.
 const old = content(270_000, 1);
 const fresh = content(530_000, 2);
 const [oldPrint, freshPrint] = [print(old), print(fresh)];
 
-/** What is done when the crash comes: `index` 5 takes the place of the old one, a higher one comes beside it. */
+/**
+ * What is done when the crash comes: `index` 5 takes the place of the old one, a higher one comes
+ * beside it.
+ */
 interface Scenario {
   readonly index: number;
   readonly hasOld: boolean;
 }
 
-/** Writes a snapshot, and removes those before it. @param told - called when the commit has resolved. */
+/**
+ * Writes a snapshot, and removes those before it. @param told - called when the commit has
+ * resolved.
+ */
 async function replace(lab: SnapshotLab, index: number, told: () => void): Promise<void> {
   await store(lab.storage, 0, metadataOf(index), fresh);
   told();
@@ -26,7 +33,9 @@ async function prepared({ hasOld }: Scenario, seed: number): Promise<SnapshotLab
   return lab;
 }
 
-/** Crashes after so many events of {@link replace}. @returns whether it had come to its end by then. */
+/**
+ * Crashes after so many events of {@link replace}. @returns whether it had come to its end by then.
+ */
 async function crashAfter(
   events: number,
   scenario: Scenario,
@@ -54,7 +63,8 @@ async function crashAfter(
     contents.get(5) === oldPrint,
     contents.get(scenario.index) === freshPrint,
   ];
-  // Never a damaged one, never none where there was one, and the new one for sure once that was said.
+  // Never a damaged one, never none where there was one, and the new one for sure once that was
+  // said.
   expect([
     label,
     [...contents.values()].every((one) => one === oldPrint || one === freshPrint),

@@ -42,7 +42,7 @@ describe("a damaged snapshot", () => {
       const listed = await errorOf(lab.list());
       expect(listed).toMatchObject({ ...isDamaged, details: { path, offset: expect.any(Number) } });
       expect(isTold(listed)).toMatch(
-        /^The snapshot \/data\/snapshots\/.* is damaged at offset \d+: .*; restore the file .*\.$/,
+        /^Snapshot \/data\/snapshots\/.* is corrupt at offset \d+: .*\. Restore the file .*\.$/,
       );
       expect(await errorOf(lab.read(0, 5))).toMatchObject(isDamaged);
       expect(lab.disk.durableImage()).toEqual(new Map([[path, file]]));
@@ -62,7 +62,7 @@ describe("a damaged snapshot", () => {
       lab.restart(null);
       const error = await errorOf(lab.read(0, 5));
       expect(error).toMatchObject({
-        code: expect.stringMatching(/^OCTOPII_CORE_SNAPSHOT_(DAMAGED|VERSION_UNKNOWN)$/),
+        code: expect.stringMatching(/^OCTOPII_CORE_SNAPSHOT_(CORRUPT|VERSION_UNKNOWN)$/),
       });
     }
   });
@@ -118,7 +118,7 @@ describe("a damaged snapshot", () => {
       cut.set(file.subarray(6_000), 5_000);
       return new Map([[path, cut]]);
     });
-    expect(isTold(await errorOf(lab.list()))).toMatch(/it should have \d+ bytes/);
+    expect(isTold(await errorOf(lab.list()))).toMatch(/the file size should be \d+ bytes/);
   });
 
   it.each([
@@ -129,7 +129,7 @@ describe("a damaged snapshot", () => {
     const lab = await damagedLab(content(10), (file) => new Map([[`${directory}/${name}`, file]]));
     const error = await errorOf(lab.list(name.startsWith("1") ? 1 : 0));
     expect(error).toMatchObject(isDamaged);
-    expect(isTold(error)).toMatch(/called 0-0000000000000005-1-1\.snapshot/);
+    expect(isTold(error)).toMatch(/should be 0-0000000000000005-1-1\.snapshot/);
   });
 
   it("that is not the newest is refused as well: the log may go on from it", async () => {
@@ -177,7 +177,7 @@ describe("a snapshot of another format", () => {
       details: { version: 2 },
     });
     expect(isTold(error)).toMatch(
-      /^The snapshot \/data\/.* has format 2; this release reads format 1: run the release that wrote it, or a newer one\.$/,
+      /^Snapshot \/data\/.* has format 2, but this release reads format 1\. Run the release that wrote it, or a newer one\.$/,
     );
     expect(await lab.names).toHaveLength(1);
   });

@@ -13,7 +13,10 @@ import {
 } from "../../src/network/raft/snapshot-streams.js";
 import { metadataOf, noting } from "./snapshot-lab.js";
 
-/** What a stream may hold back: bytes that were sent and not read, and bytes that were written and not sent. */
+/**
+ * What a stream may hold back: bytes that were sent and not read, and bytes that were written and
+ * not sent.
+ */
 export const windowBytes: number = 128 * 1024;
 export const sendBufferBytes: number = 96 * 1024;
 
@@ -61,7 +64,10 @@ export function chunksOf(count: number, bytes: number): Source {
   });
 }
 
-/** Node 2, which takes snapshots, and those who send it some, over a network in memory and in time that stands still between steps. */
+/**
+ * Node 2, which takes snapshots, and those who send it some, over a network in memory and in time
+ * that stands still between steps.
+ */
 export class StreamLab {
   readonly time: ManualTime = createManualTime();
   readonly warnings: string[] = [];

@@ -99,7 +99,7 @@ describe("what a peer sends as a snapshot", () => {
     ]);
     expect([received, answer]).toEqual([
       "never called",
-      "5 The snapshot of node 1 claims to be from node 3.",
+      "5 The snapshot sent by node 1 claims to be from node 3.",
     ]);
   });
 
@@ -239,7 +239,7 @@ describe("what a peer answers to a snapshot", () => {
     );
     expect(error).toMatchObject({
       ...interrupted,
-      message: expect.stringMatching(/^The stream to node-2 broke \(\w+, code 9\)/),
+      message: expect.stringMatching(/^The stream to node-2 closed \(\w+, code 9\)/),
     });
   });
 

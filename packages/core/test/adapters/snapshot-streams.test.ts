@@ -99,7 +99,8 @@ describe("a snapshot on a stream", () => {
     paces.shift()?.();
     expect(await lab.settle(isOver)).toBe(true);
     expect(takenBytes).toBe(20_000_000);
-    // What is sent and not read, what is written and not sent, the frame on either side, and the chunk that was pulled last.
+    // What is sent and not read, what is written and not sent, the frame on either side, and the
+    // chunk that was pulled last.
     expect(underWay).toBeLessThanOrEqual(windowBytes + sendBufferBytes + 2 * frameBytes + 50_000);
     expect(connection.stats().openStreams).toBe(0);
   });
@@ -149,7 +150,7 @@ describe("a snapshot that is refused", () => {
     );
     expect(error).toMatchObject({
       code: "OCTOPII_CORE_SNAPSHOT_REJECTED",
-      message: "node-2 refused the snapshot: the disk is full",
+      message: "node-2 rejected the snapshot: the disk is full",
     });
     expect(source.returned).toBe(1);
     expect(source.pulledBytes).toBeLessThan(1_500_000);
@@ -216,7 +217,7 @@ describe("a snapshot that is refused", () => {
       ),
     );
     expect(error).toMatchObject({
-      message: "node-2 refused the snapshot: only a member may send one.",
+      message: "node-2 rejected the snapshot: only members may send snapshots.",
     });
   });
 });
@@ -402,7 +403,7 @@ describe("a snapshot that is aborted", () => {
     await lab.rest();
     bored.open();
     expect(await lab.settle(sent)).toMatchObject({
-      message: "node-2 refused the snapshot: Nothing moved for 30000 ms.",
+      message: "node-2 rejected the snapshot: Nothing moved for 30000 ms.",
     });
     expect(await lab.settle(pending)).toMatchObject(interrupted);
     expect(source.returned).toBe(1);

@@ -1,4 +1,7 @@
-/** Calls and transfers on one connection, over real transports: what Octopii's mixed and chaos tests do, at their numbers or above. */
+/**
+ * Calls and transfers on one connection, over real transports: what Octopii's mixed and chaos tests
+ * do, at their numbers or above.
+ */
 import {
   createAuthority,
   type IssuedCertificate,
@@ -99,7 +102,8 @@ describe.each(["quic", "tcp"] as const)("over %s", (kind) => {
     const beside = await measure(() => !isOver);
     await sending;
     const took = performance.now() - started;
-    // Not behind the transfer: many were answered while it went on, and a usual one took a small part of its time.
+    // Not behind the transfer: many were answered while it went on, and a usual one took a small
+    // part of its time.
     expect(beside.length).toBeGreaterThan(10);
     expect(median(beside)).toBeLessThan(took / 10);
   });

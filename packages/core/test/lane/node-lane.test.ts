@@ -154,7 +154,7 @@ describe("a node's shipping lane", () => {
     expect(
       await wait(errorOf(lane.sendBytes(connection, pattern(9), { name: "x" }))),
     ).toMatchObject({
-      code: "OCTOPII_LANE_REFUSED",
+      code: "OCTOPII_LANE_REJECTED",
       message: "n1 did not take the transfer: members only.",
     });
     await wait(node(2).shippingLane.sendBytes(1, pattern(9), { name: "y" }));
@@ -166,7 +166,7 @@ describe("a node's shipping lane", () => {
         errorOf(silent.node(1).shippingLane.sendBytes(2, pattern(9), { name: "z" })),
       ),
     ).toMatchObject({
-      code: "OCTOPII_LANE_REFUSED",
+      code: "OCTOPII_LANE_REJECTED",
     });
   });
 

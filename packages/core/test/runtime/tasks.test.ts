@@ -71,7 +71,7 @@ describe("a task", () => {
     second.cancel(new Error("enough"));
     expect(await caught(second.join())).toMatchObject({
       code: "OCTOPII_RUNTIME_TASK_CANCELLED",
-      message: 'The task "second" was cancelled.',
+      message: 'Task "second" was cancelled.',
       outcome: "unknown",
       cause: new Error("enough"),
     });
@@ -318,7 +318,7 @@ describe("the limits of a runtime", () => {
       /onError must be one of report, ignore, close-runtime/,
     );
     expect(() => runtime.spawn(never, { onClose: "abandon" as never })).toThrow(
-      /onClose must be join or cancel, not abandon/,
+      /onClose must be join or cancel, got abandon/,
     );
   });
 });

@@ -1,4 +1,7 @@
-/** Functions for the worker threads of the tests: plain JavaScript, for a thread has no test runner around it. */
+/**
+ * Functions for the worker threads of the tests: plain JavaScript, for a thread has no test runner
+ * around it.
+ */
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { threadId } from "node:worker_threads";
@@ -32,7 +35,10 @@ export const uncopyable = () => ({ method: () => 1 });
 export const raise = (value) => {
   throw value;
 };
-/** An error as libraries make them: with a name and fields of its own, one of which cannot be copied, and the system's as its cause. */
+/**
+ * An error as libraries make them: with a name and fields of its own, one of which cannot be
+ * copied, and the system's as its cause.
+ */
 export const load = (path) =>
   readFile(path).catch((cause) => {
     throw Object.assign(new RangeError("not loaded", { cause }), {

@@ -103,7 +103,7 @@ describe("run", () => {
     for (const value of [null, undefined, 0, { code: 7 }])
       await expect(runtime.run(raise, value)).rejects.toEqual(value);
     await expect(runtime.run({ ...raise, name: "absent" }, 0)).rejects.toThrow(
-      /exports no function "absent"/,
+      /does not export a function "absent"/,
     );
     const uncopied = await caught(runtime.run({ ...raise, name: "uncopyable" }, 0));
     expect(String(uncopied)).toContain("could not be cloned");

@@ -8,7 +8,8 @@ import { unwrapResult } from "../../src/replication/apply-result.js";
 import { maxResultBytes, maxResults, SessionTable } from "../../src/replication/session-table.js";
 import { CoreError } from "../../src/types/errors.js";
 
-// Commands that were lost come again when later ones have taken all the room, which only the answers to the lost ones can free.
+// Commands that were lost come again when later ones have taken all the room, which only the
+// answers to the lost ones can free.
 it.each([
   { what: "results", count: 2 * maxResults + 1, lost: 0, resultBytes: 1 },
   { what: "results", count: maxResults + 8, lost: 4, resultBytes: 1 },

@@ -116,7 +116,8 @@ describe("a state machine with a log of its own", () => {
       await first.log.close();
       const { machine, log } = await reopened(world);
       expect([value(machine), machine.appliedIndex]).toEqual(["7", 3]);
-      // Its node starts, and Raft gives all of it again: whoever repeats a command of a session is to hear the same as before.
+      // Its node starts, and Raft gives all of it again: whoever repeats a command of a session is
+      // to hear the same as before.
       await machine.reset?.();
       expect([value(machine), machine.appliedIndex]).toEqual(["0", 0]);
       expect(text(machine.apply(bytes("5"), at(1)))).toBe("5");
@@ -217,7 +218,7 @@ describe("a state machine with a log of its own", () => {
       await log.close();
       machine.apply(bytes("1"), at(1));
       await expect(machine.flush()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_CLOSED" });
-      expect(() => machine.apply(bytes("1"), at(2))).toThrow("own log has failed");
+      expect(() => machine.apply(bytes("1"), at(2))).toThrow("journal has failed");
     };
     await world.runUntilSettled(run());
   });

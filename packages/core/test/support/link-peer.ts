@@ -76,7 +76,10 @@ export class ScriptedStream implements Stream {
   }
 }
 
-/** A connection that a link has dialed to a peer; `answer` is what the peer says to a hello, null for silence. */
+/**
+ * A connection that a link has dialed to a peer; `answer` is what the peer says to a hello, null
+ * for silence.
+ */
 export class ScriptedConnection implements Connection {
   readonly peer: PeerIdentity;
   readonly remoteAddress = "10.0.0.2:7001";

@@ -150,7 +150,10 @@ function push(lists: Map<NodeId, number[]>, key: NodeId, value: number): void {
   else list.push(value);
 }
 
-/** What is wrong with the connections of members who should have settled; empty if each two share exactly one. */
+/**
+ * What is wrong with the connections of members who should have settled; empty if each two share
+ * exactly one.
+ */
 export function unsettled(participants: readonly Participant[]): string[] {
   const problems: string[] = [];
   for (const one of participants) {

@@ -18,13 +18,19 @@ interface Member {
 /** What lies between the machines. */
 export type Surroundings = Pick<Parameters<typeof createSimulation>[0], "network" | "transport">;
 
-/** How long one attempt of a write may take before it is made again, elections included; virtual milliseconds. */
+/**
+ * How long one attempt of a write may take before it is made again, elections included; virtual
+ * milliseconds.
+ */
 const patienceMs = 2_000;
 
 /** How often somebody looks after nodes that their disks have stopped; virtual milliseconds. */
 const attendMs = 20;
 
-/** A cluster of any size, whose machines crash and come back, and which knows every write that was acknowledged. */
+/**
+ * A cluster of any size, whose machines crash and come back, and which knows every write that was
+ * acknowledged.
+ */
 export class RestlessCluster {
   /** Nodes that their disks have stopped so far. */
   stopped = 0;
@@ -103,7 +109,10 @@ export class RestlessCluster {
     return leading() as Node;
   }
 
-  /** Writes so many new keys, one after the other through the members in turn, each until it is acknowledged. */
+  /**
+   * Writes so many new keys, one after the other through the members in turn, each until it is
+   * acknowledged.
+   */
   async write(
     count: number,
     value: (key: string) => string = (key) => `value of ${key}`,
@@ -169,7 +178,9 @@ export class RestlessCluster {
     );
   }
 
-  /** A machine that is no member yet, with an empty disk and a running node. @returns its address. */
+  /**
+   * A machine that is no member yet, with an empty disk and a running node. @returns its address.
+   */
   async join(id: number): Promise<string> {
     const address = `n${id}:7000`;
     await this.run(
@@ -182,8 +193,9 @@ export class RestlessCluster {
   }
 
   /**
-   * From now on this share of all disk operations fails, on every member and but for its starts. Whoever is stopped by that loses power, or
-   * its process alone, and is started again. With 0, it is over.
+   * From now on this share of all disk operations fails, on every member and but for its starts.
+   * Whoever is stopped by that loses power, or its process alone, and is started again. With 0, it
+   * is over.
    */
   failDisks(rate: number): void {
     this.#diskErrorRate = rate;
@@ -213,7 +225,10 @@ export class RestlessCluster {
     });
   }
 
-  /** Waits until every member that runs has applied all that was acknowledged: a linearizable read on each does that. */
+  /**
+   * Waits until every member that runs has applied all that was acknowledged: a linearizable read
+   * on each does that.
+   */
   async settle(): Promise<void> {
     await this.leader();
     await this.run(

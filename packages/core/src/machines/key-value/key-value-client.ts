@@ -7,8 +7,8 @@ import { decodeFound, decodeKeys, encodeKeyValueRequest } from "./key-value-code
  */
 export interface KeyValueClient<Options extends CallOptions = CallOptions> {
   /**
-   * Stores `value` under `key`. Resolves once a quorum has persisted it. @returns Whether the key
-   * existed.
+   * Stores `value` under `key`. Resolves once a quorum has persisted it.
+   * @returns Whether the key existed.
    */
   put(key: string, value: Uint8Array, options?: Options): Promise<boolean>;
   /** Returns the value of `key`, or null. Linearizable by default. The caller owns the bytes. */

@@ -25,8 +25,8 @@ export class FrameSource {
   }
 
   /**
-   * Returns the next frame, or null at the end of the stream. @throws the reason passed to
-   * {@link fail} or {@link closed}.
+   * Returns the next frame, or null at the end of the stream.
+   * @throws the reason passed to {@link fail} or {@link closed}.
    */
   async next(): Promise<Uint8Array | null> {
     for (;;) {

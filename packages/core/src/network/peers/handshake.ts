@@ -121,8 +121,8 @@ export function sendHandshake(
 }
 
 /**
- * Handles an incoming {@link linkProtocol} stream. @param respond - Returns the response to the
- * hello. Called at most once.
+ * Handles an incoming {@link linkProtocol} stream.
+ * @param respond - Returns the response to the hello. Called at most once.
  */
 export function acceptHandshake(stream: Stream, respond: (hello: Handshake) => Handshake): void {
   read(stream, (hello) => {

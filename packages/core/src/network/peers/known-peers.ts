@@ -20,7 +20,7 @@ export interface ClusterView {
 }
 
 /**
- * How many peers are stored, most recently recorded first. Far more than any cluster has members.
+ * The limit on stored peers; the oldest is dropped first. Far more than any cluster has members.
  */
 const maxKnownPeers = 1_000;
 

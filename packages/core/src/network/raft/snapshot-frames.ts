@@ -108,8 +108,8 @@ export class SnapshotDecoder {
 }
 
 /**
- * Encodes the receiver's response. @param rejection - The reason, or null if the snapshot was
- * accepted.
+ * Encodes the receiver's response.
+ * @param rejection - The reason, or null if the snapshot was accepted.
  */
 export function encodeResponse(rejection: string | null): Uint8Array[] {
   return rejection === null

@@ -102,8 +102,8 @@ export class SnapshotSender {
   }
 
   /**
-   * Writes a frame and waits for capacity. @returns False if the peer has stopped reading; its
-   * response says reason.
+   * Writes a frame and waits for capacity.
+   * @returns False if the peer has stopped reading; its response says reason.
    */
   async #write(chunks: readonly Uint8Array[]): Promise<boolean> {
     let hasRoom = true;

@@ -195,7 +195,8 @@ export class TransportPeerNetwork implements PeerNetwork {
   }
 
   /**
-   * Writes the messages in as few frames as the limit allows. @returns False if any was dropped.
+   * Writes the messages in as few frames as the limit allows.
+   * @returns False if any was dropped.
    */
   #write(writer: FrameWriter, messages: readonly Message[]): boolean {
     let batch: Message[] = [];

@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { membersOf, type RaftNode, type RaftStatus } from "@octopii/raft";
+import { listMembers, type RaftNode, type RaftStatus } from "@octopii/raft";
 import type { AdminRequest } from "../../protocol/admin-request.js";
 import { CoreError } from "../../types/errors.js";
 import type { Member } from "../../types/node-options.js";
@@ -133,7 +133,7 @@ function claimAddress(
   const { role, configuration } = raft.status();
   const claim = { id: request.type === "replace" ? request.newId : id, address };
   const allowedHolders = [id, claim.id];
-  const members = membersOf(configuration).map((member) => ({
+  const members = listMembers(configuration).map((member) => ({
     id: member,
     address: addressBook.getAddress(member),
   }));
@@ -158,7 +158,7 @@ function createChangeContext(
   address: string,
 ): { readonly context?: Uint8Array } {
   const { role, configuration } = raft.status();
-  const current = membersOf(configuration).includes(id) ? addressBook.getAddress(id) : null;
+  const current = listMembers(configuration).includes(id) ? addressBook.getAddress(id) : null;
   if (current === null) return { context: addressBook.encodeChangeContext(address) };
   if (role !== "leader" || current === address) return {};
   const message = `Node ${id} is already a member at ${current}. Change its address first with updateAddress() or "octopii members move", then make it a voter.`;

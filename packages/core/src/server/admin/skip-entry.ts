@@ -1,5 +1,5 @@
 import type { NodeId } from "@octopii/interfaces";
-import { type Index, membersOf } from "@octopii/raft";
+import { type Index, listMembers } from "@octopii/raft";
 import { encodeSkip } from "../../protocol/envelope.js";
 import type { MemberCalls } from "../../protocol/member-calls.js";
 import { statusMethod } from "../../protocol/methods.js";
@@ -43,7 +43,7 @@ export async function skipOnLeader(
     throw rejectedError(
       `the leader, node ${id}, has not halted at entry ${index}${describeHalt(stateMachine)}`,
     );
-  const others = membersOf(configuration).filter((member) => member !== id);
+  const others = listMembers(configuration).filter((member) => member !== id);
   const applied = await Promise.all(
     others.map((member) => fetchAppliedIndex(leader, member, limits)),
   );

@@ -40,8 +40,8 @@ export class ManagedTransport {
   }
 
   /**
-   * Rotates the TLS credentials. @throws {CoreError} `CONFIGURATION_INVALID`; the old ones stay in
-   * use.
+   * Rotates the TLS credentials.
+   * @throws {CoreError} `CONFIGURATION_INVALID`; the old ones stay in use.
    */
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
     const { cluster, id } = this.#config;

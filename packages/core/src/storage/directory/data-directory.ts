@@ -127,8 +127,8 @@ export class DataDirectory {
   }
 
   /**
-   * Builds the error for a log that is not the recorded one. @param lostData - It is the recorded
-   * log, but a repair lost data.
+   * Builds the error for a log that is not the recorded one.
+   * @param lostData - It is the recorded log, but a repair lost data.
    */
   logMissingError(cause: unknown, lostData: boolean): CoreError {
     const { cluster, nodeId } = this.#owner;

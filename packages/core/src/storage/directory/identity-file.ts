@@ -29,8 +29,8 @@ export interface DirectoryIdentity {
 }
 
 /**
- * Reads `node.json`. Returns null if it does not exist. @throws {CoreError}
- * `DATA_DIRECTORY_MISMATCH` if it is invalid.
+ * Reads `node.json`. Returns null if it does not exist.
+ * @throws {CoreError} `DATA_DIRECTORY_MISMATCH` if it is invalid.
  */
 export async function readIdentity(
   fileSystem: FileSystem,

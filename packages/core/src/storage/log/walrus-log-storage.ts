@@ -174,8 +174,8 @@ export class WalrusLogStorage implements LogStorage {
   }
 
   /**
-   * Appends a record that supersedes all earlier ones in its topic. @param keep - Truncate the
-   * earlier ones once there are this many.
+   * Appends a record that supersedes all earlier ones in its topic.
+   * @param keep - Truncate the earlier ones once there are this many.
    */
   #supersede(topic: string, record: Uint8Array, keep: number = maxSuperseded): BatchOperation[] {
     const append: BatchOperation = { topic, append: [record] };

@@ -14,8 +14,8 @@ export class ChunkReader {
   }
 
   /**
-   * Returns a copy of the next `length` bytes, or null at the end of the stream. @throws {Error} if
-   * the stream ends partway through them.
+   * Returns a copy of the next `length` bytes, or null at the end of the stream.
+   * @throws {Error} if the stream ends partway through them.
    */
   async read(length: number): Promise<Uint8Array | null> {
     let bytes = new Uint8Array(Math.min(length, maxPreallocatedBytes));
