@@ -1,23 +1,28 @@
-import type { CodedError } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+} from "@octopii/interfaces";
 
 /**
- * What went wrong:
- * - `OCTOPII_QUIC_UNAVAILABLE`: there is no QUIC engine for this platform.
- * - `OCTOPII_QUIC_INVALID_CREDENTIALS`: certificate, key or authorities are not what they should be.
- * - `OCTOPII_QUIC_INVALID_ADDRESS`: an address is not `host:port`.
- * - `OCTOPII_QUIC_UNRESOLVED_ADDRESS`: a host name has no address.
- * - `OCTOPII_QUIC_ADDRESS_IN_USE`: another socket has the address.
- * - `OCTOPII_QUIC_ADDRESS_UNUSABLE`: the system does not let us use the address.
- * - `OCTOPII_QUIC_CONNECT_TIMEOUT`: the peer did not answer in time.
- * - `OCTOPII_QUIC_PEER_REFUSED`: this side or the other does not accept the other's identity: its certificate, its authority, or who it
- *   is. `details.refusal` says which side, and why.
- * - `OCTOPII_QUIC_HANDSHAKE_FAILED`: TLS or QUIC could not agree for another reason, such as on the application protocol.
- * - `OCTOPII_QUIC_CONNECTION_CLOSED`: the connection is closed, or was before it opened.
- * - `OCTOPII_QUIC_CONNECTION_LIMIT`: this side has dialed `maxConnections` connections that are open.
- * - `OCTOPII_QUIC_TRANSPORT_CLOSED`: the transport is closed.
- * - `OCTOPII_QUIC_STREAM_LIMIT`: too many streams wait for the peer's credit.
- * - `OCTOPII_QUIC_STREAM_CLOSED`: this direction of the stream is over.
- * - `OCTOPII_QUIC_BUFFER_FULL`: a writer went on although `write` had said to stop.
+ * The codes of {@link QuicTransportError}, each prefixed with `OCTOPII_QUIC_`:
+ * - `UNAVAILABLE`: the native QUIC engine does not load on this platform.
+ * - `INVALID_CREDENTIALS`: the certificate, key or authorities are unusable.
+ * - `INVALID_ADDRESS`: an address is not `host:port`, or a dialed host is a wildcard.
+ * - `UNRESOLVED_ADDRESS`: a host name does not resolve.
+ * - `ADDRESS_IN_USE`: another socket is bound to the address.
+ * - `ADDRESS_UNUSABLE`: binding to the address failed for another reason.
+ * - `CONNECT_TIMEOUT`: the peer did not respond in time.
+ * - `PEER_REJECTED`: one side rejected the other's identity. See `details.rejection`.
+ * - `HANDSHAKE_FAILED`: the handshake failed for another reason, such as an ALPN mismatch.
+ * - `CONNECTION_CLOSED`: the connection is closed, or closed during the handshake.
+ * - `CONNECTION_LIMIT`: `maxConnections` outgoing connections are already open.
+ * - `TRANSPORT_CLOSED`: the transport is closed.
+ * - `STREAM_LIMIT`: `maxWaitingStreams` streams are already waiting for credit.
+ * - `STREAM_CLOSED`: the stream's sending direction is closed.
+ * - `BUFFER_FULL`: the caller kept writing after `write()` returned false.
  */
 export type QuicTransportErrorCode =
   | "OCTOPII_QUIC_UNAVAILABLE"
@@ -27,7 +32,7 @@ export type QuicTransportErrorCode =
   | "OCTOPII_QUIC_ADDRESS_IN_USE"
   | "OCTOPII_QUIC_ADDRESS_UNUSABLE"
   | "OCTOPII_QUIC_CONNECT_TIMEOUT"
-  | "OCTOPII_QUIC_PEER_REFUSED"
+  | "OCTOPII_QUIC_PEER_REJECTED"
   | "OCTOPII_QUIC_HANDSHAKE_FAILED"
   | "OCTOPII_QUIC_CONNECTION_CLOSED"
   | "OCTOPII_QUIC_CONNECTION_LIMIT"
@@ -36,40 +41,26 @@ export type QuicTransportErrorCode =
   | "OCTOPII_QUIC_STREAM_CLOSED"
   | "OCTOPII_QUIC_BUFFER_FULL";
 
-/** Options of {@link QuicTransportError}. */
-export interface QuicTransportErrorOptions {
-  readonly cause?: unknown;
-  /** Facts for programs, such as the address or the peer's close code. */
-  readonly details?: Readonly<Record<string, unknown>>;
-}
+/** Constructor options of {@link QuicTransportError}. */
+export type QuicTransportErrorOptions = Pick<CodedErrorOptions, "cause" | "details">;
 
-/** Why the transport could not do what it was asked. Test it with {@link isQuicTransportError}. */
-export class QuicTransportError extends Error implements CodedError {
+/** An error of the QUIC transport. Test for it with {@link isQuicTransportError}. */
+export interface QuicTransportError extends CodedError {
   readonly code: QuicTransportErrorCode;
+  /** Structured data, such as the address or the peer's close code. */
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(
-    code: QuicTransportErrorCode,
-    message: string,
-    options: QuicTransportErrorOptions = {},
-  ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "QuicTransportError";
-    this.code = code;
-    this.details = options.details ?? {};
-  }
 }
+
+/** The class of {@link QuicTransportError}. */
+export const QuicTransportError: CodedErrorClass<QuicTransportError> = defineError(
+  "QuicTransportError",
+  { details: {} },
+);
 
 /**
- * Whether `error` is a {@link QuicTransportError}, by its shape, so that it holds across copies of this package.
- * @param code - also asks for this code.
+ * Tests for a {@link QuicTransportError}, optionally with a given code. Works across package
+ * copies.
  */
-export function isQuicTransportError(
-  error: unknown,
-  code?: QuicTransportErrorCode,
-): error is QuicTransportError {
-  if (!(error instanceof Error)) return false;
-  const actual = (error as Partial<QuicTransportError>).code;
-  if (typeof actual !== "string" || !actual.startsWith("OCTOPII_QUIC_")) return false;
-  return code === undefined || actual === code;
-}
+export const isQuicTransportError: CodedErrorGuard<QuicTransportError> = defineErrorGuard({
+  codePrefix: "OCTOPII_QUIC_",
+});

@@ -1,21 +1,10 @@
 /**
- * The Octopii transport on QUIC with mutual TLS, by the quiche engine.
+ * The Octopii transport over QUIC with mutual TLS, based on quiche.
  *
  * @packageDocumentation
  */
 export { quicCodes } from "./codes.js";
-export {
-  isQuicTransportError,
-  QuicTransportError,
-  type QuicTransportErrorCode,
-  type QuicTransportErrorOptions,
-} from "./errors.js";
-export {
-  type QuicTransportConfig,
-  type QuicTransportOptions,
-  quicTransportDefaults,
-} from "./options.js";
-// For those who bring their own sockets or engine, such as a simulation.
+// For custom sockets or engines, for example in a simulation.
 export type {
   EngineConnection,
   EngineContext,
@@ -27,9 +16,20 @@ export type {
   UdpSocket,
   UdpSocketOptions,
   UdpSockets,
-} from "./ports.js";
+} from "./dependencies.js";
+export {
+  isQuicTransportError,
+  QuicTransportError,
+  type QuicTransportErrorCode,
+  type QuicTransportErrorOptions,
+} from "./errors.js";
+export {
+  type QuicTransportConfig,
+  type QuicTransportOptions,
+  quicTransportDefaults,
+} from "./options.js";
 export {
   applicationProtocol,
   createQuicTransport,
-  type QuicTransportPorts,
+  type QuicTransportDependencies,
 } from "./quic-transport.js";

@@ -1,120 +1,110 @@
+import { formatAddress } from "@octopii/common";
 import type {
-  Clock,
-  Connection,
-  ConnectOptions,
   Listener,
   ListenOptions,
-  Logger,
-  Random,
   RotatingTransport,
-  Scheduler,
   Timer,
   TlsCredentials,
+  TransportDependencies,
 } from "@octopii/interfaces";
-import { systemClock, systemRandom, systemScheduler } from "@octopii/system";
+import {
+  BaseTransport,
+  type Dial,
+  parseSocketAddress,
+  validateCredentials,
+} from "@octopii/transport-common";
 import { loadNativeEngine } from "./adapters/engine.js";
 import { nodeUdpSockets } from "./adapters/udp-socket.js";
-import { formatAddress, isWildcard, parseAddress } from "./address.js";
-import { checkCredentials, invalid } from "./credentials.js";
-import { Dial } from "./dial.js";
+import type { EngineContext, QuicEngine, ResolvedHost, UdpSockets } from "./dependencies.js";
 import { QuicTransportError } from "./errors.js";
 import {
   type QuicTransportConfig,
   type QuicTransportOptions,
   resolveQuicTransportOptions,
 } from "./options.js";
-import type { EngineContext, QuicEngine, ResolvedHost, UdpSockets } from "./ports.js";
-import { Endpoint, type EndpointContext } from "./session/endpoint.js";
+import { createError } from "./session/create-error.js";
+import { Endpoint, type EndpointHost } from "./session/endpoint.js";
+import type { QuicConnection } from "./session/quic-connection.js";
 
-/** The application protocol of TLS (RFC 7301); a change that old peers cannot follow takes a new one. */
+/** The ALPN protocol name (RFC 7301). An incompatible protocol change requires a new name. */
 export const applicationProtocol: string = "octopii/1";
 
-/** What the transport needs from outside. Everything has a default; simulations and tests give their own. */
-export interface QuicTransportPorts {
-  readonly clock?: Clock;
-  readonly scheduler?: Scheduler;
-  /** For connection ids and the keys of Retry tokens. */
-  readonly random?: Random;
-  /** Default: silence. */
-  readonly logger?: Logger;
+/** Replaceable dependencies of the QUIC transport, for tests and simulations. */
+export interface QuicTransportDependencies extends TransportDependencies {
+  /** Default: `node:dgram` and the system's name resolver. */
   readonly sockets?: UdpSockets;
-  /** Loads the engine on first use. Default: the native binding inside @matrixai/quic. */
+  /** Loads the engine on first use. Default: the native binding of @matrixai/quic. */
   readonly loadEngine?: () => Promise<QuicEngine>;
 }
 
-/** RFC 9000 section 10.2 wants three probe timeouts; this is that for a round trip of 300 ms. */
+/** Three probe timeouts (RFC 9000 §10.2) at a round-trip time of 300 ms. */
 const lingerMs = 3_000;
 
-const nothing = (): void => undefined;
-const silent: Logger = {
-  trace: nothing,
-  debug: nothing,
-  info: nothing,
-  warn: nothing,
-  error: nothing,
-};
+const noop = (): void => undefined;
 
 /**
- * Makes a transport on QUIC with mutual TLS 1.3. Nothing is opened or loaded before `listen` or `connect`.
- * @throws RangeError that lists every wrong option.
+ * Creates a transport over QUIC with mutual TLS 1.3. No socket is opened and no native code is
+ * loaded until `listen()` or `connect()` is called.
+ * @throws RangeError that lists every invalid option.
  */
 export function createQuicTransport(
   options: QuicTransportOptions,
-  ports: QuicTransportPorts = {},
+  dependencies: QuicTransportDependencies = {},
 ): RotatingTransport {
-  return new QuicTransport(resolveQuicTransportOptions(options), ports);
+  return new QuicTransport(resolveQuicTransportOptions(options), dependencies);
 }
 
-class QuicTransport implements RotatingTransport {
-  readonly #config: QuicTransportConfig;
-  readonly #scheduler: Scheduler;
+class QuicTransport
+  extends BaseTransport<QuicTransportConfig, QuicConnection>
+  implements RotatingTransport
+{
   readonly #sockets: UdpSockets;
-  readonly #ports: QuicTransportPorts;
+  readonly #importEngine: () => Promise<QuicEngine>;
   readonly #endpoints = new Set<Endpoint>();
-  readonly #dials = new Set<Dial>();
-  /** Sockets for dialing alone, while they are being opened: dials at the same time share one. */
+  /** Dial-only sockets that are being opened, by IP family. Concurrent dials share one. */
   readonly #opening = new Map<4 | 6, Promise<Endpoint>>();
   /** All sockets that are being opened. */
   readonly #pending = new Set<Promise<Endpoint>>();
-  /** Sockets that are out of use, and the end of their time. */
+  /** Unused sockets, and the timers that will close them. */
   readonly #lingering = new Map<Endpoint, Timer>();
   #engine: Promise<EngineContext> | null = null;
-  /** What {@link #engine} has become. Endpoints ask for it at each connection, so that no other can be in use anywhere. */
+  /**
+   * The resolved value of {@link #engine}. Endpoints fetch it for each new connection, so they
+   * never use replaced credentials.
+   */
   #current: EngineContext | null = null;
   #credentials: TlsCredentials;
-  /** Settles when every call of {@link replaceCredentials} so far has; never rejects. */
+  /** Resolves when all earlier {@link replaceCredentials} calls have settled. Never rejects. */
   #replacing: Promise<void> = Promise.resolve();
-  #closing: Promise<void> | null = null;
 
-  constructor(config: QuicTransportConfig, ports: QuicTransportPorts) {
-    this.#config = config;
+  constructor(config: QuicTransportConfig, dependencies: QuicTransportDependencies) {
+    super({ network: "UDP", createError, config }, dependencies);
     this.#credentials = config.credentials;
-    this.#ports = ports;
-    this.#scheduler = ports.scheduler ?? systemScheduler;
-    this.#sockets = ports.sockets ?? nodeUdpSockets;
+    this.#sockets = dependencies.sockets ?? nodeUdpSockets;
+    this.#importEngine = dependencies.loadEngine ?? loadNativeEngine;
   }
 
   async listen(options: ListenOptions): Promise<Listener> {
-    this.#checkOpen();
-    const { host, port } = parseAddress(options.address, { allowPortZero: true });
+    this.checkOpen();
+    const { host, port } = parseSocketAddress(options.address, 0, createError);
     await this.#loadEngine();
     const [resolved] = await this.#resolve(host);
-    // Connections that outlived an earlier listener still have its socket.
+    // Connections that outlived an earlier listener keep its socket open, so reuse that socket.
     const kept = [...this.#endpoints].find(
       (one) => one.isBoundTo(resolved.host, port) && !one.isListening,
     );
     const endpoint = kept ?? (await this.#openEndpoint(resolved, port));
-    this.#checkOpen();
+    this.checkOpen();
     endpoint.listen(options.onConnection);
     let closed: Promise<void> | null = null;
     const close = (): Promise<void> => {
       endpoint.stopListening();
-      // With the socket gone when this resolves, the port is free for the next listener.
+      // Wait for the socket to close, so that the port is free when close() resolves.
       return endpoint.isUnused ? this.#drop(endpoint) : Promise.resolve();
     };
     return {
       address: endpoint.address,
-      // Once only: by the next call the socket may be another listener's.
+      // Runs only once, because the socket may belong to another listener by the next call.
       close: () => {
         closed ??= close();
         return closed;
@@ -122,33 +112,20 @@ class QuicTransport implements RotatingTransport {
     };
   }
 
-  connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
-    const { signal, timeoutMs = this.#config.connectTimeoutMs } = options;
-    if (signal?.aborted) return Promise.reject(signal.reason);
-    if (!(Number.isFinite(timeoutMs) && timeoutMs > 0))
-      return Promise.reject(new RangeError(`timeoutMs must be above 0, not ${timeoutMs}.`));
-    if (this.#closing !== null) return Promise.reject(closedError());
-    const dial = new Dial(address, options, timeoutMs, this.#scheduler, (ended) =>
-      this.#dials.delete(ended),
-    );
-    this.#dials.add(dial);
-    this.#dial(dial, address).catch((error: unknown) => dial.fail(error));
-    return dial.result;
-  }
-
   async replaceCredentials(credentials: TlsCredentials): Promise<void> {
-    this.#checkOpen();
-    const own = { ...credentials };
-    checkCredentials(own);
-    // One after the other, in the order of the calls: the last call decides, not the one whose engine is ready last.
-    const replaced = this.#replacing.then(() => this.#replace(own));
-    this.#replacing = replaced.catch(nothing);
+    this.checkOpen();
+    const copy = { ...credentials };
+    validateCredentials(copy, createError);
+    // Calls are serialized so that the last call wins, not the one whose engine loads last.
+    const replaced = this.#replacing.then(() => this.#replace(copy));
+    this.#replacing = replaced.catch(noop);
     await replaced;
   }
 
   async #replace(credentials: TlsCredentials): Promise<void> {
     if (this.#engine !== null) {
-      // Whoever dials meanwhile still uses the old ones; what was wrong with those is no concern any more.
+      // Dials use the old credentials until this resolves. A failure to load those no longer
+      // matters.
       const engine = await this.#createContext(credentials);
       this.#current = engine;
       this.#engine = Promise.resolve(engine);
@@ -156,13 +133,7 @@ class QuicTransport implements RotatingTransport {
     this.#credentials = credentials;
   }
 
-  close(): Promise<void> {
-    this.#closing ??= this.#close();
-    return this.#closing;
-  }
-
-  async #close(): Promise<void> {
-    for (const dial of this.#dials) dial.fail(closedError());
+  protected async closeSockets(): Promise<void> {
     for (const timer of this.#lingering.values()) timer.cancel();
     this.#lingering.clear();
     await Promise.allSettled(this.#pending);
@@ -170,48 +141,43 @@ class QuicTransport implements RotatingTransport {
     this.#endpoints.clear();
   }
 
-  #checkOpen(): void {
-    if (this.#closing !== null) throw closedError();
+  protected startDial(dial: Dial<QuicConnection>): void {
+    this.#dial(dial).catch((error: unknown) => dial.fail(error));
   }
 
-  async #dial(dial: Dial, address: string): Promise<void> {
-    const { host, port } = parseAddress(address, { allowPortZero: false });
+  async #dial(dial: Dial<QuicConnection>): Promise<void> {
+    const { host, port } = parseSocketAddress(dial.address, 1, createError);
     await this.#loadEngine();
     const remotes = await this.#resolve(host);
     for (const [i, remote] of remotes.entries()) {
       const isLast = i === remotes.length - 1;
       try {
-        await this.#dialAt(dial, address, remote, port);
-        // A name often has addresses of both families, and its node listens on one: so it is with localhost.
-        if (!isLast) await dial.unanswered();
+        await this.#startAttempt(dial, remote, port);
+        // A name such as localhost can have IPv4 and IPv6 addresses while the peer listens on one.
+        if (!isLast) await dial.waitForNextAttempt(({ hasResponse }) => hasResponse);
       } catch (error) {
-        if (isLast && !dial.isUnderWay) throw error;
+        if (isLast && !dial.hasPendingAttempt) throw error;
       }
     }
   }
 
-  async #dialAt(dial: Dial, address: string, remote: ResolvedHost, port: number): Promise<void> {
-    if (isWildcard(remote.host)) {
-      throw new QuicTransportError(
-        "OCTOPII_QUIC_INVALID_ADDRESS",
-        `'${address}' stands for all interfaces; give the address of one.`,
-      );
-    }
+  async #startAttempt(
+    dial: Dial<QuicConnection>,
+    remote: ResolvedHost,
+    port: number,
+  ): Promise<void> {
+    this.checkDialable(dial.address, remote.host);
     let endpoint: Endpoint;
     do {
-      if (dial.settled) return;
-      endpoint = await this.#endpointFor(remote);
-      if (dial.settled && endpoint.isUnused) this.#linger(endpoint);
-      // Its time may just have come to an end.
+      if (dial.isSettled) return;
+      endpoint = await this.#getEndpoint(remote);
+      if (dial.isSettled && endpoint.isUnused) this.#linger(endpoint);
+      // The endpoint's linger timer may have closed it in the meantime.
     } while (!this.#endpoints.has(endpoint));
-    if (dial.settled) return;
-    const connection = endpoint.dial(remote.host, port, dial);
-    if (connection !== null) {
-      dial.attach(connection);
-      return;
-    }
-    const { maxConnections } = this.#config;
-    const message = `${maxConnections} connections that ${endpoint.address} dialed are open, which is the limit maxConnections; close some.`;
+    if (dial.isSettled) return;
+    if (endpoint.dial(remote.host, port, dial)) return;
+    const { maxConnections } = this.context.config;
+    const message = `Cannot connect: ${endpoint.address} already has ${maxConnections} outgoing connections. Close some or raise maxConnections.`;
     throw new QuicTransportError("OCTOPII_QUIC_CONNECTION_LIMIT", message);
   }
 
@@ -219,12 +185,12 @@ class QuicTransport implements RotatingTransport {
     if (this.#engine !== null) return this.#engine;
     const loading: Promise<EngineContext> = this.#createContext(this.#credentials).then(
       (context) => {
-        // The credentials may have been replaced meanwhile.
+        // The credentials may have been replaced in the meantime.
         if (this.#engine === loading) this.#current = context;
         return context;
       },
       (error: unknown) => {
-        // What was missing may be there the next time.
+        // Allow the next call to retry.
         if (this.#engine === loading) this.#engine = null;
         throw error;
       },
@@ -239,46 +205,36 @@ class QuicTransport implements RotatingTransport {
   }
 
   async #createContext(credentials: TlsCredentials): Promise<EngineContext> {
-    const engine = await (this.#ports.loadEngine ?? (() => loadNativeEngine()))();
-    const {
-      idleTimeoutMs,
-      udpPayloadBytes,
-      streamWindowBytes,
-      connectionWindowBytes,
-      congestionControl,
-    } = this.#config;
-    checkCredentials(credentials);
-    try {
-      return engine.createContext({
+    const engine = await this.#importEngine();
+    const { config } = this.context;
+    return this.loadCredentials(credentials, () =>
+      engine.createContext({
         ...credentials,
         applicationProtocol,
-        idleTimeoutMs,
-        udpPayloadBytes,
-        streamWindowBytes,
-        connectionWindowBytes,
-        congestionControl,
-        keyLogFile: this.#config.insecureKeyLogFile,
-      });
-    } catch (cause) {
-      if (isKeyLogProblem(cause)) throw cause;
-      throw invalid(
-        "The engine cannot use the credentials; issue them with @octopii/certificates",
-        cause,
-      );
-    }
+        idleTimeoutMs: config.idleTimeoutMs,
+        udpPayloadBytes: config.udpPayloadBytes,
+        streamWindowBytes: config.streamWindowBytes,
+        connectionWindowBytes: config.connectionWindowBytes,
+        congestionControl: config.congestionControl,
+        keyLogFile: config.insecureKeyLogFile,
+      }),
+    );
   }
 
   async #resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[]]> {
     try {
       return await this.#sockets.resolve(host);
     } catch (cause) {
-      const message = `The name '${host}' has no address; check the spelling and the name service.`;
+      const message = `Cannot resolve the host name '${host}'. Check its spelling and the DNS configuration.`;
       throw new QuicTransportError("OCTOPII_QUIC_UNRESOLVED_ADDRESS", message, { cause });
     }
   }
 
-  /** A socket that reaches `remote`: the one that listens where there is one, so that peers see us under one address. */
-  #endpointFor(remote: ResolvedHost): Promise<Endpoint> {
+  /**
+   * Returns a socket that can reach `remote`. Prefers a listening one, so that peers see a single
+   * address for this node.
+   */
+  #getEndpoint(remote: ResolvedHost): Promise<Endpoint> {
     const usable = [...this.#endpoints].filter((endpoint) => endpoint.canReach(remote));
     const endpoint = usable.find(({ isListening }) => isListening) ?? usable[0];
     if (endpoint !== undefined) return Promise.resolve(endpoint);
@@ -292,7 +248,7 @@ class QuicTransport implements RotatingTransport {
     return opened;
   }
 
-  /** Opens a socket; {@link close} waits for it. */
+  /** Opens a socket. {@link close} waits for it. */
   #openEndpoint(resolved: ResolvedHost, port: number): Promise<Endpoint> {
     const opening = this.#open(resolved, port).finally(() => this.#pending.delete(opening));
     this.#pending.add(opening);
@@ -300,40 +256,37 @@ class QuicTransport implements RotatingTransport {
   }
 
   async #open({ host, family }: ResolvedHost, port: number): Promise<Endpoint> {
-    const context: EndpointContext = {
-      config: this.#config,
-      engine: () => this.#currentEngine(),
-      privateKey: () => this.#credentials.privateKey,
-      clock: this.#ports.clock ?? systemClock,
-      scheduler: this.#scheduler,
-      random: this.#ports.random ?? systemRandom,
-      logger: this.#ports.logger ?? silent,
-      unused: (unused) => this.#linger(unused),
+    const endpointHost: EndpointHost = {
+      context: this.context,
+      getEngine: () => this.#currentEngine(),
+      getPrivateKey: () => this.#credentials.privateKey,
+      onUnused: (unused) => this.#linger(unused),
     };
-    const endpoint = new Endpoint(context, family);
+    const endpoint = new Endpoint(endpointHost, family);
     try {
       await endpoint.open(this.#sockets, host, port);
     } catch (cause) {
-      throw bindError(formatAddress(host, port), cause);
+      throw this.createBindError(formatAddress(host, port), cause);
     }
-    if (this.#closing !== null) {
+    if (this.isClosed) {
       await endpoint.close();
-      throw closedError();
+      throw this.createClosedError();
     }
     this.#endpoints.add(endpoint);
     return endpoint;
   }
 
   /**
-   * A socket that nobody listens on and no connection uses would only keep the process alive. It is kept for a moment, to repeat to a
-   * peer that its connection is closed where the first word of it was lost, and for the next dial. Its time begins anew with each connection.
+   * Closes an unused socket after a delay, because it would keep the process alive. Until then the
+   * socket can retransmit a lost CONNECTION_CLOSE or serve the next dial. The delay restarts each
+   * time the socket becomes unused.
    */
   #linger(endpoint: Endpoint): void {
-    if (this.#closing !== null) return;
+    if (this.isClosed) return;
     this.#lingering.get(endpoint)?.cancel();
-    const timer = this.#scheduler.setTimer(lingerMs, () => {
+    const timer = this.context.scheduler.setTimer(lingerMs, () => {
       this.#lingering.delete(endpoint);
-      if (endpoint.isUnused) this.#drop(endpoint).catch(nothing);
+      if (endpoint.isUnused) this.#drop(endpoint).catch(noop);
     });
     this.#lingering.set(endpoint, timer);
   }
@@ -344,27 +297,4 @@ class QuicTransport implements RotatingTransport {
     this.#lingering.delete(endpoint);
     return endpoint.close();
   }
-}
-
-/** The key log is the only file that a context opens. */
-function isKeyLogProblem(cause: unknown): boolean {
-  return (cause as { readonly syscall?: unknown }).syscall === "open";
-}
-
-function closedError(): QuicTransportError {
-  return new QuicTransportError(
-    "OCTOPII_QUIC_TRANSPORT_CLOSED",
-    "The transport is closed; make a new one.",
-  );
-}
-
-function bindError(address: string, cause: unknown): QuicTransportError {
-  const { code } = cause as { readonly code?: unknown };
-  const details = { address };
-  if (code === "EADDRINUSE") {
-    const message = `${address} is in use by another socket; stop its owner, or listen on another port (0 picks a free one).`;
-    return new QuicTransportError("OCTOPII_QUIC_ADDRESS_IN_USE", message, { cause, details });
-  }
-  const message = `The system does not give us ${address} (${String(code)}); check that it is an address of this machine and that we may use it.`;
-  return new QuicTransportError("OCTOPII_QUIC_ADDRESS_UNUSABLE", message, { cause, details });
 }

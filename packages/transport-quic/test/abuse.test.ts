@@ -5,17 +5,26 @@ import { afterEach, describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import {
   createQuicTransport,
+  type QuicTransportDependencies,
   type QuicTransportOptions,
-  type QuicTransportPorts,
 } from "../src/index.js";
-import { Nodes, portOf } from "./nodes.js";
+import { getPort } from "./plain-socket.js";
 import { RawClient } from "./raw-client.js";
-import { echo, optionsOf, pattern, readAll, text, toText, until } from "./support.js";
+import {
+  createNodes,
+  echo,
+  getNodeOptions,
+  pattern,
+  readAll,
+  text,
+  toText,
+  until,
+} from "./support.js";
 
-const nodes = new Nodes();
+const nodes = createNodes();
 const toClose: (() => unknown)[] = [];
 const mebibyte = 1024 * 1024;
-/** Garbage comes for so long: a moment in every run, a minute in the long one. */
+/** How long the garbage flood lasts: a second normally, a minute in the long test run. */
 const garbageMs = process.env.OCTOPII_TEST_LONG === undefined ? 1_000 : 60_000;
 
 afterEach(async () => {
@@ -27,18 +36,18 @@ async function serving(options: Partial<QuicTransportOptions> = {}) {
     address: "127.0.0.1:0",
     onConnection: echo,
   });
-  return { address, port: portOf(address) };
+  return { address, port: getPort(address) };
 }
 
-/** An honest node calls, and has its answer. */
+/** Checks that a legitimate node can connect and get a response. */
 async function expectService(address: string, id = 2): Promise<void> {
-  const honest = await nodes.node(id, { connectTimeoutMs: 10_000 });
-  const connection = await honest.connect(address);
+  const legitimate = await nodes.node(id, { connectTimeoutMs: 10_000 });
+  const connection = await legitimate.connect(address);
   const stream = connection.openStream("p");
   stream.write(text("served"));
   stream.end();
   expect(toText(await readAll(stream))).toBe("served");
-  await honest.close();
+  await legitimate.close();
 }
 
 async function udpSocket(): Promise<Socket> {
@@ -51,8 +60,10 @@ async function udpSocket(): Promise<Socket> {
 
 const residentBytes = () => process.memoryUsage().rss;
 
-/** Sockets that hear a Retry, so that their owner gets that far and no farther: each of its Initials makes the server begin a handshake. */
-const deafAfterRetry: QuicTransportPorts = {
+/**
+ * Sockets that receive only Retry packets, so each dial leaves a half-open handshake on the server.
+ */
+const retryOnly: QuicTransportDependencies = {
   sockets: {
     ...nodeUdpSockets,
     open: (options) =>
@@ -65,15 +76,15 @@ const deafAfterRetry: QuicTransportPorts = {
   },
 };
 
-describe("a QUIC listener under abuse", () => {
-  it("answers a flood of first packets by Retry alone, and remembers none of them", async () => {
+describe("a QUIC listener under attack", () => {
+  it("responds to an Initial flood with Retry packets and keeps no state", async () => {
     const { address, port } = await serving();
     const initial = pattern(1_200);
     initial.set([0xc3, 0, 0, 0, 1, 8, 1, 2, 3, 4, 5, 6, 7, 8, 8, 8, 7, 6, 5, 4, 3, 2, 1, 0]);
     const socket = await udpSocket();
     let retries = 0;
-    socket.on("message", (answer) => {
-      if (((answer[0] ?? 0) & 0xf0) === 0xf0) retries += 1;
+    socket.on("message", (response) => {
+      if (((response[0] ?? 0) & 0xf0) === 0xf0) retries += 1;
     });
     const before = residentBytes();
     for (let i = 0; i < 20_000; i += 1) {
@@ -86,10 +97,10 @@ describe("a QUIC listener under abuse", () => {
     expect(residentBytes() - before).toBeLessThan(64 * mebibyte);
   });
 
-  it("holds no more half-open handshakes than it may, and serves honest peers when their time is over", async () => {
-    const { address } = await serving({ maxUnestablished: 8, handshakeTimeoutMs: 300 });
+  it("limits half-open handshakes and still serves legitimate peers", async () => {
+    const { address } = await serving({ maxPendingHandshakes: 8, handshakeTimeoutMs: 300 });
     const attackers = await Promise.all(
-      Array.from({ length: 4 }, (_, i) => nodes.node(10 + i, {}, deafAfterRetry)),
+      Array.from({ length: 4 }, (_, i) => nodes.node(10 + i, {}, retryOnly)),
     );
     const before = residentBytes();
     const dials = attackers.flatMap((attacker) =>
@@ -103,7 +114,7 @@ describe("a QUIC listener under abuse", () => {
     await expectService(address, 3);
   });
 
-  it("serves honest peers while garbage comes as fast as it can", async () => {
+  it("serves legitimate peers during a flood of garbage", async () => {
     const { address, port } = await serving();
     const socket = await udpSocket();
     const noise = pattern(64 * 1024, 9);
@@ -133,12 +144,12 @@ describe("a QUIC listener under abuse", () => {
     expect(residentBytes() - before).toBeLessThan(96 * mebibyte);
   }, 120_000);
 
-  it("outlives a storm of connections that come and go", async () => {
+  it("survives a storm of short-lived connections", async () => {
     const { address } = await serving();
     const storming = await nodes.node(5);
     let before = 0;
     for (let round = 0; round < 6; round += 1) {
-      // What the first round leaves in the engine's allocator is there for all that follow.
+      // The engine's allocator keeps the memory from the first round and reuses it.
       if (round === 1) before = residentBytes();
       const connections = await Promise.all(
         Array.from({ length: 30 }, () => storming.connect(address)),
@@ -150,12 +161,12 @@ describe("a QUIC listener under abuse", () => {
     await expectService(address);
   });
 
-  it("hears peers out that send a byte at a time on many streams, and serves the others meanwhile", async () => {
+  it("serves other peers while one trickles bytes on many streams", async () => {
     const { address } = await serving();
     const slow = await (await nodes.node(6)).connect(address);
     const streams = Array.from({ length: 200 }, () => slow.openStream("slow"));
     const before = residentBytes();
-    // Each round waits for the echo of the one before: all share one thread, and on a busy machine a fixed rate is a flood.
+    // Each round waits for the previous echo. On a busy machine a fixed rate would become a flood.
     const pace = slow.openStream("slow");
     const round = (): void => {
       for (const stream of [...streams, pace]) stream.write(Uint8Array.of(1));
@@ -172,17 +183,20 @@ describe("a QUIC listener under abuse", () => {
     for (const stream of streams) expect((await readAll(stream)).length).toBeGreaterThan(0);
   });
 
-  it("holds a bounded multiple of what comes a byte at a time to a stream that nobody reads", async () => {
+  it("bounds the memory for single bytes sent to an unread stream", async () => {
     const held: Stream[] = [];
     const server = await nodes.node(1);
     const onConnection = (connection: Connection): void => {
       echo(connection);
-      const answer = connection.onStream;
+      const response = connection.onStream;
       connection.onStream = (stream) =>
-        void (stream.protocol === "a" ? held.push(stream) : answer?.(stream));
+        void (stream.protocol === "a" ? held.push(stream) : response?.(stream));
     };
     const { address } = await server.listen({ address: "127.0.0.1:0", onConnection });
-    const client = await RawClient.open(address, (await optionsOf(nodes.cluster, 9)).credentials);
+    const client = await RawClient.open(
+      address,
+      (await getNodeOptions(nodes.cluster, 9)).credentials,
+    );
     toClose.push(() => client.stop());
     client.send(2, [1, 1, 10, 10]);
     client.send(0, [1, 1, 97]);
@@ -190,14 +204,14 @@ describe("a QUIC listener under abuse", () => {
     const before = residentBytes();
     const pieces = 20_000;
     for (let sent = 0; sent < pieces; ) {
-      // Each in a packet of its own, which the engine keeps apart.
+      // Each byte gets its own packet, which the engine stores separately.
       const taken = client.engine.streamSend(0, Uint8Array.of(7), false);
       client.pump();
       if (taken > 0) sent += taken;
       if (taken <= 0 || sent % 50 === 0) await new Promise((resolve) => setImmediate(resolve));
     }
     await expectService(address);
-    // Measured: some 250 bytes for each, both ends together. What that can come to is in SECURITY.md.
+    // Measured: about 250 bytes per piece for both ends together. SECURITY.md has the worst case.
     expect(residentBytes() - before).toBeLessThan(48 * mebibyte);
     let read = 0;
     await until(() => {
@@ -208,19 +222,19 @@ describe("a QUIC listener under abuse", () => {
     expect(read).toBe(pieces);
   });
 
-  it("gives a dialer up that sends its handshake a datagram at a time and too slowly", async () => {
-    const { address } = await serving({ handshakeTimeoutMs: 300, maxUnestablished: 4 });
-    // Each datagram of the dialer leaves half a second after it was made: alive for the engine's idle timer, too late for ours.
-    const late: QuicTransportPorts = {
+  it("times out a dialer whose handshake is too slow", async () => {
+    const { address } = await serving({ handshakeTimeoutMs: 300, maxPendingHandshakes: 4 });
+    // A delay of 500 ms per datagram is within the idle timeout but exceeds the handshake timeout.
+    const late: QuicTransportDependencies = {
       sockets: {
         ...nodeUdpSockets,
         open: async (options) => {
           const socket = await nodeUdpSockets.open(options);
           const send: typeof socket.send = (buffer, length, host, port) => {
             const copy = buffer.slice(0, length);
-            socket.giveBack(buffer);
+            socket.release(buffer);
             setTimeout(() => {
-              const again = socket.take();
+              const again = socket.acquire();
               again?.set(copy);
               if (again !== null) socket.send(again, length, host, port);
             }, 500).unref();
@@ -229,8 +243,8 @@ describe("a QUIC listener under abuse", () => {
             host: socket.host,
             port: socket.port,
             send,
-            take: () => socket.take(),
-            giveBack: (b) => socket.giveBack(b),
+            acquire: () => socket.acquire(),
+            release: (b) => socket.release(b),
             close: () => socket.close(),
           };
         },
@@ -240,15 +254,15 @@ describe("a QUIC listener under abuse", () => {
     const dials = Array.from({ length: 8 }, () =>
       slow.connect(address).then(
         () => "connected",
-        () => "given up",
+        () => "failed",
       ),
     );
     await expectService(address, 2);
-    expect(await Promise.all(dials)).toEqual(Array.from({ length: 8 }, () => "given up"));
+    expect(await Promise.all(dials)).toEqual(Array.from({ length: 8 }, () => "failed"));
     await expectService(address, 3);
   });
 
-  it("holds no more of streams that nobody reads than their windows", async () => {
+  it("buffers no more than the flow control windows for unread streams", async () => {
     const held: Stream[] = [];
     const server = await nodes.node(1, {
       streamWindowBytes: 64 * 1024,
@@ -261,7 +275,7 @@ describe("a QUIC listener under abuse", () => {
       },
     });
     const client = createQuicTransport({
-      ...(await optionsOf(nodes.cluster, 2)),
+      ...(await getNodeOptions(nodes.cluster, 2)),
       sendBufferBytes: 64 * 1024,
     });
     toClose.push(() => client.close());
@@ -273,22 +287,25 @@ describe("a QUIC listener under abuse", () => {
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(held.length).toBeGreaterThan(10);
     expect(residentBytes() - before).toBeLessThan(96 * mebibyte);
-    // The window is for the connection: another peer has one of its own.
+    // The window is per connection, so another peer is not affected.
     const other = await (await nodes.node(3)).connect(address);
     other.openStream("mine").write(text("x"));
     await until(() => held.some(({ protocol }) => protocol === "mine"));
   });
 
-  it("waits for credit that never comes without holding more than the send buffer", async () => {
+  it("buffers no more than sendBufferBytes while waiting for credit", async () => {
     const accepted: Connection[] = [];
     const server = await nodes.node(1, { sendBufferBytes: 65_536 });
     const { address } = await server.listen({
       address: "127.0.0.1:0",
       onConnection: (connection) => accepted.push(connection),
     });
-    const client = await RawClient.open(address, (await optionsOf(nodes.cluster, 9)).credentials);
+    const client = await RawClient.open(
+      address,
+      (await getNodeOptions(nodes.cluster, 9)).credentials,
+    );
     toClose.push(() => client.stop());
-    // Its control stream gives no credit for streams at all.
+    // The control stream grants no stream credit.
     client.send(2, [1, 1, 0, 0]);
     await until(() => accepted.length === 1);
     const stream = accepted[0]?.openStream("starved");
@@ -300,25 +317,25 @@ describe("a QUIC listener under abuse", () => {
     await expectService((await serving()).address, 3);
   });
 
-  it("loses datagrams that the system will not send, and no more than those", async () => {
-    let refuse = 0;
-    const failing: QuicTransportPorts = {
+  it("treats send errors as packet loss", async () => {
+    let sends = 0;
+    const failing: QuicTransportDependencies = {
       sockets: {
         ...nodeUdpSockets,
         open: async (options) => {
           const socket = await nodeUdpSockets.open(options);
           const send: typeof socket.send = (buffer, length, host, port) => {
-            refuse += 1;
-            // Port 0 and an address that no route leads to: errors at once, and errors later.
-            if (refuse % 4 === 0) socket.send(buffer, length, host, refuse % 8 === 0 ? 0 : 65_536);
+            sends += 1;
+            // Ports 0 and 65536 are invalid, so these sends fail.
+            if (sends % 4 === 0) socket.send(buffer, length, host, sends % 8 === 0 ? 0 : 65_536);
             else socket.send(buffer, length, host, port);
           };
           return {
             host: socket.host,
             port: socket.port,
             send,
-            take: () => socket.take(),
-            giveBack: (b) => socket.giveBack(b),
+            acquire: () => socket.acquire(),
+            release: (b) => socket.release(b),
             close: () => socket.close(),
           };
         },
@@ -331,6 +348,6 @@ describe("a QUIC listener under abuse", () => {
     stream.write(pattern(200_000));
     stream.end();
     expect(Buffer.compare(await readAll(stream), pattern(200_000))).toBe(0);
-    expect(refuse).toBeGreaterThan(20);
+    expect(sends).toBeGreaterThan(20);
   });
 });

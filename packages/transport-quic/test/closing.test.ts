@@ -1,18 +1,18 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
-import type { UdpSocket, UdpSockets } from "../src/ports.js";
+import type { UdpSocket, UdpSockets } from "../src/dependencies.js";
 import { createQuicTransport } from "../src/quic-transport.js";
 import { fakeEngine } from "./simulation/fake-engine.js";
-import { createCluster, optionsOf } from "./support.js";
+import { createCluster, getNodeOptions } from "./support.js";
 
-const options = await optionsOf(await createCluster("closing"), 1);
+const options = await getNodeOptions(await createCluster("closing"), 1);
 const microtasks = async (): Promise<void> => {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 };
 
-describe("a QUIC transport that is closed while it opens a socket", () => {
+describe("closing a QUIC transport while a socket is being opened", () => {
   it.each(["listens", "dials"])(
-    "because it %s, is closed only when that is closed too",
+    "waits for the socket to close when the transport %s",
     async (what) => {
       let opened: (socket: UdpSocket) => void = () => undefined;
       let closedSockets = 0;
@@ -31,11 +31,11 @@ describe("a QUIC transport that is closed while it opens a socket", () => {
         sockets,
         loadEngine,
       });
-      const begun =
+      const started =
         what === "dials"
           ? transport.connect("10.0.0.1:1")
           : transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
-      const outcome = begun.catch((error: unknown) => error);
+      const outcome = started.catch((error: unknown) => error);
       await microtasks();
       let isClosed = false;
       const closed = transport.close().then(() => {
@@ -46,8 +46,8 @@ describe("a QUIC transport that is closed while it opens a socket", () => {
       opened({
         host: "0.0.0.0",
         port: 1,
-        take: () => null,
-        giveBack: () => undefined,
+        acquire: () => null,
+        release: () => undefined,
         send: () => undefined,
         close: async () => {
           closedSockets += 1;

@@ -3,15 +3,15 @@ import { refusalReason, testTransport } from "@octopii/testing/transport-conform
 import { describe, it } from "vitest";
 import { createQuicTransport } from "../src/index.js";
 import { type Faults, faultySockets } from "./faulty-sockets.js";
-import { createCluster, optionsOf } from "./support.js";
+import { createCluster, getNodeOptions } from "./support.js";
 
 const cluster = await createCluster("contract");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
-/** Limits that a case can use up and more, so that one that never grows again shows. */
+/** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const make = async (id: number, faults: Faults, idleTimeoutMs: number | null) => {
   const options = {
-    ...(await optionsOf(cluster, id)),
+    ...(await getNodeOptions(cluster, id)),
     ...limits,
     ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
   };
@@ -21,7 +21,7 @@ const make = async (id: number, faults: Faults, idleTimeoutMs: number | null) =>
   );
 };
 
-const refuseAll = () => ({ accepted: false as const, reason: refusalReason });
+const rejectAll = () => ({ accepted: false as const, reason: refusalReason });
 
 const cases = testTransport(
   "quic",
@@ -29,10 +29,13 @@ const cases = testTransport(
     server: await make(1, faults, idleTimeoutMs),
     client: await make(2, faults, idleTimeoutMs),
     listenAddress: "127.0.0.1:0",
-    // The discard port of loopback: nobody answers there.
+    // The discard port, on which nothing responds.
     unreachableAddress: "127.0.0.1:9",
     stranger: {
-      transport: createQuicTransport({ ...(await optionsOf(cluster, 3)), identify: refuseAll }),
+      transport: createQuicTransport({
+        ...(await getNodeOptions(cluster, 3)),
+        identify: rejectAll,
+      }),
       listenAddress: "127.0.0.1:0",
     },
     serverIdentity: identity(1),

@@ -1,16 +1,16 @@
 import { once } from "node:events";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
+import type { UdpSockets } from "../src/dependencies.js";
 import { quicCodes } from "../src/index.js";
-import type { UdpSockets } from "../src/ports.js";
-import { Nodes, plainSocket, portOf } from "./nodes.js";
-import { connectPair, text, toText, until } from "./support.js";
+import { getPort, plainSocket } from "./plain-socket.js";
+import { connectPair, createNodes, text, toText, until } from "./support.js";
 
-const nodes = new Nodes();
+const nodes = createNodes();
 
 describe("closing a connection", () => {
   it.each(["dialer", "acceptor"] as const)(
-    "tells the peer code and reason, closed by the %s",
+    "reports the code and reason to the peer when the %s closes",
     async (end) => {
       const pair = await connectPair(nodes.cluster);
       nodes.closeAfterwards(...pair.transports);
@@ -31,7 +31,7 @@ describe("closing a connection", () => {
     },
   );
 
-  it("by closing the whole transport is told apart", async () => {
+  it("uses the transportClosed code when the whole transport closes", async () => {
     const pair = await connectPair(nodes.cluster);
     nodes.closeAfterwards(...pair.transports);
     await pair.transports[0].close();
@@ -46,7 +46,7 @@ describe("closing a connection", () => {
     expect(pair.transports[0].close()).toBe(pair.transports[0].close());
   });
 
-  it("delivers what came before it", async () => {
+  it("delivers data that arrived before the close", async () => {
     const { listener, accepted } = await nodes.listening();
     const dialer = await (await nodes.node(2)).connect(listener.address);
     await until(() => accepted.length === 1);
@@ -65,7 +65,7 @@ describe("closing a connection", () => {
     expect(seen).toEqual(["last words"]);
   });
 
-  it("happens by itself when the peer falls silent, and not while it only has nothing to say", async () => {
+  it("times out an unreachable peer but keeps an idle connection open", async () => {
     const silent = { value: false };
     const sockets = {
       ...nodeUdpSockets,
@@ -90,15 +90,15 @@ describe("closing a connection", () => {
     expect(await dialer.closed).toEqual({
       by: "timeout",
       code: quicCodes.idleTimeout,
-      reason: "the peer fell silent",
+      reason: "idle timeout",
     });
   });
 });
 
 describe("connecting", () => {
-  it("reaches a listener on all interfaces of IPv6 over IPv4, too", async () => {
+  it("reaches a listener on [::] over both IPv4 and IPv6", async () => {
     const { listener, accepted } = await nodes.listening({}, "[::]:0");
-    const port = portOf(listener.address);
+    const port = getPort(listener.address);
     const dialer = await nodes.node(2);
     for (const host of ["127.0.0.1", "[::1]"]) {
       const connection = await dialer.connect(`${host}:${port}`);
@@ -108,30 +108,30 @@ describe("connecting", () => {
     }
   });
 
-  it("works over IPv6, and by name", async () => {
+  it("connects over IPv6 and by host name", async () => {
     const { listener } = await nodes.listening({}, "[::1]:0");
     expect(listener.address).toMatch(/^\[::1\]:\d+$/);
     const connection = await (await nodes.node(2)).connect(
-      `[0:0:0:0:0:0:0:1]:${portOf(listener.address)}`,
+      `[0:0:0:0:0:0:0:1]:${getPort(listener.address)}`,
     );
     expect(connection.remoteAddress).toBe(listener.address);
     const named = await nodes.listening({}, "localhost:0");
-    await (await nodes.node(3)).connect(`localhost:${portOf(named.listener.address)}`);
+    await (await nodes.node(3)).connect(`localhost:${getPort(named.listener.address)}`);
     await expect((await nodes.node(4)).connect("no-such-host.invalid:5")).rejects.toMatchObject({
       code: "OCTOPII_QUIC_UNRESOLVED_ADDRESS",
     });
   });
 
-  it("finds an IPv4 address that is written in the way of IPv6", async () => {
+  it("treats an IPv4-mapped IPv6 address as IPv4", async () => {
     const { listener } = await nodes.listening({}, "[::ffff:127.0.0.1]:0");
     expect(listener.address).toMatch(/^127\.0\.0\.1:/);
     const connection = await (await nodes.node(2)).connect(
-      `[::ffff:127.0.0.1]:${portOf(listener.address)}`,
+      `[::ffff:127.0.0.1]:${getPort(listener.address)}`,
     );
     expect(connection.remoteAddress).toBe(listener.address);
   });
 
-  it("by a name with several addresses finds the one that the peer listens on", async () => {
+  it("tries every address of a host name", async () => {
     const twofold: UdpSockets = {
       ...nodeUdpSockets,
       resolve: async () => [
@@ -142,7 +142,7 @@ describe("connecting", () => {
     const transport = await nodes.node(2, { connectTimeoutMs: 3_000 }, { sockets: twofold });
     for (const address of ["127.0.0.1:0", "[::1]:0"]) {
       const { listener, accepted } = await nodes.listening({}, address);
-      const connection = await transport.connect(`both:${portOf(listener.address)}`);
+      const connection = await transport.connect(`both:${getPort(listener.address)}`);
       expect(connection.remoteAddress).toBe(listener.address);
       await until(() => accepted.length === 1);
     }
@@ -155,20 +155,20 @@ describe("connecting", () => {
     };
     const { listener } = await nodes.listening();
     await (await nodes.node(3, {}, { sockets: withoutIpv6 })).connect(
-      `both:${portOf(listener.address)}`,
+      `both:${getPort(listener.address)}`,
     );
-    const nobody = await plainSocket();
+    const blackhole = await plainSocket();
     await expect(
-      transport.connect(`both:${nobody.address().port}`, { timeoutMs: 400 }),
+      transport.connect(`both:${blackhole.address().port}`, { timeoutMs: 400 }),
     ).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
     });
-    nobody.close();
+    blackhole.close();
   });
 
-  it("to nobody ends at the deadline", async () => {
-    const nobody = await plainSocket();
-    const { port } = nobody.address();
+  it("times out if nothing responds", async () => {
+    const blackhole = await plainSocket();
+    const { port } = blackhole.address();
     const transport = await nodes.node(2, { connectTimeoutMs: 150 });
     await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
@@ -176,8 +176,8 @@ describe("connecting", () => {
     await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 60 })).rejects.toThrow(
       /60 ms/,
     );
-    nobody.close();
-    await once(nobody, "close");
+    blackhole.close();
+    await once(blackhole, "close");
     await expect(transport.connect(`127.0.0.1:${port}`)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
     });
@@ -186,9 +186,9 @@ describe("connecting", () => {
     );
   });
 
-  it("ends with the caller's own reason when the caller gives up", async () => {
-    const nobody = await plainSocket();
-    const address = `127.0.0.1:${nobody.address().port}`;
+  it("rejects with the signal's reason when aborted", async () => {
+    const blackhole = await plainSocket();
+    const address = `127.0.0.1:${blackhole.address().port}`;
     const transport = await nodes.node(2);
     const controller = new AbortController();
     const dial = transport.connect(address, { signal: controller.signal });
@@ -196,10 +196,10 @@ describe("connecting", () => {
     setTimeout(() => controller.abort(reason), 20);
     await expect(dial).rejects.toBe(reason);
     await expect(transport.connect(address, { signal: controller.signal })).rejects.toBe(reason);
-    nobody.close();
+    blackhole.close();
   });
 
-  it("to a wrong address says so", async () => {
+  it("rejects an invalid address", async () => {
     const transport = await nodes.node(2);
     for (const address of ["nowhere", "127.0.0.1:0", "0.0.0.0:5", "[::]:5"]) {
       await expect(transport.connect(address)).rejects.toMatchObject({
@@ -208,9 +208,9 @@ describe("connecting", () => {
     }
   });
 
-  it("to many at once is not held up by the dead among them", async () => {
-    const nobody = await plainSocket();
-    const dead = `127.0.0.1:${nobody.address().port}`;
+  it("is not delayed by concurrent dials to dead peers", async () => {
+    const blackhole = await plainSocket();
+    const dead = `127.0.0.1:${blackhole.address().port}`;
     const { listener, accepted } = await nodes.listening();
     const transport = await nodes.node(2);
     const lost = Promise.allSettled(
@@ -222,7 +222,7 @@ describe("connecting", () => {
     expect(new Set(alive).size).toBe(40);
     await until(() => accepted.length === 40);
     expect((await lost).every(({ status }) => status === "rejected")).toBe(true);
-    nobody.close();
+    blackhole.close();
   });
 
   it("dials from the port it listens on", async () => {
@@ -235,7 +235,7 @@ describe("connecting", () => {
     const self = await transport.connect(own.address);
     expect(self.peer.nodeId).toBe(2);
     const everywhere = await nodes.node(3);
-    const port = portOf(
+    const port = getPort(
       (await everywhere.listen({ address: "[::]:0", onConnection: () => undefined })).address,
     );
     await everywhere.connect(listener.address);
@@ -243,7 +243,7 @@ describe("connecting", () => {
     expect(accepted[1]?.remoteAddress).toBe(`127.0.0.1:${port}`);
   });
 
-  it("stops at the limit of connections", async () => {
+  it("enforces maxConnections", async () => {
     const { listener, accepted } = await nodes.listening({ maxConnections: 2 });
     const transport = await nodes.node(2, { connectTimeoutMs: 300, maxConnections: 3 });
     const [first] = await Promise.all([
@@ -259,7 +259,7 @@ describe("connecting", () => {
     await transport.connect(listener.address);
   });
 
-  it("is not possible on a closed transport", async () => {
+  it("rejects on a closed transport", async () => {
     const transport = await nodes.node(2);
     const { listener } = await nodes.listening();
     const dial = transport.connect(listener.address);
@@ -276,7 +276,7 @@ describe("connecting", () => {
     });
   });
 
-  it("says which transport to take where there is no engine, and importing does no harm", async () => {
+  it("suggests the TCP transport if the engine does not load", async () => {
     const loadEngine = () =>
       import("../src/adapters/engine.js").then(({ loadNativeEngine }) =>
         loadNativeEngine(() => Promise.reject(new Error("no binary"))),

@@ -1,17 +1,17 @@
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import type { UdpSocket, UdpSockets } from "../src/index.js";
 
-/** What becomes of datagrams on their way out. */
+/** The faults to inject into outgoing datagrams. */
 export interface Faults {
   readonly seed: number;
-  /** Shares of datagrams, 0 to 1. */
+  /** Probabilities from 0 to 1. */
   loss: number;
   duplication?: number;
-  /** Held back for a few milliseconds, so that later ones overtake them. */
+  /** The probability of a delay of a few milliseconds, which reorders datagrams. */
   delay?: number;
 }
 
-/** UDP on which datagrams are lost, doubled and overtaken by seed. */
+/** UDP sockets that drop, duplicate and reorder datagrams, driven by a seed. */
 export function faultySockets(faults: Faults): UdpSockets {
   let state = faults.seed;
   const chance = (share: number) => {
@@ -21,7 +21,7 @@ export function faultySockets(faults: Faults): UdpSockets {
   const wrap = (socket: UdpSocket): UdpSocket => {
     const late = new Set<NodeJS.Timeout>();
     const again = (copy: Uint8Array, host: string, port: number) => {
-      const buffer = socket.take();
+      const buffer = socket.acquire();
       if (buffer === null) return;
       buffer.set(copy);
       socket.send(buffer, copy.length, host, port);
@@ -29,8 +29,8 @@ export function faultySockets(faults: Faults): UdpSockets {
     return {
       host: socket.host,
       port: socket.port,
-      take: () => socket.take(),
-      giveBack: (buffer) => socket.giveBack(buffer),
+      acquire: () => socket.acquire(),
+      release: (buffer) => socket.release(buffer),
       send: (buffer, length, host, port) => {
         const copy = buffer.slice(0, length);
         if (chance(faults.duplication ?? 0)) again(copy, host, port);
@@ -40,8 +40,8 @@ export function faultySockets(faults: Faults): UdpSockets {
             again(copy, host, port);
           }, 3);
           late.add(timer);
-          socket.giveBack(buffer);
-        } else if (chance(faults.loss)) socket.giveBack(buffer);
+          socket.release(buffer);
+        } else if (chance(faults.loss)) socket.release(buffer);
         else socket.send(buffer, length, host, port);
       },
       close: () => {

@@ -11,42 +11,48 @@ import type { Connection } from "@octopii/interfaces";
 import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { createQuicTransport, quicCodes } from "../src/index.js";
-import { Nodes } from "./nodes.js";
-import { collectingLogger, createCluster, optionsOf, turns, until } from "./support.js";
+import {
+  collectingLogger,
+  createCluster,
+  createNodes,
+  getNodeOptions,
+  turns,
+  until,
+} from "./support.js";
 
-const nodes = new Nodes();
-const foreign = new Nodes("lagoon");
+const nodes = createNodes();
+const foreign = createNodes("lagoon");
 
-describe("identity", () => {
-  it("of another cluster is refused by the side that is called, before it hears of any stream", async () => {
+describe("authentication", () => {
+  it("rejects a dialer from another cluster before delivering the connection", async () => {
     const { listener, accepted } = await nodes.listening({
       credentials: {
-        ...(await optionsOf(nodes.cluster, 1)).credentials,
+        ...(await getNodeOptions(nodes.cluster, 1)).credentials,
         authorities: nodes.cluster.authority.certificate + foreign.cluster.authority.certificate,
       },
     });
-    const { credentials, identify } = await optionsOf(foreign.cluster, 7);
-    const intruder = nodes.transportOf({
+    const { credentials, identify } = await getNodeOptions(foreign.cluster, 7);
+    const intruder = nodes.createTransport({
       credentials: { ...credentials, authorities: nodes.cluster.authority.certificate },
       identify: identifyForCluster({ cluster: "reef" }),
     });
     await expect(intruder.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
+      code: "OCTOPII_QUIC_PEER_REJECTED",
       message: expect.stringMatching(
-        /refused this side: 'node-7' belongs to cluster 'lagoon', not 'reef'/,
+        /rejected our identity: 'node-7' belongs to cluster 'lagoon', not 'reef'/,
       ),
       details: {
-        refusal: { by: "remote", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
+        rejection: { by: "remote", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
       },
     });
     expect(accepted).toEqual([]);
     expect(identify).toBeTypeOf("function");
   });
 
-  it("of another cluster is refused by the side that calls", async () => {
+  it("rejects a listener from another cluster", async () => {
     const both = nodes.cluster.authority.certificate + foreign.cluster.authority.certificate;
-    const foreignOptions = await optionsOf(foreign.cluster, 7);
-    const wrongServer = nodes.transportOf({
+    const foreignOptions = await getNodeOptions(foreign.cluster, 7);
+    const wrongServer = nodes.createTransport({
       credentials: { ...foreignOptions.credentials, authorities: both },
       identify: identifyForCluster({ cluster: "reef" }),
     });
@@ -55,16 +61,16 @@ describe("identity", () => {
       address: "127.0.0.1:0",
       onConnection: (connection) => accepted.push(connection),
     });
-    const own = await optionsOf(nodes.cluster, 2);
-    const caller = nodes.transportOf({
+    const own = await getNodeOptions(nodes.cluster, 2);
+    const caller = nodes.createTransport({
       ...own,
       credentials: { ...own.credentials, authorities: both },
     });
     await expect(caller.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
-      message: expect.stringMatching(/This side refused .* belongs to cluster 'lagoon'/),
+      code: "OCTOPII_QUIC_PEER_REJECTED",
+      message: expect.stringMatching(/Rejected the identity of .* belongs to cluster 'lagoon'/),
       details: {
-        refusal: { by: "local", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
+        rejection: { by: "local", reason: "'node-7' belongs to cluster 'lagoon', not 'reef'" },
       },
     });
     await turns();
@@ -74,50 +80,47 @@ describe("identity", () => {
   it.each([
     ["another name", () => foreign.cluster, /TLS alert 48, unknown authority/],
     ["the same name", () => createCluster("reef"), /TLS alert (42|48|51), /],
-  ])(
-    "by an authority of %s is refused in the handshake, in both directions",
-    async (_what, other, alert) => {
-      const { listener, accepted } = await nodes.listening();
-      const stranger = await other();
-      const own = await optionsOf(stranger, 7);
-      const identify = identifyForCluster({ cluster: "reef" });
-      const untrusted = nodes.transportOf({
-        identify,
-        credentials: { ...own.credentials, authorities: nodes.cluster.authority.certificate },
-      });
-      await expect(untrusted.connect(listener.address)).rejects.toMatchObject({
-        code: "OCTOPII_QUIC_PEER_REFUSED",
-        message: expect.stringMatching(new RegExp(`^${listener.address} refused this side: `)),
-        details: {
-          closeCode: quicCodes.refused,
-          refusal: { by: "remote", reason: expect.stringMatching(alert) },
-        },
-      });
-      const { credentials } = await optionsOf(nodes.cluster, 2);
-      const untrusting = nodes.transportOf({
-        identify,
-        credentials: { ...credentials, authorities: stranger.authority.certificate },
-      });
-      await expect(untrusting.connect(listener.address)).rejects.toMatchObject({
-        code: "OCTOPII_QUIC_PEER_REFUSED",
-        message: expect.stringMatching(new RegExp(`^This side refused ${listener.address}: `)),
-        details: {
-          closeCode: quicCodes.refused,
-          refusal: { by: "local", reason: expect.stringMatching(alert) },
-        },
-      });
-      // What fits together, but belongs elsewhere: each side would refuse the other, and the caller is the first to know.
-      await expect(
-        nodes.transportOf({ ...own, identify }).connect(listener.address),
-      ).rejects.toMatchObject({
-        code: "OCTOPII_QUIC_PEER_REFUSED",
-        details: { refusal: { by: "local" } },
-      });
-      expect(accepted).toEqual([]);
-    },
-  );
+  ])("rejects an untrusted authority with %s in both directions", async (_what, other, alert) => {
+    const { listener, accepted } = await nodes.listening();
+    const otherCluster = await other();
+    const own = await getNodeOptions(otherCluster, 7);
+    const identify = identifyForCluster({ cluster: "reef" });
+    const untrusted = nodes.createTransport({
+      identify,
+      credentials: { ...own.credentials, authorities: nodes.cluster.authority.certificate },
+    });
+    await expect(untrusted.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_PEER_REJECTED",
+      message: expect.stringMatching(new RegExp(`^${listener.address} rejected our identity: `)),
+      details: {
+        closeCode: quicCodes.identityRejected,
+        rejection: { by: "remote", reason: expect.stringMatching(alert) },
+      },
+    });
+    const { credentials } = await getNodeOptions(nodes.cluster, 2);
+    const untrusting = nodes.createTransport({
+      identify,
+      credentials: { ...credentials, authorities: otherCluster.authority.certificate },
+    });
+    await expect(untrusting.connect(listener.address)).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_PEER_REJECTED",
+      message: expect.stringMatching(new RegExp(`^Rejected the identity of ${listener.address}: `)),
+      details: {
+        closeCode: quicCodes.identityRejected,
+        rejection: { by: "local", reason: expect.stringMatching(alert) },
+      },
+    });
+    // Each side would reject the other, and the dialer verifies first.
+    await expect(
+      nodes.createTransport({ ...own, identify }).connect(listener.address),
+    ).rejects.toMatchObject({
+      code: "OCTOPII_QUIC_PEER_REJECTED",
+      details: { rejection: { by: "local" } },
+    });
+    expect(accepted).toEqual([]);
+  });
 
-  it("is not in question where a peer restarts or falls silent", async () => {
+  it("reports no rejection when the peer shuts down or times out", async () => {
     const { transport, listener } = await nodes.listening();
     const dialer = await nodes.node(2, { connectTimeoutMs: 300 });
     await dialer.connect(listener.address);
@@ -126,22 +129,22 @@ describe("identity", () => {
     await transport.close();
     for (const outcome of await outcomes) {
       if (outcome.status === "rejected")
-        expect(outcome.reason.details).not.toHaveProperty("refusal");
+        expect(outcome.reason.details).not.toHaveProperty("rejection");
     }
     await expect(dialer.connect(listener.address)).rejects.toMatchObject({
       code: "OCTOPII_QUIC_CONNECT_TIMEOUT",
-      details: expect.not.objectContaining({ refusal: expect.anything() }),
+      details: expect.not.objectContaining({ rejection: expect.anything() }),
     });
   });
 
-  it("of a client is enough to call, and not to be called", async () => {
+  it("accepts a client certificate from a dialer but not from a listener", async () => {
     const { listener, accepted } = await nodes.listening();
     const issued = await issueClientCertificate(nodes.cluster.authority, {
       cluster: "reef",
       name: "dashboard",
     });
     const credentials = { ...issued, authorities: nodes.cluster.authority.certificate };
-    const client = nodes.transportOf({
+    const client = nodes.createTransport({
       credentials,
       identify: identifyForCluster({ cluster: "reef" }),
     });
@@ -150,12 +153,12 @@ describe("identity", () => {
     expect(accepted[0]?.peer).toEqual({ name: "dashboard", cluster: "reef", nodeId: null });
     const posing = await client.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await expect((await nodes.node(2)).connect(posing.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
-      details: { refusal: { by: "local" } },
+      code: "OCTOPII_QUIC_PEER_REJECTED",
+      details: { rejection: { by: "local" } },
     });
   });
 
-  it("that has expired is refused", async () => {
+  it("rejects an expired certificate", async () => {
     const past = { now: () => 0, wallTime: () => Date.now() - 10 * 86_400_000 };
     const authority = await createAuthority({ cluster: "reef" }, { clock: past });
     const issued = await issueNodeCertificate(
@@ -163,8 +166,8 @@ describe("identity", () => {
       { cluster: "reef", nodeId: 9, name: "old", validityDays: 5 },
       { clock: past },
     );
-    const trusting = await optionsOf(nodes.cluster, 1);
-    const server = nodes.transportOf({
+    const trusting = await getNodeOptions(nodes.cluster, 1);
+    const server = nodes.createTransport({
       ...trusting,
       credentials: {
         ...trusting.credentials,
@@ -172,20 +175,20 @@ describe("identity", () => {
       },
     });
     const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
-    const expired = nodes.transportOf({
+    const expired = nodes.createTransport({
       credentials: { ...issued, authorities: nodes.cluster.authority.certificate },
       identify: identifyForCluster({ cluster: "reef" }),
     });
     await expect(expired.connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
+      code: "OCTOPII_QUIC_PEER_REJECTED",
       message: expect.stringMatching(/expired/),
-      details: { refusal: { by: "remote" } },
+      details: { rejection: { by: "remote" } },
     });
   });
 
-  it("is refused, not crashed upon, where identify throws", async () => {
+  it("rejects the peer and logs an error if identify throws", async () => {
     const errors = collectingLogger();
-    const options = await optionsOf(nodes.cluster, 1);
+    const options = await getNodeOptions(nodes.cluster, 1);
     const server = createQuicTransport(
       {
         ...options,
@@ -198,19 +201,19 @@ describe("identity", () => {
     nodes.closeAfterwards(server);
     const listener = await server.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await expect((await nodes.node(2)).connect(listener.address)).rejects.toMatchObject({
-      code: "OCTOPII_QUIC_PEER_REFUSED",
+      code: "OCTOPII_QUIC_PEER_REJECTED",
     });
     expect(errors.errors).toHaveLength(1);
   });
 
-  it("can be replaced while both run: new connections show the new one, and open ones live on", async () => {
+  it("uses rotated credentials for new connections and keeps open ones", async () => {
     const { transport, listener, accepted } = await nodes.listening();
     const dialer = await nodes.node(2);
     const before = await dialer.connect(listener.address);
-    const { credentials } = await optionsOf(nodes.cluster, 5);
+    const { credentials } = await getNodeOptions(nodes.cluster, 5);
     await transport.replaceCredentials(credentials);
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
-    await dialer.replaceCredentials((await optionsOf(nodes.cluster, 6)).credentials);
+    await dialer.replaceCredentials((await getNodeOptions(nodes.cluster, 6)).credentials);
     await dialer.connect(listener.address);
     await until(() => accepted.length === 3);
     expect(accepted.map(({ peer }) => peer.nodeId)).toEqual([2, 2, 6]);
@@ -222,7 +225,7 @@ describe("identity", () => {
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });
 
-  it("that is replaced while a socket is being opened is the new one there too", async () => {
+  it("applies a rotation to a socket that is still being opened", async () => {
     let open = (): void => undefined;
     const mayOpen = new Promise<void>((resolve) => {
       open = resolve;
@@ -237,20 +240,20 @@ describe("identity", () => {
     const transport = await nodes.node(1, {}, { sockets: slow });
     const listening = transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
     await turns();
-    await transport.replaceCredentials((await optionsOf(nodes.cluster, 5)).credentials);
+    await transport.replaceCredentials((await getNodeOptions(nodes.cluster, 5)).credentials);
     open();
     const { address } = await listening;
     expect((await (await nodes.node(2)).connect(address)).peer.nodeId).toBe(5);
   });
 
-  it("cannot be left out", async () => {
-    const { credentials, identify } = await optionsOf(nodes.cluster, 1);
+  it("requires valid credentials", async () => {
+    const { credentials, identify } = await getNodeOptions(nodes.cluster, 1);
     for (const missing of [{ certificate: "" }, { privateKey: "" }, { authorities: "" }]) {
       expect(() =>
         createQuicTransport({ credentials: { ...credentials, ...missing }, identify }),
       ).toThrow(RangeError);
     }
-    const mixed = nodes.transportOf({
+    const mixed = nodes.createTransport({
       credentials: { ...credentials, privateKey: (await nodes.cluster.node(2)).privateKey },
       identify,
     });
@@ -259,7 +262,7 @@ describe("identity", () => {
     ).rejects.toMatchObject({
       code: "OCTOPII_QUIC_INVALID_CREDENTIALS",
     });
-    const nonsense = nodes.transportOf({
+    const nonsense = nodes.createTransport({
       credentials: { ...credentials, certificate: "nonsense" },
       identify,
     });
@@ -269,7 +272,7 @@ describe("identity", () => {
   });
 });
 
-it("gives its secrets to a file only where an option says so, and to its owner alone", async () => {
+it("writes TLS secrets to insecureKeyLogFile with mode 0600", async () => {
   const file = join(tmpdir(), `octopii-keys-${process.pid}-${Math.random().toString(36).slice(2)}`);
   const { listener } = await nodes.listening({ insecureKeyLogFile: file });
   await (await nodes.node(2)).connect(listener.address);

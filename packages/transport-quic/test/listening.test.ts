@@ -3,13 +3,22 @@ import { describe, expect, it } from "vitest";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
 import { quicCodes } from "../src/index.js";
 import { faultySockets } from "./faulty-sockets.js";
-import { Nodes, plainSocket, portOf } from "./nodes.js";
-import { connectPair, echo, optionsOf, readAll, text, toText, until } from "./support.js";
+import { getPort, plainSocket } from "./plain-socket.js";
+import {
+  connectPair,
+  createNodes,
+  echo,
+  getNodeOptions,
+  readAll,
+  text,
+  toText,
+  until,
+} from "./support.js";
 
-const nodes = new Nodes();
+const nodes = createNodes();
 
 describe("listening", () => {
-  it("on a taken port names it and the remedy", async () => {
+  it("reports an address that is in use or unusable, with the remedy", async () => {
     const { listener } = await nodes.listening();
     const late = (await nodes.node(2)).listen({
       address: listener.address,
@@ -30,7 +39,7 @@ describe("listening", () => {
     });
   });
 
-  it("ends without ending open connections, and frees the port when they are gone", async () => {
+  it("keeps open connections after close, and frees the port when they end", async () => {
     const { transport, listener, accepted } = await nodes.listening();
     const dialer = await nodes.node(2, { connectTimeoutMs: 200 });
     const connection = await dialer.connect(listener.address);
@@ -58,7 +67,7 @@ describe("listening", () => {
     });
   });
 
-  it("at an address that an open connection still has gives no listener if the transport closes meanwhile", async () => {
+  it("rejects a listen on a reused socket if the transport closes meanwhile", async () => {
     const { transport, listener, accepted } = await nodes.listening();
     await (await nodes.node(2)).connect(listener.address);
     await until(() => accepted.length === 1);
@@ -70,7 +79,7 @@ describe("listening", () => {
     expect(await outcome).toMatchObject({ code: "OCTOPII_QUIC_TRANSPORT_CLOSED" });
   });
 
-  it("ends while others dial, one way or the other for each, and leaves nothing open", async () => {
+  it("settles every concurrent dial when the listener closes", async () => {
     for (let round = 0; round < 8; round += 1) {
       const { transport, listener } = await nodes.listening();
       const dialer = await nodes.node(2, { connectTimeoutMs: 400 });
@@ -81,16 +90,16 @@ describe("listening", () => {
       await listener.close();
       for (const outcome of await dials) {
         if (outcome.status === "rejected")
-          expect(outcome.reason.details).not.toHaveProperty("refusal");
+          expect(outcome.reason.details).not.toHaveProperty("rejection");
         else outcome.value.close(0, "");
       }
       await Promise.all([dialer.close(), transport.close()]);
     }
   });
 
-  it("survives garbage of every kind", async () => {
+  it("survives malformed datagrams", async () => {
     const { listener, accepted } = await nodes.listening();
-    const port = portOf(listener.address);
+    const port = getPort(listener.address);
     const socket = await plainSocket();
     let state = 1;
     const random = () => {
@@ -112,22 +121,24 @@ describe("listening", () => {
     socket.close();
   });
 
-  it("answers an unknown version with its own, and small packets not at all", async () => {
+  it("negotiates an unknown version and ignores undersized packets", async () => {
     const { listener } = await nodes.listening();
     const socket = await plainSocket();
     const packet = Buffer.alloc(1_200);
     packet.set([0xc0, 0x0a, 0x0a, 0x0a, 0x0a, 8, 1, 2, 3, 4, 5, 6, 7, 8, 0]);
-    socket.send(packet.subarray(0, 1_199), portOf(listener.address), "127.0.0.1");
-    socket.send(packet, portOf(listener.address), "127.0.0.1");
-    const [answer] = (await once(socket, "message")) as [Buffer];
-    expect([...answer.subarray(1)]).toEqual([0, 0, 0, 0, 0, 8, 1, 2, 3, 4, 5, 6, 7, 8, 0, 0, 0, 1]);
+    socket.send(packet.subarray(0, 1_199), getPort(listener.address), "127.0.0.1");
+    socket.send(packet, getPort(listener.address), "127.0.0.1");
+    const [response] = (await once(socket, "message")) as [Buffer];
+    expect([...response.subarray(1)]).toEqual([
+      0, 0, 0, 0, 0, 8, 1, 2, 3, 4, 5, 6, 7, 8, 0, 0, 0, 1,
+    ]);
     socket.close();
   });
 
-  it("gives an attempt that never finishes up", async () => {
+  it("drops a handshake that never completes", async () => {
     const { listener, accepted } = await nodes.listening({
       handshakeTimeoutMs: 150,
-      maxUnestablished: 1,
+      maxPendingHandshakes: 1,
     });
     const state = { drop: false };
     const sockets = {
@@ -136,7 +147,7 @@ describe("listening", () => {
         nodeUdpSockets.open({
           ...options,
           onDatagram: (datagram, host, port) => {
-            // The Retry comes through, so that the server makes a connection; its handshake does not.
+            // Only the Retry gets through, so the server starts a handshake that cannot complete.
             if (((datagram[0] ?? 0) & 0xf0) !== 0xf0 && state.drop) return;
             options.onDatagram(datagram, host, port);
           },
@@ -152,7 +163,7 @@ describe("listening", () => {
     expect(accepted).toHaveLength(1);
   });
 
-  it("restarted tells old peers at once that their connections are gone", async () => {
+  it("sends a stateless reset to old peers after a restart", async () => {
     const network = { seed: 1, loss: 0 };
     const crashing = await nodes.node(1, {}, { sockets: faultySockets(network) });
     const { address } = await crashing.listen({
@@ -160,7 +171,7 @@ describe("listening", () => {
       onConnection: () => undefined,
     });
     const dialer = await (await nodes.node(2, { idleTimeoutMs: 60_000 })).connect(address);
-    // Its last words are lost, as if the process had been killed.
+    // Drop its CONNECTION_CLOSE, as if the process had been killed.
     network.loss = 1;
     await crashing.close();
     await (await nodes.node(1)).listen({ address, onConnection: () => undefined });
@@ -169,17 +180,18 @@ describe("listening", () => {
   });
 });
 
-it("tells nobody the reset token of another listener's connection", async () => {
+it("does not reveal the reset tokens of another listener", async () => {
   const { transport, listener } = await nodes.listening();
   const other = await transport.listen({ address: "127.0.0.1:0", onConnection: () => undefined });
   const socket = await plainSocket();
-  // A short packet with a connection id that neither knows: both answer, with the token that they would give such a connection.
+  // A short-header packet with an unknown connection ID. Each listener responds with its token for
+  // it.
   const packet = Buffer.alloc(60, 7);
   packet[0] = 0x41;
   const tokenFrom = async (address: string): Promise<string> => {
-    socket.send(packet, portOf(address), "127.0.0.1");
-    const [answer] = (await once(socket, "message")) as [Buffer];
-    return answer.subarray(-16).toString("hex");
+    socket.send(packet, getPort(address), "127.0.0.1");
+    const [response] = (await once(socket, "message")) as [Buffer];
+    return response.subarray(-16).toString("hex");
   };
   const token = await tokenFrom(listener.address);
   expect(await tokenFrom(listener.address)).toBe(token);
@@ -187,10 +199,10 @@ it("tells nobody the reset token of another listener's connection", async () => 
   socket.close();
 });
 
-it("restarted after a rotation tells the peers that came since it", async () => {
+it("sends a stateless reset after a credential rotation and a restart", async () => {
   const network = { seed: 1, loss: 0 };
   const crashing = await nodes.node(3, {}, { sockets: faultySockets(network) });
-  await crashing.replaceCredentials((await optionsOf(nodes.cluster, 1)).credentials);
+  await crashing.replaceCredentials((await getNodeOptions(nodes.cluster, 1)).credentials);
   const { address } = await crashing.listen({
     address: "127.0.0.1:0",
     onConnection: () => undefined,
@@ -203,7 +215,7 @@ it("restarted after a rotation tells the peers that came since it", async () => 
   expect(await dialer.closed).toMatchObject({ by: "error", code: quicCodes.statelessReset });
 });
 
-describe("leaving", () => {
+describe("closing the transport", () => {
   it("leaves no handle behind", async () => {
     const handles = () =>
       process

@@ -5,18 +5,18 @@ import { createQuicTransport, type QuicTransportOptions } from "../src/index.js"
 import { type Faults, faultySockets } from "./faulty-sockets.js";
 import {
   type Cluster,
-  closeOf,
   connectPair,
   createCluster,
   echo,
+  getNodeOptions,
   nextStream,
-  optionsOf,
   type Pair,
   pattern,
   readAll,
   text,
   toText,
   until,
+  waitForClose,
   writeAll,
 } from "./support.js";
 
@@ -28,7 +28,10 @@ beforeAll(async () => {
 
 const faults = { loss: 0.1, duplication: 0.05, delay: 0.1 };
 
-/** A pair whose network turns bad once the connection is open: before that, each loss costs the engine a second and more. */
+/**
+ * A pair whose network becomes lossy after the handshake, during which each loss costs a second or
+ * more.
+ */
 async function badPair(
   seed: number,
   options: Partial<QuicTransportOptions> = {},
@@ -37,16 +40,16 @@ async function badPair(
   const network: Faults = { seed, loss: 0 };
   const pair = await connectPair(cluster, {
     options: { idleTimeoutMs: 60_000, ...options },
-    ports: { sockets: faultySockets(network) },
+    dependencies: { sockets: faultySockets(network) },
   });
   Object.assign(network, faults, worse);
   return pair;
 }
 
-describe("a close that is lost", () => {
-  it("is repeated until the peer knows, also where the congestion window had no room for it", async () => {
+describe("a lost CONNECTION_CLOSE", () => {
+  it("is retransmitted even if the congestion window was full", async () => {
     const network: Faults = { seed: 9, loss: 0 };
-    const pair = await connectPair(cluster, { ports: { sockets: faultySockets(network) } });
+    const pair = await connectPair(cluster, { dependencies: { sockets: faultySockets(network) } });
     pair.dialer.openStream("bulk").write(pattern(2 * 1024 * 1024));
     await new Promise((resolve) => setTimeout(resolve, 5));
     network.loss = 1;
@@ -62,8 +65,8 @@ describe("a close that is lost", () => {
   });
 });
 
-describe("QUIC over a bad network", () => {
-  it.each([1, 2, 3])("carries a large stream unchanged, seed %i", async (seed) => {
+describe("QUIC over a lossy network", () => {
+  it.each([1, 2, 3])("delivers a large stream intact, seed %i", async (seed) => {
     const pair = await badPair(seed);
     const arriving = nextStream(pair.acceptor);
     const stream = pair.dialer.openStream("bulk", { unidirectional: true });
@@ -79,11 +82,11 @@ describe("QUIC over a bad network", () => {
   });
 
   it.each([4, 5])(
-    "answers every call, with streams and their ends lost on the way, seed %i",
+    "completes every call despite lost stream starts and ends, seed %i",
     async (seed) => {
       const pair = await badPair(seed, { maxIncomingStreams: 16 });
       echo(pair.acceptor);
-      const answers = await Promise.all(
+      const responses = await Promise.all(
         Array.from({ length: 400 }, async (_, i) => {
           const stream = pair.dialer.openStream("p");
           stream.write(text(`call ${i}`));
@@ -91,14 +94,14 @@ describe("QUIC over a bad network", () => {
           return toText(await readAll(stream));
         }),
       );
-      expect(answers).toEqual(Array.from({ length: 400 }, (_, i) => `call ${i}`));
+      expect(responses).toEqual(Array.from({ length: 400 }, (_, i) => `call ${i}`));
       await until(() => pair.acceptor.stats().openStreams === 0);
       await pair.close();
       expect(pair.logger.errors).toEqual([]);
     },
   );
 
-  it.each([6, 7])("brings every reset and stop across, seed %i", async (seed) => {
+  it.each([6, 7])("delivers every reset and stop, seed %i", async (seed) => {
     const pair = await badPair(seed, { maxIncomingStreams: 16 });
     const codes: (number | undefined)[] = [];
     pair.acceptor.onStream = (stream) => {
@@ -114,7 +117,7 @@ describe("QUIC over a bad network", () => {
         stream.stop(i);
         stream.reset(i);
       }, i);
-      return closeOf(stream);
+      return waitForClose(stream);
     });
     await Promise.all(streams);
     await until(() => pair.acceptor.stats().openStreams === 0);
@@ -124,7 +127,7 @@ describe("QUIC over a bad network", () => {
     expect(pair.logger.errors).toEqual([]);
   });
 
-  it("is not taken for a slow one", async () => {
+  it("does not overestimate the round-trip time", async () => {
     const medians: number[] = [];
     for (const seed of [1, 2, 3]) {
       const pair = await badPair(seed, {}, { loss: 0.3, delay: 0.5 });
@@ -139,27 +142,27 @@ describe("QUIC over a bad network", () => {
       medians.push(roundTrips.sort((a, b) => a - b)[roundTrips.length >> 1] ?? 0);
       await pair.close();
     }
-    // Datagrams take 3 ms at most. By a time of seconds, each loss would cost as much.
+    // Datagrams take at most 3 ms. With an estimate of seconds, each loss would cost seconds.
     expect(Math.max(...medians)).toBeLessThan(50);
   });
 
-  it("opens a connection all the same", async () => {
+  it("completes the handshake", async () => {
     const options = { connectTimeoutMs: 30_000, handshakeTimeoutMs: 30_000 };
     const pair = await connectPair(cluster, {
       options,
-      ports: { sockets: faultySockets({ seed: 8, ...faults, loss: 0.05 }) },
+      dependencies: { sockets: faultySockets({ seed: 8, ...faults, loss: 0.05 }) },
     });
     expect(pair.dialer.peer.nodeId).toBe(1);
     await pair.close();
   });
 
   it.each(["dialer", "acceptor"] as const)(
-    "repeats the word of its end to a peer that missed it, said by the %s",
+    "resends a lost close from the %s when the peer sends again",
     async (end) => {
       const network: Faults = { seed: 1, loss: 0 };
       const pair = await connectPair(cluster, {
         options: { idleTimeoutMs: 60_000 },
-        ports: { sockets: faultySockets(network) },
+        dependencies: { sockets: faultySockets(network) },
       });
       const [closer, peer] =
         end === "dialer" ? [pair.dialer, pair.acceptor] : [pair.acceptor, pair.dialer];
@@ -167,22 +170,22 @@ describe("QUIC over a bad network", () => {
       closer.close(5, "lost");
       expect(await closer.closed).toEqual({ by: "local", code: 5, reason: "lost" });
       network.loss = 0;
-      peer.openStream("anybody there").write(text("?"));
+      peer.openStream("probe").write(text("?"));
       expect(await peer.closed).toEqual({ by: "remote", code: 5, reason: "lost" });
       await pair.close();
     },
   );
 });
 
-describe("QUIC through a bad network between real sockets", () => {
+describe("QUIC through a lossy UDP proxy", () => {
   it.each([11, 12])(
-    "carries a checked stream through a tenth of loss, with delay, overtaking, doubles and damage, seed %i",
+    "survives 10% loss with reordering, duplication and corruption, seed %i",
     async (seed) => {
       const [server, client] = await Promise.all([
-        optionsOf(cluster, 1).then((options) =>
+        getNodeOptions(cluster, 1).then((options) =>
           createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
         ),
-        optionsOf(cluster, 2).then((options) =>
+        getNodeOptions(cluster, 2).then((options) =>
           createQuicTransport({ ...options, idleTimeoutMs: 60_000 }),
         ),
       ]);
@@ -218,12 +221,12 @@ describe("QUIC through a bad network between real sockets", () => {
   );
 
   it.each([0, 10])(
-    "tells a peer that is far away of a close right after a large write, %i datagrams later",
+    "delivers a close on a slow link %i datagrams after a large write",
     async (datagrams) => {
       const [server, client] = await Promise.all(
-        [1, 2].map(async (id) => createQuicTransport(await optionsOf(cluster, id))),
+        [1, 2].map(async (id) => createQuicTransport(await getNodeOptions(cluster, id))),
       );
-      if (server === undefined || client === undefined) throw new Error("there are two");
+      if (server === undefined || client === undefined) throw new Error("missing transport");
       const accepted: Connection[] = [];
       const { address } = await server.listen({
         address: "127.0.0.1:0",
@@ -249,9 +252,9 @@ describe("QUIC through a bad network between real sockets", () => {
     },
   );
 
-  it("is cut off and comes back within its idle timeout, or ends at it", async () => {
+  it("survives a short outage and times out on a long one", async () => {
     const make = async (id: number) =>
-      createQuicTransport({ ...(await optionsOf(cluster, id)), idleTimeoutMs: 1_500 });
+      createQuicTransport({ ...(await getNodeOptions(cluster, id)), idleTimeoutMs: 1_500 });
     const [server, client] = await Promise.all([make(1), make(2)]);
     const { address } = await server.listen({ address: "127.0.0.1:0", onConnection: echo });
     const proxy = await openUdpProxy({ target: address, seed: 1 });

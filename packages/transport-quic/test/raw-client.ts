@@ -2,20 +2,21 @@ import { randomBytes } from "node:crypto";
 import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Connection } from "@matrixai/quic/native/types.js";
 import type { TlsCredentials } from "@octopii/interfaces";
+import { parseSocketAddress } from "@octopii/transport-common";
 import { loadNativeEngine } from "../src/adapters/engine.js";
 import { nodeUdpSockets } from "../src/adapters/udp-socket.js";
-import { parseAddress } from "../src/address.js";
 import type { EngineConnection, EngineError, UdpSocket } from "../src/index.js";
+import { createError } from "../src/session/create-error.js";
 import { until } from "./support.js";
 
 export interface RawClientOptions {
   readonly applicationProtocol?: string;
   readonly withoutCertificate?: boolean;
-  /** Given the engine's own connection before its first packet. */
+  /** Called with the native connection before its first packet is sent. */
   readonly onNative?: (connection: Connection) => void;
 }
 
-/** The binding, with a TLS context that has no certificate of its own. */
+/** Loads the binding with a TLS context that has no local certificate. */
 async function bareBinding(): Promise<{ readonly default: Quiche }> {
   const quiche = (await import("@matrixai/quic/native/quiche.js")).default;
   const withBoringSslCtx: typeof quiche.Config.withBoringSslCtx = (
@@ -26,7 +27,7 @@ async function bareBinding(): Promise<{ readonly default: Quiche }> {
   return { default: { ...quiche, Config: { withBoringSslCtx } as typeof quiche.Config } };
 }
 
-/** The binding, which shows each connection that it makes. */
+/** Loads the binding and reports each connection that it creates. */
 async function watchedBinding(
   onNative: (connection: Connection) => void,
 ): Promise<{ readonly default: Quiche }> {
@@ -39,7 +40,7 @@ async function watchedBinding(
   return { default: { ...quiche, Connection: { connect } as typeof quiche.Connection } };
 }
 
-/** A QUIC client without our session logic: it has a good certificate and no manners. */
+/** A QUIC client without the session logic, for sending arbitrary stream data. */
 export class RawClient {
   readonly engine: EngineConnection;
   readonly #socket: UdpSocket;
@@ -65,7 +66,7 @@ export class RawClient {
     options: RawClientOptions = {},
   ): Promise<RawClient> {
     const { applicationProtocol = "octopii/1", withoutCertificate = false, onNative } = options;
-    const { host, port } = parseAddress(address, { allowPortZero: false });
+    const { host, port } = parseSocketAddress(address, 1, createError);
     const binding = withoutCertificate ? bareBinding : onNative && (() => watchedBinding(onNative));
     const context = (await loadNativeEngine(binding)).createContext({
       ...credentials,
@@ -94,7 +95,7 @@ export class RawClient {
     return client;
   }
 
-  /** {@link start}, and the handshake. */
+  /** Like {@link start}, but waits for the handshake to complete. */
   static async open(address: string, credentials: TlsCredentials): Promise<RawClient> {
     const client = await RawClient.start(address, credentials);
     await until(() => client.engine.isEstablished());
@@ -109,18 +110,18 @@ export class RawClient {
 
   pump(): void {
     for (;;) {
-      const buffer = this.#socket.take();
+      const buffer = this.#socket.acquire();
       if (buffer === null) return;
       const length = this.engine.send(buffer);
       if (length === 0) {
-        this.#socket.giveBack(buffer);
+        this.#socket.release(buffer);
         return;
       }
       this.#socket.send(buffer, length, this.#host, this.#port);
     }
   }
 
-  /** Why the server closed. */
+  /** Waits for the server to close the connection and returns its error. */
   async closed(): Promise<EngineError> {
     await until(() => this.engine.peerError() !== null);
     const error = this.engine.peerError();

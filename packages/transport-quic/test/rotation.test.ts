@@ -1,19 +1,21 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
+import type { QuicEngine, UdpSockets } from "../src/dependencies.js";
 import type { QuicTransportOptions } from "../src/options.js";
-import type { QuicEngine, UdpSockets } from "../src/ports.js";
 import { createQuicTransport } from "../src/quic-transport.js";
 import { fakeEngine } from "./simulation/fake-engine.js";
-import { createCluster, optionsOf } from "./support.js";
+import { createCluster, getNodeOptions } from "./support.js";
 
 const cluster = await createCluster("rotation");
-const [first, second, third] = await Promise.all([1, 2, 3].map((id) => optionsOf(cluster, id)));
+const [first, second, third] = await Promise.all(
+  [1, 2, 3].map((id) => getNodeOptions(cluster, id)),
+);
 const settled = async (): Promise<void> => {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 };
 
-/** A transport whose engine is loaded when the test says so, and the certificates that its dials showed. */
-function lab() {
+/** Creates a transport whose engine loads on demand, and records the certificate of each dial. */
+function createFixture() {
   const time = createManualTime();
   const loads: { readonly succeed: () => Promise<void>; readonly fail: () => Promise<void> }[] = [];
   const shown: string[] = [];
@@ -46,8 +48,8 @@ function lab() {
   const socket = {
     host: "0.0.0.0",
     port: 1,
-    take: () => null,
-    giveBack: () => undefined,
+    acquire: () => null,
+    release: () => undefined,
     send: () => undefined,
     close: () => Promise.resolve(),
   };
@@ -71,26 +73,26 @@ function lab() {
   return { transport, loads, shown, dial, replace };
 }
 
-const certificateOf = (own: typeof first): string => own?.credentials.certificate ?? "";
+const getCertificate = (own: typeof first): string => own?.credentials.certificate ?? "";
 
-describe("credentials that are replaced several times at once", () => {
-  it("are those of the last call, whichever was ready last", async () => {
-    const { loads, shown, dial, replace } = lab();
+describe("concurrent replaceCredentials calls", () => {
+  it("apply the last call, regardless of which engine loads last", async () => {
+    const { loads, shown, dial, replace } = createFixture();
     await dial();
     await loads[0]?.succeed();
     const calls = [replace(second), replace(third)];
     await settled();
-    // The one that was called last is the first that could be ready.
+    // Resolve the loads in reverse order.
     for (const load of loads.slice(1).reverse()) await load.succeed();
     await settled();
     for (const load of loads.slice(1)) await load.succeed();
     await Promise.all(calls);
     await dial();
-    expect(shown).toEqual([certificateOf(first), certificateOf(third)]);
+    expect(shown).toEqual([getCertificate(first), getCertificate(third)]);
   });
 
-  it("are those of the last call that succeeded, and the good ones settle in their order", async () => {
-    const { loads, shown, dial, transport, replace } = lab();
+  it("skip an invalid call and settle the valid ones in order", async () => {
+    const { loads, shown, dial, transport, replace } = createFixture();
     await dial();
     await loads[0]?.succeed();
     const order: string[] = [];
@@ -109,15 +111,15 @@ describe("credentials that are replaced several times at once", () => {
     await Promise.all(calls);
     expect(order).toEqual(["nonsense", "second", "third"]);
     await dial();
-    expect(shown).toEqual([certificateOf(first), certificateOf(third)]);
+    expect(shown).toEqual([getCertificate(first), getCertificate(third)]);
   });
 
-  it("are not undone by an engine that was being loaded for the old ones", async () => {
-    const { loads, shown, dial, replace } = lab();
+  it("are not undone by an engine load that began with the old credentials", async () => {
+    const { loads, shown, dial, replace } = createFixture();
     await dial();
     const replaced = replace(second);
     await settled();
-    // The first load fails, and a second dial loads anew with the old credentials.
+    // The first load fails, and a second dial starts another load with the old credentials.
     await loads[0]?.fail();
     await dial();
     await loads[1]?.succeed();
@@ -125,6 +127,6 @@ describe("credentials that are replaced several times at once", () => {
     await replaced;
     await settled();
     await dial();
-    expect(shown.at(-1)).toBe(certificateOf(second));
+    expect(shown.at(-1)).toBe(getCertificate(second));
   });
 });

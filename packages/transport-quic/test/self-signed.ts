@@ -1,6 +1,6 @@
 import type { IssuedCertificate } from "@octopii/certificates";
 
-/** A node's certificate that no authority signed but its own key, good for a hundred years. It opens nothing anywhere. */
+/** A self-signed node certificate that is valid for 100 years. The key is for tests only. */
 export const selfSigned: IssuedCertificate = {
   certificate: `-----BEGIN CERTIFICATE-----
 MIIB4DCCAYagAwIBAgIUX7T8RhboTNuHWtjc79lZSH1MnJYwCgYIKoZIzj0EAwIw

@@ -1,7 +1,6 @@
 import type { Connection, Stream } from "@octopii/interfaces";
 import { afterEach, describe, expect, it } from "vitest";
 import {
-  closeOf,
   drain,
   echo,
   nextStream,
@@ -11,25 +10,29 @@ import {
   toText,
   turns,
   until,
+  waitForClose,
   writeAll,
 } from "./support.js";
 
-/** Two ends of one connection, made anew for each test. */
+/** Both ends of a connection, created for each test. */
 export interface StreamPair {
   readonly dialer: Connection;
   readonly acceptor: Connection;
-  /** Errors that the transport logged, of which there must be none. */
+  /** The errors that the transport logged. There must be none. */
   readonly errors: readonly unknown[];
   close(): Promise<void>;
 }
 
-/** What the transport under test promises. */
+/** The limits of the transport under test. */
 export interface StreamLimits {
-  /** Queued bytes from which `write` gives false. */
+  /** `write` returns false once this many bytes are queued. */
   readonly sendBufferBytes: number;
-  /** Bytes that may be under way to a reader that does not read, the send buffer aside. */
+  /** The bytes that can be in flight to a reader that does not read, excluding the send buffer. */
   readonly windowBytes: number;
-  /** The share of the usual amounts that the tests of bulk carry: a transport that is tested at several settings needs all of it once. */
+  /**
+   * Scales the bulk tests down. A transport that is tested with several settings needs the full
+   * size only once.
+   */
   readonly share?: number;
 }
 
@@ -37,7 +40,7 @@ const ends = ["dialer", "acceptor"] as const;
 type End = (typeof ends)[number];
 const other = (end: End): End => (end === "dialer" ? "acceptor" : "dialer");
 
-/** How streams behave, on any transport. */
+/** Defines the stream tests for one transport configuration. */
 export function testStreams(
   name: string,
   createPair: () => Promise<StreamPair>,
@@ -58,7 +61,7 @@ export function testStreams(
   });
 
   describe(`${name}: ordinary streams`, () => {
-    it.each(ends)("carry bytes there and back, opened by the %s", async (end) => {
+    it.each(ends)("echo data when opened by the %s", async (end) => {
       const connections = await open();
       echo(connections[other(end)]);
       const stream = connections[end].openStream("octopii/echo/1");
@@ -69,7 +72,7 @@ export function testStreams(
       expect(toText(await readAll(stream))).toBe("hello there");
     });
 
-    it("tell the other side their protocol, and close once without error", async () => {
+    it("report their protocol to the peer and close once without error", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("a protocol");
@@ -80,7 +83,7 @@ export function testStreams(
         closes += 1;
       };
       expect([dialer.stats().openStreams, acceptor.stats().openStreams]).toEqual([1, 1]);
-      const closed = closeOf(peer);
+      const closed = waitForClose(peer);
       stream.end();
       peer.end();
       await Promise.all([readAll(stream), drain(peer, () => undefined)]);
@@ -91,7 +94,7 @@ export function testStreams(
       expect([stream.ended, peer.ended, closes]).toEqual([true, true, 1]);
     });
 
-    it("carry nothing as well as something", async () => {
+    it("can be empty", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("p");
@@ -103,7 +106,7 @@ export function testStreams(
       expect(await readAll(stream)).toHaveLength(0);
     });
 
-    it("half-close: the reader of an ended direction may go on writing", async () => {
+    it("support half-close", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("p");
@@ -122,28 +125,28 @@ export function testStreams(
       stream.end();
     });
 
-    it.each(ends)("go one way where that is wanted, opened by the %s", async (end) => {
+    it.each(ends)("can be unidirectional when opened by the %s", async (end) => {
       const connections = await open();
       const arriving = nextStream(connections[other(end)]);
       const stream = connections[end].openStream("one-way", { unidirectional: true });
-      const closed = closeOf(stream);
+      const closed = waitForClose(stream);
       stream.write(text("there"));
       expect(stream.read()).toBeNull();
       stream.end();
       const peer = await arriving;
-      expect(() => peer.write(text("back"))).toThrow(/takes no more bytes/);
+      expect(() => peer.write(text("back"))).toThrow(/Cannot write to stream/);
       expect(toText(await readAll(peer))).toBe("there");
       expect(await closed).toEqual({ error: null });
     });
 
-    it("are refused where nobody takes them", async () => {
+    it("are rejected if onStream is not set", async () => {
       const { dialer } = await open();
       const stream = dialer.openStream("p");
-      const { error } = await closeOf(stream);
+      const { error } = await waitForClose(stream);
       expect(error?.by).toMatch(/reset|stopped/);
     });
 
-    it("notice callbacks that are set late", async () => {
+    it("call callbacks that are set late", async () => {
       const { dialer, acceptor } = await open();
       let peer: Stream | null = null;
       acceptor.onStream = (stream) => {
@@ -161,10 +164,10 @@ export function testStreams(
       expect(await readable).toBe("early");
       late.end();
       await turns(20);
-      expect(await closeOf(late)).toEqual({ error: null });
+      expect(await waitForClose(late)).toEqual({ error: null });
     });
 
-    it("call nobody back from inside a call", async () => {
+    it("never run a callback from inside a method call", async () => {
       const { dialer, acceptor } = await open();
       echo(acceptor);
       const stream = dialer.openStream("p");
@@ -198,8 +201,8 @@ export function testStreams(
     });
   });
 
-  describe(`${name}: many and much`, () => {
-    it("keeps a thousand streams apart", async () => {
+  describe(`${name}: load`, () => {
+    it("keeps a thousand concurrent streams separate", async () => {
       const { dialer, acceptor } = await open();
       echo(acceptor);
       const results = await Promise.all(
@@ -213,7 +216,7 @@ export function testStreams(
       expect(results).toEqual(Array.from({ length: 1_000 }, (_, i) => `number ${i}`));
     });
 
-    it("opens more streams in a row than may be open at once", async () => {
+    it("opens more streams in total than the concurrent limit", async () => {
       const { dialer, acceptor } = await open();
       echo(acceptor);
       for (let i = 0; i < 300 * share; i += 1) {
@@ -227,12 +230,12 @@ export function testStreams(
       }
     });
 
-    it(`carries ${bulkMiB} MiB unchanged, in both directions at once`, async () => {
+    it(`delivers ${bulkMiB} MiB intact in both directions at once`, async () => {
       const { dialer, acceptor } = await open();
       const piece = pattern(1024 * 1024);
       const pieces = Array.from({ length: bulkMiB }, (_, i) => piece.subarray(i));
       const expected = Buffer.concat(pieces);
-      /** @returns how many bytes came, up to the first that is wrong. */
+      /** @returns the number of bytes received before the first wrong chunk. */
       const unchanged = async (stream: Stream) => {
         let [right, isRight] = [0, true];
         await drain(stream, (bytes) => {
@@ -249,7 +252,7 @@ export function testStreams(
       expect(await counts).toEqual([expected.length, expected.length]);
     });
 
-    it("carries bytes that are written one at a time", async () => {
+    it("delivers data that is written one byte at a time", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("drops", { unidirectional: true });
@@ -262,7 +265,7 @@ export function testStreams(
       expect(Buffer.compare(await received, bytes)).toBe(0);
     });
 
-    it("holds a writer back whose reader does not read, and goes on when it does", async () => {
+    it("applies back-pressure until the reader reads", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("slow", { unidirectional: true });
@@ -286,7 +289,7 @@ export function testStreams(
       expect(await readAll(peer)).toHaveLength(written);
     });
 
-    it("lets other streams pass one that is held back", async () => {
+    it("does not let a blocked stream delay others", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const slow = dialer.openStream("slow");
@@ -300,14 +303,14 @@ export function testStreams(
     });
   });
 
-  describe(`${name}: streams cut short`, () => {
-    it.each(ends)("a reset of the %s's shows its code to the reader", async (end) => {
+  describe(`${name}: aborted streams`, () => {
+    it.each(ends)("delivers the code of a reset by the %s to the reader", async (end) => {
       const connections = await open();
       const arriving = nextStream(connections[other(end)]);
       const stream = connections[end].openStream("p");
       stream.write(text("some"));
       const peer = await arriving;
-      const [own, theirs] = [closeOf(stream), closeOf(peer)];
+      const [own, theirs] = [waitForClose(stream), waitForClose(peer)];
       peer.end();
       await drain(stream, () => undefined);
       stream.reset(4_294_967_295);
@@ -317,21 +320,21 @@ export function testStreams(
       expect(peer.ended).toBe(false);
     });
 
-    it.each(ends)("a stop reaches the writer with its code, opened by the %s", async (end) => {
+    it.each(ends)("delivers the code of a stop by the %s to the writer", async (end) => {
       const connections = await open();
       const arriving = nextStream(connections[other(end)]);
       const stream = connections[end].openStream("p");
       const peer = await arriving;
-      const theirs = closeOf(peer);
+      const theirs = waitForClose(peer);
       stream.end();
       stream.stop(7);
-      expect(await closeOf(stream)).toEqual({ error: { by: "local", code: 7 } });
+      expect(await waitForClose(stream)).toEqual({ error: { by: "local", code: 7 } });
       await drain(peer, () => undefined);
       expect(await theirs).toEqual({ error: { by: "stopped", code: 7 } });
-      expect(() => peer.write(text("x"))).toThrow(/gave up reading/);
+      expect(() => peer.write(text("x"))).toThrow(/stopped reading/);
     });
 
-    it("a stop wakes a writer that waits for room", async () => {
+    it("calls onDrain of a blocked writer after a stop", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("p", { unidirectional: true });
@@ -339,13 +342,13 @@ export function testStreams(
       const woken = new Promise<void>((resolve) => {
         stream.onDrain = resolve;
       });
-      const closed = closeOf(stream);
+      const closed = waitForClose(stream);
       (await arriving).stop(9);
       await woken;
       expect(await closed).toEqual({ error: { by: "stopped", code: 9 } });
     });
 
-    it("leaves nothing behind, however often it happens", async () => {
+    it("releases every stream after many aborts", async () => {
       const { dialer, acceptor } = await open();
       acceptor.onStream = (stream) => {
         stream.stop(1);
@@ -360,7 +363,7 @@ export function testStreams(
           if (i % 5 === 0) stream.reset(3);
           if (i % 7 === 0) stream.stop(4);
         }
-        await Promise.all(streams.map((stream) => closeOf(stream)));
+        await Promise.all(streams.map((stream) => waitForClose(stream)));
       }
       await until(() => dialer.stats().openStreams === 0 && acceptor.stats().openStreams === 0);
       echo(acceptor);
@@ -370,12 +373,12 @@ export function testStreams(
       expect(toText(await readAll(last))).toBe("fine");
     });
 
-    it("ends with the connection", async () => {
+    it("closes streams when the connection closes", async () => {
       const { dialer, acceptor } = await open();
       const arriving = nextStream(acceptor);
       const stream = dialer.openStream("p");
       const peer = await arriving;
-      const [own, theirs] = [closeOf(stream), closeOf(peer)];
+      const [own, theirs] = [waitForClose(stream), waitForClose(peer)];
       dialer.close(12, "enough");
       const error = { by: "connection", code: 12 };
       expect(await own).toEqual({ error });
@@ -392,7 +395,7 @@ export function testStreams(
       );
     });
 
-    it("wants codes and names that can be sent", async () => {
+    it("rejects invalid codes and protocol names", async () => {
       const { dialer, acceptor } = await open();
       echo(acceptor);
       const stream = dialer.openStream("p");

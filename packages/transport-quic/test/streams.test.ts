@@ -21,7 +21,7 @@ testStreams(
   },
 );
 
-/** For settings other than the defaults: still many times what their windows hold, and more streams than may be open at once. */
+/** Scale for non-default settings. The load still far exceeds their windows and stream limits. */
 const share = process.env.OCTOPII_TEST_LONG === undefined ? 1 / 4 : 1;
 
 const small = {
@@ -33,7 +33,7 @@ const small = {
 } as const;
 
 testStreams(
-  "QUIC with little room",
+  "QUIC with small limits",
   async () => {
     const pair = await connectPair(cluster, { options: small });
     return { ...pair, errors: pair.logger.errors };

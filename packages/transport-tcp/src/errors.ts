@@ -1,23 +1,28 @@
-import type { CodedError } from "@octopii/interfaces";
+import { defineError, defineErrorGuard } from "@octopii/common";
+import type {
+  CodedError,
+  CodedErrorClass,
+  CodedErrorGuard,
+  CodedErrorOptions,
+} from "@octopii/interfaces";
 
 /**
- * What went wrong:
- * - `OCTOPII_TCP_INVALID_CREDENTIALS`: certificate, key or authorities are not what they should be.
- * - `OCTOPII_TCP_INVALID_ADDRESS`: an address is not `host:port`.
- * - `OCTOPII_TCP_UNRESOLVED_ADDRESS`: a host name has no address.
- * - `OCTOPII_TCP_ADDRESS_IN_USE`: another socket has the address.
- * - `OCTOPII_TCP_ADDRESS_UNUSABLE`: the system does not let us use the address.
- * - `OCTOPII_TCP_CONNECT_REFUSED`: nothing listens there, or the network does not lead there.
- * - `OCTOPII_TCP_CONNECT_TIMEOUT`: the peer did not answer in time.
- * - `OCTOPII_TCP_PEER_REFUSED`: this side or the other does not accept the other's identity: its certificate, its authority, or who it
- *   is. `details.refusal` says which side, and why.
- * - `OCTOPII_TCP_HANDSHAKE_FAILED`: TLS could not agree for another reason, such as on the version or the application protocol.
- * - `OCTOPII_TCP_CONNECTION_CLOSED`: the connection is closed, or was before it opened.
- * - `OCTOPII_TCP_CONNECTION_LIMIT`: this side has dialed `maxConnections` connections that are open.
- * - `OCTOPII_TCP_TRANSPORT_CLOSED`: the transport is closed.
- * - `OCTOPII_TCP_STREAM_LIMIT`: too many streams wait for the peer's credit.
- * - `OCTOPII_TCP_STREAM_CLOSED`: this direction of the stream is over.
- * - `OCTOPII_TCP_BUFFER_FULL`: a writer went on although `write` had said to stop.
+ * The codes of {@link TcpTransportError}, each prefixed with `OCTOPII_TCP_`:
+ * - `INVALID_CREDENTIALS`: the certificate, key or authorities are unusable.
+ * - `INVALID_ADDRESS`: an address is not `host:port`, or a dialed host is a wildcard.
+ * - `UNRESOLVED_ADDRESS`: a host name does not resolve.
+ * - `ADDRESS_IN_USE`: another socket is bound to the address.
+ * - `ADDRESS_UNUSABLE`: binding to the address failed for another reason.
+ * - `CONNECT_REFUSED`: the connection was refused, or the host is unreachable.
+ * - `CONNECT_TIMEOUT`: the peer did not respond in time.
+ * - `PEER_REJECTED`: one side rejected the other's identity. See `details.rejection`.
+ * - `HANDSHAKE_FAILED`: TLS failed for another reason, such as a version or ALPN mismatch.
+ * - `CONNECTION_CLOSED`: the connection is closed, or closed during the handshake.
+ * - `CONNECTION_LIMIT`: `maxConnections` outgoing connections are already open.
+ * - `TRANSPORT_CLOSED`: the transport is closed.
+ * - `STREAM_LIMIT`: `maxWaitingStreams` streams are already waiting for credit.
+ * - `STREAM_CLOSED`: the stream's sending direction is closed.
+ * - `BUFFER_FULL`: the caller kept writing after `write()` returned false.
  */
 export type TcpTransportErrorCode =
   | "OCTOPII_TCP_INVALID_CREDENTIALS"
@@ -27,7 +32,7 @@ export type TcpTransportErrorCode =
   | "OCTOPII_TCP_ADDRESS_UNUSABLE"
   | "OCTOPII_TCP_CONNECT_REFUSED"
   | "OCTOPII_TCP_CONNECT_TIMEOUT"
-  | "OCTOPII_TCP_PEER_REFUSED"
+  | "OCTOPII_TCP_PEER_REJECTED"
   | "OCTOPII_TCP_HANDSHAKE_FAILED"
   | "OCTOPII_TCP_CONNECTION_CLOSED"
   | "OCTOPII_TCP_CONNECTION_LIMIT"
@@ -36,40 +41,25 @@ export type TcpTransportErrorCode =
   | "OCTOPII_TCP_STREAM_CLOSED"
   | "OCTOPII_TCP_BUFFER_FULL";
 
-/** Options of {@link TcpTransportError}. */
-export interface TcpTransportErrorOptions {
-  readonly cause?: unknown;
-  /** Facts for programs, such as the address or the peer's close code. */
-  readonly details?: Readonly<Record<string, unknown>>;
-}
+/** Constructor options of {@link TcpTransportError}. */
+export type TcpTransportErrorOptions = Pick<CodedErrorOptions, "cause" | "details">;
 
-/** Why the transport could not do what it was asked. Test it with {@link isTcpTransportError}. */
-export class TcpTransportError extends Error implements CodedError {
+/** An error of the TCP transport. Test for it with {@link isTcpTransportError}. */
+export interface TcpTransportError extends CodedError {
   readonly code: TcpTransportErrorCode;
+  /** Structured data, such as the address or the peer's close code. */
   readonly details: Readonly<Record<string, unknown>>;
-
-  constructor(
-    code: TcpTransportErrorCode,
-    message: string,
-    options: TcpTransportErrorOptions = {},
-  ) {
-    super(message, options.cause === undefined ? undefined : { cause: options.cause });
-    this.name = "TcpTransportError";
-    this.code = code;
-    this.details = options.details ?? {};
-  }
 }
+
+/** The class of {@link TcpTransportError}. */
+export const TcpTransportError: CodedErrorClass<TcpTransportError> = defineError(
+  "TcpTransportError",
+  { details: {} },
+);
 
 /**
- * Whether `error` is a {@link TcpTransportError}, by its shape, so that it holds across copies of this package.
- * @param code - also asks for this code.
+ * Tests for a {@link TcpTransportError}, optionally with a given code. Works across package copies.
  */
-export function isTcpTransportError(
-  error: unknown,
-  code?: TcpTransportErrorCode,
-): error is TcpTransportError {
-  if (!(error instanceof Error)) return false;
-  const actual = (error as Partial<TcpTransportError>).code;
-  if (typeof actual !== "string" || !actual.startsWith("OCTOPII_TCP_")) return false;
-  return code === undefined || actual === code;
-}
+export const isTcpTransportError: CodedErrorGuard<TcpTransportError> = defineErrorGuard({
+  codePrefix: "OCTOPII_TCP_",
+});

@@ -1,9 +1,21 @@
 /**
- * The Octopii transport on TCP with mutual TLS 1.3.
+ * The Octopii transport over TCP with mutual TLS 1.3.
  *
  * @packageDocumentation
  */
 export { tcpCodes } from "./codes.js";
+// For custom sockets, for example in a simulation.
+export type {
+  TcpTransportDependencies,
+  TlsContext,
+  TlsDial,
+  TlsFailure,
+  TlsListen,
+  TlsServer,
+  TlsSettings,
+  TlsSocket,
+  TlsSockets,
+} from "./dependencies.js";
 export {
   isTcpTransportError,
   TcpTransportError,
@@ -15,16 +27,4 @@ export {
   type TcpTransportOptions,
   tcpTransportDefaults,
 } from "./options.js";
-// For those who bring their own sockets, such as a simulation.
-export type {
-  TcpTransportPorts,
-  TlsContext,
-  TlsDial,
-  TlsFailure,
-  TlsListen,
-  TlsServer,
-  TlsSettings,
-  TlsSocket,
-  TlsSockets,
-} from "./ports.js";
 export { applicationProtocol, createTcpTransport } from "./tcp-transport.js";

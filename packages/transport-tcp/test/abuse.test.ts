@@ -1,16 +1,15 @@
 import { connect as connectTcp, type Socket } from "node:net";
 import type { Connection, Stream } from "@octopii/interfaces";
 import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { parseAddress } from "../src/address.js";
 import { createTcpTransport, type TcpTransportOptions } from "../src/index.js";
 import { encodeOpen, frameTypes } from "../src/wire/frame.js";
-import { frame, RawPeer } from "./raw-peer.js";
+import { frame, parseTarget, RawPeer } from "./raw-peer.js";
 import {
   type Cluster,
   collectingLogger,
   createCluster,
   echo,
-  optionsOf,
+  getNodeOptions,
   readAll,
   text,
   toText,
@@ -32,7 +31,10 @@ afterEach(async () => {
 });
 
 async function listening(options: Partial<TcpTransportOptions> = {}) {
-  const server = createTcpTransport({ ...(await optionsOf(cluster, 1)), ...options }, { logger });
+  const server = createTcpTransport(
+    { ...(await getNodeOptions(cluster, 1)), ...options },
+    { logger },
+  );
   toClose.push(() => server.close());
   const accepted: Connection[] = [];
   const { address } = await server.listen({
@@ -45,19 +47,19 @@ async function listening(options: Partial<TcpTransportOptions> = {}) {
   return { address, accepted };
 }
 
-/** An honest node calls, and has its answer. */
+/** Checks that a legitimate node can connect and get a response. */
 async function expectService(address: string): Promise<void> {
-  const honest = createTcpTransport(await optionsOf(cluster, 2), { logger });
-  const connection = await honest.connect(address);
+  const legitimate = createTcpTransport(await getNodeOptions(cluster, 2), { logger });
+  const connection = await legitimate.connect(address);
   const stream = connection.openStream("p");
   stream.write(text("served"));
   stream.end();
   expect(toText(await readAll(stream))).toBe("served");
-  await honest.close();
+  await legitimate.close();
 }
 
 function plainSocket(address: string): Socket {
-  const { host, port } = parseAddress(address, { allowPortZero: false });
+  const { host, port } = parseTarget(address);
   const socket = connectTcp(port, host);
   socket.on("error", () => undefined);
   socket.resume();
@@ -65,13 +67,13 @@ function plainSocket(address: string): Socket {
   return socket;
 }
 
-/** What the process holds after a collection is not under our control; allocated buffers are, at once. */
+/** Heap size depends on garbage collection, but buffer allocations show here immediately. */
 const externalBytes = () => process.memoryUsage().external;
 
-describe("a TCP listener under abuse", () => {
-  it("drops a storm of connections that prove nothing, and takes honest ones again after their time", async () => {
+describe("a TCP listener under attack", () => {
+  it("drops a storm of unauthenticated connections, then serves a legitimate peer", async () => {
     const { address, accepted } = await listening({
-      maxUnestablished: 16,
+      maxPendingHandshakes: 16,
       handshakeTimeoutMs: 1_000,
     });
     const sockets = Array.from({ length: 400 }, () => plainSocket(address));
@@ -81,8 +83,8 @@ describe("a TCP listener under abuse", () => {
     await expectService(address);
   });
 
-  it("serves honest ones while others come again and again, and say nothing", async () => {
-    const { address } = await listening({ maxUnestablished: 16 });
+  it("serves legitimate peers while idle attackers keep reconnecting", async () => {
+    const { address } = await listening({ maxPendingHandshakes: 16 });
     let attempts = 0;
     let running = true;
     const come = (): void => {
@@ -97,10 +99,10 @@ describe("a TCP listener under abuse", () => {
     expect(attempts).toBeGreaterThan(100);
   });
 
-  it("holds no more than the window of streams that get a byte at a time", async () => {
+  it("bounds the memory for single bytes sent to an unread stream", async () => {
     const held: Stream[] = [];
     const server = createTcpTransport(
-      { ...(await optionsOf(cluster, 1)), streamWindowBytes: 256 * 1024 },
+      { ...(await getNodeOptions(cluster, 1)), streamWindowBytes: 256 * 1024 },
       { logger },
     );
     toClose.push(() => server.close());
@@ -110,8 +112,8 @@ describe("a TCP listener under abuse", () => {
         connection.onStream = (stream) => held.push(stream);
       },
     });
-    const { credentials } = await optionsOf(cluster, 9);
-    const peer = await RawPeer.greet(address, credentials);
+    const { credentials } = await getNodeOptions(cluster, 9);
+    const peer = await RawPeer.handshake(address, credentials);
     toClose.push(() => peer.destroy());
     peer.send(encodeOpen(0, "unread"));
     await until(() => held.length === 1);
@@ -125,7 +127,7 @@ describe("a TCP listener under abuse", () => {
       for (let bytes = held[0]?.read() ?? null; bytes !== null; bytes = held[0]?.read() ?? null) {
         expect(bytes.every((byte) => byte === 7)).toBe(true);
         received += bytes.length;
-        // The first look is at what was gathered unread.
+        // The first reads return the data that was coalesced while unread.
         if (received < 200 * 1024) expect(bytes.length).toBeGreaterThan(1);
       }
       return received >= 256 * 1024;
@@ -134,7 +136,7 @@ describe("a TCP listener under abuse", () => {
     expect(process.memoryUsage().rss - before).toBeLessThan(64 * mebibyte);
   });
 
-  it("gives those up that send one byte at a time", async () => {
+  it("times out peers that trickle their handshake", async () => {
     const { address, accepted } = await listening({ handshakeTimeoutMs: 300 });
     const sockets = Array.from({ length: 20 }, () => plainSocket(address));
     const hello = [22, 3, 1, 2, 0, 1, 0, 1, 252, 3, 3, 0, 0, 0, 0];
@@ -150,9 +152,9 @@ describe("a TCP listener under abuse", () => {
     expect(accepted).toHaveLength(1);
   });
 
-  it("gives those up that prove who they are and then say nothing", async () => {
+  it("times out peers that complete TLS but send no hello", async () => {
     const { address, accepted } = await listening({ handshakeTimeoutMs: 300 });
-    const { credentials } = await optionsOf(cluster, 9);
+    const { credentials } = await getNodeOptions(cluster, 9);
     const peers = await Promise.all(
       Array.from({ length: 10 }, () => RawPeer.open(address, credentials)),
     );
@@ -161,11 +163,11 @@ describe("a TCP listener under abuse", () => {
     expect(accepted).toEqual([]);
   });
 
-  it("holds no more of streams that nobody reads than their windows", async () => {
+  it("buffers no more than the flow control windows for unread streams", async () => {
     const [streamWindowBytes, connectionWindowBytes] = [256 * 1024, mebibyte];
     const held: Stream[] = [];
     const server = createTcpTransport(
-      { ...(await optionsOf(cluster, 1)), streamWindowBytes, connectionWindowBytes },
+      { ...(await getNodeOptions(cluster, 1)), streamWindowBytes, connectionWindowBytes },
       { logger },
     );
     toClose.push(() => server.close());
@@ -177,7 +179,7 @@ describe("a TCP listener under abuse", () => {
     });
     const before = externalBytes();
     const client = createTcpTransport(
-      { ...(await optionsOf(cluster, 2)), sendBufferBytes: 65_536 },
+      { ...(await getNodeOptions(cluster, 2)), sendBufferBytes: 65_536 },
       { logger },
     );
     toClose.push(() => client.close());
@@ -189,15 +191,15 @@ describe("a TCP listener under abuse", () => {
     }
     await until(() => held.length === 200);
     await new Promise((resolve) => setTimeout(resolve, 100));
-    // 1 MiB for the connection, the socket's buffers and pool, and what TLS holds.
+    // 1 MiB for the connection window, plus the socket buffers, the pool and TLS.
     expect(externalBytes() - before).toBeLessThan(24 * mebibyte);
     const { address: other } = await listening();
     await expectService(other);
   });
 
-  it("waits for credit that never comes without holding more than the send buffers", async () => {
+  it("buffers no more than sendBufferBytes while waiting for credit", async () => {
     const server = createTcpTransport(
-      { ...(await optionsOf(cluster, 1)), sendBufferBytes: 65_536 },
+      { ...(await getNodeOptions(cluster, 1)), sendBufferBytes: 65_536 },
       { logger },
     );
     toClose.push(() => server.close());
@@ -206,8 +208,8 @@ describe("a TCP listener under abuse", () => {
       address: "127.0.0.1:0",
       onConnection: (connection) => accepted.push(connection),
     });
-    const { credentials } = await optionsOf(cluster, 9);
-    const peer = await RawPeer.greet(address, credentials, {
+    const { credentials } = await getNodeOptions(cluster, 9);
+    const peer = await RawPeer.handshake(address, credentials, {
       streamWindowBytes: 0,
       connectionWindowBytes: 0,
     });
@@ -222,10 +224,10 @@ describe("a TCP listener under abuse", () => {
     await expectService((await listening()).address);
   });
 
-  it("hears a peer out that declares a long frame and sends it a byte at a time, and serves the others meanwhile", async () => {
+  it("serves other peers while one trickles a large frame", async () => {
     const { address } = await listening();
-    const { credentials } = await optionsOf(cluster, 9);
-    const peer = await RawPeer.greet(address, credentials);
+    const { credentials } = await getNodeOptions(cluster, 9);
+    const peer = await RawPeer.handshake(address, credentials);
     toClose.push(() => peer.destroy());
     const before = externalBytes();
     peer.send(encodeOpen(0, "slow"), frame(frameTypes.data, 0, [1], 65_536));

@@ -3,20 +3,20 @@ import { systemScheduler } from "@octopii/system";
 import { refusalReason, severable, testTransport } from "@octopii/testing/transport-conformance";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
-import { createCluster, optionsOf } from "./support.js";
+import { createCluster, getNodeOptions } from "./support.js";
 
 const cluster = await createCluster("contract");
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
-/** Limits that a case can use up and more, so that one that never grows again shows. */
+/** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = { maxIncomingStreams: 500, connectionWindowBytes: 2 * 1024 * 1024 };
 const make = async (id: number, idleTimeoutMs: number | null) =>
   createTcpTransport({
-    ...(await optionsOf(cluster, id)),
+    ...(await getNodeOptions(cluster, id)),
     ...limits,
     ...(idleTimeoutMs === null ? {} : { idleTimeoutMs }),
   });
 
-// It accepts and never says a word.
+// Accepts connections and never responds.
 const mute: Server = createServer((socket) => {
   socket.on("error", () => undefined);
   socket.resume();
@@ -24,7 +24,7 @@ const mute: Server = createServer((socket) => {
 beforeAll(() => new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve)));
 afterAll(() => void mute.close());
 
-const refuseAll = () => ({ accepted: false as const, reason: refusalReason });
+const rejectAll = () => ({ accepted: false as const, reason: refusalReason });
 
 const cases = testTransport(
   "tcp",
@@ -36,7 +36,10 @@ const cases = testTransport(
       listenAddress: "127.0.0.1:0",
       unreachableAddress: `127.0.0.1:${(mute.address() as AddressInfo).port}`,
       stranger: {
-        transport: createTcpTransport({ ...(await optionsOf(cluster, 3)), identify: refuseAll }),
+        transport: createTcpTransport({
+          ...(await getNodeOptions(cluster, 3)),
+          identify: rejectAll,
+        }),
         listenAddress: "127.0.0.1:0",
       },
       serverIdentity: identity(1),

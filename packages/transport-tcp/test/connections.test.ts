@@ -2,65 +2,27 @@ import { mkdtemp, readFile, rm, stat } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Connection, RotatingTransport } from "@octopii/interfaces";
-import { afterEach, beforeAll, describe, expect, it } from "vitest";
-import { createTcpTransport, type TcpTransportOptions, tcpCodes } from "../src/index.js";
+import { describe, expect, it } from "vitest";
+import { tcpCodes } from "../src/index.js";
 import { RawPeer } from "./raw-peer.js";
 import {
-  type Cluster,
-  closeOf,
-  collectingLogger,
   connectPair,
-  createCluster,
+  createNodes,
+  getNodeOptions,
   nextStream,
-  optionsOf,
   pattern,
   readAll,
   text,
   until,
+  waitForClose,
   writeAll,
 } from "./support.js";
 
-let cluster: Cluster;
-let transports: RotatingTransport[] = [];
-const logger = collectingLogger();
-
-beforeAll(async () => {
-  cluster = await createCluster();
-});
-
-afterEach(async () => {
-  await Promise.all(transports.map((transport) => transport.close()));
-  transports = [];
-  expect(logger.errors).toEqual([]);
-});
-
-function transportOf(options: TcpTransportOptions): RotatingTransport {
-  const transport = createTcpTransport(options, { logger });
-  transports.push(transport);
-  return transport;
-}
-
-async function node(
-  id: number,
-  options: Partial<TcpTransportOptions> = {},
-): Promise<RotatingTransport> {
-  return transportOf({ ...(await optionsOf(cluster, id)), ...options });
-}
-
-async function listening(options: Partial<TcpTransportOptions> = {}, address = "127.0.0.1:0") {
-  const transport = await node(1, options);
-  const accepted: Connection[] = [];
-  const listener = await transport.listen({
-    address,
-    onConnection: (connection) => accepted.push(connection),
-  });
-  return { transport, listener, accepted };
-}
+const nodes = createNodes();
 
 describe("a TCP connection", () => {
-  it("carries a large stream unchanged while it is cut into small frames", async () => {
-    const pair = await connectPair(cluster, {
+  it("delivers a large stream intact in small frames", async () => {
+    const pair = await connectPair(nodes.cluster, {
       options: { maxFrameBytes: 1_024, streamWindowBytes: 16_384, sendBufferBytes: 4_096 },
     });
     const bytes = pattern(3 * 1024 * 1024);
@@ -73,19 +35,19 @@ describe("a TCP connection", () => {
     await pair.close();
   });
 
-  it("tells the peer code and reason, and ends its streams by them", async () => {
-    const pair = await connectPair(cluster);
+  it("reports the close code and reason to the peer and to its streams", async () => {
+    const pair = await connectPair(nodes.cluster);
     const stream = pair.dialer.openStream("p");
     stream.write(text("x"));
     await nextStream(pair.acceptor);
     pair.acceptor.close(77, "enough");
-    expect(await closeOf(stream)).toEqual({ error: { by: "connection", code: 77 } });
+    expect(await waitForClose(stream)).toEqual({ error: { by: "connection", code: 77 } });
     expect(await pair.dialer.closed).toEqual({ by: "remote", code: 77, reason: "enough" });
     await pair.close();
   });
 
-  it("ends by itself when the peer's transport is gone", async () => {
-    const pair = await connectPair(cluster);
+  it("closes when the peer's transport closes", async () => {
+    const pair = await connectPair(nodes.cluster);
     await pair.transports[0].close();
     expect(await pair.dialer.closed).toMatchObject({
       by: "remote",
@@ -94,8 +56,8 @@ describe("a TCP connection", () => {
     await pair.close();
   });
 
-  it("keeps a thousand streams that open and end at once apart, and leaves none behind", async () => {
-    const pair = await connectPair(cluster, { options: { maxIncomingStreams: 64 } });
+  it("keeps a thousand concurrent streams separate and releases them all", async () => {
+    const pair = await connectPair(nodes.cluster, { options: { maxIncomingStreams: 64 } });
     pair.acceptor.onStream = (stream) => {
       readAll(stream).then(
         (bytes) => {
@@ -119,7 +81,7 @@ describe("a TCP connection", () => {
   });
 });
 
-/** A plain connection from a port of 127.0.0.1. */
+/** Opens a plain TCP connection from a given port of 127.0.0.1. */
 function dialFrom(localPort: number, host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host, port, localAddress: "127.0.0.1", localPort }, () =>
@@ -129,18 +91,23 @@ function dialFrom(localPort: number, host: string, port: number): Promise<Socket
 }
 
 describe("connecting", () => {
-  // Other systems have only one address of their own without being told.
+  // Other systems have only one loopback address by default.
   it.runIf(process.platform === "linux")(
-    "from one port to two addresses of a listener makes two connections",
+    "distinguishes connections from one port to two addresses of a listener",
     async () => {
-      const { listener, accepted } = await listening({}, "0.0.0.0:0");
+      const { listener, accepted } = await nodes.listening({}, "0.0.0.0:0");
       const port = Number(listener.address.split(":").at(-1));
       const first = await dialFrom(0, "127.0.0.1", port);
       const second = await dialFrom(first.localPort ?? 0, "127.0.0.2", port);
-      // Both are in their handshakes at the same time.
+      // Both handshakes run concurrently.
       const peers = await Promise.all(
         [first, second].map(async (tcp, i) =>
-          RawPeer.greet(listener.address, (await optionsOf(cluster, 2 + i)).credentials, {}, tcp),
+          RawPeer.handshake(
+            listener.address,
+            (await getNodeOptions(nodes.cluster, 2 + i)).credentials,
+            {},
+            tcp,
+          ),
         ),
       );
       await until(() => accepted.length === 2);
@@ -149,10 +116,10 @@ describe("connecting", () => {
     },
   );
 
-  it("reaches a listener on all interfaces of IPv6 over IPv4, too", async () => {
-    const { listener, accepted } = await listening({}, "[::]:0");
+  it("reaches a listener on [::] over both IPv4 and IPv6", async () => {
+    const { listener, accepted } = await nodes.listening({}, "[::]:0");
     const port = listener.address.split(":").at(-1);
-    const dialer = await node(2);
+    const dialer = await nodes.node(2);
     for (const host of ["127.0.0.1", "[::1]"]) {
       const connection = await dialer.connect(`${host}:${port}`);
       expect(connection.remoteAddress).toBe(`${host}:${port}`);
@@ -161,23 +128,25 @@ describe("connecting", () => {
     }
   });
 
-  it("works over IPv6, and by name", async () => {
-    const { listener } = await listening({}, "[::1]:0");
-    expect((await (await node(2)).connect(listener.address)).peer.nodeId).toBe(1);
+  it("connects over IPv6 and by host name", async () => {
+    const { listener } = await nodes.listening({}, "[::1]:0");
+    expect((await (await nodes.node(2)).connect(listener.address)).peer.nodeId).toBe(1);
     const port = listener.address.split(":").at(-1);
-    const named = await listening({}, "localhost:0");
+    const named = await nodes.listening({}, "localhost:0");
     const address = `localhost:${named.listener.address.split(":").at(-1)}`;
-    expect((await (await node(3)).connect(address)).peer.nodeId).toBe(1);
-    await expect((await node(4)).connect(`no-such-host.invalid:${port}`)).rejects.toMatchObject({
+    expect((await (await nodes.node(3)).connect(address)).peer.nodeId).toBe(1);
+    await expect(
+      (await nodes.node(4)).connect(`no-such-host.invalid:${port}`),
+    ).rejects.toMatchObject({
       code: "OCTOPII_TCP_UNRESOLVED_ADDRESS",
     });
   });
 
-  it("to nobody, or to somebody who says nothing, ends with a reason", async () => {
+  it("distinguishes a timeout, a refused connection and an invalid address", async () => {
     const mute = createServer((socket) => socket.on("error", () => undefined).resume());
     await new Promise<void>((resolve) => void mute.listen(0, "127.0.0.1", resolve));
     const { port } = mute.address() as { port: number };
-    const transport = await node(2);
+    const transport = await nodes.node(2);
     await expect(transport.connect(`127.0.0.1:${port}`, { timeoutMs: 100 })).rejects.toMatchObject({
       code: "OCTOPII_TCP_CONNECT_TIMEOUT",
     });
@@ -190,26 +159,26 @@ describe("connecting", () => {
     });
   });
 
-  it("while the listener closes ends one way or the other, and leaves nothing open", async () => {
+  it("settles every concurrent dial when the listener closes", async () => {
     for (let round = 0; round < 10; round += 1) {
-      const { transport, listener } = await listening();
-      const dialer = await node(2, { connectTimeoutMs: 2_000 });
+      const { transport, listener } = await nodes.listening();
+      const dialer = await nodes.node(2, { connectTimeoutMs: 2_000 });
       const dials = Array.from({ length: 5 }, () => dialer.connect(listener.address));
       const outcomes = Promise.allSettled(dials);
       await new Promise((resolve) => setTimeout(resolve, round));
       await listener.close();
       for (const outcome of await outcomes) {
         if (outcome.status === "rejected")
-          expect(outcome.reason.details).not.toHaveProperty("refusal");
+          expect(outcome.reason.details).not.toHaveProperty("rejection");
         else outcome.value.close(0, "");
       }
       await transport.close();
     }
   });
 
-  it("stops at the limit of connections", async () => {
-    const { listener } = await listening({ maxConnections: 2 });
-    const dialer = await node(2, { connectTimeoutMs: 500 });
+  it("enforces maxConnections", async () => {
+    const { listener } = await nodes.listening({ maxConnections: 2 });
+    const dialer = await nodes.node(2, { connectTimeoutMs: 500 });
     const [first] = await Promise.all([
       dialer.connect(listener.address),
       dialer.connect(listener.address),
@@ -225,22 +194,25 @@ describe("connecting", () => {
 });
 
 describe("listening", () => {
-  it("on a taken port names it and the remedy", async () => {
-    const { listener } = await listening();
+  it("reports an address that is in use", async () => {
+    const { listener } = await nodes.listening();
     await expect(
-      (await node(2)).listen({ address: listener.address, onConnection: () => undefined }),
+      (await nodes.node(2)).listen({ address: listener.address, onConnection: () => undefined }),
     ).rejects.toMatchObject({
       code: "OCTOPII_TCP_ADDRESS_IN_USE",
       cause: { code: "EADDRINUSE" },
     });
   });
 
-  it("ends without ending open connections, and frees the port at once", async () => {
-    const { listener, accepted } = await listening();
-    const connection = await (await node(2)).connect(listener.address);
+  it("keeps open connections after close, and frees the port immediately", async () => {
+    const { listener, accepted } = await nodes.listening();
+    const connection = await (await nodes.node(2)).connect(listener.address);
     await until(() => accepted.length === 1);
     await listener.close();
-    await (await node(3)).listen({ address: listener.address, onConnection: () => undefined });
+    await (await nodes.node(3)).listen({
+      address: listener.address,
+      onConnection: () => undefined,
+    });
     const arriving = accepted[0] === undefined ? null : nextStream(accepted[0]);
     connection.openStream("still").end();
     expect((await arriving)?.protocol).toBe("still");
@@ -248,14 +220,14 @@ describe("listening", () => {
 });
 
 describe("credentials", () => {
-  it("are replaced while both run: new connections show the new ones, and open ones live on", async () => {
-    const { transport, listener, accepted } = await listening();
-    const dialer = await node(2);
+  it("uses rotated credentials for new connections and keeps open ones", async () => {
+    const { transport, listener, accepted } = await nodes.listening();
+    const dialer = await nodes.node(2);
     const before = await dialer.connect(listener.address);
-    const { credentials } = await optionsOf(cluster, 5);
+    const { credentials } = await getNodeOptions(nodes.cluster, 5);
     await transport.replaceCredentials(credentials);
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
-    await dialer.replaceCredentials((await optionsOf(cluster, 6)).credentials);
+    await dialer.replaceCredentials((await getNodeOptions(nodes.cluster, 6)).credentials);
     await dialer.connect(listener.address);
     await until(() => accepted.length === 3);
     expect(accepted.map(({ peer }) => peer.nodeId)).toEqual([2, 2, 6]);
@@ -268,13 +240,13 @@ describe("credentials", () => {
     expect((await dialer.connect(listener.address)).peer.nodeId).toBe(5);
   });
 
-  it("give their secrets to a file only where an option says so", async () => {
+  it("writes TLS secrets to insecureKeyLogFile with mode 0600", async () => {
     const file = join(
       tmpdir(),
       `octopii-keys-${process.pid}-${Math.random().toString(36).slice(2)}`,
     );
-    const { listener } = await listening({ insecureKeyLogFile: file });
-    await (await node(2)).connect(listener.address);
+    const { listener } = await nodes.listening({ insecureKeyLogFile: file });
+    await (await nodes.node(2)).connect(listener.address);
     expect(await readFile(file, "utf8")).toMatch(
       /^SERVER_HANDSHAKE_TRAFFIC_SECRET|CLIENT_HANDSHAKE_TRAFFIC_SECRET/m,
     );
@@ -282,13 +254,13 @@ describe("credentials", () => {
     await rm(file);
   });
 
-  it("are not given to a file that cannot be written to: that is said at once, and later on ends nothing", async () => {
+  it("reports an unwritable key log at startup but ignores later failures", async () => {
     const directory = await mkdtemp(join(tmpdir(), "octopii-keys-"));
     const insecureKeyLogFile = join(directory, "log");
-    const { listener } = await listening({ insecureKeyLogFile });
+    const { listener } = await nodes.listening({ insecureKeyLogFile });
     await rm(directory, { recursive: true });
-    expect((await (await node(2)).connect(listener.address)).peer.nodeId).toBe(1);
-    const transport = await node(3, { insecureKeyLogFile });
+    expect((await (await nodes.node(2)).connect(listener.address)).peer.nodeId).toBe(1);
+    const transport = await nodes.node(3, { insecureKeyLogFile });
     await expect(transport.connect(listener.address)).rejects.toMatchObject({
       code: "ENOENT",
       path: insecureKeyLogFile,
@@ -299,13 +271,13 @@ describe("credentials", () => {
   });
 });
 
-describe("leaving", () => {
+describe("closing the transport", () => {
   it("leaves no handle behind", async () => {
     const handles = () =>
       process.getActiveResourcesInfo().filter((name) => /^(TCP|Timeout)/.test(name)).length;
     await new Promise((resolve) => setTimeout(resolve, 50));
     const before = handles();
-    const pair = await connectPair(cluster);
+    const pair = await connectPair(nodes.cluster);
     pair.dialer.openStream("p").write(text("x"));
     expect(handles()).toBeGreaterThan(before);
     await pair.close();

@@ -1,17 +1,17 @@
 import { createManualTime, createRandom } from "@octopii/testing";
 import { describe, expect, it } from "vitest";
 import { tcpCodes } from "../src/codes.js";
-import type { TlsServer, TlsSocket, TlsSockets } from "../src/ports.js";
+import type { TlsServer, TlsSocket, TlsSockets } from "../src/dependencies.js";
 import { createTcpTransport } from "../src/tcp-transport.js";
 import { encodeHello } from "../src/wire/frame.js";
-import { collectingLogger, createCluster, optionsOf } from "./support.js";
+import { collectingLogger, createCluster, getNodeOptions } from "./support.js";
 
-const options = await optionsOf(await createCluster(), 1);
+const options = await getNodeOptions(await createCluster(), 1);
 const microtasks = async (): Promise<void> => {
   for (let i = 0; i < 20; i++) await Promise.resolve();
 };
 
-/** A socket on which nothing happens but what the test does. */
+/** A socket that emits only the events that the test triggers. */
 function idleSocket(overrides: Partial<TlsSocket> = {}): TlsSocket {
   return {
     remoteAddress: "10.0.0.2:7001",
@@ -20,17 +20,17 @@ function idleSocket(overrides: Partial<TlsSocket> = {}): TlsSocket {
     onData: null,
     onClose: null,
     peerChain: () => [],
-    take: () => new Uint8Array(1024),
+    acquire: () => new Uint8Array(1024),
     send: () => undefined,
-    giveBack: () => undefined,
+    release: () => undefined,
     end: () => undefined,
     destroy: () => undefined,
     ...overrides,
   };
 }
 
-describe("a fault of the transport's own", () => {
-  it("costs the one connection on which it shows, and is logged, but never leaves the socket's callback", async () => {
+describe("an internal error", () => {
+  it("is logged and closes its connection without escaping the callback", async () => {
     const time = createManualTime();
     const logger = collectingLogger();
     let faulty = false;
@@ -42,7 +42,7 @@ describe("a fault of the transport's own", () => {
     const sockets: TlsSockets = {
       createContext: (settings) => ({ settings }),
       connect: () => socket,
-      listen: () => Promise.reject(new Error("nobody listens")),
+      listen: () => Promise.reject(new Error("not supported")),
     };
     const identify = () => ({
       accepted: true as const,
@@ -73,8 +73,8 @@ describe("a fault of the transport's own", () => {
   });
 });
 
-describe("a transport that is closed while it opens a listener", () => {
-  it("is closed only when that is closed too", async () => {
+describe("closing a transport while a listener is being opened", () => {
+  it("waits for the listener to close", async () => {
     let opened: (server: TlsServer) => void = () => undefined;
     let closedServers = 0;
     const sockets: TlsSockets = {

@@ -1,7 +1,8 @@
 import type { Socket } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { TlsCredentials } from "@octopii/interfaces";
-import { parseAddress } from "../src/address.js";
+import { parseSocketAddress } from "@octopii/transport-common";
+import { createError } from "../src/session/create-error.js";
 import { encodeHello, frameHeaderBytes, type Hello, writeHeader } from "../src/wire/frame.js";
 import { type FrameHandler, FrameReader } from "../src/wire/frame-reader.js";
 import { until } from "./support.js";
@@ -13,7 +14,10 @@ const goodHello: Hello = {
   streams: 10,
 };
 
-/** A frame with any header and payload. */
+/** Splits the address of a listener into host and port. */
+export const parseTarget = (address: string) => parseSocketAddress(address, 1, createError);
+
+/** Encodes a frame with an arbitrary header and payload. */
 export function frame(
   type: number,
   id: number,
@@ -26,10 +30,10 @@ export function frame(
   return out;
 }
 
-/** A TLS client without our session logic: it has a good certificate and no manners. */
+/** A TLS client without the session logic, for sending arbitrary frames. */
 export class RawPeer {
   readonly socket: TLSSocket;
-  /** Names of the frames that came. */
+  /** The types of the frames received. */
   readonly frames: string[] = [];
   bytesReceived = 0;
   closed: { readonly code: number; readonly reason: string } | null = null;
@@ -41,13 +45,13 @@ export class RawPeer {
     socket.on("data", (bytes: Uint8Array) => void reader.push(bytes));
   }
 
-  /** @param tcp - a connection to `address` that is there already. */
+  /** @param tcp - an existing TCP connection to `address`. */
   static async open(
     address: string,
     { certificate, privateKey, authorities }: TlsCredentials,
     tcp?: Socket,
   ): Promise<RawPeer> {
-    const { host, port } = parseAddress(address, { allowPortZero: false });
+    const { host, port } = parseTarget(address);
     const socket = connect({
       ...(tcp === undefined ? { host, port } : { socket: tcp }),
       cert: certificate,
@@ -64,8 +68,8 @@ export class RawPeer {
     return peer;
   }
 
-  /** {@link open}, with the hellos of both sides. */
-  static async greet(
+  /** Like {@link open}, but also exchanges hello frames. */
+  static async handshake(
     address: string,
     credentials: TlsCredentials,
     hello: Partial<Hello> = {},
@@ -81,7 +85,7 @@ export class RawPeer {
     for (const bytes of frames) this.socket.write(bytes);
   }
 
-  /** Waits for the word that the connection is closed. */
+  /** Waits for a close frame and returns its contents. */
   async close(): Promise<{ readonly code: number; readonly reason: string }> {
     await until(() => this.closed !== null);
     if (this.closed === null) throw new Error("not closed");
@@ -98,7 +102,7 @@ export class RawPeer {
       return null;
     };
     return {
-      isOver: false,
+      isDone: false,
       hello: note("hello"),
       open: note("open"),
       dataBegins: note("data"),

@@ -2,7 +2,7 @@ import type { Stream } from "@octopii/interfaces";
 import { expect, it } from "vitest";
 import { connectPair, createCluster, until } from "./support.js";
 
-it("leaves a stream its bytes when the owner of another transfers those that came beside them to another thread", async () => {
+it("keeps a stream's data intact when another stream's data is transferred", async () => {
   const pair = await connectPair(await createCluster());
   const streams: Stream[] = [];
   pair.acceptor.onStream = (stream) => streams.push(stream);
@@ -17,7 +17,7 @@ it("leaves a stream its bytes when the owner of another transfers those that cam
   try {
     structuredClone(buffer, { transfer: [buffer] });
   } catch {
-    // Newer versions of Node.js refuse what this one copies.
+    // Newer versions of Node.js throw here. Older ones copy the buffer.
   }
   let second: Uint8Array | null = null;
   await until(() => {

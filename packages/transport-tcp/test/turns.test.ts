@@ -2,10 +2,10 @@ import type { Connection, Scheduler } from "@octopii/interfaces";
 import { systemScheduler } from "@octopii/system";
 import { describe, expect, it } from "vitest";
 import { createTcpTransport } from "../src/index.js";
-import { createCluster, optionsOf } from "./support.js";
+import { createCluster, getNodeOptions } from "./support.js";
 
-describe("an answer that is written as soon as its question was read", () => {
-  it("leaves in the same turn of the event loop, and costs none of its own", async () => {
+describe("a response written from onReadable", () => {
+  it("is sent in the same event loop turn", async () => {
     let turns = 0;
     const scheduler: Scheduler = {
       setTimer: (delayMs, callback) => systemScheduler.setTimer(delayMs, callback),
@@ -16,7 +16,9 @@ describe("an answer that is written as soon as its question was read", () => {
     };
     const cluster = await createCluster("reef");
     const [one, two] = await Promise.all(
-      [1, 2].map(async (id) => createTcpTransport(await optionsOf(cluster, id), { scheduler })),
+      [1, 2].map(async (id) =>
+        createTcpTransport(await getNodeOptions(cluster, id), { scheduler }),
+      ),
     );
     if (one === undefined || two === undefined) throw new Error("no transports");
     try {
@@ -32,12 +34,12 @@ describe("an answer that is written as soon as its question was read", () => {
       const stream = (await two.connect(address)).openStream("echo");
       let before = 0;
       await new Promise<void>((resolve) => {
-        let answers = 0;
+        let responses = 0;
         stream.onReadable = () => {
           while (stream.read() !== null);
-          answers += 1;
-          if (answers === 10) before = turns;
-          if (answers === 110) resolve();
+          responses += 1;
+          if (responses === 10) before = turns;
+          if (responses === 110) resolve();
           else stream.write(new Uint8Array(64));
         };
         stream.write(new Uint8Array(64));

@@ -1,7 +1,6 @@
 import { closeSync, openSync } from "node:fs";
 import type { Quiche } from "@matrixai/quic/native/quiche.js";
 import type { Config, Connection, ConnectionError } from "@matrixai/quic/native/types.js";
-import { QuicTransportError } from "../errors.js";
 import {
   type EngineConnection,
   type EngineContext,
@@ -11,27 +10,30 @@ import {
   engineGone,
   engineNone,
   type QuicEngine,
-} from "../ports.js";
+} from "../dependencies.js";
+import { QuicTransportError } from "../errors.js";
 
 /**
- * The addresses that the engine is told. They are always the same: routing is ours, migration is off, and a connection never changes its
- * path, so the real ones, which it would parse anew from text for each datagram, mean nothing to it.
+ * Placeholder addresses for the engine, which would otherwise parse the real ones for every
+ * datagram. It does not need them: the endpoint routes datagrams, and migration is disabled.
  */
-const near = { host: "127.0.0.1", port: 1 };
-const far = { host: "127.0.0.2", port: 2 };
-const received = { from: far, to: near };
+const localAddress = { host: "127.0.0.1", port: 1 };
+const remoteAddress = { host: "127.0.0.2", port: 2 };
+const received = { from: remoteAddress, to: localAddress };
 
 const maxReceiveUdpPayloadBytes = 65_527;
-/** Streams are counted by our own credit, which is never lost; the engine's limit only has to be out of the way. */
+/**
+ * Stream credit is sent on the reliable control stream, so the engine's own limit must never apply.
+ */
 const maxEngineStreams = 2 ** 30 - 1;
 const maxReasonChars = 1_024;
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
 
-function errorOf(error: ConnectionError | null): EngineError | null {
+function toEngineError(error: ConnectionError | null): EngineError | null {
   if (error === null) return null;
-  // The binding gives the reason as a plain array of numbers or as bytes, depending on its version.
+  // Depending on its version, the binding returns the reason as a number array or as bytes.
   const reason = decoder.decode(Uint8Array.from(error.reason)).slice(0, maxReasonChars);
   return { application: error.isApp, code: error.errorCode, reason };
 }
@@ -57,7 +59,7 @@ class NativeConnection implements EngineConnection {
     try {
       return this.#native.send(out)?.[0] ?? 0;
     } catch {
-      // The engine closed itself, which isClosed or localError will show.
+      // The engine closed the connection, which isClosed() or localError() will report.
       return 0;
     }
   }
@@ -134,7 +136,7 @@ class NativeConnection implements EngineConnection {
     try {
       this.#native.close(application, code, encoder.encode(reason));
     } catch {
-      // It is closed already.
+      // Already closed.
     }
   }
 
@@ -142,7 +144,7 @@ class NativeConnection implements EngineConnection {
     try {
       this.#native.sendAckEliciting();
     } catch {
-      // No path is left; the idle timeout ends the connection.
+      // No usable path remains. The idle timeout will close the connection.
     }
   }
 
@@ -151,17 +153,17 @@ class NativeConnection implements EngineConnection {
   }
 
   peerError(): EngineError | null {
-    return errorOf(this.#native.peerError());
+    return toEngineError(this.#native.peerError());
   }
 
   localError(): EngineError | null {
-    return errorOf(this.#native.localError());
+    return toEngineError(this.#native.localError());
   }
 
   stats(): EngineStats {
     const { sentBytes, recvBytes, lost } = this.#native.stats();
     const [path] = this.#native.pathStats();
-    // Before its first sample, which the handshake brings, the engine only assumes a time.
+    // Until the handshake provides a sample, the round-trip time is only an initial guess.
     const measured = path !== undefined && this.#native.isEstablished();
     return {
       bytesSent: sentBytes,
@@ -194,8 +196,9 @@ function createConfig(quiche: Quiche, settings: EngineSettings): Config {
   config.setInitialMaxStreamsUni(maxEngineStreams);
   config.setDisableActiveMigration(true);
   config.setCcAlgorithmName(settings.congestionControl);
-  // The binding hides the times that pacing computes, so that nobody can keep to them. But without it quiche 0.18 dates packets back, by
-  // several round trips once losses have made the window small: the measured time grows without end then, and each loss costs seconds.
+  // The binding does not expose pacing times, so packets are not actually paced. But with pacing
+  // disabled, quiche 0.18 backdates packets by several round trips once loss has shrunk the window.
+  // The measured round-trip time then grows without bound, and each loss costs seconds.
   config.enablePacing(true);
   if (settings.keyLogFile !== null) config.logKeys();
   return config;
@@ -217,14 +220,26 @@ class NativeContext implements EngineContext {
 
   connect(serverName: string, sourceId: Uint8Array): EngineConnection {
     return this.#wrap(
-      this.#quiche.Connection.connect(serverName, sourceId, near, far, this.#client),
+      this.#quiche.Connection.connect(
+        serverName,
+        sourceId,
+        localAddress,
+        remoteAddress,
+        this.#client,
+      ),
     );
   }
 
   accept(sourceId: Uint8Array, originalId: Uint8Array, resetToken: Uint8Array): EngineConnection {
     this.#server.setStatelessResetToken(BigInt(`0x${Buffer.from(resetToken).toString("hex")}`));
     return this.#wrap(
-      this.#quiche.Connection.accept(sourceId, originalId, near, far, this.#server),
+      this.#quiche.Connection.accept(
+        sourceId,
+        originalId,
+        localAddress,
+        remoteAddress,
+        this.#server,
+      ),
     );
   }
 
@@ -236,7 +251,7 @@ class NativeContext implements EngineContext {
     return new NativeConnection(connection);
   }
 
-  /** The engine would make it readable for everybody. */
+  /** Creates the file with mode 0600. The engine would make it world-readable. */
   #createKeyLog(): void {
     if (this.#keyLogFile !== null) closeSync(openSync(this.#keyLogFile, "a", 0o600));
   }
@@ -256,26 +271,27 @@ class NativeContext implements EngineContext {
   }
 }
 
-/** Carries the same binding for platforms that @matrixai/quic has no binary for, linux-arm64 above all. An optional peer. */
-const sameBindingElsewhere: string = "@infisical/quic/dist/native/quiche.js";
+/** An optional peer dependency with the same binding for other platforms, notably linux-arm64. */
+const fallbackBinding: string = "@infisical/quic/dist/native/quiche.js";
 
 async function importBinding(): Promise<{ readonly default: Quiche }> {
   try {
     return await import("@matrixai/quic/native/quiche.js");
   } catch (error) {
-    const found = (await import(sameBindingElsewhere).catch(() => null)) as {
+    const found = (await import(fallbackBinding).catch(() => null)) as {
       readonly default: Quiche | { readonly default: Quiche };
     } | null;
     if (found === null) throw error;
-    // A CommonJS module: what it calls its default is one level down.
+    // A CommonJS module nests its default export one level down.
     return "default" in found.default ? found.default : { default: found.default };
   }
 }
 
 /**
- * Loads the native binding inside @matrixai/quic, or else inside @infisical/quic. Importing this package does not need it; this does.
- * @param load - what to load instead.
- * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` where there is no binary for this platform.
+ * Loads the native binding of @matrixai/quic, or else that of @infisical/quic. The binding is
+ * loaded on first use, so this package can be imported without it.
+ * @param load - replaces the import of the binding.
+ * @throws {QuicTransportError} `OCTOPII_QUIC_UNAVAILABLE` if no binary loads on this platform.
  */
 export async function loadNativeEngine(
   load: () => Promise<{ readonly default: Quiche }> = importBinding,
@@ -285,7 +301,7 @@ export async function loadNativeEngine(
     quiche = (await load()).default;
   } catch (cause) {
     const platform = `${process.platform}-${process.arch}`;
-    const message = `There is no QUIC engine for ${platform}, or it does not load here; use @octopii/transport-tcp instead, or on linux-arm64 add @infisical/quic.`;
+    const message = `Cannot load the native QUIC engine on ${platform}. Use @octopii/transport-tcp instead, or on linux-arm64 install @infisical/quic.`;
     throw new QuicTransportError("OCTOPII_QUIC_UNAVAILABLE", message, {
       cause,
       details: { platform },

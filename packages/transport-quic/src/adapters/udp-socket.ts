@@ -1,20 +1,21 @@
 import { createSocket, type Socket } from "node:dgram";
 import { lookup } from "node:dns";
 import { isIP } from "node:net";
-import type { ResolvedHost, UdpSocket, UdpSocketOptions, UdpSockets } from "../ports.js";
+import type { ResolvedHost, UdpSocket, UdpSocketOptions, UdpSockets } from "../dependencies.js";
 
-/** Datagrams on their way into the kernel at one time; more than its send buffer holds at the default sizes. */
+/** The most datagrams waiting for the kernel. This exceeds its send buffer at the default sizes. */
 const maxBuffers = 1_024;
-/** How long closing waits for what the kernel has not taken yet, and how often it looks. */
+/** How long `close()` waits for the send queue to empty, and how often it checks. */
 const closeWaitMs = 200;
-const closeLookMs = 5;
+const closePollMs = 5;
 
-/** How a socket for both families writes an IPv4 address (RFC 4291 section 2.5.5.2). */
+/** The prefix of IPv4 addresses on a dual-stack socket (RFC 4291 §2.5.5.2). */
 const mappedPrefix = "::ffff:";
 
 /**
- * Nearly always the kernel takes a datagram within the call that sends it. So nothing is asked to be told of each one: the length of the
- * socket's queue says which buffers are free. One buffer carries a whole burst then, and stays in the processor's cache.
+ * The kernel almost always accepts a datagram synchronously, so sends have no completion callback.
+ * The length of the socket's send queue shows which buffers are free. A whole burst then reuses one
+ * buffer, which stays in the CPU cache.
  */
 class NodeUdpSocket implements UdpSocket {
   readonly host: string;
@@ -23,7 +24,7 @@ class NodeUdpSocket implements UdpSocket {
   readonly #datagramBytes: number;
   readonly #isDualStack: boolean;
   readonly #free: Uint8Array[] = [];
-  /** Given to the socket, the oldest first. The last of them may still be in its queue. */
+  /** Buffers passed to the socket, oldest first. The newest may still be in its send queue. */
   #queued: Uint8Array[] = [];
   #buffers = 0;
   #closing: Promise<void> | null = null;
@@ -37,7 +38,7 @@ class NodeUdpSocket implements UdpSocket {
     this.#isDualStack = isDualStack;
   }
 
-  take(): Uint8Array | null {
+  acquire(): Uint8Array | null {
     const free = this.#free.pop();
     if (free !== undefined) return free;
     if (this.#queued.length > 0 && this.#closing === null) {
@@ -57,21 +58,21 @@ class NodeUdpSocket implements UdpSocket {
     }
     const address = this.#isDualStack && !host.includes(":") ? mappedPrefix + host : host;
     try {
-      // An error is a lost packet: the engine sends its content again. Without a callback it is told to nobody.
+      // Without a callback, send errors are ignored. The engine retransmits as for a lost packet.
       this.#socket.send(
         length === buffer.length ? buffer : buffer.subarray(0, length),
         port,
         address,
       );
     } catch {
-      // The same: an address that cannot be sent to.
+      // An invalid destination also counts as a lost packet.
     }
     if (this.#queued.length === 0 && this.#socket.getSendQueueCount() === 0)
       this.#free.push(buffer);
     else this.#queued.push(buffer);
   }
 
-  giveBack(buffer: Uint8Array): void {
+  release(buffer: Uint8Array): void {
     this.#free.push(buffer);
   }
 
@@ -80,7 +81,7 @@ class NodeUdpSocket implements UdpSocket {
     return this.#closing;
   }
 
-  /** What went out is free again; the queue is served in order. */
+  /** Frees the buffers that have been sent. The socket sends them in order. */
   #reclaim(): void {
     const sent = Math.max(0, this.#queued.length - this.#socket.getSendQueueCount());
     this.#free.push(...this.#queued.slice(0, sent));
@@ -88,13 +89,13 @@ class NodeUdpSocket implements UdpSocket {
   }
 
   async #close(): Promise<void> {
-    // A kernel whose buffer does not empty must not hold the process up.
+    // The wait is bounded so that a stuck send queue cannot keep the process alive.
     for (
       let waited = 0;
       waited < closeWaitMs && this.#socket.getSendQueueCount() > 0;
-      waited += closeLookMs
+      waited += closePollMs
     ) {
-      await new Promise((resolve) => setTimeout(resolve, closeLookMs));
+      await new Promise((resolve) => setTimeout(resolve, closePollMs));
     }
     await new Promise<void>((resolve) => {
       this.#socket.close(() => resolve());
@@ -104,13 +105,14 @@ class NodeUdpSocket implements UdpSocket {
 
 function open(options: UdpSocketOptions): Promise<UdpSocket> {
   const { host, port, family, datagramBytes, systemBufferBytes, onDatagram } = options;
-  // All interfaces of IPv6 are those of IPv4 too, as with TCP.
+  // As with TCP, the IPv6 wildcard address also accepts IPv4.
   const isDualStack = host === "::";
   return new Promise((resolve, reject) => {
     const socket = createSocket({
       type: family === 6 ? "udp6" : "udp4",
       ipv6Only: family === 6 && !isDualStack,
-      // Destinations are IP addresses already. Answering at once keeps dgram from deferring every datagram.
+      // Destinations are already IP addresses. A synchronous lookup stops dgram from deferring
+      // every send.
       lookup: (address, _options, callback) => callback(null, address, family),
     });
     socket.once("error", (error) => {
@@ -128,7 +130,7 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
     });
     socket.bind({ address: host, port }, () => {
       socket.removeAllListeners("error");
-      // After binding, an error is one of a single datagram, which is lost like any other.
+      // After binding, an error affects a single datagram, which counts as lost.
       socket.on("error", () => undefined);
       for (const set of [
         () => socket.setRecvBufferSize(systemBufferBytes),
@@ -137,7 +139,7 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
         try {
           set();
         } catch {
-          // The system's own size has to do.
+          // Keep the system's default size.
         }
       }
       resolve(new NodeUdpSocket(socket, datagramBytes, isDualStack));
@@ -145,13 +147,16 @@ function open(options: UdpSocketOptions): Promise<UdpSocket> {
   });
 }
 
-/** The spelling that sockets use, so that a peer is known by the address that it was dialed at. A zone, as in fe80::1%eth0, stays. */
+/**
+ * Normalizes an IPv6 address to the form that sockets report, so that responses match the dialed
+ * address. A zone, as in fe80::1%eth0, is kept.
+ */
 function canonicalIpv6(host: string): string {
   const [address = host, ...zone] = host.split("%");
   return [new URL(`http://[${address}]`).hostname.slice(1, -1), ...zone].join("%");
 }
 
-/** An IPv4 address in the clothes of IPv6, as Node.js shows it of peers on a socket for both, is the IPv4 address. */
+/** Converts an IPv4-mapped IPv6 address, as Node.js reports for dual-stack sockets, to IPv4. */
 function resolveIpv6(address: string): ResolvedHost {
   const host = canonicalIpv6(address);
   const words = /^::ffff:([0-9a-f]+):([0-9a-f]+)$/.exec(host)?.slice(1);
@@ -177,5 +182,5 @@ function resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[
   });
 }
 
-/** UDP by `node:dgram`, names by the system's resolver. */
+/** UDP sockets from `node:dgram`, with the system's name resolver. */
 export const nodeUdpSockets: UdpSockets = { open, resolve };

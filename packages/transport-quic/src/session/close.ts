@@ -1,74 +1,81 @@
-import type { ConnectionClose, IdentityRefusal } from "@octopii/interfaces";
-import { describeTransportCode, isIdentityAlert, maxApplicationCode, quicCodes } from "../codes.js";
+import type { ConnectionClose } from "@octopii/interfaces";
+import {
+  closes,
+  createDialError,
+  maxApplicationCode,
+  toRemoteClose,
+} from "@octopii/transport-common";
+import { quicCodes } from "../codes.js";
+import type { EngineConnection, EngineError } from "../dependencies.js";
 import { QuicTransportError } from "../errors.js";
-import type { EngineConnection, EngineError } from "../ports.js";
+import { createError } from "./create-error.js";
 
-function described(error: EngineError): string {
-  return error.reason === "" ? describeTransportCode(error.code) : error.reason;
+/** QUIC reports a TLS alert as a transport error with this code plus the alert (RFC 9001 §4.8). */
+const alertBase = 0x100;
+
+/** The alerts that a handshake between Octopii peers can produce (RFC 8446 §6). */
+const alerts: Readonly<Record<number, string>> = {
+  40: "handshake failure: no common parameters",
+  42: "bad certificate",
+  43: "unsupported certificate: its key usage does not allow this role",
+  44: "certificate revoked",
+  45: "certificate expired or not yet valid",
+  46: "certificate not acceptable",
+  47: "illegal parameter",
+  48: "unknown authority: the certificate is not signed by a trusted authority",
+  49: "access denied",
+  51: "decrypt error: signature verification failed",
+  112: "server name not recognized",
+  116: "a certificate is required but none was presented",
+  120: "no common application protocol: the peer does not support octopii/1",
+};
+
+/** The alerts that reject a certificate or the proof of owning its key. */
+const identityAlerts: ReadonlySet<number> = new Set([42, 43, 44, 45, 46, 48, 49, 51, 116]);
+
+function isIdentityAlert({ application, code }: EngineError): boolean {
+  return !application && identityAlerts.has(code - alertBase);
 }
 
-function refusesIdentity({ application, code }: EngineError): boolean {
-  return !application && isIdentityAlert(code);
+/** Describes a QUIC transport error code (RFC 9000 §20.1). */
+function describeCode(code: number): string {
+  const alert = code - alertBase;
+  if (alert >= 0 && alert <= 0xff)
+    return `TLS alert ${alert}, ${alerts[alert] ?? "see RFC 8446 section 6"}`;
+  return `QUIC transport error 0x${code.toString(16)}`;
 }
 
-/** Why the engine's connection ended without our asking for it. */
-export function engineClose(engine: EngineConnection): ConnectionClose {
+function describeError(error: EngineError): string {
+  return error.reason === "" ? describeCode(error.code) : error.reason;
+}
+
+/** Returns the cause of a close that came from the peer or from the engine itself. */
+export function getEngineClose(engine: EngineConnection): ConnectionClose {
   const peer = engine.peerError();
   if (peer !== null) {
-    if (refusesIdentity(peer))
-      return { by: "error", code: quicCodes.refused, reason: describeTransportCode(peer.code) };
-    if (!peer.application)
-      return { by: "error", code: peer.code, reason: `the peer reported ${described(peer)}` };
-    const deliberate = peer.code <= maxApplicationCode || peer.code === quicCodes.transportClosed;
-    return { by: deliberate ? "remote" : "error", code: peer.code, reason: peer.reason };
+    if (peer.application) return toRemoteClose(peer.code, peer.reason);
+    if (isIdentityAlert(peer))
+      return { by: "error", code: quicCodes.identityRejected, reason: describeCode(peer.code) };
+    return { by: "error", code: peer.code, reason: `the peer reported ${describeError(peer)}` };
   }
-  if (engine.isTimedOut())
-    return { by: "timeout", code: quicCodes.idleTimeout, reason: "the peer fell silent" };
+  if (engine.isTimedOut()) return closes.idleTimeout;
   const local = engine.localError();
-  // As where `identify` refuses: `local` because this side decided it.
-  if (local !== null && refusesIdentity(local))
-    return { by: "local", code: quicCodes.refused, reason: describeTransportCode(local.code) };
-  if (local !== null) return { by: "error", code: local.code, reason: described(local) };
+  // Reported as `local`, like a rejection by `identify`, because this side made the decision.
+  if (local !== null && isIdentityAlert(local))
+    return { by: "local", code: quicCodes.identityRejected, reason: describeCode(local.code) };
+  if (local !== null) return { by: "error", code: local.code, reason: describeError(local) };
   return {
     by: "error",
     code: quicCodes.statelessReset,
-    reason: "the peer does not know this connection any more; it may have restarted",
+    reason: "stateless reset; the peer may have restarted",
   };
 }
 
-/** Why a dial failed whose connection closed like that. */
-export function dialError(address: string, close: ConnectionClose): QuicTransportError {
-  const { code, reason } = close;
-  const details = { address, closeCode: code, reason };
-  if (code === quicCodes.refused) {
-    const refusal: IdentityRefusal = { by: close.by === "local" ? "local" : "remote", reason };
-    const who =
-      refusal.by === "local" ? `This side refused ${address}` : `${address} refused this side`;
-    return new QuicTransportError("OCTOPII_QUIC_PEER_REFUSED", `${who}: ${reason}.`, {
-      details: { ...details, refusal },
-    });
-  }
-  if (close.by === "timeout") {
-    const message = `${address} fell silent during the handshake; check that an Octopii node listens there.`;
-    return new QuicTransportError("OCTOPII_QUIC_CONNECT_TIMEOUT", message, { details });
-  }
-  if (close.by === "error" && code <= maxApplicationCode) {
-    const message = `The handshake with ${address} failed: ${reason}.`;
+/** Creates the error for a dial whose connection closed before it opened. */
+export function toDialError(address: string, close: ConnectionClose): Error {
+  return createDialError(createError, address, close, (details) => {
+    if (close.by !== "error" || close.code > maxApplicationCode) return null;
+    const message = `The handshake with ${address} failed: ${close.reason}.`;
     return new QuicTransportError("OCTOPII_QUIC_HANDSHAKE_FAILED", message, { details });
-  }
-  const message = `The connection to ${address} was closed before it opened: ${reason === "" ? `code ${code}` : reason}.`;
-  return new QuicTransportError("OCTOPII_QUIC_CONNECTION_CLOSED", message, { details });
-}
-
-const maxReasonBytes = 512;
-const encoder = new TextEncoder();
-const decoder = new TextDecoder();
-
-/** At most 512 bytes of a reason, so that it fits one packet, cut between characters. */
-export function shortReason(reason: string): string {
-  const bytes = encoder.encode(reason);
-  if (bytes.length <= maxReasonBytes) return reason;
-  let end = maxReasonBytes;
-  while (end > 0 && ((bytes[end] ?? 0) & 0xc0) === 0x80) end -= 1;
-  return decoder.decode(bytes.subarray(0, end));
+  });
 }

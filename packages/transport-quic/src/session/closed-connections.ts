@@ -1,7 +1,7 @@
-/** How a closed connection is answered for. */
+/** The state kept for a closed connection. */
 export interface ClosedConnection {
-  /** The datagram that said so; null if the peer said it. */
-  readonly lastDatagram: Uint8Array | null;
+  /** The CONNECTION_CLOSE that this side sent, or null if the peer closed first. */
+  readonly closeDatagram: Uint8Array | null;
   readonly remoteHost: string;
   readonly remotePort: number;
 }
@@ -11,19 +11,22 @@ interface Entry extends ClosedConnection {
   received: number;
 }
 
-/** RFC 9000 section 10.2 wants three probe timeouts; this is that for a round trip of 300 ms, and plenty on shorter ways. */
+/** Three probe timeouts (RFC 9000 §10.2) at a round-trip time of 300 ms. */
 const minKeepMs = 3_000;
 const maxEntries = 256;
 
 /**
- * Connections that are over, for as long as packets for them may still arrive. Where the word of their end was lost, it is repeated, to
- * every packet whose count is a power of two (RFC 9000 section 10.2.1).
+ * Remembers closed connections while packets for them may still arrive. In case CONNECTION_CLOSE
+ * was lost, it is resent in response to the 1st, 2nd, 4th, 8th, … packet (RFC 9000 §10.2.1).
  */
 export class ClosedConnections {
   readonly #entries = new Map<number, Entry>();
   readonly #keepMs: number;
 
-  /** @param idleTimeoutMs - peers probe three times in it: whoever missed the word asks at the latest then, and must get an answer. */
+  /**
+   * @param idleTimeoutMs - entries must outlast the peer's next keep-alive, which comes within a
+   *   third of this time.
+   */
   constructor(idleTimeoutMs: number) {
     this.#keepMs = Math.max(minKeepMs, idleTimeoutMs / 2);
   }
@@ -40,13 +43,12 @@ export class ClosedConnections {
     return this.#entries.has(key);
   }
 
-  /** The word of an end that may have been lost; null if there is none, or none any more. */
-  lastWord(key: number): ClosedConnection | null {
+  get(key: number): ClosedConnection | null {
     return this.#entries.get(key) ?? null;
   }
 
-  /** What to send in answer to a packet for a closed connection; null for nothing. */
-  answer(key: number, host: string, port: number, now: number): Uint8Array | null {
+  /** Counts a packet for a closed connection and returns the datagram to respond with, if any. */
+  getResponse(key: number, host: string, port: number, now: number): Uint8Array | null {
     const entry = this.#entries.get(key);
     if (entry === undefined) return null;
     if (entry.until <= now) {
@@ -55,6 +57,6 @@ export class ClosedConnections {
     }
     if (entry.remoteHost !== host || entry.remotePort !== port) return null;
     entry.received += 1;
-    return Math.log2(entry.received) % 1 === 0 ? entry.lastDatagram : null;
+    return Math.log2(entry.received) % 1 === 0 ? entry.closeDatagram : null;
   }
 }

@@ -1,245 +1,159 @@
-import type { OpenStreamOptions, Scheduler, Stream } from "@octopii/interfaces";
-import { quicCodes } from "../codes.js";
-import { QuicTransportError } from "../errors.js";
-import type { QuicTransportConfig } from "../options.js";
-import type { EngineConnection } from "../ports.js";
+import type { Stream } from "@octopii/interfaces";
+import { BaseConnectionStreams, type StreamsHost } from "@octopii/transport-common";
+import type { EngineConnection } from "../dependencies.js";
 import type { ControlMessage } from "../wire/control.js";
-import { QuicStream, type StreamHost } from "./quic-stream.js";
+import { QuicStream, type QuicStreamHost } from "./quic-stream.js";
 import { type ReceiverHost, StreamReceiver } from "./stream-receiver.js";
 import { StreamSender } from "./stream-sender.js";
 import { StreamTable } from "./stream-table.js";
 
-/** What the streams need from their connection. */
-export interface StreamsHost {
-  readonly config: QuicTransportConfig;
-  readonly scheduler: Scheduler;
-  /** Whom new streams are given to. */
-  readonly onStream: ((stream: Stream) => void) | null;
+/** What the streams of a QUIC connection need from it. */
+export interface QuicStreamsHost extends StreamsHost {
+  readonly accepted: boolean;
   /** Both sides have accepted each other, and the connection is not closing. */
-  readonly takesStreams: boolean;
+  readonly isOpen: boolean;
   readonly isClosing: boolean;
-  /** There is something to do in this turn or the next. */
-  wake(): void;
-  /** The peer broke a rule; `problem` is the end of a sentence. */
-  violate(problem: string): void;
+  /** Closes the connection because the peer violated the protocol. */
+  failProtocol(problem: string): void;
 }
 
-/** Rounds of "give the engine bytes, call those who have room again" in one turn. More go on in the next. */
+/** The most rounds of sending and calling the application in one turn. The rest waits a turn. */
 const maxRounds = 8;
 
-/** The streams of one connection: between the engine, which carries their bytes, and their owners, who are called from here. */
-export class ConnectionStreams implements StreamHost, ReceiverHost {
-  readonly #host: StreamsHost;
-  readonly #table: StreamTable;
-  readonly #sender: StreamSender;
-  readonly #receiver: StreamReceiver;
+/** Connects the streams of one connection to the engine, and runs their callbacks. */
+export class ConnectionStreams
+  extends BaseConnectionStreams<QuicStreamsHost, StreamTable>
+  implements QuicStreamHost, ReceiverHost
+{
+  /** The peer has sent its first control message, which means that it accepts this side. */
+  isConfirmed = false;
+  readonly sender: StreamSender;
+  readonly receiver: StreamReceiver;
   #finished: QuicStream[] = [];
-  #rechecks: QuicStream[] = [];
-  #open = 0;
-  #isConfirmed = false;
+  #withPendingEvents: QuicStream[] = [];
 
-  constructor(engine: EngineConnection, accepted: boolean, host: StreamsHost) {
-    this.#host = host;
-    const { maxIncomingStreams, sendBufferBytes } = host.config;
-    this.#table = new StreamTable(accepted, maxIncomingStreams);
-    this.#sender = new StreamSender(engine, this.#table, sendBufferBytes, (problem) =>
-      host.violate(problem),
+  constructor(engine: EngineConnection, host: QuicStreamsHost) {
+    super(host, new StreamTable(host.accepted, host.context.config.maxIncomingStreams));
+    this.sender = new StreamSender(engine, this.table, this.sendBufferBytes, (problem) =>
+      host.failProtocol(problem),
     );
-    this.#receiver = new StreamReceiver(engine, this.#table, this);
+    this.receiver = new StreamReceiver(engine, this.table, this);
   }
 
-  // What the connection uses.
+  // Called by the connection.
 
-  /** Streams that are open now. */
-  get openCount(): number {
-    return this.#open;
-  }
-
-  /** The peer has said its first word on its control stream: it accepts us. */
-  get isConfirmed(): boolean {
-    return this.#isConfirmed;
-  }
-
-  /** Bytes that the congestion window and the peer's would let out now. */
-  get mayBeSent(): number {
-    return this.#sender.mayBeSent;
-  }
-
-  /** Says that we accept the peer. */
-  openControl(): void {
-    this.#sender.openControl();
-  }
-
-  open(
-    protocol: string,
-    remoteAddress: string,
-    { unidirectional = false }: OpenStreamOptions,
-  ): Stream {
-    const { maxWaitingStreams } = this.#host.config;
-    if (this.#table.waitingBeyondCredit(unidirectional) >= maxWaitingStreams) {
-      const message = `${maxWaitingStreams} streams to ${remoteAddress} wait until it allows more; let open ones end first.`;
-      throw new QuicTransportError("OCTOPII_QUIC_STREAM_LIMIT", message);
-    }
-    const stream = QuicStream.opening(this, protocol, unidirectional);
-    this.#table.enqueue(stream, unidirectional);
-    this.#open += 1;
-    this.#host.wake();
+  open(protocol: string, unidirectional: boolean): Stream {
+    this.checkWaitingLimit(unidirectional);
+    const stream = QuicStream.createOutgoing(this, protocol, unidirectional);
+    this.table.enqueue(stream, unidirectional);
+    this.openCount += 1;
+    this.host.wake();
     return stream;
   }
 
-  /** Takes what came in on the control stream alone. */
-  processControl(): void {
-    this.#receiver.processControl();
-  }
-
-  /** Takes everything that came in, and calls owners. */
-  process(): void {
-    this.#receiver.process();
-  }
-
-  /** The engine may have room again. */
-  unblock(): void {
-    this.#sender.unblock();
-  }
-
-  /** Hands the engine what owners have written, and calls those who have room again. @returns whether nothing is left to do. */
+  /** Passes written data to the engine and emits events. Returns false if work remains. */
   flush(): boolean {
     for (let round = 0; round < maxRounds; round += 1) {
-      this.#callRechecks();
-      if (!this.#host.isClosing) this.#sender.flush();
-      const drained = this.#sender.takeDrained();
-      for (const stream of drained) stream.drainEvent();
+      this.#emitPending();
+      if (!this.host.isClosing) this.sender.flush();
+      const drained = this.sender.takeDrained();
+      for (const stream of drained) stream.emitDrain();
       if (drained.length === 0 && this.#finished.length === 0) return true;
-      this.#callFinished();
+      this.#emitCloses();
     }
     return false;
   }
 
-  /** The connection is going: every stream is over, and its owner hears of it at the next flush, or by {@link tellAll}. */
-  end(code: number): void {
-    for (const stream of this.#table.all()) stream.connectionClosed(code);
+  /** Emits all pending events without sending anything. */
+  emitEvents(): void {
+    this.#emitPending();
+    this.#emitCloses();
   }
 
-  /** Calls owners for all that has happened. */
-  tellAll(): void {
-    this.#callRechecks();
-    this.#callFinished();
+  #emitPending(): void {
+    if (this.#withPendingEvents.length === 0) return;
+    const streams = this.#withPendingEvents;
+    this.#withPendingEvents = [];
+    for (const stream of streams) stream.emitPendingEvents();
   }
 
-  #callRechecks(): void {
-    if (this.#rechecks.length === 0) return;
-    const rechecks = this.#rechecks;
-    this.#rechecks = [];
-    for (const stream of rechecks) stream.recheckEvents();
-  }
-
-  #callFinished(): void {
+  #emitCloses(): void {
     const finished = this.#finished;
     this.#finished = [];
-    for (const stream of finished) stream.closeEvent();
+    for (const stream of finished) stream.emitClose();
   }
 
-  // What the streams use.
+  // QuicStreamHost
 
-  get sendBufferBytes(): number {
-    return this.#host.config.sendBufferBytes;
+  markSendable(stream: QuicStream): void {
+    this.sender.markSendable(stream);
+    this.host.wake();
   }
 
-  get maxSendBufferBytes(): number {
-    return this.#host.config.maxSendBufferBytes;
-  }
-
-  sendable(stream: QuicStream): void {
-    this.#sender.sendable(stream);
-    this.#host.wake();
-  }
-
-  cut(stream: QuicStream, direction: "send" | "receive", code: number): void {
-    this.#sender.cut(stream, direction, code);
-    this.#host.wake();
+  queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void {
+    this.sender.queueAbort(stream, direction, code);
+    this.host.wake();
   }
 
   receive(stream: QuicStream): Uint8Array | null {
-    const bytes = this.#receiver.receive(stream);
-    this.#host.wake();
+    const bytes = this.receiver.receive(stream);
+    this.host.wake();
     return bytes;
   }
 
-  finished(stream: QuicStream): void {
-    this.#open -= 1;
+  onFinished(stream: QuicStream): void {
+    this.openCount -= 1;
     this.#finished.push(stream);
-    this.settle(stream);
-    this.#host.wake();
+    this.removeIfDone(stream);
+    this.host.wake();
   }
 
-  recheck(stream: QuicStream): void {
-    this.#rechecks.push(stream);
-    this.#host.wake();
+  scheduleEvents(stream: QuicStream): void {
+    this.#withPendingEvents.push(stream);
+    this.host.wake();
   }
 
-  call(callback: () => void): void {
-    try {
-      callback();
-    } catch (error) {
-      // The owner's bug is not to stop other connections in the middle of their turn; it surfaces right after it.
-      this.#host.scheduler.nextTurn(() => {
-        throw error;
-      });
-    }
+  removeIfDone(stream: QuicStream): void {
+    this.table.removeIfDone(stream);
   }
 
-  settle(stream: QuicStream): void {
-    if (!stream.isOver || !stream.engineReceiveOver || !stream.engineSendOver) return;
-    if (this.#table.get(stream.id) === stream) this.#table.remove(stream);
-  }
+  // ReceiverHost
 
-  // What the receiver uses.
-
-  get takesStreams(): boolean {
-    return this.#host.takesStreams;
+  get isOpen(): boolean {
+    return this.host.isOpen;
   }
 
   createIncoming(unidirectional: boolean): QuicStream {
-    this.#open += 1;
+    this.openCount += 1;
     return new QuicStream(this, "", { send: !unidirectional, receive: true });
   }
 
-  deliver(stream: QuicStream): void {
-    const { onStream } = this.#host;
-    if (onStream !== null) {
-      this.call(() => onStream(stream));
-      return;
-    }
-    stream.giveUpSending(quicCodes.streamRefused);
-    stream.giveUpReading(quicCodes.streamRefused);
-  }
-
-  control(message: ControlMessage): void {
-    this.#isConfirmed = true;
+  onControl(message: ControlMessage): void {
+    this.isConfirmed = true;
     if (message.type === "credit") {
-      this.#table.addCredit(message.bidirectional, message.unidirectional);
+      this.table.addCredit(message.bidirectional, message.unidirectional);
       return;
     }
     const { type, streamId, code } = message;
-    const stream = this.#table.get(streamId);
-    if (stream === undefined) this.#table.cutEarly(streamId, { [type]: code });
-    else if (type === "stop") this.#sender.stopStream(stream, code);
-    else resetByPeer(stream, code);
+    const stream = this.table.get(streamId);
+    if (stream === undefined) this.table.recordEarlyAbort(streamId, { [type]: code });
+    else if (type === "stop") this.sender.stopStream(stream, code);
+    else applyReset(stream, code);
   }
 
-  cutEarly(stream: QuicStream, stop: number | undefined, reset: number | undefined): void {
-    if (stop !== undefined) this.#sender.stopStream(stream, stop);
-    if (reset !== undefined) resetByPeer(stream, reset);
+  applyEarlyAbort(stream: QuicStream, stop: number | undefined, reset: number | undefined): void {
+    if (stop !== undefined) this.sender.stopStream(stream, stop);
+    if (reset !== undefined) applyReset(stream, reset);
   }
 
-  violate(problem: string): void {
-    this.#host.violate(problem);
+  failProtocol(problem: string): void {
+    this.host.failProtocol(problem);
   }
 }
 
-function resetByPeer(stream: QuicStream, code: number): void {
-  const known = stream.partialPreamble === null;
+function applyReset(stream: QuicStream, code: number): void {
+  const wasDelivered = stream.partialPreamble === null;
   stream.receiveReset(code);
-  // Nobody here will ever use a stream whose first bytes were given up.
-  if (!known) stream.giveUpSending(code);
+  // The application will never see this stream, so close the other direction too.
+  if (!wasDelivered) stream.abortSend(code);
 }

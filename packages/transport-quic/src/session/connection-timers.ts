@@ -1,50 +1,55 @@
-import type { Clock, Scheduler } from "@octopii/interfaces";
+import type { Clock } from "@octopii/interfaces";
+import type { TransportContext } from "@octopii/transport-common";
 import { EarliestTimer } from "./earliest-timer.js";
 
-/** A probe timeout after a handshake of which packets were lost: then the engine sends also beyond its congestion window. */
-const lastWordMs = 4_000;
-/** The same where somebody waits for it, and the peer may be dead. */
-const hurriedLastWordMs = 1_000;
+/**
+ * How long to wait for the congestion window to allow CONNECTION_CLOSE. This covers a probe timeout
+ * after a lossy handshake, at which the engine sends regardless of the window.
+ */
+const closeTimeoutMs = 4_000;
+/** The same while `close()` of the transport is waiting, because the peer may be dead. */
+const shortCloseTimeoutMs = 1_000;
 
-/** When a connection has to be looked at next: by the engine's own timer, by ours for its handshake, keep-alives, and its last word. */
+/** The deadlines of one connection: the engine's timer, handshake, keep-alive and close. */
 export class ConnectionTimers {
   readonly #clock: Clock;
   readonly #timer: EarliestTimer;
   readonly #keepAliveMs: number;
   readonly #handshakeDeadline: number;
   #keepAliveAt: number;
-  #heard = true;
-  /** Until when the engine may take to let the word of our close out; null while we have not closed. */
-  #lastWordBy: number | null = null;
-  #lastWordMs = lastWordMs;
+  #hasActivity = true;
+  /** The deadline for sending CONNECTION_CLOSE. Null until the connection starts closing. */
+  #closeDeadline: number | null = null;
+  #closeTimeoutMs = closeTimeoutMs;
 
-  /** @param handshakeTimeoutMs - infinite for a dial, which has a deadline of its own that covers more than the handshake. */
   constructor(
-    ports: { readonly clock: Clock; readonly scheduler: Scheduler },
-    {
-      idleTimeoutMs,
-      handshakeTimeoutMs,
-    }: { readonly idleTimeoutMs: number; readonly handshakeTimeoutMs: number },
+    { clock, scheduler, config }: TransportContext,
+    accepted: boolean,
     onTimer: () => void,
   ) {
-    this.#clock = ports.clock;
-    this.#timer = new EarliestTimer(ports.clock, ports.scheduler, onTimer);
-    const now = this.#clock.now();
-    this.#keepAliveMs = idleTimeoutMs / 3;
+    this.#clock = clock;
+    this.#timer = new EarliestTimer(clock, scheduler, onTimer);
+    const now = clock.now();
+    this.#keepAliveMs = config.idleTimeoutMs / 3;
     this.#keepAliveAt = now + this.#keepAliveMs;
-    this.#handshakeDeadline = now + handshakeTimeoutMs;
+    // A dial has its own timeout, which includes the handshake.
+    this.#handshakeDeadline = accepted ? now + config.handshakeTimeoutMs : Number.POSITIVE_INFINITY;
   }
 
-  /** Something came from the peer. */
-  heard(): void {
-    this.#heard = true;
+  /** Records that a datagram arrived from the peer. */
+  recordActivity(): void {
+    this.#hasActivity = true;
   }
 
-  /** Has the timer go off for the first of all deadlines. @param engineTimeoutMs - the engine's, in whole milliseconds, rounded down. */
-  set(engineTimeoutMs: number | null, isUnidentified: boolean): void {
+  /**
+   * Sets the timer for the earliest deadline.
+   * @param engineTimeoutMs - the engine's timeout, which it rounds down to whole milliseconds.
+   */
+  set(engineTimeoutMs: number | null, isHandshaking: boolean): void {
     const engineAt =
       engineTimeoutMs === null ? Number.POSITIVE_INFINITY : this.#clock.now() + engineTimeoutMs + 1;
-    const own = this.#lastWordBy ?? (isUnidentified ? this.#handshakeDeadline : this.#keepAliveAt);
+    const own =
+      this.#closeDeadline ?? (isHandshaking ? this.#handshakeDeadline : this.#keepAliveAt);
     this.#timer.setBy(Math.min(engineAt, own));
   }
 
@@ -52,35 +57,35 @@ export class ConnectionTimers {
     this.#timer.cancel();
   }
 
-  get isHandshakeOver(): boolean {
+  get isHandshakeExpired(): boolean {
     return this.#clock.now() >= this.#handshakeDeadline;
   }
 
-  /** Whether it is time for a keep-alive; asking starts the next span. */
+  /** Returns true if a keep-alive interval has passed without activity, and starts the next one. */
   takeKeepAlive(): boolean {
     const now = this.#clock.now();
-    if (this.#lastWordBy !== null || now < this.#keepAliveAt) return false;
-    const isSilent = !this.#heard;
-    this.#heard = false;
+    if (this.#closeDeadline !== null || now < this.#keepAliveAt) return false;
+    const wasIdle = !this.#hasActivity;
+    this.#hasActivity = false;
     this.#keepAliveAt = now + this.#keepAliveMs;
-    return isSilent;
+    return wasIdle;
   }
 
-  /** From here on the last word may take its time. @returns false if it was said before. */
-  startLastWord(): boolean {
-    if (this.#lastWordBy !== null) return false;
-    this.#lastWordBy = this.#clock.now() + this.#lastWordMs;
+  /** Starts the close timeout. Returns false if it is already running. */
+  startCloseTimeout(): boolean {
+    if (this.#closeDeadline !== null) return false;
+    this.#closeDeadline = this.#clock.now() + this.#closeTimeoutMs;
     return true;
   }
 
-  /** It may take a moment only, from now on. */
-  hurryLastWord(): void {
-    this.#lastWordMs = hurriedLastWordMs;
-    if (this.#lastWordBy !== null)
-      this.#lastWordBy = Math.min(this.#lastWordBy, this.#clock.now() + hurriedLastWordMs);
+  shortenCloseTimeout(): void {
+    this.#closeTimeoutMs = shortCloseTimeoutMs;
+    if (this.#closeDeadline !== null)
+      this.#closeDeadline = Math.min(this.#closeDeadline, this.#clock.now() + shortCloseTimeoutMs);
   }
 
-  get mayLastWordWait(): boolean {
-    return this.#lastWordBy !== null && this.#clock.now() < this.#lastWordBy;
+  /** Whether the close timeout is running and has not expired. */
+  get canDelayClose(): boolean {
+    return this.#closeDeadline !== null && this.#clock.now() < this.#closeDeadline;
   }
 }

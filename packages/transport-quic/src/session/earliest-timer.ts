@@ -1,6 +1,9 @@
 import type { Clock, Scheduler, Timer } from "@octopii/interfaces";
 
-/** One timer for many deadlines that move with every packet: it is set anew only for one that is earlier, and looks again when it goes off. */
+/**
+ * One timer for deadlines that move with every packet. It is rescheduled only for an earlier
+ * deadline, so it can fire early and the callback must check what is due.
+ */
 export class EarliestTimer {
   readonly #clock: Clock;
   readonly #scheduler: Scheduler;
@@ -14,7 +17,7 @@ export class EarliestTimer {
     this.#onTimer = onTimer;
   }
 
-  /** Has it go off at `at`, on the clock, or earlier; infinity is never. */
+  /** Makes the timer fire no later than the clock time `at`. Infinity sets no timer. */
   setBy(at: number): void {
     if (this.#timer !== null) {
       if (this.#at <= at) return;

@@ -1,75 +1,71 @@
-import type { Clock, ConnectionClose, Logger, Random, Scheduler, Timer } from "@octopii/interfaces";
-import { formatAddress, isLoopback, isWildcard } from "../address.js";
-import { quicCodes } from "../codes.js";
+import { formatAddress } from "@octopii/common";
+import type { ConnectionClose, Timer } from "@octopii/interfaces";
+import {
+  closes,
+  type Dial,
+  isWildcard,
+  RejectionLog,
+  type TransportContext,
+} from "@octopii/transport-common";
+import type { EngineContext, ResolvedHost, UdpSocket, UdpSockets } from "../dependencies.js";
 import type { QuicTransportConfig } from "../options.js";
-import type { EngineContext, ResolvedHost, UdpSocket, UdpSockets } from "../ports.js";
 import {
   connectionIdBytes,
   connectionKey,
   destinationKey,
+  encodeVersionNegotiation,
   isLongHeader,
   type LongHeader,
   minInitialDatagramBytes,
   parseLongHeader,
   quicVersion,
-  versionNegotiation,
 } from "../wire/packet.js";
 import { RetryTokens } from "../wire/retry-token.js";
 import { resetFillerBytes, StatelessResets } from "../wire/stateless-reset.js";
+import { toDialError } from "./close.js";
 import { ClosedConnections } from "./closed-connections.js";
-import type { ConnectionHost } from "./connection-host.js";
-import { QuicConnection } from "./quic-connection.js";
-import { RefusalLog } from "./refusal-log.js";
+import { type ConnectionHost, QuicConnection } from "./quic-connection.js";
 
-/** What all endpoints of a transport share. */
-export interface EndpointContext {
-  readonly config: QuicTransportConfig;
-  /** The engine with the credentials of now. */
-  engine(): EngineContext;
-  /** The private key of now: what a restart begins with. */
-  privateKey(): string;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly logger: Logger;
-  /** An endpoint's last listener or connection went. */
-  unused(endpoint: Endpoint): void;
+/** What an endpoint needs from its transport. */
+export interface EndpointHost {
+  readonly context: TransportContext<QuicTransportConfig>;
+  /** Returns the engine context with the current credentials. */
+  getEngine(): EngineContext;
+  /** Returns the current private key, which a restarted process would also have. */
+  getPrivateKey(): string;
+  /** Called when an endpoint has no listener and no connections left. */
+  onUnused(endpoint: Endpoint): void;
 }
 
-/** What became of a dialed connection; the endpoint calls exactly one of them, and `closed` also after `opened`. */
-export interface DialHandler {
-  opened(connection: QuicConnection): void;
-  closed(close: ConnectionClose): void;
-}
-
-/** Answers to packets of unknown connections in a second: they are a help to honest peers, not a service to others. */
+/** Limits stateless resets, which any unauthenticated sender can trigger. */
 const maxResetsPerSecond = 100;
 
 /**
- * When the word that a connection is closed is repeated unasked: a peer that has nothing to say would otherwise miss a lost one until its
- * next probe. Not more often than by answers to packets (RFC 9000 section 10.2.1).
+ * When CONNECTION_CLOSE is retransmitted unprompted. Otherwise an idle peer would miss a lost one
+ * until its next keep-alive. The delays grow to limit the rate (RFC 9000 §10.2.1).
  */
-const repeatsAfterMs = [50, 250, 1_000];
-const maxRepeats = 1_024;
+const closeResendDelaysMs = [50, 250, 1_000];
+const maxResendTimers = 1_024;
 
-/** One UDP socket with all connections on it, dialed and accepted. It routes datagrams and gives every connection its turn. */
+/**
+ * One UDP socket and all of its incoming and outgoing connections. It routes datagrams to the
+ * connections and processes them in batches, once per event loop turn.
+ */
 export class Endpoint implements ConnectionHost {
-  readonly config: QuicTransportConfig;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly logger: Logger;
-  readonly refusals: RefusalLog;
+  readonly context: TransportContext<QuicTransportConfig>;
+  readonly rejections: RejectionLog;
   readonly family: 4 | 6;
-  readonly #context: EndpointContext;
+  readonly #host: EndpointHost;
   readonly #tokens: RetryTokens;
   readonly #resets: StatelessResets;
   readonly #connections = new Map<number, QuicConnection>();
-  readonly #dials = new Map<QuicConnection, DialHandler>();
-  readonly #past: ClosedConnections;
-  readonly #repeats = new Set<Timer>();
+  /** The outgoing connections, including those that are open. */
+  readonly #dials = new Map<QuicConnection, Dial<QuicConnection>>();
+  readonly #closedConnections: ClosedConnections;
+  readonly #resendTimers = new Set<Timer>();
   #socket: UdpSocket | null = null;
   #onConnection: ((connection: QuicConnection) => void) | null = null;
-  #unidentified = 0;
+  #pendingHandshakes = 0;
   #dirty: QuicConnection[] = [];
   #scheduled = false;
   #closing: Promise<void> | null = null;
@@ -77,30 +73,28 @@ export class Endpoint implements ConnectionHost {
   #resetSecond = 0;
   #resetsSent = 0;
 
-  constructor(context: EndpointContext, family: 4 | 6) {
-    this.#context = context;
+  constructor(host: EndpointHost, family: 4 | 6) {
+    const { config, clock, logger, random } = host.context;
+    this.#host = host;
+    this.context = host.context;
     this.family = family;
-    this.config = context.config;
-    this.clock = context.clock;
-    this.scheduler = context.scheduler;
-    this.logger = context.logger;
-    this.refusals = new RefusalLog(context.clock, context.logger);
-    this.#tokens = new RetryTokens(context.random.bytes(32), context.config.retryTokenLifetimeMs);
+    this.rejections = new RejectionLog(clock, logger);
+    this.#tokens = new RetryTokens(random.bytes(32), config.retryTokenLifetimeMs);
     this.#resets = new StatelessResets(
-      () => context.privateKey(),
+      () => host.getPrivateKey(),
       () => this.address,
     );
-    this.#past = new ClosedConnections(context.config.idleTimeoutMs);
+    this.#closedConnections = new ClosedConnections(config.idleTimeoutMs);
   }
 
-  /** Opens the socket. Rejects with the system's error. */
+  /** Opens the socket. Rejects with the system error. */
   async open(sockets: UdpSockets, host: string, port: number): Promise<void> {
     this.#socket = await sockets.open({
       host,
       port,
       family: this.family,
-      datagramBytes: this.config.udpPayloadBytes,
-      systemBufferBytes: this.config.systemBufferBytes,
+      datagramBytes: this.context.config.udpPayloadBytes,
+      systemBufferBytes: this.context.config.systemBufferBytes,
       onDatagram: (datagram, remoteHost, remotePort) =>
         this.#receive(datagram, remoteHost, remotePort),
     });
@@ -119,12 +113,11 @@ export class Endpoint implements ConnectionHost {
     return this.#onConnection !== null;
   }
 
-  /** Whether its socket is bound to this very address. */
   isBoundTo(host: string, port: number): boolean {
     return this.#socket?.host === host && this.#socket.port === port;
   }
 
-  /** Whether a socket bound like this one reaches an address. The one on all interfaces of IPv6 reaches those of IPv4, too. */
+  /** Whether the socket can send to `host`. A socket bound to `::` can also send to IPv4. */
   canReach({ host, family }: ResolvedHost): boolean {
     const own = this.socket.host;
     if (isWildcard(own)) return own === "::" || family === this.family;
@@ -135,45 +128,38 @@ export class Endpoint implements ConnectionHost {
     this.#onConnection = onConnection;
   }
 
-  /** Accepts no more; attempts that have not proven their identity are dropped. */
+  /** Stops accepting connections and drops those that are not yet authenticated. */
   stopListening(): void {
     if (this.#onConnection === null) return;
     this.#onConnection = null;
     for (const connection of this.#connections.values()) {
-      if (connection.place.accepted && connection.unidentified)
-        connection.fail("the listener was closed");
+      if (connection.accepted && connection.isHandshaking) connection.abort("listener closed");
     }
     this.#reportUnused();
   }
 
-  /** There is neither a listener nor a connection. */
+  /** Whether the endpoint has no listener and no connections. */
   get isUnused(): boolean {
     return this.#onConnection === null && this.#connections.size === 0;
   }
 
-  /** Starts a connection to an IP address. @returns null while {@link QuicTransportConfig.maxConnections} that were dialed are open. */
-  dial(remoteHost: string, remotePort: number, handler: DialHandler): QuicConnection | null {
-    if (this.#dials.size >= this.config.maxConnections) return null;
-    const sourceId = this.#freshId();
-    const place = {
-      accepted: false,
-      key: connectionKey(sourceId, 0),
-      remoteHost,
-      remotePort,
-      remoteAddress: formatAddress(remoteHost, remotePort),
-    };
-    const connection = new QuicConnection(
-      this.#context.engine().connect(this.config.serverName, sourceId),
-      place,
-      this,
-    );
-    this.#connections.set(place.key, connection);
-    this.#dials.set(connection, handler);
-    connection.start();
-    return connection;
+  /**
+   * Starts an attempt of `dial`. Returns false if `maxConnections` outgoing connections are open.
+   */
+  dial(host: string, port: number, dial: Dial<QuicConnection>): boolean {
+    if (this.#dials.size >= this.context.config.maxConnections) return false;
+    const sourceId = this.#createConnectionId();
+    const key = connectionKey(sourceId, 0);
+    const engine = this.#host.getEngine().connect(this.context.config.serverName, sourceId);
+    const connection = new QuicConnection(engine, false, { key, host, port }, this);
+    this.#connections.set(key, connection);
+    this.#dials.set(connection, dial);
+    connection.wake();
+    dial.addAttempt(connection);
+    return true;
   }
 
-  /** Closes every connection, then the socket. Repeating the call gives the same promise. */
+  /** Closes every connection, then the socket. Repeated calls return the same promise. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
@@ -183,66 +169,78 @@ export class Endpoint implements ConnectionHost {
     this.#onConnection = null;
     const all = [...this.#connections.values()];
     for (const connection of all) {
-      connection.closeAs(transportClosed);
-      connection.hurry();
+      connection.closeWith(closes.transportClosed);
+      connection.shortenCloseTimeout();
     }
     if (all.length > 0) {
       await new Promise<void>((resolve) => {
         this.#onEmpty = resolve;
       });
     }
-    for (const timer of this.#repeats) timer.cancel();
-    this.#repeats.clear();
+    for (const timer of this.#resendTimers) timer.cancel();
+    this.#resendTimers.clear();
     await this.#socket?.close();
   }
 
-  // What connections use.
+  // ConnectionHost
 
   wake(connection: QuicConnection): void {
-    connection.queued = true;
+    connection.isQueued = true;
     this.#dirty.push(connection);
     if (this.#scheduled) return;
     this.#scheduled = true;
-    this.scheduler.nextTurn(this.#turn);
+    this.context.scheduler.nextTurn(this.#turn);
   }
 
-  opened(connection: QuicConnection): void {
-    if (connection.place.accepted) {
-      this.#unidentified -= 1;
+  onOpened(connection: QuicConnection): void {
+    if (connection.accepted) {
+      this.#pendingHandshakes -= 1;
       const onConnection = this.#onConnection;
-      if (onConnection === null) connection.closeAs(transportClosed);
+      if (onConnection === null) connection.closeWith(closes.transportClosed);
       else connection.call(() => onConnection(connection));
-    } else this.#dials.get(connection)?.opened(connection);
+    } else this.#dials.get(connection)?.onOpened(connection);
   }
 
-  gone(connection: QuicConnection, close: ConnectionClose, lastDatagram: Uint8Array | null): void {
-    const { accepted, key, remoteHost, remotePort } = connection.place;
-    if (accepted && connection.neverIdentified) this.#unidentified -= 1;
+  onClosed(
+    connection: QuicConnection,
+    close: ConnectionClose,
+    closeDatagram: Uint8Array | null,
+  ): void {
+    const { key, host, port } = connection.route;
+    if (connection.accepted && !connection.wasOpen) this.#pendingHandshakes -= 1;
     this.#connections.delete(key);
     if (this.#connections.size === 0) this.#onEmpty?.();
-    this.#past.add(key, { lastDatagram, remoteHost, remotePort }, this.clock.now());
-    if (lastDatagram !== null)
-      for (const delayMs of repeatsAfterMs) this.#repeatLastWord(key, delayMs);
-    this.#dials.get(connection)?.closed(close);
+    this.#closedConnections.add(
+      key,
+      { closeDatagram, remoteHost: host, remotePort: port },
+      this.context.clock.now(),
+    );
+    if (closeDatagram !== null)
+      for (const delayMs of closeResendDelaysMs) this.#scheduleCloseResend(key, delayMs);
+    this.#dials.get(connection)?.onClosed(close, toDialError);
     this.#dials.delete(connection);
     this.#reportUnused();
   }
 
-  #repeatLastWord(key: number, delayMs: number): void {
-    if (this.#repeats.size >= maxRepeats || this.#closing !== null) return;
-    const timer = this.scheduler.setTimer(delayMs, () => {
-      this.#repeats.delete(timer);
-      const word = this.#past.lastWord(key);
-      if (word?.lastDatagram) this.#send(word.lastDatagram, word.remoteHost, word.remotePort);
+  #scheduleCloseResend(key: number, delayMs: number): void {
+    if (this.#resendTimers.size >= maxResendTimers || this.#closing !== null) return;
+    const timer = this.context.scheduler.setTimer(delayMs, () => {
+      this.#resendTimers.delete(timer);
+      const closed = this.#closedConnections.get(key);
+      if (closed?.closeDatagram)
+        this.#send(closed.closeDatagram, closed.remoteHost, closed.remotePort);
     });
-    this.#repeats.add(timer);
+    this.#resendTimers.add(timer);
   }
 
   #reportUnused(): void {
-    if (this.isUnused) this.#context.unused(this);
+    if (this.isUnused) this.#host.onUnused(this);
   }
 
-  /** One turn: first all that came in, then all that goes out, also of connections that were first written to in this turn. */
+  /**
+   * Processes all input, then flushes all output, including that of connections which were first
+   * written to during this turn.
+   */
   readonly #turn = (): void => {
     const arrived = this.#dirty.length;
     for (let i = 0; i < arrived; i += 1) this.#guard(this.#dirty[i], processConnection);
@@ -252,17 +250,17 @@ export class Endpoint implements ConnectionHost {
     for (const connection of batch) this.#guard(connection, flushConnection);
   };
 
-  /** Nothing that a peer sends may throw out of the turn; if it does, by a fault of ours, it costs that connection only. */
+  /** Confines an internal error to its connection, so that a peer can never crash the process. */
   #guard(connection: QuicConnection | undefined, step: (connection: QuicConnection) => void): void {
     if (connection === undefined) return;
     try {
       step(connection);
     } catch (error) {
-      this.logger.error(
+      this.context.logger.error(
         { remote: connection.remoteAddress, error },
-        "a connection failed by a fault of the transport",
+        "Connection failed with an internal error",
       );
-      connection.fail("the transport failed");
+      connection.abort("internal transport error");
     }
   }
 
@@ -272,9 +270,9 @@ export class Endpoint implements ConnectionHost {
     try {
       this.#route(datagram, host, port);
     } catch (error) {
-      this.logger.error(
+      this.context.logger.error(
         { remote: formatAddress(host, port), error },
-        "dropped a datagram by a fault of the transport",
+        "Datagram dropped after an internal error",
       );
     }
   }
@@ -283,9 +281,9 @@ export class Endpoint implements ConnectionHost {
     const key = destinationKey(datagram);
     const connection = this.#connections.get(key);
     if (connection !== undefined) {
-      const { remoteHost, remotePort } = connection.place;
-      // Connections do not migrate: whoever sends from elsewhere is somebody else.
-      if (remotePort === port && remoteHost === host) connection.receiveDatagram(datagram);
+      // Connections do not migrate, so datagrams from any other address are dropped.
+      const { route } = connection;
+      if (route.port === port && route.host === host) connection.receiveDatagram(datagram);
       return;
     }
     if (isLongHeader(datagram)) this.#receiveLong(datagram, host, port);
@@ -297,9 +295,9 @@ export class Endpoint implements ConnectionHost {
     const header = parseLongHeader(datagram);
     if (header === null) return;
     if (header.version !== quicVersion) {
-      // Version 0 is Version Negotiation itself, which is never answered.
+      // Version 0 marks a Version Negotiation packet, which must not get a response.
       if (header.version !== 0)
-        this.#send(versionNegotiation(header, this.#context.random.uint32()), host, port);
+        this.#send(encodeVersionNegotiation(header, this.context.random.uint32()), host, port);
     } else if (header.type === "initial") {
       if (header.token.length === 0) this.#sendRetry(header, host, port);
       else this.#accept(datagram, header, host, port);
@@ -307,78 +305,81 @@ export class Endpoint implements ConnectionHost {
   }
 
   #sendRetry(header: LongHeader, host: string, port: number): void {
-    const retryId = this.#context.random.bytes(connectionIdBytes);
+    const retryId = this.context.random.bytes(connectionIdBytes);
     const token = this.#tokens.mint(
       { host, port, retryId },
       header.destinationId,
-      this.clock.now(),
+      this.context.clock.now(),
     );
-    const out = this.socket.take();
+    const out = this.socket.acquire();
     if (out === null) return;
-    const length = this.#context
-      .engine()
+    const length = this.#host
+      .getEngine()
       .retry(header.sourceId, header.destinationId, retryId, token, out);
-    if (length === 0) this.socket.giveBack(out);
+    if (length === 0) this.socket.release(out);
     else this.socket.send(out, length, host, port);
   }
 
   #accept(datagram: Uint8Array, header: LongHeader, host: string, port: number): void {
     const retryId = Uint8Array.from(header.destinationId);
     if (retryId.length !== connectionIdBytes) return;
-    const originalId = this.#tokens.check(header.token, { host, port, retryId }, this.clock.now());
+    const originalId = this.#tokens.check(
+      header.token,
+      { host, port, retryId },
+      this.context.clock.now(),
+    );
     if (originalId === null) return;
     const key = connectionKey(retryId, 0);
-    if (this.#past.has(key)) {
-      this.#answerPast(key, host, port);
+    if (this.#closedConnections.has(key)) {
+      this.#respondAsClosed(key, host, port);
       return;
     }
-    if (this.#connections.size - this.#dials.size >= this.config.maxConnections) {
-      this.logger.debug(
+    if (this.#connections.size - this.#dials.size >= this.context.config.maxConnections) {
+      this.context.logger.debug(
         { remote: formatAddress(host, port) },
-        "dropped a connection attempt: the limit is reached",
+        "Incoming connection dropped: maxConnections reached",
       );
       return;
     }
-    if (this.#unidentified >= this.config.maxUnestablished) this.#abandonOldest();
-    const engine = this.#context.engine().accept(retryId, originalId, this.#resets.token(retryId));
-    const place = {
-      accepted: true,
-      key,
-      remoteHost: host,
-      remotePort: port,
-      remoteAddress: formatAddress(host, port),
-    };
-    const connection = new QuicConnection(engine, place, this);
+    if (this.#pendingHandshakes >= this.context.config.maxPendingHandshakes)
+      this.#evictOldestHandshake();
+    const engine = this.#host.getEngine().accept(retryId, originalId, this.#resets.token(retryId));
+    const connection = new QuicConnection(engine, true, { key, host, port }, this);
     this.#connections.set(key, connection);
-    this.#unidentified += 1;
+    this.#pendingHandshakes += 1;
     connection.receiveDatagram(datagram);
   }
 
-  /** Of those that have proven nothing the oldest goes: an honest one needs a moment only, and those that keep quiet are not to keep it out. */
-  #abandonOldest(): void {
+  /**
+   * Drops the oldest handshake rather than the new one. A legitimate peer finishes quickly, so
+   * stalled handshakes cannot lock it out.
+   */
+  #evictOldestHandshake(): void {
     for (const connection of this.#connections.values()) {
-      if (!connection.place.accepted || !connection.unidentified) continue;
-      this.logger.debug(
+      if (!connection.accepted || !connection.isHandshaking) continue;
+      this.context.logger.debug(
         { remote: connection.remoteAddress },
-        "gave a connection attempt up for a newer one: the limit is reached",
+        "Oldest handshake dropped: maxPendingHandshakes reached",
       );
-      connection.fail("a newer attempt took its place");
+      connection.abort("evicted by a newer handshake");
       return;
     }
   }
 
-  /** A packet of an established connection that is not here: closed a moment ago, from before our restart, a reset for us, or noise. */
+  /**
+   * Handles a short-header packet for an unknown connection. It can belong to a recently closed
+   * connection or to one from before a restart, or be a stateless reset or garbage.
+   */
   #receiveUnknown(datagram: Uint8Array, key: number, host: string, port: number): void {
     if (key < 0) return;
-    if (this.#answerPast(key, host, port)) return;
+    if (this.#respondAsClosed(key, host, port)) return;
     for (const connection of this.#dials.keys()) {
-      const { remoteHost, remotePort } = connection.place;
-      // The peer that forgot our connection cannot name it; the engine knows its reset by the token at the end.
-      if (remotePort === port && remoteHost === host)
+      // A stateless reset has no valid connection ID. The engine recognizes it by its token.
+      if (connection.route.port === port && connection.route.host === host)
         connection.receiveDatagram(Uint8Array.from(datagram));
     }
     if (this.#onConnection === null || !this.#mayReset()) return;
-    const filler = this.#context.random.bytes(resetFillerBytes);
+    const filler = this.context.random.bytes(resetFillerBytes);
     const packet = this.#resets.packet(
       datagram.subarray(1, 1 + connectionIdBytes),
       datagram.length,
@@ -387,16 +388,16 @@ export class Endpoint implements ConnectionHost {
     if (packet !== null) this.#send(packet, host, port);
   }
 
-  /** Repeats the word that a connection is closed; true if it was one that this endpoint had. */
-  #answerPast(key: number, host: string, port: number): boolean {
-    if (!this.#past.has(key)) return false;
-    const answer = this.#past.answer(key, host, port, this.clock.now());
-    if (answer !== null) this.#send(answer, host, port);
+  /** Resends CONNECTION_CLOSE if it is due. Returns false if `key` is not a closed connection. */
+  #respondAsClosed(key: number, host: string, port: number): boolean {
+    if (!this.#closedConnections.has(key)) return false;
+    const response = this.#closedConnections.getResponse(key, host, port, this.context.clock.now());
+    if (response !== null) this.#send(response, host, port);
     return true;
   }
 
   #mayReset(): boolean {
-    const second = Math.floor(this.clock.now() / 1000);
+    const second = Math.floor(this.context.clock.now() / 1000);
     if (second !== this.#resetSecond) {
       this.#resetSecond = second;
       this.#resetsSent = 0;
@@ -406,26 +407,24 @@ export class Endpoint implements ConnectionHost {
   }
 
   #send(datagram: Uint8Array, host: string, port: number): void {
-    const buffer = this.socket.take();
+    const buffer = this.socket.acquire();
     if (buffer === null) return;
     buffer.set(datagram);
     this.socket.send(buffer, datagram.length, host, port);
   }
 
-  #freshId(): Uint8Array {
+  #createConnectionId(): Uint8Array {
     for (;;) {
-      const id = this.#context.random.bytes(connectionIdBytes);
+      const id = this.context.random.bytes(connectionIdBytes);
       const key = connectionKey(id, 0);
-      if (!this.#connections.has(key) && !this.#past.has(key)) return id;
+      if (!this.#connections.has(key) && !this.#closedConnections.has(key)) return id;
     }
   }
 }
 
-const transportClosed: ConnectionClose = {
-  by: "local",
-  code: quicCodes.transportClosed,
-  reason: "the transport was closed",
-};
+function isLoopback(host: string): boolean {
+  return host === "::1" || host.startsWith("127.");
+}
 
 function processConnection(connection: QuicConnection): void {
   connection.process();

@@ -1,35 +1,34 @@
-import type { EngineConnection, UdpSocket } from "../ports.js";
+import type { HostPort } from "@octopii/common";
+import type { EngineConnection, UdpSocket } from "../dependencies.js";
 import { isLongHeader } from "../wire/packet.js";
 
-/** Datagrams of one connection in one turn, so that acknowledgements are heard between bursts. */
+/**
+ * Limits the datagrams per connection and turn, so that acknowledgements are read between bursts.
+ */
 const maxBurstDatagrams = 128;
 
-/** Carries a connection's packets from the engine to the socket. */
+/** Moves a connection's packets from the engine to the socket. */
 export class PacketSender {
   readonly #engine: EngineConnection;
   readonly #socket: UdpSocket;
   readonly #host: string;
   readonly #port: number;
 
-  constructor(
-    engine: EngineConnection,
-    socket: UdpSocket,
-    remote: { readonly remoteHost: string; readonly remotePort: number },
-  ) {
+  constructor(engine: EngineConnection, socket: UdpSocket, remote: HostPort) {
     this.#engine = engine;
     this.#socket = socket;
-    this.#host = remote.remoteHost;
-    this.#port = remote.remotePort;
+    this.#host = remote.host;
+    this.#port = remote.port;
   }
 
-  /** Sends a burst of what the engine has. @returns whether it may have more. */
+  /** Sends a burst of packets. Returns true if the engine may have more. */
   sendBurst(): boolean {
     for (let sent = 0; sent < maxBurstDatagrams; sent += 1) {
-      const buffer = this.#socket.take();
+      const buffer = this.#socket.acquire();
       if (buffer === null) return true;
       const length = this.#engine.send(buffer);
       if (length === 0) {
-        this.#socket.giveBack(buffer);
+        this.#socket.release(buffer);
         return false;
       }
       this.#socket.send(buffer, length, this.#host, this.#port);
@@ -37,13 +36,13 @@ export class PacketSender {
     return true;
   }
 
-  /** Sends one packet, if the engine has one now, and says what it belongs to. */
+  /** Sends one packet if the engine has one, and returns its kind. */
   sendOne(): "nothing" | "handshake" | "application" {
-    const buffer = this.#socket.take();
+    const buffer = this.#socket.acquire();
     if (buffer === null) return "nothing";
     const length = this.#engine.send(buffer);
     if (length === 0) {
-      this.#socket.giveBack(buffer);
+      this.#socket.release(buffer);
       return "nothing";
     }
     const kind = isLongHeader(buffer) ? "handshake" : "application";
@@ -52,18 +51,19 @@ export class PacketSender {
   }
 
   /**
-   * Sends what says that the connection is over, and returns a copy of it: also where the socket is too busy to take it now, so that it can
-   * be repeated. @param datagramBytes - the most that one holds.
+   * Sends the remaining packets of a closed connection. Returns a copy of the last one for
+   * retransmission, even if the socket is too busy to send it now.
+   *   @param datagramBytes - the maximum size of a datagram.
    */
-  sendLast(datagramBytes: number): Uint8Array | null {
+  sendClose(datagramBytes: number): Uint8Array | null {
     let last: Uint8Array | null = null;
     for (let sent = 0; sent < maxBurstDatagrams; sent += 1) {
-      const taken = this.#socket.take();
+      const taken = this.#socket.acquire();
       const buffer = taken ?? new Uint8Array(datagramBytes);
       const length = this.#engine.send(buffer);
       if (length > 0) last = buffer.slice(0, length);
       if (taken !== null && length > 0) this.#socket.send(taken, length, this.#host, this.#port);
-      else if (taken !== null) this.#socket.giveBack(taken);
+      else if (taken !== null) this.#socket.release(taken);
       if (length === 0) break;
     }
     return last;

@@ -1,17 +1,22 @@
 import { allocateShared } from "../adapters/shared-chunk.js";
 
 const chunkBytes = 64 * 1024;
-/** A read gets at least this much room, so that a burst comes out in few pieces. */
+/** The minimum space for one read, so that a burst is returned in few pieces. */
 const minRoomBytes = 16 * 1024;
-/** Below this a piece is copied, lest a few bytes that somebody keeps hold on to a whole chunk. */
+/** Smaller reads are copied, so that a few retained bytes do not keep a whole chunk alive. */
 const copyBelowBytes = 2 * 1024;
 
-/** Memory that streams are read into: the pieces given out are views of shared chunks, and no byte is copied twice. */
+/**
+ * The memory that streams are read into. Reads return views of shared chunks to avoid a second
+ * copy.
+ */
 export class ReceiveBuffer {
   #chunk: Uint8Array = allocateShared(chunkBytes);
   #used = 0;
 
-  /** Room for the next read, at least 16 KiB. Its content is kept only by {@link take}. */
+  /**
+   * Returns at least 16 KiB for the next read. Call {@link take} to keep what was written to it.
+   */
   room(): Uint8Array {
     if (this.#chunk.length - this.#used < minRoomBytes) {
       this.#chunk = allocateShared(chunkBytes);
@@ -20,7 +25,7 @@ export class ReceiveBuffer {
     return this.#used === 0 ? this.#chunk : this.#chunk.subarray(this.#used);
   }
 
-  /** The first `length` bytes of the last {@link room}. The caller owns them. */
+  /** Returns the first `length` bytes of the last {@link room}. The caller owns them. */
   take(length: number): Uint8Array {
     const start = this.#used;
     if (length < copyBelowBytes) return this.#chunk.slice(start, start + length);

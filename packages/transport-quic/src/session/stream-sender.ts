@@ -1,61 +1,66 @@
-import type { EngineConnection } from "../ports.js";
+import { SendQueue } from "@octopii/transport-common";
+import type { EngineConnection } from "../dependencies.js";
 import { controlVersion, encodeControl } from "../wire/control.js";
 import type { QuicStream } from "./quic-stream.js";
-import { SendQueue } from "./send-queue.js";
 import type { StreamTable } from "./stream-table.js";
 
-/** What one stream may hand over before the next one has its turn, and what small pieces are gathered in. */
+/** The most that one stream sends before the next stream's turn. */
 const quantumBytes = 64 * 1024;
 
-/** Shared by all connections: it holds bytes only within one call. */
+/** Shared by all connections, which is safe because the contents never outlive a call. */
 const scratch = new Uint8Array(quantumBytes);
 
 /**
- * What may wait on the control stream: more than the cuts of all streams that can be open at one time with the default limits. A peer that
- * does not read it would otherwise have us keep a message for each stream that it opens in vain.
+ * Bounds the control stream's queue, which would otherwise grow with each rejected stream if the
+ * peer never reads it. With the default limits, the aborts of all open streams fit.
  */
 const maxControlBytes = 1024 * 1024;
 
-/** A direction that its owner gave up, for the next flush. */
-interface Cut {
+/** A local reset or stop that waits for the next flush. */
+interface Abort {
   readonly stream: QuicStream;
   readonly direction: "send" | "receive";
   readonly code: number;
 }
 
-/** Hands the bytes of a connection's streams to the engine, in turns, as its congestion and flow control allow. */
+/** Passes stream data to the engine in round-robin order, as congestion and flow control allow. */
 export class StreamSender {
   readonly #engine: EngineConnection;
   readonly #table: StreamTable;
   readonly #sendBufferBytes: number;
-  readonly #violate: (problem: string) => void;
+  readonly #failProtocol: (problem: string) => void;
   readonly #control = new SendQueue();
-  /** Streams to try, the next one first; and those for which the engine had no room. */
+  /**
+   * Streams with data to send, in sending order, and streams for which the engine had no capacity.
+   */
   readonly #ready = new Set<QuicStream>();
   readonly #blocked = new Set<QuicStream>();
   #controlOpen = false;
-  #cuts: Cut[] = [];
+  #aborts: Abort[] = [];
   #drained: QuicStream[] = [];
 
-  /** @param violate - called with what the peer does wrong, as the end of a sentence. */
+  /** @param failProtocol - called with a description when the peer violates the protocol. */
   constructor(
     engine: EngineConnection,
     table: StreamTable,
     sendBufferBytes: number,
-    violate: (problem: string) => void,
+    failProtocol: (problem: string) => void,
   ) {
     this.#engine = engine;
-    this.#violate = violate;
+    this.#failProtocol = failProtocol;
     this.#table = table;
     this.#sendBufferBytes = sendBufferBytes;
   }
 
-  /** What the connection may send: the control stream has its own room always. */
-  get mayBeSent(): number {
+  /**
+   * How many bytes the connection can send now. Measured on the control stream, whose own window is
+   * normally open.
+   */
+  get capacity(): number {
     return this.#engine.streamCapacity(this.#table.controlOut);
   }
 
-  /** Starts our control stream, which says that the peer was accepted and how many streams it may open. */
+  /** Starts the control stream, which signals that the peer was accepted and grants it credit. */
   openControl(): void {
     this.#controlOpen = true;
     this.#control.push(Uint8Array.of(controlVersion));
@@ -64,41 +69,41 @@ export class StreamSender {
   #announceCredit(): void {
     if (!this.#controlOpen) return;
     const credit = this.#table.nextCredit();
-    if (credit !== null) this.#control.push(encodeControl(credit));
+    if (credit !== null) this.#control.push(encodeControl({ type: "credit", ...credit }));
   }
 
-  sendable(stream: QuicStream): void {
+  markSendable(stream: QuicStream): void {
     if (stream.id >= 0 && !this.#blocked.has(stream)) this.#ready.add(stream);
   }
 
-  cut(stream: QuicStream, direction: "send" | "receive", code: number): void {
-    this.#cuts.push({ stream, direction, code });
+  queueAbort(stream: QuicStream, direction: "send" | "receive", code: number): void {
+    this.#aborts.push({ stream, direction, code });
   }
 
-  /** The engine may have room again. */
+  /** Retries the blocked streams, because the engine may have capacity again. */
   unblock(): void {
     if (this.#blocked.size === 0) return;
     for (const stream of this.#blocked) this.#ready.add(stream);
     this.#blocked.clear();
   }
 
-  /** Gives the engine what it takes. Calls no owner; {@link takeDrained} says who has room again. */
+  /** Passes as much data to the engine as it accepts. Does not call the application. */
   flush(): void {
     this.#announceCredit();
     this.#flushControl();
-    this.#flushCuts();
+    this.#flushAborts();
     this.#table.openWaiting((stream) => this.#open(stream));
-    this.#flushCuts();
+    this.#flushAborts();
     this.#flushControl();
     for (const stream of this.#ready) {
       this.#ready.delete(stream);
       if (this.#flushStream(stream)) continue;
       this.#blocked.add(stream);
-      if (this.mayBeSent === 0) break;
+      if (this.capacity === 0) break;
     }
   }
 
-  /** The streams whose queues went below half their limit after `write` had given false. */
+  /** Returns the streams that are due an `onDrain` call, and clears the list. */
   takeDrained(): QuicStream[] {
     if (this.#drained.length === 0) return this.#drained;
     const drained = this.#drained;
@@ -106,56 +111,62 @@ export class StreamSender {
     return drained;
   }
 
-  /** A stream of ours got its id. The engine hears of it at once, room or not, so that what follows finds it there. */
+  /**
+   * Sends on a stream as soon as it has an ID, even without capacity, so that the engine creates
+   * it.
+   */
   #open(stream: QuicStream): void {
     if (!this.#flushStream(stream)) this.#blocked.add(stream);
   }
 
-  /** One stream's share; false if the engine had no room for it. */
+  /** Sends up to one quantum. Returns false if the engine did not accept all of it. */
   #flushStream(stream: QuicStream): boolean {
     const { queue } = stream;
-    if (stream.engineSendOver || queue.bytes === 0) return true;
+    if (stream.isWireSendDone || queue.bytes === 0) return true;
     const bytes = queue.peek(scratch);
-    const last = stream.sendsLast && bytes.length === queue.bytes;
+    const last = stream.isQueueFinal && bytes.length === queue.bytes;
     const taken = this.#engine.streamSend(stream.id, bytes, last);
     if (taken < 0) {
-      this.#violate("the peer stopped a stream outside the control stream");
+      this.#failProtocol("the peer stopped a stream outside the control stream");
       return true;
     }
-    const room = taken === bytes.length;
+    const tookAll = taken === bytes.length;
     queue.consume(taken);
-    if (stream.wantsDrain && queue.bytes <= this.#sendBufferBytes / 2) this.#drain(stream);
-    if (room && last) stream.sendFlushed();
-    else if (room && queue.bytes > 0) this.#ready.add(stream);
-    return room;
+    if (stream.needsDrain && queue.bytes <= this.#sendBufferBytes / 2) this.#drain(stream);
+    if (tookAll && last) stream.onMarkSent();
+    else if (tookAll && queue.bytes > 0) this.#ready.add(stream);
+    return tookAll;
   }
 
-  /** The peer gave up reading a stream: nothing more is sent on it but its mark. */
+  /** Handles a stop from the peer. Only the abort mark is sent on the stream after this. */
   stopStream(stream: QuicStream, code: number): void {
-    stream.sendStopped(code);
-    if (stream.wantsDrain) this.#drain(stream);
+    stream.receiveStop(code);
+    if (stream.needsDrain) this.#drain(stream);
   }
 
   #drain(stream: QuicStream): void {
-    stream.wantsDrain = false;
+    stream.needsDrain = false;
     this.#drained.push(stream);
   }
 
-  /** A stream without an id is unknown to the peer: a reset takes it out of the line, a stop waits with it. */
-  #flushCuts(): void {
-    if (this.#cuts.length === 0) return;
-    const cuts = this.#cuts;
-    this.#cuts = [];
-    for (const cut of cuts) {
-      const { stream, direction, code } = cut;
+  /**
+   * The peer does not know a stream without an ID. A reset dequeues such a stream, and a stop is
+   * deferred until it has an ID.
+   */
+  #flushAborts(): void {
+    if (this.#aborts.length === 0) return;
+    const aborts = this.#aborts;
+    this.#aborts = [];
+    for (const abort of aborts) {
+      const { stream, direction, code } = abort;
       if (stream.id >= 0) {
         const type = direction === "send" ? "reset" : "stop";
-        if (direction === "send" || !stream.engineReceiveOver)
+        if (direction === "send" || !stream.isWireReceiveDone)
           this.#control.push(encodeControl({ type, streamId: stream.id, code }));
-      } else if (direction === "receive") this.#cuts.push(cut);
-      else if (this.#table.dequeue(stream)) stream.neverOpened(code);
+      } else if (direction === "receive") this.#aborts.push(abort);
+      else if (this.#table.dequeue(stream)) stream.closeUnopened(code);
     }
-    this.#cuts = this.#cuts.filter(({ stream }) => !stream.engineSendOver);
+    this.#aborts = this.#aborts.filter(({ stream }) => !stream.isWireSendDone);
   }
 
   #flushControl(): void {
@@ -166,6 +177,7 @@ export class StreamSender {
       queue.consume(taken);
       if (taken < bytes.length) break;
     }
-    if (queue.bytes > maxControlBytes) this.#violate("the peer does not read the control stream");
+    if (queue.bytes > maxControlBytes)
+      this.#failProtocol("the peer does not read the control stream");
   }
 }

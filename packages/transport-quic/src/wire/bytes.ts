@@ -1,4 +1,7 @@
-/** Writes a QUIC variable-length integer (RFC 9000 section 16); gives the offset behind it. `value` must be a safe integer. */
+/**
+ * Writes a QUIC variable-length integer (RFC 9000 §16) and returns the offset after it. `value`
+ * must be a safe integer.
+ */
 export function writeVarint(out: Uint8Array, offset: number, value: number): number {
   let at = offset;
   if (value < 2 ** 6) {
@@ -23,7 +26,10 @@ export function writeVarint(out: Uint8Array, offset: number, value: number): num
 /** The largest encoding of a variable-length integer. */
 export const maxVarintBytes = 8;
 
-/** A place in bytes that are being read. Every read past the end sets `failed` and gives 0 or nothing, so that one check is enough. */
+/**
+ * Reads bytes sequentially. Reading past the end sets `failed` and returns 0 or an empty view, so
+ * callers check only once.
+ */
 export class Reader {
   readonly bytes: Uint8Array;
   offset: number;
@@ -51,7 +57,7 @@ export class Reader {
     return value;
   }
 
-  /** Fails for a value beyond the safe integers too. */
+  /** Also sets `failed` if the value is not a safe integer. */
   varint(): number {
     const first = this.byte();
     const length = 1 << (first >>> 6);

@@ -1,18 +1,23 @@
+import { concatBytes } from "@octopii/common";
 import { maxVarintBytes, Reader, writeVarint } from "./bytes.js";
 
 /**
- * The control stream: the first unidirectional stream of each side. It starts with a version byte and carries messages of a type byte
- * and variable-length integers. Its arrival from the accepting side is what tells the dialer that its certificate was accepted; TLS 1.3
- * alone lets a client believe itself connected before the server has judged it. Credit for streams and what cuts them short go here
- * because they are delivered for certain; the engine does not always repeat the QUIC frames for them when they are lost.
+ * The first byte of the control stream, which is each side's first unidirectional stream. Messages
+ * follow, each a type byte and two variable-length integers.
+ *
+ * The server's control stream signals that it accepted the client's certificate. In TLS 1.3 alone,
+ * the client finishes its handshake before the server has verified it.
+ *
+ * Stream credit, stops and resets are sent here because stream data is delivered reliably. The
+ * engine does not always retransmit the equivalent QUIC frames.
  */
 export const controlVersion = 1;
 
 /** One message of the control stream. */
 export type ControlMessage =
-  /** How many streams of each kind the receiver of the message may have opened so far, since the connection began. */
+  /** The total number of streams of each kind that the recipient may open on this connection. */
   | { readonly type: "credit"; readonly bidirectional: number; readonly unidirectional: number }
-  /** The sender gave up reading a stream, or writing it. */
+  /** The sender has stopped reading (`stop`) or writing (`reset`) a stream. */
   | { readonly type: "stop" | "reset"; readonly streamId: number; readonly code: number };
 
 const creditType = 1;
@@ -33,38 +38,32 @@ export function encodeControl(message: ControlMessage): Uint8Array {
   return encode(message.type === "stop" ? stopType : resetType, message.streamId, message.code);
 }
 
-/** Reads a control stream, in whatever pieces it comes. */
+/** Decodes a control stream that arrives in arbitrary chunks. */
 export class ControlDecoder {
   #rest: Uint8Array = new Uint8Array(0);
   #versionRead = false;
 
   /**
-   * Takes the next bytes; calls `onMessage` for each message that is complete now. Keeps less than one message.
-   * @returns what is wrong, as the end of a sentence; null while all is well.
+   * Calls `onMessage` for each message that `bytes` completes. Buffers less than one message.
+   * @returns a description of the protocol violation, or null.
    */
   push(bytes: Uint8Array, onMessage: (message: ControlMessage) => void): string | null {
-    let all = bytes;
-    if (this.#rest.length > 0) {
-      all = new Uint8Array(this.#rest.length + bytes.length);
-      all.set(this.#rest);
-      all.set(bytes, this.#rest.length);
-    }
+    const all = this.#rest.length === 0 ? bytes : concatBytes([this.#rest, bytes]);
     const reader = new Reader(all);
     if (!this.#versionRead && all.length > 0) {
       const version = reader.byte();
       if (version !== controlVersion)
-        return `the control stream has version ${version}, and this side knows only ${controlVersion}`;
+        return `unsupported control stream version ${version} (expected ${controlVersion})`;
       this.#versionRead = true;
     }
     let start = reader.offset;
     while (start < all.length) {
       const type = reader.byte();
-      if (type < creditType || type > resetType)
-        return `the control stream carries a message of unknown type ${type}`;
+      if (type < creditType || type > resetType) return `control message of unknown type ${type}`;
       const [first, second] = [reader.varint(), reader.varint()];
       if (reader.failed) {
         if (all.length - start >= maxMessageBytes)
-          return "the control stream carries a number beyond 2^53";
+          return "control message with a number above 2^53";
         break;
       }
       start = reader.offset;

@@ -1,17 +1,21 @@
 import { Reader } from "./bytes.js";
 
 /**
- * Our connection ids all have this length, so that a short header, which does not say it, can be read (RFC 9000 section 17.3). With longer
- * ones the engine, which has 128 bytes for all of its transport parameters, would refuse to accept some clients.
+ * The length of all local connection IDs. It is fixed because a short header does not include it
+ * (RFC 9000 §17.3). With longer IDs the engine would fail to accept some clients, because it has
+ * only 128 bytes for its transport parameters.
  */
 export const connectionIdBytes = 12;
 /** QUIC version 1. */
 export const quicVersion = 1;
-/** The least size of a datagram that opens a connection (RFC 9000 section 14.1). Smaller ones get no answer: no amplification. */
+/**
+ * The minimum size of an Initial datagram (RFC 9000 §14.1). Smaller ones get no response, which
+ * prevents amplification.
+ */
 export const minInitialDatagramBytes = 1_200;
 const maxConnectionIdBytes = 20;
 
-/** What the header of a long packet shows without any key (RFC 8999 and RFC 9000 section 17.2). */
+/** The unencrypted fields of a long header (RFC 8999, RFC 9000 §17.2). */
 export interface LongHeader {
   readonly version: number;
   /** Only meaningful for {@link quicVersion}. */
@@ -23,7 +27,7 @@ export interface LongHeader {
 }
 
 const longTypes = ["initial", "zeroRtt", "handshake", "retry"] as const;
-const nothing = new Uint8Array(0);
+const empty = new Uint8Array(0);
 
 /** Whether the datagram starts with a long header. */
 export function isLongHeader(datagram: Uint8Array): boolean {
@@ -31,8 +35,8 @@ export function isLongHeader(datagram: Uint8Array): boolean {
 }
 
 /**
- * The first 30 bits of a connection id: the key of the routing table. Our ids are random, and the table refuses one whose key is taken,
- * so a key belongs to one connection; a packet that only shares the key fails its decryption there.
+ * Returns the routing key of a connection ID: its first 30 bits. Local IDs are random and their
+ * keys are checked for uniqueness. A stray packet that shares a key fails decryption.
  */
 export function connectionKey(bytes: Uint8Array, offset: number): number {
   const [a = 0, b = 0, c = 0, d = 0] = [
@@ -44,7 +48,9 @@ export function connectionKey(bytes: Uint8Array, offset: number): number {
   return ((a << 22) | (b << 14) | (c << 6) | (d >>> 2)) & 0x3fffffff;
 }
 
-/** The routing key of a datagram that is meant for one of our connection ids; -1 for any other. */
+/**
+ * Returns the routing key of a datagram, or -1 if its destination cannot be a local connection ID.
+ */
 export function destinationKey(datagram: Uint8Array): number {
   if (!isLongHeader(datagram))
     return datagram.length > connectionIdBytes ? connectionKey(datagram, 1) : -1;
@@ -53,7 +59,7 @@ export function destinationKey(datagram: Uint8Array): number {
     : -1;
 }
 
-/** Reads a long header; null if the datagram is too short for what it declares, or the ids are longer than any version 1 knows. */
+/** Parses a long header. Returns null if it is truncated or an ID is too long for version 1. */
 export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
   const reader = new Reader(datagram);
   const first = reader.byte();
@@ -68,13 +74,16 @@ export function parseLongHeader(datagram: Uint8Array): LongHeader | null {
     return null;
   const type = longTypes[(first >>> 4) & 3] ?? "initial";
   if (version !== quicVersion || type !== "initial")
-    return { version, type, destinationId, sourceId, token: nothing };
+    return { version, type, destinationId, sourceId, token: empty };
   const token = reader.view(reader.varint());
   return reader.failed ? null : { version, type, destinationId, sourceId, token };
 }
 
-/** A Version Negotiation packet that offers version 1 only (RFC 9000 section 17.2.1). `unused` fills bits that mean nothing. */
-export function versionNegotiation(header: LongHeader, unused: number): Uint8Array {
+/**
+ * Encodes a Version Negotiation packet that offers only version 1 (RFC 9000 §17.2.1). `unused`
+ * fills the unused bits.
+ */
+export function encodeVersionNegotiation(header: LongHeader, unused: number): Uint8Array {
   const { destinationId, sourceId } = header;
   const out = new Uint8Array(7 + destinationId.length + sourceId.length + 4);
   out[0] = 0x80 | (unused & 0x7f);

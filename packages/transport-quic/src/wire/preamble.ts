@@ -1,38 +1,30 @@
-/** The version of the preamble, and of the mark at the end. */
+import {
+  isProtocolName,
+  maxProtocolNameBytes,
+  validateProtocolName,
+} from "@octopii/transport-common";
+
+/** The format version of the preamble and of the final mark. */
 const preambleVersion = 1;
-/** The longest protocol name. */
-const maxProtocolNameBytes = 64;
-/** The longest preamble. */
+/** The length of the longest preamble. */
 export const maxPreambleBytes: number = 2 + maxProtocolNameBytes;
-
-const printableAscii = /^[\x20-\x7e]{1,64}$/;
-
 /**
- * The last byte of each direction of a stream, sent together with QUIC's FIN and never shown to applications: `endMark` for an ordinary
- * end, `cutMark` where the sender gave up; the code of that comes on the control stream.
+ * Each direction of a stream ends with a mark byte, sent with FIN and hidden from the application:
+ * `endMark` for a normal end, or `abortMark` for a reset, whose code arrives on the control stream.
  *
- * With it no FIN travels alone, and QUIC's RESET_STREAM and STOP_SENDING are not needed. The engine forgets a stream once all its bytes
- * are acknowledged, and with it a lone FIN or a reset that is still on its way, or was lost. A byte is never forgotten.
+ * The engine frees a stream once all of its data is acknowledged, and then does not retransmit a
+ * lost bare FIN, RESET_STREAM or STOP_SENDING. A mark is data, so it is always retransmitted.
  */
 export const endMark = 0;
 /** See {@link endMark}. */
-export const cutMark = 1;
-
-/** Whether `protocol` can name a stream's protocol. */
-function isProtocolName(protocol: string): boolean {
-  return printableAscii.test(protocol);
-}
+export const abortMark = 1;
 
 /**
- * The first bytes of a stream, from its opener: version, length of the name, the name in ASCII.
- * @throws RangeError if the name is not 1 to 64 printable ASCII characters.
+ * Encodes the first bytes of a stream: the version, the length of the protocol name, and the name.
+ * @throws RangeError unless the name is 1 to 64 printable ASCII characters.
  */
 export function encodePreamble(protocol: string): Uint8Array {
-  if (!isProtocolName(protocol)) {
-    throw new RangeError(
-      `A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${protocol.slice(0, 100)}'.`,
-    );
-  }
+  validateProtocolName(protocol);
   const out = new Uint8Array(2 + protocol.length);
   out[0] = preambleVersion;
   out[1] = protocol.length;
@@ -40,14 +32,16 @@ export function encodePreamble(protocol: string): Uint8Array {
   return out;
 }
 
-/** A preamble that was read, how much is still missing, or what is wrong with it, as the end of a sentence. */
+/** The result of {@link decodePreamble}. */
 export type PreambleResult =
   | { readonly kind: "complete"; readonly protocol: string; readonly length: number }
   | { readonly kind: "partial" }
   | { readonly kind: "invalid"; readonly problem: string };
 
 const partial: PreambleResult = { kind: "partial" };
-/** Names repeat: one string for each, rather than one for each stream. Bounded, because the peer chooses them. */
+/**
+ * Interns protocol names so that streams share one string. Bounded because the peer chooses them.
+ */
 const knownNames = new Map<string, string>();
 const maxKnownNames = 64;
 
@@ -58,14 +52,14 @@ export function decodePreamble(bytes: Uint8Array): PreambleResult {
   if (version !== preambleVersion) {
     return {
       kind: "invalid",
-      problem: `a stream starts with preamble version ${version}, and this side knows only ${preambleVersion}`,
+      problem: `unsupported stream preamble version ${version} (expected ${preambleVersion})`,
     };
   }
   if (length === undefined) return partial;
   if (length === 0 || length > maxProtocolNameBytes) {
     return {
       kind: "invalid",
-      problem: `a stream declares a protocol name of ${length} bytes, and 1 to ${maxProtocolNameBytes} are allowed`,
+      problem: `a protocol name has ${length} bytes (expected 1 to ${maxProtocolNameBytes})`,
     };
   }
   if (bytes.length < 2 + length) return partial;

@@ -1,37 +1,37 @@
 import { createHmac, timingSafeEqual } from "node:crypto";
 import { Reader } from "./bytes.js";
 
-/** The format of the tokens below. */
 const tokenVersion = 1;
 const expiryBytes = 6;
 const macBytes = 32;
 const maxConnectionIdBytes = 20;
 
-/** Whom a token is made for. */
+/** The values that a token is bound to. */
 export interface TokenBinding {
-  /** The client's IP address and port, as the socket gives them. */
+  /** The client's IP address and port, as reported by the socket. */
   readonly host: string;
   readonly port: number;
-  /** The connection id that the Retry packet tells the client to use. */
+  /** The connection ID that the Retry packet assigns. */
   readonly retryId: Uint8Array;
 }
 
 /**
- * Makes and checks the tokens of Retry packets, so that nothing is remembered about an address before it has proven that it receives what
- * we send (RFC 9000 section 8.1.2). A token holds its expiry and the original connection id, authenticated by HMAC-SHA256 together with
- * the address and the new connection id; it is worthless to any other address, connection or endpoint.
+ * Creates and verifies Retry tokens, so that the server keeps no state for an unvalidated address
+ * (RFC 9000 §8.1.2). A token contains its expiry and the original connection ID. Its HMAC-SHA256
+ * also covers the client's address and the new connection ID, so it is invalid for any other
+ * address, connection or endpoint.
  */
 export class RetryTokens {
   readonly #key: Uint8Array;
   readonly #lifetimeMs: number;
 
-  /** @param key - 32 random bytes, of this endpoint alone. */
+  /** @param key - 32 random bytes, unique to this endpoint. */
   constructor(key: Uint8Array, lifetimeMs: number) {
     this.#key = key;
     this.#lifetimeMs = lifetimeMs;
   }
 
-  /** @param nowMs - a clock that never steps back, the same one that {@link check} is given. */
+  /** @param nowMs - from the same monotonic clock as in {@link check}. */
   mint(binding: TokenBinding, originalId: Uint8Array, nowMs: number): Uint8Array {
     const body = new Uint8Array(2 + expiryBytes + originalId.length);
     body[0] = tokenVersion;
@@ -48,7 +48,10 @@ export class RetryTokens {
     return token;
   }
 
-  /** The original connection id in `token`; null unless it is ours, for this binding, and in time. */
+  /**
+   * Returns the original connection ID, or null if the token is forged, expired or for another
+   * binding.
+   */
   check(token: Uint8Array, binding: TokenBinding, nowMs: number): Uint8Array | null {
     const reader = new Reader(token);
     const version = reader.byte();
@@ -64,7 +67,7 @@ export class RetryTokens {
   }
 
   #mac(body: Uint8Array, binding: TokenBinding): Uint8Array {
-    // Every part but the last has a fixed length or its length in front, so no two bindings give the same input.
+    // Every part but the last has a fixed length or a length prefix, so the input is unambiguous.
     return createHmac("sha256", this.#key)
       .update(body)
       .update(Uint8Array.of(binding.retryId.length))

@@ -1,15 +1,17 @@
 import { createHmac, hkdfSync } from "node:crypto";
 
 const resetTokenBytes = 16;
-/** A reset must not be told from an ordinary packet by its size (RFC 9000 section 10.3). */
+/** A reset must not be distinguishable from a regular packet by its size (RFC 9000 §10.3). */
 const minResetBytes = 21;
 const maxResetBytes = 43;
 
 /**
- * Makes stateless resets (RFC 9000 section 10.3): after a restart a server tells a peer that still talks to the old process that its
- * connection is gone, and the peer reconnects at once rather than after its idle timeout. The tokens derive from the private key, so
- * that they outlive the process without being stored, and from the address in use: another listener with the same key, which knows nothing
- * of the connection, would otherwise tell its token to anybody who asks (section 21.11).
+ * Creates stateless resets (RFC 9000 §10.3). After a restart, they make peers of the old process
+ * reconnect immediately instead of waiting for the idle timeout.
+ *
+ * Tokens are derived from the private key, so they survive a restart without being stored. They
+ * also depend on the bound address. Otherwise another listener with the same key would reveal a
+ * connection's token to any sender (§21.11).
  */
 export class StatelessResets {
   readonly #privateKey: () => string;
@@ -18,15 +20,15 @@ export class StatelessResets {
   #key: Uint8Array = new Uint8Array();
 
   /**
-   * @param privateKey - gives the one that is in use now.
-   * @param address - gives the one that the socket is bound to; asked for when the first token is.
+   * @param privateKey - returns the current key.
+   * @param address - returns the socket's address. Not called until a token is needed.
    */
   constructor(privateKey: () => string, address: () => string) {
     this.#privateKey = privateKey;
     this.#address = address;
   }
 
-  /** The token of one connection id: 16 bytes. */
+  /** Returns the 16-byte token for a connection ID. */
   token(connectionId: Uint8Array): Uint8Array {
     const privateKey = this.#privateKey();
     if (privateKey !== this.#derivedFrom) {
@@ -42,9 +44,10 @@ export class StatelessResets {
   }
 
   /**
-   * The reset for a packet to an unknown connection id; null where none may be sent, because it would not be smaller than the packet, and
-   * two endpoints could send each other resets for ever.
-   * @param filler - at least 43 random bytes; they are overwritten and returned in part.
+   * Returns the reset for a packet of `received` bytes with an unknown connection ID. Returns null
+   * if the reset could not be smaller than that packet, because two endpoints could then exchange
+   * resets indefinitely.
+   * @param filler - at least 43 random bytes. The result is written into this buffer.
    */
   packet(connectionId: Uint8Array, received: number, filler: Uint8Array): Uint8Array | null {
     if (received <= minResetBytes) return null;
@@ -55,5 +58,5 @@ export class StatelessResets {
   }
 }
 
-/** How many random bytes {@link StatelessResets.packet} wants. */
+/** The number of random bytes that {@link StatelessResets.packet} needs. */
 export const resetFillerBytes: number = maxResetBytes;

@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
-import { createCluster, optionsOf, until } from "../support.js";
+import { createCluster, getNodeOptions, until } from "../support.js";
 
 const script = fileURLToPath(new URL("./peer.ts", import.meta.url));
 const [near, far] = [`octopii-${process.pid}-a`, `octopii-${process.pid}-b`];
-// Names of links have at most 15 characters.
+// Link names are limited to 15 characters.
 const [nearLink, farLink] = [`oa${process.pid}`, `ob${process.pid}`];
 const children: ChildProcess[] = [];
 const directory = mkdtempSync(join(tmpdir(), "octopii-namespaces-"));
@@ -21,7 +21,9 @@ afterEach(() => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-/** Two namespaces with a cable between them. @returns why there are none, if the machine does not allow it. */
+/**
+ * Creates two namespaces joined by a veth pair. Returns the error if the machine does not allow it.
+ */
 function createNamespaces(): string | null {
   const steps = [
     ["netns", "add", near],
@@ -39,14 +41,14 @@ function createNamespaces(): string | null {
   return null;
 }
 
-/** A peer in a namespace; its lines gather in `said`. */
+/** Starts a peer in a namespace and collects its output lines. */
 async function start(
   namespace: string,
   role: "listen" | "dial",
   id: number,
-): Promise<{ readonly said: string[] }> {
+): Promise<{ readonly output: string[] }> {
   const file = join(directory, `${id}.json`);
-  writeFileSync(file, JSON.stringify((await optionsOf(await cluster, id)).credentials), {
+  writeFileSync(file, JSON.stringify((await getNodeOptions(await cluster, id)).credentials), {
     mode: 0o600,
   });
   const args = [
@@ -63,28 +65,26 @@ async function start(
   ];
   const child = spawn("ip", args, { stdio: ["ignore", "pipe", "inherit"] });
   children.push(child);
-  const said: string[] = [];
+  const output: string[] = [];
   child.stdout
     .setEncoding("utf8")
-    .on("data", (text: string) => said.push(...text.split("\n").filter(Boolean)));
-  return { said };
+    .on("data", (text: string) => output.push(...text.split("\n").filter(Boolean)));
+  return { output };
 }
 
 const cluster = createCluster();
 
-it("QUIC outlives a cable that is pulled for a moment, notices one that stays out, and comes back", async () => {
-  const refused = createNamespaces();
-  if (refused !== null) {
-    process.stderr.write(
-      `Not tried in real network namespaces, which this machine does not allow: ${refused}\n`,
-    );
-    expect(refused).toMatch(/^ip /);
+it("survives a brief link outage, detects a long one, and reconnects", async () => {
+  const problem = createNamespaces();
+  if (problem !== null) {
+    process.stderr.write(`Skipped: this machine does not allow network namespaces: ${problem}\n`);
+    expect(problem).toMatch(/^ip /);
     return;
   }
   const listener = await start(near, "listen", 1);
-  await until(() => listener.said.includes("listening"), 15_000);
-  const { said } = await start(far, "dial", 2);
-  const echoes = () => said.filter((line) => line.startsWith("echo")).length;
+  await until(() => listener.output.includes("listening"), 15_000);
+  const { output } = await start(far, "dial", 2);
+  const echoes = () => output.filter((line) => line.startsWith("echo")).length;
   await until(() => echoes() >= 3, 15_000);
 
   ip("-n", near, "link", "set", nearLink, "down");
@@ -92,13 +92,13 @@ it("QUIC outlives a cable that is pulled for a moment, notices one that stays ou
   const before = echoes();
   ip("-n", near, "link", "set", nearLink, "up");
   await until(() => echoes() > before + 2);
-  expect(said.filter((line) => line === "connected")).toHaveLength(1);
+  expect(output.filter((line) => line === "connected")).toHaveLength(1);
 
-  // Its own side's link: the system now refuses to send at all, which is no more than loss.
+  // With its own link down, every send fails, which counts as packet loss.
   ip("-n", far, "link", "set", farLink, "down");
-  await until(() => said.includes("closed by timeout"));
+  await until(() => output.includes("closed by timeout"));
   const afterwards = echoes();
   ip("-n", far, "link", "set", farLink, "up");
   await until(() => echoes() > afterwards + 2, 15_000);
-  expect(said.filter((line) => line === "connected")).toHaveLength(2);
+  expect(output.filter((line) => line === "connected")).toHaveLength(2);
 });

@@ -1,7 +1,5 @@
-/**
- * One end of a connection, in a process and a network namespace of its own.
- * @param argv[2] - `listen` or `dial`. @param argv[3] - where. @param argv[4] - a file with the credentials.
- */
+// One end of a connection, in its own process and network namespace.
+// Arguments: `listen` or `dial`, the address, and a JSON file with the credentials.
 import { readFileSync } from "node:fs";
 import type { Connection, TlsCredentials } from "@octopii/interfaces";
 import { createQuicTransport } from "../../src/index.js";
@@ -14,7 +12,7 @@ const transport = createQuicTransport({
   identify: () => ({ accepted: true, peer }),
   idleTimeoutMs: 1_500,
 });
-const say = (line: string): void => void process.stdout.write(`${line}\n`);
+const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 function echo(connection: Connection): void {
   connection.onStream = (stream) => {
@@ -24,14 +22,14 @@ function echo(connection: Connection): void {
   };
 }
 
-/** Sends a byte, waits for it to come back, and so on, until the connection is gone. */
+/** Exchanges one byte at a time with the echo server until the connection closes. */
 async function talk(connection: Connection): Promise<void> {
   const stream = connection.openStream("echo");
-  let answered = 0;
+  let responses = 0;
   stream.onReadable = () => {
     while (stream.read() !== null);
-    answered += 1;
-    say(`echo ${answered}`);
+    responses += 1;
+    print(`echo ${responses}`);
     setTimeout(() => {
       if (!isOver) stream.write(Uint8Array.of(1));
     }, 20);
@@ -42,18 +40,18 @@ async function talk(connection: Connection): Promise<void> {
   };
   stream.write(Uint8Array.of(1));
   const { by } = await connection.closed;
-  say(`closed by ${by}`);
+  print(`closed by ${by}`);
 }
 
 if (role === "listen") {
   await transport.listen({ address, onConnection: echo });
-  say("listening");
+  print("listening");
 } else {
   for (;;) {
     const connection = await transport.connect(address, { timeoutMs: 500 }).catch(() => null);
     if (connection === null) await new Promise((resolve) => setTimeout(resolve, 50));
     else {
-      say("connected");
+      print("connected");
       await talk(connection);
     }
   }

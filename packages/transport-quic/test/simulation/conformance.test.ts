@@ -7,22 +7,25 @@ import {
 } from "@octopii/testing/transport-conformance";
 import { describe, expect, it } from "vitest";
 import { createQuicTransport, type QuicTransportOptions } from "../../src/index.js";
-import { createCluster, optionsOf } from "../support.js";
+import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
 import { simulatedSockets } from "./simulated-sockets.js";
 
 const cluster = await createCluster("simulated");
-const options = await Promise.all([1, 2, 3].map((id) => optionsOf(cluster, id)));
+const options = await Promise.all([1, 2, 3].map((id) => getNodeOptions(cluster, id)));
 const identity = (id: number) => ({ name: `node-${id}`, cluster: cluster.name, nodeId: id });
-/** Limits that a case can use up and more, so that one that never grows again shows. */
+/** Limits that the cases exceed, so that they detect credit that is never renewed. */
 const limits = {
   maxIncomingStreams: 200,
   connectionWindowBytes: 1024 * 1024,
   streamWindowBytes: 128 * 1024,
 };
-const refuseAll: Identify = () => ({ accepted: false, reason: refusalReason });
+const rejectAll: Identify = () => ({ accepted: false, reason: refusalReason });
 
-/** The session logic alone: dialing, Retry, routing, limits and streams, with a fake engine, in simulated time on a simulated network. */
+/**
+ * Tests the session logic (dialing, Retry, routing, limits, streams) with a fake engine on a
+ * simulated network.
+ */
 function suite(world: World, waitMs: number) {
   const make = (name: string, id: number, own: Partial<QuicTransportOptions>) => {
     const process = world.process(name);
@@ -40,16 +43,16 @@ function suite(world: World, waitMs: number) {
       },
     );
   };
-  const patience = (idleTimeoutMs: number | null) =>
+  const idleOptions = (idleTimeoutMs: number | null) =>
     idleTimeoutMs === null ? {} : { idleTimeoutMs };
   const factory = async ({ idleTimeoutMs }: TransportNeeds) => ({
-    server: make("server", 1, patience(idleTimeoutMs)),
-    client: make("client", 2, patience(idleTimeoutMs)),
+    server: make("server", 1, idleOptions(idleTimeoutMs)),
+    client: make("client", 2, idleOptions(idleTimeoutMs)),
     listenAddress: "server:0",
-    unreachableAddress: "nobody:1",
+    unreachableAddress: "blackhole:1",
     stranger: {
-      transport: make("stranger", 3, { identify: refuseAll }),
-      listenAddress: "stranger:0",
+      transport: make("rejecting", 3, { identify: rejectAll }),
+      listenAddress: "rejecting:0",
     },
     serverIdentity: identity(1),
     clientIdentity: identity(2),
@@ -79,7 +82,7 @@ const conditions: Readonly<
 const names = suite(createSimulation({ seed: 0 }), 1).map(({ name }) => name);
 
 for (const [condition, { waitMs, ...simulation }] of Object.entries(conditions)) {
-  describe(`the QUIC session logic on a ${condition} simulated network keeps the transport contract`, () => {
+  describe(`QUIC conformance on a ${condition} simulated network`, () => {
     for (const [index, name] of names.entries()) {
       it(name, async () => {
         const world = createSimulation({ seed: `${condition}/${index}`, ...simulation });

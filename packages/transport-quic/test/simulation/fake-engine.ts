@@ -8,7 +8,7 @@ import {
   type EngineStats,
   engineNone,
   type QuicEngine,
-} from "../../src/ports.js";
+} from "../../src/dependencies.js";
 import { isLongHeader, minInitialDatagramBytes, parseLongHeader } from "../../src/wire/packet.js";
 import {
   type FakeFrame,
@@ -20,10 +20,10 @@ import {
 } from "./fake-packet.js";
 
 const chunkBytes = 1_000;
-/** Packets that may wait for their acknowledgement. */
+/** The most unacknowledged packets in flight. */
 const maxInProgress = 64;
 const repeatAfterMs = 100;
-const nothing = new Uint8Array(0);
+const empty = new Uint8Array(0);
 
 interface FakeStream {
   sent: number;
@@ -37,8 +37,8 @@ interface FakeStream {
 }
 
 /**
- * Takes the place of quiche where time is simulated, because quiche reads the real clock: a connection that repeats what was not
- * acknowledged, all from the first such packet on, and puts what overtook others back in order. It knows streams, their windows, Retry and close.
+ * Replaces quiche, which reads the real clock, in simulated time. It retransmits go-back-N style
+ * and reorders received packets. It supports streams, stream windows, Retry and close.
  */
 class FakeConnection implements EngineConnection {
   finished = false;
@@ -49,20 +49,23 @@ class FakeConnection implements EngineConnection {
   readonly #streams = new Map<number, FakeStream>();
   readonly #readable = new Set<number>();
   #peerId: Uint8Array;
-  #token = nothing;
+  #token = empty;
   #chain: readonly Uint8Array[] = [];
   #waiting: FakeFrame[] = [];
-  /** The sequence number of the first that waits, how many of them were sent, and what is expected of the peer. */
+  /**
+   * The sequence number of the first queued frame, the number of queued frames sent, and the next
+   * sequence number expected from the peer.
+   */
   #first = 0;
   #sent = 0;
   #expected = 0;
-  /** What came before its turn. */
+  /** Frames that arrived out of order. */
   readonly #early = new Map<number, FakeFrame>();
   #acknowledge = false;
   #bytesSent = 0;
   #bytesReceived = 0;
   #sentAt = 0;
-  #heardAt: number;
+  #lastReceivedAt: number;
   #closing: EngineError | null = null;
   #closeSent = false;
   #peerError: EngineError | null = null;
@@ -80,7 +83,7 @@ class FakeConnection implements EngineConnection {
     this.#accepted = accepted;
     this.#ownId = ownId.slice();
     this.#peerId = peerId.slice();
-    this.#heardAt = clock.now();
+    this.#lastReceivedAt = clock.now();
     this.#waiting.push({
       type: "handshake",
       certificate: new Uint8Array(new X509Certificate(settings.certificate).raw),
@@ -98,7 +101,7 @@ class FakeConnection implements EngineConnection {
       }
       this.#peerId = header.sourceId.slice();
     }
-    this.#heardAt = this.#clock.now();
+    this.#lastReceivedAt = this.#clock.now();
     this.#bytesReceived += datagram.length;
     const { sequence, acknowledged, frame } = readBody(datagram);
     while (this.#first < acknowledged && this.#waiting.shift() !== undefined) {
@@ -171,14 +174,14 @@ class FakeConnection implements EngineConnection {
 
   timeout(): number | null {
     if (this.isClosed()) return null;
-    const idle = this.#heardAt + this.#settings.idleTimeoutMs;
+    const idle = this.#lastReceivedAt + this.#settings.idleTimeoutMs;
     const repeat = this.#sent > 0 ? this.#sentAt + repeatAfterMs : Number.POSITIVE_INFINITY;
     return Math.max(0, Math.ceil(Math.min(idle, repeat) - this.#clock.now()));
   }
 
   onTimeout(): void {
     const now = this.#clock.now();
-    if (now >= this.#heardAt + this.#settings.idleTimeoutMs) this.#timedOut = true;
+    if (now >= this.#lastReceivedAt + this.#settings.idleTimeoutMs) this.#timedOut = true;
     if (this.#sent > 0 && now >= this.#sentAt + repeatAfterMs) this.#sent = 0;
   }
 
@@ -313,12 +316,15 @@ class FakeConnection implements EngineConnection {
   }
 }
 
-/** An engine whose only clock is the given one. It trusts every certificate: who the peer is, `identify` decides. */
+/**
+ * Creates an engine that uses only `clock`. It trusts every certificate and leaves the decision to
+ * `identify`.
+ */
 export function fakeEngine(clock: Clock): QuicEngine {
   const createContext = (settings: EngineSettings): EngineContext => ({
     connect: (_serverName, sourceId) =>
       new FakeConnection(clock, settings, false, sourceId, Uint8Array.from(sourceId).fill(7, 0, 8)),
-    accept: (sourceId) => new FakeConnection(clock, settings, true, sourceId, nothing),
+    accept: (sourceId) => new FakeConnection(clock, settings, true, sourceId, empty),
     retry: (clientId, _originalId, newId, token, out) => writeRetry(out, clientId, newId, token),
   });
   return { createContext };

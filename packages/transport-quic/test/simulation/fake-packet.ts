@@ -1,10 +1,10 @@
 import { connectionIdBytes, isLongHeader, parseLongHeader } from "../../src/wire/packet.js";
 
-/** One packet of the fake engine: the headers of QUIC version 1, and inside them nothing of QUIC. */
+/** A packet of the fake engine: a QUIC version 1 header with a custom body. */
 export interface FakePacket {
-  /** Null for one that only acknowledges. */
+  /** Null for a pure acknowledgement. */
   readonly sequence: number | null;
-  /** All before this one have come. */
+  /** All packets before this sequence number have arrived. */
   readonly acknowledged: number;
   readonly frame: FakeFrame;
 }
@@ -28,16 +28,16 @@ export type FakeFrame =
 
 const types = ["none", "ping", "handshake", "stream", "limit", "close"] as const;
 const bodyBytes = 17;
-const nothing = new Uint8Array(0);
+const empty = new Uint8Array(0);
 
-/** The variable part of a frame: what stands behind its two numbers and its flag. */
-function partsOf(
+/** Splits a frame into its encoded fields: two numbers, a flag and a payload. */
+function toFields(
   frame: FakeFrame,
 ): readonly [first: number, second: number, flag: boolean, bytes: Uint8Array] {
   if (frame.type === "handshake") return [0, 0, false, frame.certificate];
   if (frame.type === "stream") return [frame.id, 0, frame.fin, frame.bytes];
-  if (frame.type === "limit") return [frame.id, frame.limit, false, nothing];
-  if (frame.type !== "close") return [0, 0, false, nothing];
+  if (frame.type === "limit") return [frame.id, frame.limit, false, empty];
+  if (frame.type !== "close") return [0, 0, false, empty];
   return [
     Math.floor(frame.code / 2 ** 32),
     frame.code % 2 ** 32,
@@ -46,7 +46,7 @@ function partsOf(
   ];
 }
 
-function frameOf(
+function toFrame(
   type: (typeof types)[number],
   first: number,
   second: number,
@@ -66,13 +66,13 @@ function frameOf(
   return { type };
 }
 
-/** Writes the part of a packet behind its header; gives its end. */
+/** Writes the body of a packet and returns the offset after it. */
 export function writeBody(
   out: Uint8Array,
   at: number,
   { sequence, acknowledged, frame }: FakePacket,
 ): number {
-  const [first, second, flag, bytes] = partsOf(frame);
+  const [first, second, flag, bytes] = toFields(frame);
   const view = new DataView(out.buffer, out.byteOffset + at);
   view.setUint8(0, types.indexOf(frame.type) | (flag ? 0x80 : 0));
   view.setUint32(1, sequence ?? 0xff_ff_ff_ff);
@@ -84,7 +84,7 @@ export function writeBody(
   return at + bodyBytes + 2 + bytes.length;
 }
 
-/** Reads what {@link writeBody} wrote. */
+/** The inverse of {@link writeBody}. */
 export function readBody(datagram: Uint8Array): FakePacket {
   const at = bodyStart(datagram);
   const view = new DataView(datagram.buffer, datagram.byteOffset + at);
@@ -92,7 +92,7 @@ export function readBody(datagram: Uint8Array): FakePacket {
   const sequence = view.getUint32(1);
   const length = view.getUint16(bodyBytes);
   const bytes = datagram.slice(at + bodyBytes + 2, at + bodyBytes + 2 + length);
-  const frame = frameOf(
+  const frame = toFrame(
     types[head & 0x7f] ?? "none",
     view.getUint32(9),
     view.getUint32(13),
@@ -113,7 +113,7 @@ function bodyStart(datagram: Uint8Array): number {
   return 7 + header.destinationId.length + header.sourceId.length + 2 + header.token.length;
 }
 
-/** Writes the header of an Initial packet; gives its end. */
+/** Writes the header of an Initial packet and returns the offset after it. */
 export function writeInitial(
   out: Uint8Array,
   destination: Uint8Array,

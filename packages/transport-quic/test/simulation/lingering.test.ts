@@ -1,14 +1,14 @@
 import { createSimulation } from "@octopii/testing";
 import { expect, it } from "vitest";
 import { createQuicTransport, type UdpSockets } from "../../src/index.js";
-import { createCluster, optionsOf } from "../support.js";
+import { createCluster, getNodeOptions } from "../support.js";
 import { fakeEngine } from "./fake-engine.js";
 import { simulatedSockets } from "./simulated-sockets.js";
 
 const cluster = await createCluster("lingering");
-const options = await Promise.all([1, 2].map((id) => optionsOf(cluster, id)));
+const options = await Promise.all([1, 2].map((id) => getNodeOptions(cluster, id)));
 
-it("a socket for dialing alone closes three seconds after its last connection, whenever those before it ended", async () => {
+it("closes a dial-only socket three seconds after its last connection", async () => {
   const world = createSimulation({ seed: 1 });
   let openSockets = 0;
   const make = (name: string, id: number) => {
@@ -41,7 +41,7 @@ it("a socket for dialing alone closes three seconds after its last connection, w
   const [server, client] = [make("server", 1), make("client", 2)];
   const pause = (ms: number) =>
     new Promise<void>((resolve) => void world.scheduler().setTimer(ms, resolve));
-  const story = async (): Promise<number[]> => {
+  const scenario = async (): Promise<number[]> => {
     const { address } = await server.listen({ address: "server:0", onConnection: () => undefined });
     const open: number[] = [];
     for (const pauseMs of [2_900, 2_900, 200]) {
@@ -56,5 +56,5 @@ it("a socket for dialing alone closes three seconds after its last connection, w
     await Promise.all([client.close(), server.close()]);
     return open;
   };
-  expect(await world.runUntilSettled(story())).toEqual([1, 1, 1, 0]);
+  expect(await world.runUntilSettled(scenario())).toEqual([1, 1, 1, 0]);
 });

@@ -1,10 +1,13 @@
 import type { DatagramSocket } from "@octopii/testing";
-import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../../src/ports.js";
+import type { UdpSocket, UdpSocketOptions, UdpSockets } from "../../src/dependencies.js";
 
 const prefixBytes = 4;
 const firstFreePort = 49_152;
 
-/** UDP on the simulated network: a process has one datagram socket, and the ports stand in front of each datagram. */
+/**
+ * UDP over the simulated network. A process has one datagram socket, so each datagram is prefixed
+ * with its ports.
+ */
 export function simulatedSockets(datagrams: DatagramSocket): UdpSockets {
   const open = new Map<number, UdpSocketOptions["onDatagram"]>();
   let nextPort = firstFreePort;
@@ -20,11 +23,10 @@ export function simulatedSockets(datagrams: DatagramSocket): UdpSockets {
         throw Object.assign(new Error(`port ${port} is in use`), { code: "EADDRINUSE" });
       open.set(port, onDatagram);
       return {
-        // As if it were bound to all interfaces, so that it reaches every host.
         host: datagrams.host,
         port,
-        take: () => new Uint8Array(datagramBytes),
-        giveBack: () => undefined,
+        acquire: () => new Uint8Array(datagramBytes),
+        release: () => undefined,
         send: (buffer, length, host, remotePort) => {
           const bytes = new Uint8Array(prefixBytes + length);
           new DataView(bytes.buffer).setUint16(0, remotePort);

@@ -1,5 +1,6 @@
+import { formatAddress } from "@octopii/common";
+import { parseSocketAddress } from "@octopii/transport-common";
 import { describe, expect, it } from "vitest";
-import { formatAddress, parseAddress } from "../../src/address.js";
 import {
   createQuicTransport,
   isQuicTransportError,
@@ -7,14 +8,15 @@ import {
   type QuicTransportOptions,
 } from "../../src/index.js";
 import { quicTransportDefaults, resolveQuicTransportOptions } from "../../src/options.js";
+import { createError } from "../../src/session/create-error.js";
 
 const required: QuicTransportOptions = {
   credentials: { certificate: "c", privateKey: "k", authorities: "a" },
-  identify: () => ({ accepted: false, reason: "nobody" }),
+  identify: () => ({ accepted: false, reason: "rejected" }),
 };
 
 describe("options", () => {
-  it("have defaults that hold together", () => {
+  it("have valid defaults", () => {
     expect(resolveQuicTransportOptions(required)).toEqual({
       ...quicTransportDefaults,
       ...required,
@@ -24,7 +26,7 @@ describe("options", () => {
     ).toBe(10_000);
   });
 
-  it("are all checked at once", () => {
+  it("are all validated in one error", () => {
     const wrong = {
       credentials: { certificate: "", privateKey: "k", authorities: "a" },
       identify: null,
@@ -54,8 +56,8 @@ describe("options", () => {
 });
 
 describe("addresses", () => {
-  it("are host:port, with IPv6 in brackets", () => {
-    const parse = (address: string) => parseAddress(address, { allowPortZero: true });
+  it("parse as host:port, with IPv6 in brackets", () => {
+    const parse = (address: string) => parseSocketAddress(address, 0, createError);
     expect(parse("10.0.0.1:7000")).toEqual({ host: "10.0.0.1", port: 7_000 });
     expect(parse("[::1]:0")).toEqual({ host: "::1", port: 0 });
     expect(parse("[fe80::1%eth0]:5")).toEqual({ host: "fe80::1%eth0", port: 5 });
@@ -79,12 +81,12 @@ describe("addresses", () => {
         expect.objectContaining({ code: "OCTOPII_QUIC_INVALID_ADDRESS" }),
       );
     }
-    expect(() => parseAddress("host:0", { allowPortZero: false })).toThrow(QuicTransportError);
+    expect(() => parseSocketAddress("host:0", 1, createError)).toThrow(QuicTransportError);
   });
 });
 
 describe("errors", () => {
-  it("are told by their shape", () => {
+  it("are recognized by their code, not their class", () => {
     const error = new QuicTransportError("OCTOPII_QUIC_STREAM_LIMIT", "m", { details: { a: 1 } });
     expect(isQuicTransportError(error)).toBe(true);
     expect(isQuicTransportError(error, "OCTOPII_QUIC_STREAM_LIMIT")).toBe(true);

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { ReceiveBuffer } from "../../src/session/receive-buffer.js";
 
-it("outlives a piece that its owner transfers to another thread", () => {
+it("keeps other chunks intact when one is transferred to another thread", () => {
   const buffer = new ReceiveBuffer();
   buffer.room().fill(1);
   const first = buffer.take(4_000);
@@ -9,7 +9,7 @@ it("outlives a piece that its owner transfers to another thread", () => {
   try {
     structuredClone(first, { transfer: [first.buffer as ArrayBuffer] });
   } catch {
-    // Newer versions of Node.js refuse what this one copies.
+    // Newer versions of Node.js throw here. Older ones copy the buffer.
   }
   expect(second).toEqual(new Uint8Array(4_000).fill(1));
   buffer.room().fill(2);

@@ -1,7 +1,7 @@
 import { Socket } from "node:dgram";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { nodeUdpSockets } from "../../src/adapters/udp-socket.js";
-import type { UdpSocket } from "../../src/ports.js";
+import type { UdpSocket } from "../../src/dependencies.js";
 
 const datagramBytes = 1_200;
 const open: UdpSocket[] = [];
@@ -25,13 +25,13 @@ async function socketWith(
   return socket;
 }
 
-describe("the buffers of a UDP socket", () => {
-  it("are one for a whole burst where the kernel takes each datagram at once", async () => {
+describe("UDP send buffers", () => {
+  it("reuses one buffer for a burst that the kernel accepts immediately", async () => {
     const receiver = await socketWith(4 * 1024 * 1024);
     const sender = await socketWith(4 * 1024 * 1024);
     const used = new Set<Uint8Array>();
     for (let i = 0; i < 100; i++) {
-      const buffer = sender.take();
+      const buffer = sender.acquire();
       if (buffer === null) throw new Error("there is no buffer");
       used.add(buffer);
       sender.send(buffer, datagramBytes, receiver.host, receiver.port);
@@ -39,35 +39,35 @@ describe("the buffers of a UDP socket", () => {
     expect(used.size).toBe(1);
   });
 
-  it("are not given out again before the kernel has taken what they hold, and end somewhere", async () => {
+  it("does not reuse a queued buffer, and limits the number of buffers", async () => {
     const receiver = await socketWith(4 * 1024 * 1024);
     const sender = await socketWith(4 * 1024 * 1024);
     const held: Uint8Array[] = [];
-    // A kernel that takes nothing: loopback never shows one.
+    // Simulates a kernel that accepts nothing, which never happens on loopback.
     const queued = vi
       .spyOn(Socket.prototype, "getSendQueueCount")
       .mockImplementation(() => held.length);
     for (
-      let buffer = sender.take();
+      let buffer = sender.acquire();
       buffer !== null && held.length < 5_000;
-      buffer = sender.take()
+      buffer = sender.acquire()
     ) {
       expect(held).not.toContain(buffer);
       held.push(buffer);
       sender.send(buffer, datagramBytes, receiver.host, receiver.port);
     }
     expect(held).toHaveLength(1_024);
-    // It takes all but the last ten, in their order.
+    // The kernel accepts all but the last ten, in order.
     queued.mockImplementation(() => 10);
     const again = new Set<Uint8Array>();
-    for (let i = 0; i < 1_014; i++) again.add(sender.take() ?? new Uint8Array(0));
+    for (let i = 0; i < 1_014; i++) again.add(sender.acquire() ?? new Uint8Array(0));
     expect(again).toEqual(new Set(held.slice(0, 1_014)));
-    expect(sender.take()).toBeNull();
+    expect(sender.acquire()).toBeNull();
     queued.mockRestore();
-    expect(sender.take()).toBe(held.at(-1));
+    expect(sender.acquire()).toBe(held.at(-1));
   });
 
-  it("come back from a datagram that cannot be sent", async () => {
+  it("releases the buffer of a datagram that cannot be sent", async () => {
     const sender = await socketWith(4 * 1024);
     const used = new Set<Uint8Array>();
     for (const [host, port] of [
@@ -76,7 +76,7 @@ describe("the buffers of a UDP socket", () => {
       ["255.255.255.255", 1],
     ] as const) {
       for (let i = 0; i < 1_000; i++) {
-        const buffer = sender.take();
+        const buffer = sender.acquire();
         if (buffer === null) throw new Error("there is no buffer");
         used.add(buffer);
         sender.send(buffer, datagramBytes, host, port);

@@ -11,9 +11,9 @@ import {
   connectionIdBytes,
   connectionKey,
   destinationKey,
+  encodeVersionNegotiation,
   isLongHeader,
   parseLongHeader,
-  versionNegotiation,
 } from "../../src/wire/packet.js";
 import { decodePreamble, encodePreamble } from "../../src/wire/preamble.js";
 import { RetryTokens } from "../../src/wire/retry-token.js";
@@ -23,7 +23,7 @@ const safeInteger = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const bytes = (minLength: number, maxLength: number) => fc.uint8Array({ minLength, maxLength });
 
 describe("variable-length integers", () => {
-  it("come back as they went", () => {
+  it("round-trip", () => {
     fc.assert(
       fc.property(safeInteger, (value) => {
         const out = new Uint8Array(maxVarintBytes);
@@ -34,7 +34,7 @@ describe("variable-length integers", () => {
     );
   });
 
-  it("have the encodings of RFC 9000 appendix A.1", () => {
+  it("match the examples in RFC 9000 appendix A.1", () => {
     const encoded = (value: number) => {
       const out = new Uint8Array(maxVarintBytes);
       return Buffer.from(out.subarray(0, writeVarint(out, 0, value))).toString("hex");
@@ -51,7 +51,7 @@ describe("variable-length integers", () => {
 describe("the preamble", () => {
   const name = fc.stringMatching(/^[\x20-\x7e]{1,64}$/);
 
-  it("comes back as it went, whatever follows", () => {
+  it("round-trips regardless of the bytes that follow", () => {
     fc.assert(
       fc.property(name, bytes(0, 20), (protocol, rest) => {
         const encoded = encodePreamble(protocol);
@@ -67,7 +67,7 @@ describe("the preamble", () => {
     );
   });
 
-  it("refuses other versions, lengths and characters", () => {
+  it("rejects invalid versions, lengths and characters", () => {
     expect(decodePreamble(Uint8Array.of(2))).toMatchObject({
       kind: "invalid",
       problem: expect.stringContaining("version 2"),
@@ -94,7 +94,7 @@ describe("the control stream", () => {
     }),
   );
 
-  it("is read the same in any pieces", () => {
+  it("decodes the same messages however the input is split", () => {
     fc.assert(
       fc.property(
         fc.array(message, { maxLength: 8 }),
@@ -117,7 +117,7 @@ describe("the control stream", () => {
     );
   });
 
-  it("refuses other versions, types and numbers", () => {
+  it("rejects invalid versions, types and numbers", () => {
     const push = (...input: number[]) =>
       new ControlDecoder().push(Uint8Array.from(input), () => undefined);
     expect(push(9)).toMatch(/version 9/);
@@ -161,7 +161,7 @@ describe("packet headers", () => {
     ]);
   };
 
-  it("are read as they were written", () => {
+  it("round-trip", () => {
     fc.assert(
       fc.property(id, id, bytes(0, 63), (destination, source, token) => {
         const header = parseLongHeader(
@@ -186,7 +186,7 @@ describe("packet headers", () => {
     expect(parseLongHeader(long(1, 0, new Uint8Array(4), new Uint8Array(4), [63, 1]))).toBeNull();
   });
 
-  it("never make the reader throw", () => {
+  it("never make the parser throw", () => {
     fc.assert(
       fc.property(bytes(0, 100), (datagram) => {
         isLongHeader(datagram);
@@ -196,7 +196,7 @@ describe("packet headers", () => {
     );
   });
 
-  it("route short and long packets to one key", () => {
+  it("give short and long packets the same routing key", () => {
     fc.assert(
       fc.property(bytes(connectionIdBytes, connectionIdBytes), (own) => {
         const key = connectionKey(own, 0);
@@ -210,12 +210,12 @@ describe("packet headers", () => {
     expect(destinationKey(new Uint8Array(connectionIdBytes))).toBe(-1);
   });
 
-  it("answer an unknown version with the one we know", () => {
+  it("negotiate version 1 in response to an unknown version", () => {
     const header = parseLongHeader(
       long(0x1a2a3a4a, 0, Uint8Array.of(1, 2, 3), Uint8Array.of(9, 8), []),
     );
     if (header === null) throw new Error("not parsed");
-    const [first, ...rest] = versionNegotiation(header, 0x35);
+    const [first, ...rest] = encodeVersionNegotiation(header, 0x35);
     expect(first).toBe(0x80 | 0x35);
     expect(rest).toEqual([0, 0, 0, 0, 2, 9, 8, 3, 1, 2, 3, 0, 0, 0, 1]);
   });
@@ -226,7 +226,7 @@ describe("Retry tokens", () => {
   const binding = { host: "10.0.0.1", port: 4_433, retryId: new Uint8Array(12).fill(5) };
   const original = Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8);
 
-  it("hold for their address, connection and time only", () => {
+  it("are valid only for their address and connection, until they expire", () => {
     const token = tokens.mint(binding, original, 5_000.5);
     const check = (other: Partial<typeof binding>, now: number) =>
       tokens.check(token, { ...binding, ...other }, now);
@@ -239,7 +239,7 @@ describe("Retry tokens", () => {
     expect(new RetryTokens(new Uint8Array(32), 1_000).check(token, binding, 5_001)).toBeNull();
   });
 
-  it("cannot be altered, cut or made up", () => {
+  it("cannot be altered, truncated or forged", () => {
     const token = tokens.mint(binding, original, 0);
     fc.assert(
       fc.property(
@@ -260,23 +260,23 @@ describe("Retry tokens", () => {
 describe("stateless resets", () => {
   const id = new Uint8Array(12).fill(3);
 
-  const resetsOf = (key: string, address: string) =>
+  const createResets = (key: string, address: string) =>
     new StatelessResets(
       () => key,
       () => address,
     );
 
-  it("depend on the private key, the address and the connection id alone", () => {
-    const token = resetsOf("key", "10.0.0.1:7001").token(id);
+  it("derive tokens only from the private key, address and connection ID", () => {
+    const token = createResets("key", "10.0.0.1:7001").token(id);
     expect(token).toHaveLength(16);
-    expect(resetsOf("key", "10.0.0.1:7001").token(id)).toEqual(token);
-    expect(resetsOf("other", "10.0.0.1:7001").token(id)).not.toEqual(token);
-    expect(resetsOf("key", "10.0.0.1:7002").token(id)).not.toEqual(token);
-    expect(resetsOf("key", "10.0.0.1:7001").token(new Uint8Array(12))).not.toEqual(token);
+    expect(createResets("key", "10.0.0.1:7001").token(id)).toEqual(token);
+    expect(createResets("other", "10.0.0.1:7001").token(id)).not.toEqual(token);
+    expect(createResets("key", "10.0.0.1:7002").token(id)).not.toEqual(token);
+    expect(createResets("key", "10.0.0.1:7001").token(new Uint8Array(12))).not.toEqual(token);
   });
 
-  it("are smaller than what they answer, look like a short packet, and end in the token", () => {
-    const resets = resetsOf("key", "10.0.0.1:7001");
+  it("are shorter than the trigger, have a short header and end with the token", () => {
+    const resets = createResets("key", "10.0.0.1:7001");
     for (const received of [22, 30, 43, 44, 1_350]) {
       const packet = resets.packet(id, received, new Uint8Array(resetFillerBytes).fill(0xff));
       expect(packet?.length).toBe(Math.min(received - 1, 43));

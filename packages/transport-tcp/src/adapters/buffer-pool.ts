@@ -1,16 +1,16 @@
-/** The room for frames in one write: a few records of TLS, so that the cost of a write is shared. */
+/** The size of one write: several TLS records, to amortize the cost of the call. */
 const writeBufferBytes: number = 128 * 1024;
-const maxKept = 32;
+const maxPooledBuffers = 32;
 
-/** Buffers to build writes in, shared by all sockets: an idle socket holds none. */
+/** Write buffers shared by all sockets, so that an idle socket holds none. */
 export class BufferPool {
   readonly #free: Uint8Array[] = [];
 
-  take(): Uint8Array {
+  acquire(): Uint8Array {
     return this.#free.pop() ?? new Uint8Array(writeBufferBytes);
   }
 
-  giveBack(buffer: Uint8Array): void {
-    if (this.#free.length < maxKept) this.#free.push(buffer);
+  release(buffer: Uint8Array): void {
+    if (this.#free.length < maxPooledBuffers) this.#free.push(buffer);
   }
 }

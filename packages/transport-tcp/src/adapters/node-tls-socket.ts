@@ -1,75 +1,78 @@
 import type { Socket } from "node:net";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";
 import { markAsUntransferable } from "node:worker_threads";
-import { formatAddress } from "../address.js";
-import type { TlsFailure, TlsSocket } from "../ports.js";
+import { formatAddress } from "@octopii/common";
+import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { BufferPool } from "./buffer-pool.js";
-import { describeFailure, describeProblem } from "./tls-problems.js";
+import { describeFailure, describeProblem } from "./tls-errors.js";
 
-/** Writes on their way at one time: one that the system takes, and some that wait behind it. */
+/** The most writes in flight: one in the kernel and a few queued behind it. */
 const maxWrites = 4;
-/** Up to here a write is copied out of its shared buffer, which is then free at once. */
+/** Writes up to this size are copied, which frees the pooled buffer immediately. */
 const copyBelowBytes = 4 * 1024;
-/** Up to here byte by byte. */
-const maxByHand = 256;
+/** Writes up to this size are copied byte by byte. */
+const maxLoopCopyBytes = 256;
 const maxChain = 10;
 
-/** What a socket is made with. */
-export interface SocketParts {
+/** Constructor options of {@link NodeTlsSocket}. */
+export interface SocketOptions {
   readonly remoteAddress: string;
   readonly applicationProtocol: string;
   readonly pool: BufferPool;
-  /** The name that the peer's certificate must carry; null for a peer that called. */
+  /** The name that the peer's certificate must contain. Null for an incoming connection. */
   readonly serverName: string | null;
 }
 
-/** A {@link TlsSocket} on `node:tls`. Of an accepted connection there is only the TCP socket until the handshake is done. */
+/**
+ * A {@link TlsSocket} based on `node:tls`. An incoming connection has only its TCP socket until the
+ * handshake completes.
+ */
 export class NodeTlsSocket implements TlsSocket {
   readonly remoteAddress: string;
   onSecure: ((problem: string | null) => void) | null = null;
   onDrain: (() => void) | null = null;
   onData: ((bytes: Uint8Array) => void) | null = null;
   onClose: ((failure: TlsFailure | null) => void) | null = null;
-  readonly #parts: SocketParts;
+  readonly #options: SocketOptions;
   #tcp: Socket;
   #tls: TLSSocket | null = null;
   #writes = 0;
-  #wantsDrain = false;
+  #needsDrain = false;
   #failure: TlsFailure | null = null;
 
   /** @param socket - the TCP socket of an accepted connection, or the TLS socket of a dial. */
-  constructor(socket: Socket, parts: SocketParts) {
-    this.#parts = parts;
+  constructor(socket: Socket, options: SocketOptions) {
+    this.#options = options;
     this.#tcp = socket;
-    this.remoteAddress = parts.remoteAddress;
+    this.remoteAddress = options.remoteAddress;
     socket.on("error", (error) => this.fail(error));
     socket.on("close", () => this.#closed());
   }
 
-  /** Why the socket will close, unless that is known already. */
+  /** Records why the socket will close. The first failure wins. */
   fail(error: Error): void {
     this.#failure ??= describeFailure(error);
   }
 
-  /** The handshake is done. */
-  secured(tls: TLSSocket): void {
+  /** Called when the TLS handshake completes. */
+  completeHandshake(tls: TLSSocket): void {
     this.#tls = tls;
     if (tls !== this.#tcp) {
       tls.on("error", (error) => this.fail(error));
       tls.on("close", () => this.#tcp.destroy());
     }
-    const { applicationProtocol, serverName } = this.#parts;
+    const { applicationProtocol, serverName } = this.#options;
     if (
       tls.alpnProtocol !== applicationProtocol ||
       tls.getProtocol() !== "TLSv1.3" ||
       tls.isSessionReused()
     ) {
-      this.fail(new Error(`the other side does not speak ${applicationProtocol} over TLS 1.3`));
+      this.fail(new Error(`the peer does not support ${applicationProtocol} over TLS 1.3`));
       this.destroy();
       return;
     }
     tls.on("data", (bytes: Uint8Array) => {
-      // Streams share it: whoever sends a piece of one to another thread must not take the others' along.
+      // Streams share this buffer. Posting one stream's data to a worker must not detach the rest.
       markAsUntransferable(bytes.buffer);
       this.onData?.(bytes);
     });
@@ -78,51 +81,52 @@ export class NodeTlsSocket implements TlsSocket {
 
   peerChain(): readonly Uint8Array[] {
     const chain: Uint8Array[] = [];
-    // Not `getPeerX509Certificate`: of a client's socket it gives another certificate each time that it is asked (Node.js 20).
+    // On a client socket in Node.js 20, `getPeerX509Certificate` returns a different certificate on
+    // each call, so it cannot be used.
     let certificate: Partial<DetailedPeerCertificate> | undefined =
       this.#tls?.getPeerCertificate(true);
     while (certificate?.raw !== undefined && chain.length < maxChain) {
       chain.push(new Uint8Array(certificate.raw));
-      // The last one's issuer is itself.
+      // The root certificate is its own issuer.
       certificate =
         certificate.issuerCertificate === certificate ? undefined : certificate.issuerCertificate;
     }
     return chain;
   }
 
-  take(): Uint8Array | null {
-    if (this.#writes < maxWrites) return this.#parts.pool.take();
-    this.#wantsDrain = true;
+  acquire(): Uint8Array | null {
+    if (this.#writes < maxWrites) return this.#options.pool.acquire();
+    this.#needsDrain = true;
     return null;
   }
 
-  giveBack(buffer: Uint8Array): void {
-    this.#parts.pool.giveBack(buffer);
+  release(buffer: Uint8Array): void {
+    this.#options.pool.release(buffer);
   }
 
   send(buffer: Uint8Array, length: number): void {
-    const { pool } = this.#parts;
+    const { pool } = this.#options;
     const tls = this.#tls;
     if (tls === null || !tls.writable) {
-      pool.giveBack(buffer);
+      pool.release(buffer);
       return;
     }
     this.#writes += 1;
     if (length <= copyBelowBytes) {
-      tls.write(copyOf(buffer, length), this.#written);
-      pool.giveBack(buffer);
+      tls.write(copyPrefix(buffer, length), this.#written);
+      pool.release(buffer);
       return;
     }
     tls.write(buffer.subarray(0, length), () => {
-      pool.giveBack(buffer);
+      pool.release(buffer);
       this.#written();
     });
   }
 
   readonly #written = (): void => {
     this.#writes -= 1;
-    if (!this.#wantsDrain || this.#writes > maxWrites / 2) return;
-    this.#wantsDrain = false;
+    if (!this.#needsDrain || this.#writes > maxWrites / 2) return;
+    this.#needsDrain = false;
     this.onDrain?.();
   };
 
@@ -142,17 +146,17 @@ export class NodeTlsSocket implements TlsSocket {
   }
 }
 
-/** The first bytes of a buffer, in memory of their own. */
-function copyOf(buffer: Uint8Array, length: number): Uint8Array {
+/** Copies the first `length` bytes of `buffer`. */
+function copyPrefix(buffer: Uint8Array, length: number): Uint8Array {
   const copy = Buffer.allocUnsafe(length);
-  // A view costs more than to copy what a small message has.
-  if (length > maxByHand) copy.set(buffer.subarray(0, length));
+  // For a small message, creating a view costs more than copying.
+  if (length > maxLoopCopyBytes) copy.set(buffer.subarray(0, length));
   else for (let i = 0; i < length; i += 1) copy[i] = buffer[i] ?? 0;
   return copy;
 }
 
-/** The address of a TCP socket's other end; empty where it is gone already. */
-export function remoteAddressOf(socket: Socket): string {
+/** Returns the peer's address, or an empty string if the socket is already closed. */
+export function getRemoteAddress(socket: Socket): string {
   const { remoteAddress, remotePort } = socket;
   if (remoteAddress === undefined || remotePort === undefined) return "";
   return formatAddress(remoteAddress.replace(/^::ffff:/, ""), remotePort);

@@ -8,7 +8,7 @@ import {
   type TLSSocket,
   type Server as TlsServerSocket,
 } from "node:tls";
-import { formatAddress } from "../address.js";
+import { formatAddress } from "@octopii/common";
 import type {
   TlsContext,
   TlsDial,
@@ -17,13 +17,15 @@ import type {
   TlsSettings,
   TlsSocket,
   TlsSockets,
-} from "../ports.js";
+} from "../dependencies.js";
 import { BufferPool } from "./buffer-pool.js";
-import { NodeTlsSocket, remoteAddressOf } from "./node-tls-socket.js";
+import { getRemoteAddress, NodeTlsSocket } from "./node-tls-socket.js";
 
-/** A handshake that our own deadline did not end by then is ended by Node: that much longer than any that we take. */
+/**
+ * The handshake timeout of Node.js. It is the maximum of `handshakeTimeoutMs`, so ours fires first.
+ */
 const handshakeLimitMs = 24 * 60 * 60 * 1000;
-/** Connections that the system holds ready for us to accept. */
+/** The length of the kernel's accept queue. */
 const backlog = 511;
 
 class NodeTlsContext implements TlsContext {
@@ -34,7 +36,7 @@ class NodeTlsContext implements TlsContext {
   constructor(settings: TlsSettings) {
     const { certificate, privateKey, authorities, keyLogFile } = settings;
     this.settings = settings;
-    // No other authority counts: `ca` takes the place of those that Node.js knows.
+    // `ca` replaces the built-in root certificates, so no other authority is trusted.
     this.secure = createSecureContext({
       cert: certificate,
       key: privateKey,
@@ -42,30 +44,31 @@ class NodeTlsContext implements TlsContext {
       minVersion: "TLSv1.3",
       maxVersion: "TLSv1.3",
     });
-    this.logKey = keyLogFile === null ? null : keyLog(keyLogFile);
+    this.logKey = keyLogFile === null ? null : openKeyLog(keyLogFile);
   }
 }
 
-/** @throws the system's error if the file cannot be written to. */
-function keyLog(file: string): (line: Buffer) => void {
+/** @throws the system error if the file is not writable. */
+function openKeyLog(file: string): (line: Buffer) => void {
   closeSync(openSync(file, "a", 0o600));
   return (line) => {
     try {
       appendFileSync(file, line, { mode: 0o600 });
     } catch {
-      // Such as a disk that is full by now. Thrown from here, in the middle of a handshake, it would end the process.
+      // For example, the disk is full. Throwing in the middle of a handshake would crash the
+      // process.
     }
   };
 }
 
-function nativeContext(context: TlsContext): NodeTlsContext {
+function toNodeContext(context: TlsContext): NodeTlsContext {
   if (context instanceof NodeTlsContext) return context;
   throw new TypeError(
-    "This TLS context was made by other sockets; use the one that createContext of these gave.",
+    "This TLS context belongs to another TlsSockets implementation. Create it with createContext() of these sockets.",
   );
 }
 
-/** Sockets of one transport. */
+/** The sockets of one transport. */
 class NodeTlsSockets implements TlsSockets {
   readonly #pool = new BufferPool();
 
@@ -74,7 +77,7 @@ class NodeTlsSockets implements TlsSockets {
   }
 
   connect({ host, port, context }: TlsDial): TlsSocket {
-    const { settings, secure, logKey } = nativeContext(context);
+    const { settings, secure, logKey } = toNodeContext(context);
     const { serverName, applicationProtocol } = settings;
     const tls = connect({
       host,
@@ -83,7 +86,8 @@ class NodeTlsSockets implements TlsSockets {
       servername: serverName,
       ALPNProtocols: [applicationProtocol],
       minVersion: "TLSv1.3",
-      // Judged by `describeProblem` before anything is sent: only so can the other side be told what was wrong.
+      // `describeProblem` verifies the certificate before any data is sent, so that the peer can be
+      // sent the reason for a rejection.
       rejectUnauthorized: false,
       checkServerIdentity: () => undefined,
     });
@@ -95,7 +99,7 @@ class NodeTlsSockets implements TlsSockets {
       serverName,
       pool: this.#pool,
     });
-    tls.on("secureConnect", () => socket.secured(tls));
+    tls.on("secureConnect", () => socket.completeHandshake(tls));
     return socket;
   }
 
@@ -105,7 +109,7 @@ class NodeTlsSockets implements TlsSockets {
       server.once("error", reject);
       server.listen({ host: listen.host, port: listen.port, backlog }, () => {
         server.removeListener("error", reject);
-        // Such as EMFILE: the connection that could not be accepted is lost, the listener stands.
+        // An error such as EMFILE loses one connection. The listener keeps running.
         server.on("error", () => undefined);
         resolve(new NodeTlsServer(server, listen, this.#pool));
       });
@@ -113,14 +117,17 @@ class NodeTlsSockets implements TlsSockets {
   }
 }
 
-/** A listener. TCP connections are shown to their owner first, and given to TLS only if it wants them. */
+/**
+ * A listener. It passes each TCP connection to `onSocket` first, and starts TLS only if the
+ * connection was not destroyed there.
+ */
 class NodeTlsServer implements TlsServer {
   readonly host: string;
   readonly port: number;
   readonly #server: Server;
   readonly #listen: TlsListen;
   readonly #pool: BufferPool;
-  /** Connections whose handshake goes on, by {@link pathOf}. */
+  /** Connections in their TLS handshake, keyed by {@link toSocketKey}. */
   readonly #pending = new Map<string, NodeTlsSocket>();
   #tls: TlsServerSocket;
   #context: NodeTlsContext;
@@ -133,14 +140,15 @@ class NodeTlsServer implements TlsServer {
     this.#server = server;
     this.#listen = listen;
     this.#pool = pool;
-    this.#context = nativeContext(listen.context());
+    this.#context = toNodeContext(listen.context());
     this.#tls = this.#createTls(this.#context);
     server.on("connection", (socket) => this.#accept(socket));
   }
 
   close(): Promise<void> {
     this.#closing ??= new Promise((resolve) => {
-      // Resolves on the port's release; `close` alone would wait for every open connection too.
+      // Resolves once the port is free. The callback of `close` would wait for all open
+      // connections.
       this.#server.close();
       setImmediate(resolve);
     });
@@ -148,12 +156,12 @@ class NodeTlsServer implements TlsServer {
   }
 
   #accept(tcp: Socket): void {
-    const context = nativeContext(this.#listen.context());
+    const context = toNodeContext(this.#listen.context());
     if (context !== this.#context) {
       this.#context = context;
       this.#tls = this.#createTls(context);
     }
-    const remoteAddress = remoteAddressOf(tcp);
+    const remoteAddress = getRemoteAddress(tcp);
     const { applicationProtocol } = context.settings;
     const socket = new NodeTlsSocket(tcp, {
       remoteAddress,
@@ -164,15 +172,17 @@ class NodeTlsServer implements TlsServer {
     if (remoteAddress === "") tcp.destroy();
     this.#listen.onSocket(socket);
     if (tcp.destroyed) return;
-    const path = pathOf(tcp);
-    this.#pending.set(path, socket);
+    const key = toSocketKey(tcp);
+    this.#pending.set(key, socket);
     tcp.once("close", () => {
-      if (this.#pending.get(path) === socket) this.#pending.delete(path);
+      if (this.#pending.get(key) === socket) this.#pending.delete(key);
     });
     this.#tls.emit("connection", tcp);
   }
 
-  /** It never listens: it only makes TLS connections of the TCP connections that it is given. */
+  /**
+   * Creates a TLS server that never listens. It only wraps the TCP sockets that are passed to it.
+   */
   #createTls({ settings, secure, logKey }: NodeTlsContext): TlsServerSocket {
     const { certificate: cert, privateKey: key, authorities: ca, applicationProtocol } = settings;
     const tls = createTlsServer({
@@ -186,7 +196,7 @@ class NodeTlsServer implements TlsServer {
       SNICallback: (_name, done) => done(null, secure),
       handshakeTimeout: handshakeLimitMs,
     });
-    tls.on("secureConnection", (socket) => this.#take(socket)?.secured(socket));
+    tls.on("secureConnection", (socket) => this.#take(socket)?.completeHandshake(socket));
     tls.on("tlsClientError", (error, socket) => {
       this.#take(socket)?.fail(error);
       socket.destroy();
@@ -196,19 +206,22 @@ class NodeTlsServer implements TlsServer {
   }
 
   #take(socket: TLSSocket): NodeTlsSocket | undefined {
-    const path = pathOf(socket);
-    const pending = this.#pending.get(path);
-    this.#pending.delete(path);
+    const key = toSocketKey(socket);
+    const pending = this.#pending.get(key);
+    this.#pending.delete(key);
     return pending;
   }
 }
 
-/** What tells a connection from all others of one listener: a client may use one port to call several of our addresses. */
-function pathOf(socket: Socket): string {
-  return `${socket.localAddress} ${remoteAddressOf(socket)}`;
+/**
+ * Identifies a connection within a listener. The local address is included because a client can use
+ * one source port for several of our addresses.
+ */
+function toSocketKey(socket: Socket): string {
+  return `${socket.localAddress} ${getRemoteAddress(socket)}`;
 }
 
-/** TCP and TLS by `node:net` and `node:tls`. */
+/** Creates sockets based on `node:net` and `node:tls`. */
 export function createNodeTlsSockets(): TlsSockets {
   return new NodeTlsSockets();
 }

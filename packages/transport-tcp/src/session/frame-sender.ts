@@ -1,14 +1,17 @@
-import type { TlsSocket } from "../ports.js";
+import type { TlsSocket } from "../dependencies.js";
 import { frameHeaderBytes, frameTypes, writeHeader } from "../wire/frame.js";
 import type { TcpStream } from "./tcp-stream.js";
 
-/** With less room than this in a buffer, the rest goes into the next one. */
-const leastDataBytes = 256;
+/** If a buffer has less space than this, the next data frame goes into a new buffer. */
+const minDataBytes = 256;
 
-/** What a connection has to send: small frames that are ready, and streams with bytes, each in its turn. */
+/**
+ * Writes a connection's frames to the socket: control frames first, then stream data in round-robin
+ * order.
+ */
 export class FrameSender {
   bytesSent = 0;
-  /** Bytes of small frames that wait. */
+  /** The total size of the queued control frames. */
   controlBytes = 0;
   readonly #socket: TlsSocket;
   readonly #maxFrameBytes: number;
@@ -16,11 +19,11 @@ export class FrameSender {
   #control: Uint8Array[] = [];
   readonly #ready = new Set<TcpStream>();
   #peerFrameBytes = 0;
-  /** Bytes of data frames that were sent, and how many the peer allows in total. */
+  /** The data bytes sent on all streams, and the total that the peer allows. */
   #dataSent = 0;
   #dataLimit = 0;
 
-  /** @param onSent - bytes, or the end, of a stream were put into a frame. */
+  /** @param onSent - called after a stream's data or end has been written to a buffer. */
   constructor(
     socket: TlsSocket,
     maxFrameBytes: number,
@@ -31,39 +34,42 @@ export class FrameSender {
     this.#onSent = onSent;
   }
 
-  /** The peer has said how it wants to be treated: from now on data may leave. */
+  /** Applies the limits from the peer's hello, which allows data frames to be sent. */
   open(peerFrameBytes: number, dataLimit: number): void {
     this.#peerFrameBytes = peerFrameBytes;
     this.#dataLimit = dataLimit;
   }
 
-  /** Queues a small frame; it leaves before any data. */
+  /** Queues a control frame. It is sent before any data. */
   push(frame: Uint8Array): void {
     this.#control.push(frame);
     this.controlBytes += frame.length;
   }
 
-  sendable(stream: TcpStream): void {
+  markSendable(stream: TcpStream): void {
     if (stream.id >= 0) this.#ready.add(stream);
   }
 
-  grow(dataLimit: number): void {
+  raiseLimit(dataLimit: number): void {
     this.#dataLimit = Math.max(this.#dataLimit, dataLimit);
   }
 
-  /** Forgets all streams. */
+  /** Stops sending stream data. */
   clear(): void {
     this.#ready.clear();
   }
 
-  /** Fills buffers of the socket until there is nothing to send, or no buffer. Calls no owner. @returns whether all small frames left. */
+  /**
+   * Sends until nothing is left or the socket has no free buffer. Does not call the application.
+   * @returns whether all control frames were sent.
+   */
   flush(): boolean {
     while (this.#control.length > 0 || this.#hasData()) {
-      const buffer = this.#socket.take();
+      const buffer = this.#socket.acquire();
       if (buffer === null) return this.#control.length === 0;
       const length = this.#fillData(buffer, this.#fillControl(buffer));
       if (length === 0) {
-        this.#socket.giveBack(buffer);
+        this.#socket.release(buffer);
         break;
       }
       this.bytesSent += length;
@@ -97,7 +103,7 @@ export class FrameSender {
     let blocked: TcpStream[] | null = null;
     for (const stream of this.#ready) {
       const room = buffer.length - at - frameHeaderBytes;
-      if (room < leastDataBytes) break;
+      if (room < minDataBytes) break;
       this.#ready.delete(stream);
       const allowed = Math.min(
         stream.queue.bytes,
@@ -106,14 +112,15 @@ export class FrameSender {
         this.#peerFrameBytes,
       );
       const length = Math.min(allowed, this.#dataLimit - this.#dataSent, room);
-      if (length > 0) at = this.#data(buffer, at, stream, length);
+      if (length > 0) at = this.#writeDataFrame(buffer, at, stream, length);
       const ends =
         stream.queue.bytes === 0 && stream.isEnding && buffer.length - at >= frameHeaderBytes;
       if (ends) {
         writeHeader(buffer, at, frameTypes.end, 0, stream.id);
         at += frameHeaderBytes;
       }
-      // Whom its own credit holds back comes again with more of it; whom the connection's holds back is tried at the next flush.
+      // A stream that is out of its own credit is re-added when credit arrives. A stream that is
+      // blocked by the connection's credit is retried at the next flush.
       const hasMore =
         stream.queue.bytes > 0 ? stream.sendLimit > stream.sent : stream.isEnding && !ends;
       if (hasMore && length === 0 && stream.queue.bytes > 0) {
@@ -126,7 +133,7 @@ export class FrameSender {
     return at;
   }
 
-  #data(buffer: Uint8Array, at: number, stream: TcpStream, length: number): number {
+  #writeDataFrame(buffer: Uint8Array, at: number, stream: TcpStream, length: number): number {
     writeHeader(buffer, at, frameTypes.data, length, stream.id);
     stream.queue.moveInto(buffer, at + frameHeaderBytes, length);
     stream.sent += length;

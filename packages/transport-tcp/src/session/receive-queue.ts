@@ -1,19 +1,22 @@
 /**
- * What a piece may hold beyond twice its own size: about what a stream costs by itself. A piece of more memory is copied, lest what nobody reads
- * hold on to whole records of TLS, whose other bytes are long gone. The piece of a record that is full of one stream never is.
+ * A chunk is copied if its backing buffer exceeds twice its size plus this much, which is about the
+ * overhead of a stream. Otherwise a few unread bytes could keep a whole TLS record alive. A record
+ * that is filled by one stream is never copied.
  */
 const maxSpareBytes = 1024;
-/** Pieces below this are gathered. */
+/** Chunks below this size are coalesced. */
 const smallBytes = 2 * 1024;
-/** Small pieces that nobody reads are gathered up to this: each by itself would cost some two hundred bytes more than it has. */
-const maxGatherBytes = 32 * 1024;
+/**
+ * The most that unread small chunks are coalesced to. Each separate chunk costs about 200 bytes.
+ */
+const maxCoalescedBytes = 32 * 1024;
 
-/** What came on a stream and was not read yet, and how much more the peer may send. */
+/** The unread data of one stream, and its flow control state. */
 export class ReceiveQueue {
   readonly #windowBytes: number;
   #chunks: Uint8Array[] = [];
   #head = 0;
-  /** What the last chunk is the beginning of, if more may be put behind it. */
+  /** The buffer behind the last chunk, if more data may be appended to it. */
   #tail: Uint8Array | null = null;
   #received = 0;
   #read = 0;
@@ -28,12 +31,12 @@ export class ReceiveQueue {
     return this.#head === this.#chunks.length;
   }
 
-  /** Whether the peer may send so many more bytes. */
+  /** Whether `bytes` more bytes fit in the peer's credit. */
   allows(bytes: number): boolean {
     return this.#received + bytes <= this.#limit;
   }
 
-  /** Counts bytes that are coming. */
+  /** Charges an announced data frame to the peer's credit. */
   expect(bytes: number): void {
     this.#received += bytes;
   }
@@ -41,22 +44,22 @@ export class ReceiveQueue {
   push(bytes: Uint8Array): void {
     if (bytes.length >= smallBytes) {
       this.#tail = null;
-      this.#chunks.push(withoutWaste(bytes));
-    } else if (this.#tail === null || !this.#gather(this.#tail, bytes)) {
-      this.#tail = withoutWaste(bytes);
+      this.#chunks.push(copyIfWasteful(bytes));
+    } else if (this.#tail === null || !this.#coalesce(this.#tail, bytes)) {
+      this.#tail = copyIfWasteful(bytes);
       this.#chunks.push(this.#tail);
     }
   }
 
-  /** Puts bytes behind the last chunk. @returns false if that is long enough. */
-  #gather(tail: Uint8Array, bytes: Uint8Array): boolean {
+  /** Appends to the last chunk. Returns false if that would make the chunk too large. */
+  #coalesce(tail: Uint8Array, bytes: Uint8Array): boolean {
     const last = this.#chunks.length - 1;
     const before = this.#chunks[last] ?? tail;
     const length = before.length + bytes.length;
-    if (length > maxGatherBytes) return false;
+    if (length > maxCoalescedBytes) return false;
     let room = tail;
     if (length > tail.length) {
-      room = new Uint8Array(Math.min(maxGatherBytes, 2 * length));
+      room = new Uint8Array(Math.min(maxCoalescedBytes, 2 * length));
       room.set(before);
       this.#tail = room;
     }
@@ -70,7 +73,7 @@ export class ReceiveQueue {
     if (chunk === undefined) return null;
     this.#head += 1;
     if (this.isEmpty) {
-      // It is the reader's now.
+      // The reader now owns the last chunk, so nothing may be appended to it.
       this.#tail = null;
       this.#chunks = [];
       this.#head = 0;
@@ -82,14 +85,16 @@ export class ReceiveQueue {
     return chunk;
   }
 
-  /** The limit to tell the peer, once it has used up half of its window; null before that. */
+  /**
+   * Returns a new limit for the peer once half of the window has been read, and null before that.
+   */
   nextLimit(): number | null {
     if ((this.#limit - this.#read) * 2 > this.#windowBytes) return null;
     this.#limit = this.#read + this.#windowBytes;
     return this.#limit;
   }
 
-  /** Throws away what was not read; gives the number of bytes. */
+  /** Discards the unread data and returns its size. */
   clear(): number {
     let bytes = 0;
     for (let i = this.#head; i < this.#chunks.length; i += 1) bytes += this.#chunks[i]?.length ?? 0;
@@ -100,8 +105,8 @@ export class ReceiveQueue {
   }
 }
 
-/** The same bytes, in memory of their own if they are a small part of theirs. */
-function withoutWaste(bytes: Uint8Array): Uint8Array {
-  // Not `slice`, which of a Buffer gives a view of the same memory.
+/** Copies `bytes` if they occupy only a small part of their backing buffer. */
+function copyIfWasteful(bytes: Uint8Array): Uint8Array {
+  // Not `slice`, which returns a view when called on a Buffer.
   return bytes.buffer.byteLength > 2 * bytes.length + maxSpareBytes ? new Uint8Array(bytes) : bytes;
 }

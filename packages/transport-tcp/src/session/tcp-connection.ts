@@ -1,322 +1,269 @@
-import type {
-  Clock,
-  Connection,
-  ConnectionClose,
-  ConnectionStats,
-  Identification,
-  Logger,
-  OpenStreamOptions,
-  PeerIdentity,
-  Random,
-  Scheduler,
-  Stream,
-  Timer,
-} from "@octopii/interfaces";
-import { checkApplicationCode, tcpCodes } from "../codes.js";
-import { TcpTransportError } from "../errors.js";
+import type { ConnectionClose, ConnectionStats, Stream, Timer } from "@octopii/interfaces";
+import {
+  BaseConnection,
+  type ConnectionOwner,
+  closes,
+  toRemoteClose,
+  truncateReason,
+} from "@octopii/transport-common";
+import { tcpCodes } from "../codes.js";
+import type { TlsFailure, TlsSocket } from "../dependencies.js";
 import type { TcpTransportConfig } from "../options.js";
-import type { TlsFailure, TlsSocket } from "../ports.js";
 import { encodeClose, encodeHello, type Hello } from "../wire/frame.js";
 import { FrameReader } from "../wire/frame-reader.js";
-import { lostClose, remoteClose, shortReason } from "./close.js";
-import { ConnectionStreams, type StreamsHost } from "./connection-streams.js";
+import { toSocketClose } from "./close.js";
+import { ConnectionStreams, type TcpStreamsHost } from "./connection-streams.js";
+import { FrameReceiver, type ReceiverHost } from "./frame-receiver.js";
 import { FrameSender } from "./frame-sender.js";
-import { Incoming, type IncomingHost } from "./incoming.js";
-import { Liveness } from "./liveness.js";
-import type { RefusalLog } from "./refusal-log.js";
+import { KeepAlive } from "./keep-alive.js";
 import { StreamTable } from "./stream-table.js";
 import type { TcpStream } from "./tcp-stream.js";
-import { type TurnHost, Turns } from "./turns.js";
+import { type TurnHost, TurnScheduler } from "./turn-scheduler.js";
 
 /** What a connection needs from its transport. */
-export interface ConnectionHost {
-  readonly config: TcpTransportConfig;
-  readonly clock: Clock;
-  readonly scheduler: Scheduler;
-  readonly random: Random;
-  readonly logger: Logger;
-  readonly refusals: RefusalLog;
-  /** Each side has accepted the other: the connection can be used. */
-  opened(connection: TcpConnection): void;
-  /** The connection is over for its owner. @param failure - of the socket, where that was the cause. */
-  closed(connection: TcpConnection, close: ConnectionClose, failure: TlsFailure | null): void;
-  /** Its socket is gone too. */
-  gone(connection: TcpConnection): void;
+export interface ConnectionHost extends ConnectionOwner<TcpTransportConfig> {
+  /** Both sides have accepted each other. */
+  onOpened(connection: TcpConnection): void;
+  /** The connection is closed for the application. `failure` is set if the socket caused it. */
+  onClosed(connection: TcpConnection, close: ConnectionClose, failure: TlsFailure | null): void;
+  /** The socket is closed too. */
+  onSocketClosed(connection: TcpConnection): void;
 }
 
-type State = "handshake" | "confirming" | "open" | "closing" | "closed";
-
-/** How long a closed connection waits for the peer to end its side, so that the last frames are not lost with the socket. */
+/** How long a closing connection waits for the peer's FIN, so that its last frames are not lost. */
 const lingerMs = 1_000;
-/** Small frames that may wait for a peer that does not read. An honest one never lets them grow so far: what causes them is bounded. */
+/**
+ * Bounds the control frames queued for a peer that does not read. A correct peer never reaches this
+ * limit, because everything that causes control frames is bounded.
+ */
 const maxControlBytes = 4 * 1024 * 1024;
-const nobody: PeerIdentity = { name: "", cluster: null, nodeId: null };
 
-/** One connection: the life of its socket, from the handshake to the last frame. */
-export class TcpConnection implements Connection, StreamsHost, IncomingHost, TurnHost {
-  readonly accepted: boolean;
-  readonly remoteAddress: string;
-  readonly closed: Promise<ConnectionClose>;
-  onStream: ((stream: Stream) => void) | null = null;
+/** Drives one TLS socket from the handshake to the final frame. */
+export class TcpConnection
+  extends BaseConnection<TcpTransportConfig>
+  implements TcpStreamsHost, ReceiverHost, TurnHost
+{
   readonly #socket: TlsSocket;
   readonly #host: ConnectionHost;
+  readonly #table: StreamTable;
   readonly #streams: ConnectionStreams;
-  readonly #turns: Turns;
+  readonly #turns: TurnScheduler;
   readonly #sender: FrameSender;
   readonly #reader: FrameReader;
-  readonly #incoming: Incoming;
-  readonly #liveness: Liveness;
-  #peer: PeerIdentity = nobody;
-  #state: State = "handshake";
-  #resolveClosed: (close: ConnectionClose) => void = () => undefined;
-  #closeAs: ConnectionClose | null = null;
+  readonly #receiver: FrameReceiver;
+  readonly #keepAlive: KeepAlive;
+  /** The handshake timeout, and later the linger timeout. */
   #timer: Timer | null = null;
   #bytesReceived = 0;
-  #isGone = false;
+  #isSocketClosed = false;
 
   constructor(socket: TlsSocket, accepted: boolean, host: ConnectionHost) {
-    const { config, clock, scheduler, random } = host;
-    this.accepted = accepted;
-    this.remoteAddress = socket.remoteAddress;
+    super(host, accepted, socket.remoteAddress);
+    const { config, scheduler } = host.context;
     this.#socket = socket;
     this.#host = host;
     const table = new StreamTable(accepted, config.maxIncomingStreams);
-    this.#sender = new FrameSender(socket, config.maxFrameBytes, (stream, ended) =>
-      this.#streams.sent(stream, ended),
+    const sender = new FrameSender(socket, config.maxFrameBytes, (stream, isLast) =>
+      this.#streams.onSent(stream, isLast),
     );
-    this.#streams = new ConnectionStreams(this, table, this.#sender);
-    this.#turns = new Turns(scheduler, this);
-    this.#liveness = new Liveness({
-      clock,
-      scheduler,
-      random,
-      idleTimeoutMs: config.idleTimeoutMs,
+    this.#table = table;
+    this.#sender = sender;
+    this.#streams = new ConnectionStreams(this, table, sender);
+    this.#turns = new TurnScheduler(scheduler, this);
+    this.#keepAlive = new KeepAlive(host.context, {
       push: (frame) => this.#push(frame),
-      silent: () =>
-        this.closeAs({ by: "timeout", code: tcpCodes.idleTimeout, reason: "the peer fell silent" }),
+      onTimeout: () => this.closeWith(closes.idleTimeout),
     });
-    this.#incoming = new Incoming(
-      this,
-      { table, sender: this.#sender, liveness: this.#liveness },
-      config,
-    );
-    this.#reader = new FrameReader(this.#incoming);
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
-    socket.onSecure = (problem) => this.#guard(() => this.#secure(problem));
+    const parts = { table, sender, streams: this.#streams, keepAlive: this.#keepAlive };
+    this.#receiver = new FrameReceiver(this, parts, config);
+    this.#reader = new FrameReader(this.#receiver);
+    socket.onSecure = (problem) => this.#guard(() => this.#onSecure(problem));
     socket.onData = (bytes) => {
       try {
-        this.#data(bytes);
+        this.#onData(bytes);
       } catch (error) {
-        this.failed(error);
+        this.onInternalError(error);
       }
     };
     socket.onDrain = this.#turns.run;
-    socket.onClose = (failure) => this.#guard(() => this.#lost(failure));
-    // A dial has a deadline of its own, which covers more than the handshake.
+    socket.onClose = (failure) => this.#guard(() => this.#onSocketClose(failure));
+    // A dial has its own timeout, which includes the handshake.
     if (accepted)
-      this.#timer = scheduler.setTimer(config.handshakeTimeoutMs, () => this.#handshakeExpired());
-  }
-
-  // What the owner uses.
-
-  get peer(): PeerIdentity {
-    return this.#peer;
-  }
-
-  openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
-    if (this.#state !== "open") {
-      throw new TcpTransportError(
-        "OCTOPII_TCP_CONNECTION_CLOSED",
-        `The connection to ${this.remoteAddress} is closed; connect again.`,
+      this.#timer = scheduler.setTimer(config.handshakeTimeoutMs, () =>
+        this.closeWith(closes.handshakeTimeout),
       );
-    }
-    return this.#streams.begin(protocol, options.unidirectional ?? false);
-  }
-
-  close(code: number, reason: string): void {
-    checkApplicationCode(code);
-    this.closeAs({ by: "local", code, reason: shortReason(reason) });
   }
 
   stats(): ConnectionStats {
     return {
       bytesSent: this.#sender.bytesSent,
       bytesReceived: this.#bytesReceived,
-      roundTripMs: this.#liveness.roundTripMs,
-      openStreams: this.#streams.open,
+      roundTripMs: this.#keepAlive.roundTripMs,
+      openStreams: this.#streams.openCount,
     };
   }
 
-  // What the transport uses.
-
-  /** Whether the two sides have not accepted each other yet. */
-  get isUnestablished(): boolean {
-    return this.#state === "handshake" || this.#state === "confirming";
+  protected createStream(protocol: string, unidirectional: boolean): Stream {
+    return this.#streams.open(protocol, unidirectional);
   }
 
-  /** {@link close} with any code, and by any cause. */
-  closeAs(close: ConnectionClose): void {
-    if (this.#state === "closing" || this.#state === "closed") return;
-    const isSilent = this.#state === "handshake" && close.code !== tcpCodes.refused;
-    this.#state = "closing";
-    this.#closeAs = close;
-    this.#streams.lose(close.code);
-    if (isSilent) this.#socket.destroy();
-    else {
+  protected getPeerChain(): readonly Uint8Array[] {
+    return this.#socket.peerChain();
+  }
+
+  closeWith(close: ConnectionClose): void {
+    if (this.isClosingOrClosed) return;
+    const canSendClose = this.state !== "handshake" || close.code === tcpCodes.identityRejected;
+    this.state = "closing";
+    this.pendingClose = close;
+    this.#streams.closeAll(close.code);
+    if (canSendClose) {
       this.#sender.push(encodeClose(close.code, close.reason));
       this.#linger();
-    }
+    } else this.#socket.destroy();
     this.#turns.wake();
   }
 
-  /** Ends it without a word, before anything was proven. */
-  abandon(): void {
-    if (!this.isUnestablished) return;
-    this.#state = "closing";
-    this.#closeAs = {
-      by: "local",
-      code: tcpCodes.idleTimeout,
-      reason: "a newer attempt took its place",
-    };
-    this.#socket.destroy();
+  /** Drops a connection that is still in its handshake, without sending a close frame. */
+  evict(): void {
+    if (this.isHandshaking)
+      this.#destroy({
+        by: "local",
+        code: tcpCodes.idleTimeout,
+        reason: "evicted by a newer handshake",
+      });
   }
 
-  // What happens on the socket.
+  override failProtocol(problem: string): void {
+    if (!this.isClosingOrClosed) super.failProtocol(problem);
+  }
 
-  #secure(problem: string | null): void {
-    if (this.#state !== "handshake") return;
-    const verdict: Identification =
-      problem === null ? this.#identify() : { accepted: false, reason: problem };
-    if (!verdict.accepted) {
-      if (this.accepted) this.#host.refusals.tell(this.remoteAddress, verdict.reason);
-      this.closeAs({ by: "local", code: tcpCodes.refused, reason: shortReason(verdict.reason) });
-      return;
-    }
-    this.#peer = verdict.peer;
-    this.#state = "confirming";
-    const {
-      maxFrameBytes,
-      streamWindowBytes,
-      connectionWindowBytes,
-      maxIncomingStreams: streams,
-    } = this.#host.config;
+  // Socket events
+
+  #onSecure(problem: string | null): void {
+    if (this.state !== "handshake" || !this.authenticate(problem)) return;
+    const { config } = this.context;
+    const { maxFrameBytes, streamWindowBytes, connectionWindowBytes } = config;
+    const streams = config.maxIncomingStreams;
     this.#push(encodeHello({ maxFrameBytes, streamWindowBytes, connectionWindowBytes, streams }));
   }
 
-  #identify(): Identification {
-    try {
-      return this.#host.config.identify(this.#socket.peerChain());
-    } catch (error) {
-      this.#host.logger.error(
-        { remote: this.remoteAddress, error },
-        "identify threw, which counts as a refusal",
-      );
-      return { accepted: false, reason: "the identity could not be checked" };
-    }
-  }
-
-  #data(bytes: Uint8Array): void {
+  #onData(bytes: Uint8Array): void {
     this.#bytesReceived += bytes.length;
-    if (!this.takesFrames) return;
-    this.#liveness.heard();
-    // Whoever dialed gets the connection by a promise: until the next turn, its streams have no owner.
-    const isPrompt = (this.accepted || this.#state === "open") && this.#turns.claim();
+    if (!this.acceptsFrames) return;
+    this.#keepAlive.recordActivity();
+    // A dialer receives the connection through a promise, so it cannot set `onStream` in this turn.
+    const runsTurn = (this.accepted || this.state === "open") && this.#turns.claim();
     const problem = this.#reader.push(bytes);
-    if (problem !== null) this.#violation(problem);
+    if (problem !== null) this.failProtocol(problem);
     if (this.#sender.controlBytes > maxControlBytes)
-      this.#violation("the peer sends and does not read");
-    // Nobody has us wait for a turn, so this is one: what owners answer leaves at once.
-    if (isPrompt) this.#turns.run();
+      this.failProtocol("the peer sends frames but does not read");
+    // No turn was scheduled, so run one now. Responses then leave without an event loop delay.
+    if (runsTurn) this.#turns.run();
   }
 
-  #lost(failure: TlsFailure | null): void {
-    this.#isGone = true;
+  #onSocketClose(failure: TlsFailure | null): void {
+    this.#isSocketClosed = true;
     this.#timer?.cancel();
-    if (this.#state !== "closed") {
-      // What had come before belongs to the owners, and no turn will bring it to them any more.
-      this.#streams.tell();
-      const close = this.#closeAs ?? lostClose(failure);
-      this.#finish(close, this.#closeAs === null ? failure : null);
+    if (this.state !== "closed") {
+      // Deliver the data that has already arrived, because no further turn will run.
+      this.#streams.emitEvents();
+      const close = this.pendingClose ?? toSocketClose(failure);
+      this.#finish(close, this.pendingClose === null ? failure : null);
     }
-    this.#host.gone(this);
+    this.#host.onSocketClosed(this);
   }
 
   #guard(step: () => void): void {
     try {
       step();
     } catch (error) {
-      this.failed(error);
+      this.onInternalError(error);
     }
   }
 
-  /** Nothing that a peer sends may throw out of the event loop; if it does, by a fault of ours, it costs this connection only. */
-  failed(error: unknown): void {
-    this.#host.logger.error(
+  // TurnHost
+
+  /** Confines an internal error to this connection, so that a peer can never crash the process. */
+  onInternalError(error: unknown): void {
+    this.context.logger.error(
       { remote: this.remoteAddress, error },
-      "a connection failed by a fault of the transport",
+      "Connection failed with an internal error",
     );
-    if (this.#state === "closed") return;
-    this.#state = "closing";
-    this.#closeAs = { by: "error", code: tcpCodes.failure, reason: "the transport failed" };
-    this.#socket.destroy();
+    if (this.state !== "closed")
+      this.#destroy({ by: "error", code: tcpCodes.failure, reason: "internal transport error" });
   }
 
-  #handshakeExpired(): void {
-    this.closeAs({
-      by: "timeout",
-      code: tcpCodes.idleTimeout,
-      reason: "the peer did not prove its identity in time",
-    });
+  get isDone(): boolean {
+    return this.#isSocketClosed || this.state === "closed";
   }
 
-  // What turns use.
-
-  get isOver(): boolean {
-    return this.#isGone || this.#state === "closed";
+  get hasPendingEvents(): boolean {
+    return this.#streams.hasPendingEvents;
   }
 
-  get hasNews(): boolean {
-    return this.#streams.hasNews;
-  }
-
-  tell(): void {
-    this.#streams.tell();
+  emitEvents(): void {
+    this.#streams.emitEvents();
   }
 
   send(): void {
-    if (this.#state === "open") this.#streams.openWaiting();
-    // Nobody takes what owners have written since the peer closed.
-    if (this.#state === "closing" && this.#closeAs !== null) this.#streams.lose(this.#closeAs.code);
+    if (this.state === "open") this.#streams.openWaiting();
+    // Discard anything that the application has written since the peer closed.
+    if (this.state === "closing" && this.pendingClose !== null)
+      this.#streams.closeAll(this.pendingClose.code);
     const isFlushed = this.#sender.flush();
-    if (this.#state === "closing" && isFlushed) this.#end();
-  }
-
-  /** The last frame is on its way: our side of the socket ends. */
-  #end(): void {
-    const close = this.#closeAs ?? lostClose(null);
+    if (this.state !== "closing" || !isFlushed) return;
+    const close = this.pendingClose ?? toSocketClose(null);
     this.#socket.end();
     this.#finish(close, null);
   }
 
-  /** From when it is to close, it has a moment to get its last frame out, and the peer to end its own side. */
-  #linger(): void {
-    this.#liveness.stop();
-    this.#timer?.cancel();
-    this.#timer = this.#host.scheduler.setTimer(lingerMs, () => this.#socket.destroy());
-  }
-
-  #finish(close: ConnectionClose, failure: TlsFailure | null): void {
-    this.#liveness.stop();
-    this.#streams.lose(close.code);
-    this.#state = "closed";
-    this.#streams.tell();
-    this.#host.closed(this, close, failure);
-    this.#resolveClosed(close);
-  }
+  // TcpStreamsHost
 
   wake(): void {
+    this.#turns.wake();
+  }
+
+  get isClosedLocally(): boolean {
+    return this.pendingClose?.by === "local";
+  }
+
+  get isClosed(): boolean {
+    return this.state === "closed";
+  }
+
+  get peerStreamWindow(): number {
+    return this.#receiver.peerStreamWindow;
+  }
+
+  onConsumed(stream: TcpStream, bytes: number): void {
+    this.#receiver.onConsumed(stream, bytes);
+  }
+
+  // ReceiverHost
+
+  get acceptsFrames(): boolean {
+    return this.state === "confirming" || this.state === "open";
+  }
+
+  onHello(hello: Hello): void {
+    if (this.state !== "confirming") return;
+    this.#sender.open(Math.max(1, hello.maxFrameBytes), hello.connectionWindowBytes);
+    this.#table.addCredit(hello.streams, hello.streams);
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.state = "open";
+    this.#keepAlive.start();
+    this.#host.onOpened(this);
+  }
+
+  onRemoteClose(code: number, reason: string): void {
+    if (this.isClosingOrClosed) return;
+    this.state = "closing";
+    this.pendingClose = toRemoteClose(code, truncateReason(reason));
+    // The streams are closed later, in `send`, so that data sent before the close is delivered
+    // first.
+    this.#linger();
     this.#turns.wake();
   }
 
@@ -325,82 +272,25 @@ export class TcpConnection implements Connection, StreamsHost, IncomingHost, Tur
     this.#turns.wake();
   }
 
-  #violation(problem: string): void {
-    if (this.#state === "closing" || this.#state === "closed") return;
-    this.#host.logger.warn(
-      { remote: this.remoteAddress, problem },
-      "closed a connection whose peer broke the protocol",
-    );
-    this.closeAs({ by: "error", code: tcpCodes.protocolViolation, reason: shortReason(problem) });
-  }
-
-  // What the streams use.
-
-  get config(): TcpTransportConfig {
-    return this.#host.config;
-  }
-
-  get scheduler(): Scheduler {
-    return this.#host.scheduler;
-  }
-
-  get isGivenUp(): boolean {
-    return this.#closeAs?.by === "local";
-  }
-
-  get isClosed(): boolean {
-    return this.#state === "closed";
-  }
-
-  get peerStreamWindow(): number {
-    return this.#incoming.peerStreamWindow;
-  }
-
-  consumed(stream: TcpStream, bytes: number): void {
-    this.#incoming.consumed(stream, bytes);
-  }
-
-  call(callback: () => void): void {
-    this.#streams.call(callback);
-  }
-
-  // What the incoming frames use.
-
-  greeted(hello: Hello): void {
-    if (this.#state !== "confirming") return;
-    this.#sender.open(Math.max(1, hello.maxFrameBytes), hello.connectionWindowBytes);
-    this.#streams.addCredit(hello.streams);
+  /** Allows a limited time for sending the close frame and for the peer to end its side. */
+  #linger(): void {
+    this.#keepAlive.stop();
     this.#timer?.cancel();
-    this.#timer = null;
-    this.#state = "open";
-    this.#liveness.start();
-    this.#host.opened(this);
+    this.#timer = this.context.scheduler.setTimer(lingerMs, () => this.#socket.destroy());
   }
 
-  get takesFrames(): boolean {
-    return this.#state === "confirming" || this.#state === "open";
+  #destroy(close: ConnectionClose): void {
+    this.state = "closing";
+    this.pendingClose = close;
+    this.#socket.destroy();
   }
 
-  createIncoming(id: number, protocol: string): TcpStream {
-    return this.#streams.createIncoming(id, protocol);
-  }
-
-  settle(stream: TcpStream): void {
-    this.#streams.settle(stream);
-  }
-
-  creditGrew(): void {
-    this.#turns.wake();
-  }
-
-  closedByPeer(code: number, reason: string): void {
-    if (this.#state === "closing" || this.#state === "closed") return;
-    const short = shortReason(reason);
-    this.#state = "closing";
-    this.#closeAs =
-      code === tcpCodes.refused ? { by: "error", code, reason: short } : remoteClose(code, short);
-    // The streams are lost in `send`: what came ahead of this word is still to reach their owners.
-    this.#linger();
-    this.#turns.wake();
+  #finish(close: ConnectionClose, failure: TlsFailure | null): void {
+    this.#keepAlive.stop();
+    this.#streams.closeAll(close.code);
+    this.state = "closed";
+    this.#streams.emitEvents();
+    this.#host.onClosed(this, close, failure);
+    this.resolveClosed(close);
   }
 }

@@ -1,21 +1,21 @@
+import { isProtocolName } from "@octopii/transport-common";
 import {
   frameHeaderBytes,
   frameTypes,
   type Hello,
   helloVersion,
-  isProtocolName,
   maxControlPayloadBytes,
   readUnsigned32,
   readUnsigned48,
 } from "./frame.js";
 
-/** Takes what was read, one frame at a time. Each method gives what is wrong with the frame, as the end of a sentence, or null. */
+/** Receives parsed frames. Each method returns a description of a protocol violation, or null. */
 export interface FrameHandler {
   hello(hello: Hello): string | null;
   open(id: number, protocol: string): string | null;
-  /** The header of a data frame; its bytes follow by {@link data}. */
+  /** The header of a data frame. The payload follows in calls of {@link data}. */
   dataBegins(id: number, length: number): string | null;
-  /** A piece of the data frame that was begun: a view of what was given to the reader. */
+  /** Part of the current data frame, as a view of the bytes passed to the reader. */
   data(id: number, bytes: Uint8Array): void;
   end(id: number): string | null;
   reset(id: number, code: number): string | null;
@@ -26,12 +26,12 @@ export interface FrameHandler {
   ping(token: Uint8Array): string | null;
   pong(token: Uint8Array): string | null;
   close(code: number, reason: string): string | null;
-  /** Nothing more is to be read: a close came, or was sent. */
-  readonly isOver: boolean;
+  /** True once a close frame was received or sent. The reader then stops. */
+  readonly isDone: boolean;
 }
 
 const decoder = new TextDecoder();
-/** Payload lengths of the frames that have only one. */
+/** The payload lengths of the fixed-size frames. */
 const fixedLengths: Readonly<Record<number, number>> = {
   [frameTypes.hello]: 17,
   [frameTypes.end]: 0,
@@ -45,13 +45,13 @@ const fixedLengths: Readonly<Record<number, number>> = {
 };
 
 /**
- * Cuts a byte stream into frames, however it comes in pieces. What belongs to a stream is passed on as it arrives, so a long data frame
- * takes no memory here; of everything else at most one small frame is kept.
+ * Parses frames from a byte stream that arrives in arbitrary chunks. Data frames are passed on as
+ * they arrive, so the reader never buffers more than one control frame.
  */
 export class FrameReader {
   readonly #handler: FrameHandler;
-  readonly #kept: Uint8Array = new Uint8Array(frameHeaderBytes + maxControlPayloadBytes);
-  #keptBytes = 0;
+  readonly #buffered: Uint8Array = new Uint8Array(frameHeaderBytes + maxControlPayloadBytes);
+  #bufferedBytes = 0;
   #dataId = 0;
   #dataLeft = 0;
 
@@ -59,15 +59,18 @@ export class FrameReader {
     this.#handler = handler;
   }
 
-  /** Takes the next bytes. @returns what is wrong, as the end of a sentence; then the reader is of no more use. Null while all is well. */
+  /**
+   * Parses the next chunk.
+   * @returns a description of a protocol violation, after which the reader is unusable, or null.
+   */
   push(bytes: Uint8Array): string | null {
     let at = 0;
-    while (at < bytes.length && !this.#handler.isOver) {
+    while (at < bytes.length && !this.#handler.isDone) {
       if (this.#dataLeft > 0) {
-        at = this.#pass(bytes, at);
+        at = this.#forwardData(bytes, at);
         continue;
       }
-      if (this.#keptBytes === 0 && bytes.length - at >= frameHeaderBytes) {
+      if (this.#bufferedBytes === 0 && bytes.length - at >= frameHeaderBytes) {
         const length = payloadLength(bytes, at);
         const isWhole =
           bytes[at] === frameTypes.data || bytes.length - at >= frameHeaderBytes + length;
@@ -80,43 +83,43 @@ export class FrameReader {
         const problem = checkLength(bytes[at] ?? 0, length);
         if (problem !== null) return problem;
       }
-      at = this.#keep(bytes, at);
-      const problem = this.#readKept();
+      at = this.#buffer(bytes, at);
+      const problem = this.#readBuffered();
       if (problem !== null) return problem;
     }
     return null;
   }
 
-  #pass(bytes: Uint8Array, at: number): number {
+  #forwardData(bytes: Uint8Array, at: number): number {
     const end = Math.min(bytes.length, at + this.#dataLeft);
     this.#dataLeft -= end - at;
     this.#handler.data(this.#dataId, view(bytes, at, end));
     return end;
   }
 
-  /** Keeps as much of the frame that begins, or goes on, at `at` as is there; gives the place behind it. */
-  #keep(bytes: Uint8Array, at: number): number {
+  /** Buffers the part of the current frame that starts at `at`, and returns the offset after it. */
+  #buffer(bytes: Uint8Array, at: number): number {
     const wanted =
-      this.#keptBytes < frameHeaderBytes
+      this.#bufferedBytes < frameHeaderBytes
         ? frameHeaderBytes
-        : frameHeaderBytes + payloadLength(this.#kept, 0);
-    const end = Math.min(bytes.length, at + wanted - this.#keptBytes);
-    this.#kept.set(view(bytes, at, end), this.#keptBytes);
-    this.#keptBytes += end - at;
+        : frameHeaderBytes + payloadLength(this.#buffered, 0);
+    const end = Math.min(bytes.length, at + wanted - this.#bufferedBytes);
+    this.#buffered.set(view(bytes, at, end), this.#bufferedBytes);
+    this.#bufferedBytes += end - at;
     return end;
   }
 
-  #readKept(): string | null {
-    if (this.#keptBytes < frameHeaderBytes) return null;
-    const type = this.#kept[0] ?? 0;
-    const length = payloadLength(this.#kept, 0);
+  #readBuffered(): string | null {
+    if (this.#bufferedBytes < frameHeaderBytes) return null;
+    const type = this.#buffered[0] ?? 0;
+    const length = payloadLength(this.#buffered, 0);
     if (type !== frameTypes.data) {
       const problem = checkLength(type, length);
       if (problem !== null) return problem;
-      if (this.#keptBytes < frameHeaderBytes + length) return null;
+      if (this.#bufferedBytes < frameHeaderBytes + length) return null;
     }
-    this.#keptBytes = 0;
-    return this.#frame(this.#kept, 0, length);
+    this.#bufferedBytes = 0;
+    return this.#frame(this.#buffered, 0, length);
   }
 
   #frame(bytes: Uint8Array, at: number, length: number): string | null {
@@ -170,7 +173,7 @@ export class FrameReader {
   #hello(payload: Uint8Array): string | null {
     const version = payload[0];
     if (version !== helloVersion)
-      return `the peer speaks version ${version} of the frames, and this side knows only ${helloVersion}`;
+      return `unsupported frame format version ${version} (expected ${helloVersion})`;
     return this.#handler.hello({
       maxFrameBytes: readUnsigned32(payload, 1),
       streamWindowBytes: readUnsigned32(payload, 5),
@@ -180,7 +183,7 @@ export class FrameReader {
   }
 }
 
-/** What `subarray` gives of a plain array: of a Buffer, as sockets give them, it costs several times as much. */
+/** Like `subarray`, which is several times slower on the Buffers that sockets return. */
 const view = (bytes: Uint8Array, from: number, to: number): Uint8Array =>
   new Uint8Array(bytes.buffer, bytes.byteOffset + from, to - from);
 
@@ -188,17 +191,16 @@ function payloadLength(bytes: Uint8Array, at: number): number {
   return ((bytes[at + 1] ?? 0) << 16) | ((bytes[at + 2] ?? 0) << 8) | (bytes[at + 3] ?? 0);
 }
 
-/** What is wrong with the type or the declared length of any frame but a data frame. */
+/** Validates a frame's type and, except for data frames, its declared length. */
 function checkLength(type: number, length: number): string | null {
-  if (type < frameTypes.hello || type > frameTypes.close)
-    return `a frame has the unknown type ${type}`;
+  if (type < frameTypes.hello || type > frameTypes.close) return `a frame has unknown type ${type}`;
   if (type === frameTypes.data) return null;
   const fixed = fixedLengths[type];
   if (fixed !== undefined)
     return length === fixed
       ? null
-      : `a frame of type ${type} declares ${length} bytes, and ${fixed} are due`;
+      : `a frame of type ${type} declares ${length} bytes (expected ${fixed})`;
   const min = type === frameTypes.close ? 6 : 1;
   if (length >= min && length <= maxControlPayloadBytes) return null;
-  return `a frame of type ${type} declares ${length} bytes, and ${min} to ${maxControlPayloadBytes} are allowed`;
+  return `a frame of type ${type} declares ${length} bytes (expected ${min} to ${maxControlPayloadBytes})`;
 }

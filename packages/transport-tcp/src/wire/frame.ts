@@ -1,62 +1,62 @@
+import { maxReasonBytes } from "@octopii/transport-common";
+
 /**
- * The frames of `octopii-tcp/1`, which travel back to back on the TLS stream. Each starts with a header of ten bytes: its type (1), the
- * length of what follows the header (3), and the stream that it is about (6; 0 where it is about none). Numbers are big-endian.
+ * The `octopii-tcp/1` protocol sends frames back to back on the TLS stream. Each frame starts with
+ * a 10-byte header: the type (1 byte), the payload length (3 bytes) and the stream ID (6 bytes, 0
+ * for frames about the connection). Numbers are big-endian.
  *
- * Stream ids are RFC 9000's: the lowest bit says who opened (0 the dialer), the next whether it is unidirectional, the rest counts.
+ * Stream IDs follow RFC 9000 §2.1: bit 0 is the initiator (0 for the dialer), bit 1 is set for
+ * unidirectional streams, and the remaining bits count the streams.
  */
 export const frameHeaderBytes = 10;
 
 export const frameTypes = {
-  /** The first frame of each side: it has accepted the other's identity, and says how it wants to be treated. */
+  /** The first frame from each side. It confirms the peer's identity and announces the limits. */
   hello: 1,
-  /** A stream of the sender begins; holds its protocol's name. The ids of each kind come in order, none left out. */
+  /** Opens a stream. Carries the protocol name. The IDs of each kind must be consecutive. */
   open: 2,
   data: 3,
-  /** The sender's direction ends here. */
+  /** Ends the sender's direction of a stream. */
   end: 4,
-  /** The sender gave its direction up; holds a code. Also the answer to a stop. */
+  /** Aborts the sender's direction, also in response to a stop. Carries a code. */
   reset: 5,
-  /** The sender gave up reading; holds a code. */
+  /** The sender has stopped reading a stream. Carries a code. */
   stop: 6,
-  /** How many bytes of a stream the receiver of this frame may send in total. */
+  /** The total number of bytes that the recipient may send on a stream. */
   streamLimit: 7,
-  /** The same for all streams of the connection together. */
+  /** The total number of bytes that the recipient may send on all streams. */
   connectionLimit: 8,
-  /** How many streams of each kind the receiver of this frame may open in total. */
+  /** The total number of streams of each kind that the recipient may open. */
   streamCount: 9,
-  /** To be answered with a pong of the same eight bytes. */
+  /** Requests a pong with the same eight bytes. */
   ping: 10,
   pong: 11,
-  /** The last frame of a side; holds a code and a reason. */
+  /** The last frame from a side. Carries a code and a reason. */
   close: 12,
 } as const;
 
-/** The version in the hello: of everything here that the application protocol's name does not already settle. */
+/** The version in the hello frame. It covers the format details that the ALPN name does not. */
 export const helloVersion = 1;
-/** The longest payload of any frame but a data frame: a declared length beyond it is refused before anything is kept. */
+/** The longest payload of a control frame. A longer one is rejected before anything is buffered. */
 export const maxControlPayloadBytes = 1_024;
-/** The longest name of a protocol. */
-const maxProtocolNameBytes = 64;
-/** The longest reason in a close frame. */
-export const maxReasonBytes = 512;
 
 const codeBytes = 6;
 const tokenBytes = 8;
 const helloBytes = 1 + 4 * 4;
 const encoder = new TextEncoder();
 
-/** What the first frame of a side says. */
+/** The limits that a side announces in its first frame. */
 export interface Hello {
-  /** The longest data frame that the sender takes. */
+  /** The largest data frame that the sender accepts. */
   readonly maxFrameBytes: number;
-  /** Bytes of one stream, and of all, that it takes ahead of its reading, before it raises the limits. */
+  /** The initial flow control limits for each stream and for the connection. */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
-  /** Streams of each kind that it takes, before it raises the count. */
+  /** The initial number of streams of each kind that the recipient may open. */
   readonly streams: number;
 }
 
-/** Writes an unsigned number of 48 bits. */
+/** Writes an unsigned 48-bit integer. */
 function writeUnsigned48(out: Uint8Array, at: number, value: number): void {
   const high = Math.floor(value / 2 ** 32);
   out[at] = high >>> 8;
@@ -67,14 +67,14 @@ function writeUnsigned48(out: Uint8Array, at: number, value: number): void {
   out[at + 5] = value;
 }
 
-/** Reads an unsigned number of 48 bits; the caller has checked the length. */
+/** Reads an unsigned 48-bit integer. The caller must check the length. */
 export function readUnsigned48(bytes: Uint8Array, at: number): number {
   return (
     ((byteAt(bytes, at) << 8) | byteAt(bytes, at + 1)) * 2 ** 32 + readUnsigned32(bytes, at + 2)
   );
 }
 
-/** Reads an unsigned number of 32 bits; the caller has checked the length. */
+/** Reads an unsigned 32-bit integer. The caller must check the length. */
 export function readUnsigned32(bytes: Uint8Array, at: number): number {
   return (
     ((byteAt(bytes, at) << 24) |
@@ -108,7 +108,7 @@ function frame(type: number, id: number, payloadBytes: number): Uint8Array {
   return out;
 }
 
-/** A frame that holds one or two numbers. */
+/** Encodes a frame whose payload is one or two 48-bit integers. */
 function numbers(type: number, id: number, ...values: readonly number[]): Uint8Array {
   const out = frame(type, id, values.length * codeBytes);
   for (const [i, value] of values.entries())
@@ -130,7 +130,7 @@ export function encodeHello(hello: Hello): Uint8Array {
   return out;
 }
 
-/** @param protocol - checked by {@link checkProtocolName}. */
+/** @param protocol - a name that has already been validated. */
 export function encodeOpen(id: number, protocol: string): Uint8Array {
   const out = frame(frameTypes.open, id, protocol.length);
   for (let i = 0; i < protocol.length; i += 1) out[frameHeaderBytes + i] = protocol.charCodeAt(i);
@@ -156,28 +156,14 @@ function encodeProbe(type: number, token: Uint8Array): Uint8Array {
 
 /** @param token - eight bytes. */
 export const encodePing = (token: Uint8Array): Uint8Array => encodeProbe(frameTypes.ping, token);
-/** @param token - the ping's. */
+/** @param token - the token of the ping. */
 export const encodePong = (token: Uint8Array): Uint8Array => encodeProbe(frameTypes.pong, token);
 
-/** @param reason - of at most {@link maxReasonBytes} bytes in UTF-8. */
+/** @param reason - at most {@link maxReasonBytes} bytes in UTF-8. */
 export function encodeClose(code: number, reason: string): Uint8Array {
-  const words = encoder.encode(reason).subarray(0, maxReasonBytes);
-  const out = frame(frameTypes.close, 0, codeBytes + words.length);
+  const reasonBytes = encoder.encode(reason).subarray(0, maxReasonBytes);
+  const out = frame(frameTypes.close, 0, codeBytes + reasonBytes.length);
   writeUnsigned48(out, frameHeaderBytes, code);
-  out.set(words, frameHeaderBytes + codeBytes);
+  out.set(reasonBytes, frameHeaderBytes + codeBytes);
   return out;
-}
-
-const printableAscii = /^[\x20-\x7e]{1,64}$/;
-
-/** Whether a name that a peer sent can be one. */
-export const isProtocolName = (name: string): boolean => printableAscii.test(name);
-
-/** @throws RangeError if the name is not 1 to 64 printable ASCII characters. */
-export function checkProtocolName(protocol: string): void {
-  if (isProtocolName(protocol)) return;
-  const shown = String(protocol).slice(0, 100);
-  throw new RangeError(
-    `A protocol name must be 1 to ${maxProtocolNameBytes} printable ASCII characters, not '${shown}'.`,
-  );
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from "node:crypto";
+import { formatAddress } from "@octopii/common";
 import type { Clock, Scheduler } from "@octopii/interfaces";
 import type { SeededRandom } from "@octopii/testing";
-import { formatAddress } from "../../src/address.js";
 import type {
   TlsContext,
   TlsFailure,
@@ -9,20 +9,23 @@ import type {
   TlsServer,
   TlsSocket,
   TlsSockets,
-} from "../../src/ports.js";
+} from "../../src/dependencies.js";
 
-/** How a network in which nothing is lost treats what is sent. */
+/** The behavior of a lossless simulated network. */
 export interface Conditions {
   readonly meanDelayMs: number;
-  /** One in so many pieces takes thirty times as long, and holds up all behind it: less than a closed connection waits for its last word. */
+  /**
+   * One in this many chunks takes 30 times as long and delays all later ones. That is still within
+   * the linger timeout.
+   */
   readonly stallOneIn: number;
-  /** One in so many pieces comes in two. */
+  /** One in this many chunks is split in two. */
   readonly cutOneIn: number;
 }
 
-/** What all connections run on. */
+/** The state shared by all connections. */
 interface Network extends Conditions {
-  /** Nothing arrives any more, nor does word of a loss. */
+  /** The network is partitioned: nothing arrives, not even a reset. */
   isCut: boolean;
 }
 
@@ -35,31 +38,31 @@ const bufferBytes = 128 * 1024;
 const maxWrites = 4;
 const firstFreePort = 49_152;
 const resetFailure: TlsFailure = {
-  refused: false,
+  isIdentityRejected: false,
   code: "ECONNRESET",
   message: "the connection was reset",
   cause: new Error("reset"),
 };
 const refusedFailure: TlsFailure = {
-  refused: false,
+  isIdentityRejected: false,
   code: "ECONNREFUSED",
-  message: "nobody listens",
+  message: "connection refused",
   cause: new Error("refused"),
 };
 
-/** Of all connections: what is sent is copied at once. */
+/** Shared by all connections, which is safe because `send` copies immediately. */
 const freeBuffers: Uint8Array[] = [];
 
 const certificates = new Map<string, Uint8Array>();
 
-/** A certificate as a peer sees it. To read one takes half a millisecond, and three of them are shown thousands of times. */
-function derOf(pem: string): Uint8Array {
+/** Converts PEM to DER. Cached because parsing takes 0.5 ms and happens thousands of times. */
+function toDer(pem: string): Uint8Array {
   const der = certificates.get(pem) ?? new Uint8Array(new X509Certificate(pem).raw);
   certificates.set(pem, der);
   return der;
 }
 
-/** One direction of a connection: what goes in comes out at the other end, later and in order. */
+/** One direction of a connection. It delivers items after a delay, in order. */
 class Pipe {
   readonly #machine: Machine;
   readonly #random: SeededRandom;
@@ -67,7 +70,7 @@ class Pipe {
   #items: (() => void)[] = [];
   #isRunning = false;
 
-  /** @param machine - where it comes out. */
+  /** @param machine - the receiving machine. */
   constructor(machine: Machine, random: SeededRandom, network: Network) {
     this.#machine = machine;
     this.#random = random;
@@ -102,7 +105,7 @@ class SimulatedTlsSocket implements TlsSocket {
   onDrain: TlsSocket["onDrain"] = null;
   onData: TlsSocket["onData"] = null;
   onClose: TlsSocket["onClose"] = null;
-  /** To the other end. */
+  /** The pipe to the peer. */
   readonly pipe: Pipe;
   readonly #machine: Machine;
   readonly #random: SeededRandom;
@@ -110,7 +113,7 @@ class SimulatedTlsSocket implements TlsSocket {
   readonly #context: TlsContext;
   #peer: SimulatedTlsSocket | null = null;
   #writes = 0;
-  #wantsDrain = false;
+  #needsDrain = false;
   #hasEnded = false;
   #peerHasEnded = false;
   #isGone = false;
@@ -135,22 +138,22 @@ class SimulatedTlsSocket implements TlsSocket {
     return this.#isGone;
   }
 
-  meet(peer: SimulatedTlsSocket): void {
+  pairWith(peer: SimulatedTlsSocket): void {
     this.#peer = peer;
   }
 
   peerChain(): readonly Uint8Array[] {
     const peer = this.#peer;
-    return peer === null ? [] : [derOf(peer.#context.settings.certificate).slice()];
+    return peer === null ? [] : [toDer(peer.#context.settings.certificate).slice()];
   }
 
-  take(): Uint8Array | null {
+  acquire(): Uint8Array | null {
     if (this.#writes < maxWrites) return freeBuffers.pop() ?? new Uint8Array(bufferBytes);
-    this.#wantsDrain = true;
+    this.#needsDrain = true;
     return null;
   }
 
-  giveBack(buffer: Uint8Array): void {
+  release(buffer: Uint8Array): void {
     freeBuffers.push(buffer);
   }
 
@@ -196,13 +199,13 @@ class SimulatedTlsSocket implements TlsSocket {
   #written(): void {
     this.#machine.scheduler.nextTurn(() => {
       this.#writes -= 1;
-      if (!this.#wantsDrain || this.#isGone) return;
-      this.#wantsDrain = false;
+      if (!this.#needsDrain || this.#isGone) return;
+      this.#needsDrain = false;
       this.onDrain?.();
     });
   }
 
-  /** As Node.js does it: an end is answered by an end. */
+  /** Like Node.js, ends the local side when the peer ends its side. */
   receiveEnd(): void {
     this.#peerHasEnded = true;
     this.end();
@@ -214,7 +217,7 @@ class SimulatedTlsSocket implements TlsSocket {
   }
 }
 
-/** The TCP of a simulated world. */
+/** Simulated TCP with TLS. */
 export class SimulatedTls {
   readonly #random: SeededRandom;
   readonly #network: Network;
@@ -233,7 +236,7 @@ export class SimulatedTls {
     this.#network.isCut = true;
   }
 
-  /** The sockets of one machine. */
+  /** Returns the sockets of one machine. */
   at(machine: Machine, ownHost: string): TlsSockets {
     return {
       createContext: (settings) => ({ settings }),
@@ -250,8 +253,8 @@ export class SimulatedTls {
           this.#network,
         );
         if (listener === undefined) {
-          // Who is there but does not listen says so; others never say a word.
-          if (host !== "nobody") client.pipe.push(() => client.lose(refusedFailure));
+          // A host without a listener refuses the connection. The host "blackhole" never responds.
+          if (host !== "blackhole") client.pipe.push(() => client.lose(refusedFailure));
           return client;
         }
         const here = formatAddress(ownHost, this.#nextPort++);
@@ -287,8 +290,8 @@ export class SimulatedTls {
       this.#random,
       this.#network,
     );
-    server.meet(client);
-    client.meet(server);
+    server.pairWith(client);
+    client.pairWith(server);
     listen.onSocket(server);
     pipe.push(() => {
       if (client.isGone || server.isGone) return;

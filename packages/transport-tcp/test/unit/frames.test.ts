@@ -17,7 +17,7 @@ import {
 } from "../../src/wire/frame.js";
 import { type FrameHandler, FrameReader } from "../../src/wire/frame-reader.js";
 
-/** Writes down what it is given; pieces of data frames are put together. */
+/** Records the frames that it receives, joining the parts of each data frame. */
 function recorder(): FrameHandler & { readonly seen: unknown[] } {
   const seen: unknown[] = [];
   const note =
@@ -31,7 +31,7 @@ function recorder(): FrameHandler & { readonly seen: unknown[] } {
     };
   return {
     seen,
-    isOver: false,
+    isDone: false,
     hello: note("hello"),
     open: note("open"),
     dataBegins: (id, length) => {
@@ -74,7 +74,7 @@ const hello = fc.record({
 const name = fc.stringMatching(/^[\x20-\x7e]{1,64}$/);
 const bytes = fc.uint8Array({ minLength: 1, maxLength: 3_000 });
 
-/** A frame, and what a reader is to make of it. */
+/** An encoded frame and the record that reading it must produce. */
 const anyFrame: fc.Arbitrary<readonly [Uint8Array, unknown]> = fc.oneof(
   hello.map((value) => [encodeHello(value), ["hello", value]] as const),
   fc
@@ -104,7 +104,7 @@ const anyFrame: fc.Arbitrary<readonly [Uint8Array, unknown]> = fc.oneof(
 );
 
 describe("frames", () => {
-  it("are read as they were written, however they come in pieces", () => {
+  it("round-trip however the input is split", () => {
     fc.assert(
       fc.property(
         fc.array(anyFrame, { maxLength: 8 }),
@@ -125,7 +125,7 @@ describe("frames", () => {
     );
   });
 
-  it("never throw, whatever comes", () => {
+  it("never make the reader throw", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 20 }), (pieces) => {
         const reader = new FrameReader(recorder());
@@ -136,7 +136,7 @@ describe("frames", () => {
   });
 
   it.each([frameTypes.open, frameTypes.close, frameTypes.hello, frameTypes.ping])(
-    "of type %i are refused by their header alone where they declare too much",
+    "of type %i are rejected by their header if they declare too many bytes",
     (type) => {
       const header = new Uint8Array(frameHeaderBytes);
       writeHeader(header, 0, type, 0xff_ff_ff, 0);

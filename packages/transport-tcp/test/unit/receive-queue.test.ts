@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { ReceiveQueue } from "../../src/session/receive-queue.js";
 
-describe("what came on a stream", () => {
-  it("does not hold on to a whole record for the sake of a few bytes, not even as a Buffer", () => {
+describe("ReceiveQueue", () => {
+  it("copies a small slice of a record, even from a Buffer", () => {
     const queue = new ReceiveQueue(1024 * 1024);
     const record = Buffer.alloc(16 * 1024, 7);
     for (const [piece, length] of [
@@ -17,7 +17,7 @@ describe("what came on a stream", () => {
   });
 
   it.each([1, 60, 500, 2_047, 2_048, 3_000, 8_000, 16_374])(
-    "holds less than three times its size and 1 KiB, in pieces of %i bytes",
+    "retains less than three times the data plus 1 KiB for chunks of %i bytes",
     (length) => {
       const queue = new ReceiveQueue(1024 * 1024);
       for (let i = 0; i < 100; i += 1)
@@ -29,7 +29,7 @@ describe("what came on a stream", () => {
     },
   );
 
-  it("is not copied where that would free nothing, or little", () => {
+  it("does not copy when that would save little memory", () => {
     const queue = new ReceiveQueue(1024 * 1024);
     for (const piece of [new Uint8Array(74).subarray(10), new Uint8Array(16 * 1024)]) {
       queue.push(piece);
@@ -37,7 +37,7 @@ describe("what came on a stream", () => {
     }
   });
 
-  it("in many small pieces is gathered, whole and in order, and what was read is the reader's", () => {
+  it("coalesces small chunks in order and never modifies a returned chunk", () => {
     const queue = new ReceiveQueue(1024 * 1024);
     const read: Uint8Array[] = [];
     const copies: Uint8Array[] = [];
@@ -51,7 +51,7 @@ describe("what came on a stream", () => {
       copies.push(bytes.slice());
     }
     for (let bytes = queue.shift(); bytes !== null; bytes = queue.shift()) read.push(bytes);
-    // Later pieces must not be written into what was given away.
+    // Later chunks must not be written into buffers that were already returned.
     for (const [at, copy] of copies.entries()) expect(read[at]).toEqual(copy);
     const all = Buffer.concat(read);
     expect(all.length).toBe(100_000 + 2 * 4_096);

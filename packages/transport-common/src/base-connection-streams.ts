@@ -1,0 +1,68 @@
+import type { Stream } from "@octopii/interfaces";
+import type { BaseStream } from "./base-stream.js";
+import type { BaseStreamTable } from "./base-stream-table.js";
+import { sharedCodes } from "./close.js";
+import type { CreateError, SharedConfig, TransportContext } from "./context.js";
+
+/** What the streams of a connection need from it. */
+export interface StreamsHost<Config extends SharedConfig = SharedConfig> {
+  readonly context: TransportContext<Config>;
+  readonly remoteAddress: string;
+  readonly onStream: ((stream: Stream) => void) | null;
+  /** Requests processing in this event loop turn or the next. */
+  wake(): void;
+  /** Runs an application callback. An exception is rethrown in the next event loop turn. */
+  call(callback: () => void): void;
+}
+
+/**
+ * Counts and limits the streams of one connection, and delivers incoming ones to the application.
+ */
+export abstract class BaseConnectionStreams<
+  Host extends StreamsHost,
+  Table extends BaseStreamTable<BaseStream>,
+> {
+  /** The number of streams that the application sees as open. */
+  openCount = 0;
+  readonly sendBufferBytes: number;
+  readonly maxSendBufferBytes: number;
+  readonly createError: CreateError;
+  protected readonly host: Host;
+  protected readonly table: Table;
+
+  constructor(host: Host, table: Table) {
+    this.host = host;
+    this.table = table;
+    this.sendBufferBytes = host.context.config.sendBufferBytes;
+    this.maxSendBufferBytes = host.context.config.maxSendBufferBytes;
+    this.createError = host.context.createError;
+  }
+
+  call(callback: () => void): void {
+    this.host.call(callback);
+  }
+
+  /** Passes an incoming stream to `onStream`, or rejects it if no callback is set. */
+  deliver(stream: BaseStream): void {
+    const { onStream } = this.host;
+    if (onStream !== null) {
+      this.host.call(() => onStream(stream));
+      return;
+    }
+    stream.abortSend(sharedCodes.streamRejected);
+    stream.abortReceive(sharedCodes.streamRejected);
+  }
+
+  /** Closes every stream because the connection is closing. Callbacks run later. */
+  closeAll(code: number): void {
+    for (const stream of this.table.all()) stream.closeWithConnection(code);
+  }
+
+  /** @throws `STREAM_LIMIT` if `maxWaitingStreams` streams of this kind already wait for credit. */
+  protected checkWaitingLimit(unidirectional: boolean): void {
+    const { maxWaitingStreams } = this.host.context.config;
+    if (this.table.countBeyondCredit(unidirectional) < maxWaitingStreams) return;
+    const message = `Cannot open a stream to ${this.host.remoteAddress}: ${maxWaitingStreams} streams (maxWaitingStreams) are already waiting for credit. Wait for open streams to finish.`;
+    throw this.createError("STREAM_LIMIT", message);
+  }
+}

@@ -1,0 +1,150 @@
+import type {
+  Connection,
+  ConnectionClose,
+  ConnectionStats,
+  Identification,
+  OpenStreamOptions,
+  PeerIdentity,
+  Stream,
+} from "@octopii/interfaces";
+import { sharedCodes, truncateReason, validateApplicationCode } from "./close.js";
+import type { SharedConfig, TransportContext } from "./context.js";
+import type { RejectionLog } from "./rejection-log.js";
+
+/** What a connection needs from the listener or socket that owns it. */
+export interface ConnectionOwner<Config extends SharedConfig> {
+  readonly context: TransportContext<Config>;
+  readonly rejections: RejectionLog;
+}
+
+/**
+ * - `handshake`: TLS is in progress.
+ * - `confirming`: this side has accepted the peer's identity and waits for the peer to do the same.
+ * - `open`: both sides have accepted each other.
+ */
+type ConnectionState = "handshake" | "confirming" | "open" | "closing" | "closed";
+
+const unknownPeer: PeerIdentity = { name: "", cluster: null, nodeId: null };
+
+/** The state, peer authentication and public methods of a connection. Subclasses do the I/O. */
+export abstract class BaseConnection<Config extends SharedConfig = SharedConfig>
+  implements Connection
+{
+  readonly context: TransportContext<Config>;
+  /** True if a listener accepted the connection, false if this side dialed it. */
+  readonly accepted: boolean;
+  readonly remoteAddress: string;
+  readonly closed: Promise<ConnectionClose>;
+  peer: PeerIdentity = unknownPeer;
+  onStream: ((stream: Stream) => void) | null = null;
+  protected state: ConnectionState = "handshake";
+  /** Why the connection is closing. Null before that. */
+  protected pendingClose: ConnectionClose | null = null;
+  protected resolveClosed: (close: ConnectionClose) => void = () => undefined;
+  readonly #rejections: RejectionLog;
+
+  constructor(owner: ConnectionOwner<Config>, accepted: boolean, remoteAddress: string) {
+    this.context = owner.context;
+    this.#rejections = owner.rejections;
+    this.accepted = accepted;
+    this.remoteAddress = remoteAddress;
+    this.closed = new Promise((resolve) => {
+      this.resolveClosed = resolve;
+    });
+  }
+
+  abstract stats(): ConnectionStats;
+  /** Like {@link close}, but with any code and cause. Does nothing if already closing. */
+  abstract closeWith(close: ConnectionClose): void;
+  protected abstract createStream(protocol: string, unidirectional: boolean): Stream;
+  /** Returns the peer's DER certificates, leaf first. */
+  protected abstract getPeerChain(): readonly Uint8Array[];
+
+  /** Whether the two sides have yet to accept each other. */
+  get isHandshaking(): boolean {
+    return this.state === "handshake" || this.state === "confirming";
+  }
+
+  get isClosingOrClosed(): boolean {
+    return this.state === "closing" || this.state === "closed";
+  }
+
+  openStream(protocol: string, options: OpenStreamOptions = {}): Stream {
+    if (this.state !== "open") {
+      const message = `The connection to ${this.remoteAddress} is closed. Reconnect to open a stream.`;
+      throw this.context.createError("CONNECTION_CLOSED", message);
+    }
+    return this.createStream(protocol, options.unidirectional ?? false);
+  }
+
+  close(code: number, reason: string): void {
+    validateApplicationCode(code);
+    this.closeWith({ by: "local", code, reason: truncateReason(reason) });
+  }
+
+  /** Closes the connection because the peer violated the protocol. */
+  failProtocol(problem: string): void {
+    this.context.logger.warn(
+      { remote: this.remoteAddress, problem },
+      "Peer violated the protocol; connection closed",
+    );
+    this.closeWith({
+      by: "error",
+      code: sharedCodes.protocolViolation,
+      reason: truncateReason(problem),
+    });
+  }
+
+  /**
+   * Runs an application callback. An exception is rethrown in the next event loop turn, so that it
+   * is not lost and does not interrupt the work on other connections.
+   */
+  call(callback: () => void): void {
+    try {
+      callback();
+    } catch (error) {
+      this.context.scheduler.nextTurn(() => {
+        throw error;
+      });
+    }
+  }
+
+  /**
+   * Identifies the peer after the TLS handshake. Moves to `confirming` and returns true if the peer
+   * is accepted, and closes the connection otherwise.
+   * @param problem - a reason to reject the peer without calling `identify`, or null.
+   */
+  protected authenticate(problem: string | null): boolean {
+    const result: Identification =
+      problem === null ? this.#identify() : { accepted: false, reason: problem };
+    if (result.accepted) {
+      this.peer = result.peer;
+      this.state = "confirming";
+      return true;
+    }
+    this.logRejection(result.reason);
+    this.closeWith({
+      by: "local",
+      code: sharedCodes.identityRejected,
+      reason: truncateReason(result.reason),
+    });
+    return false;
+  }
+
+  /** Logs the rejection of an incoming peer. A dialer gets the reason as an error instead. */
+  protected logRejection(reason: string): void {
+    if (this.accepted) this.#rejections.record(this.remoteAddress, reason);
+  }
+
+  #identify(): Identification {
+    try {
+      return this.context.config.identify(this.getPeerChain());
+    } catch (error) {
+      this.context.logger.error(
+        { remote: this.remoteAddress, error },
+        "identify() threw; peer rejected",
+      );
+      return { accepted: false, reason: "internal error while verifying the identity" };
+    }
+  }
+}

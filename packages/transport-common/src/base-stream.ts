@@ -1,0 +1,215 @@
+import { types } from "node:util";
+import type { Stream, StreamClose } from "@octopii/interfaces";
+import { validateApplicationCode } from "./close.js";
+import type { CreateError } from "./context.js";
+import { SendQueue } from "./send-queue.js";
+
+/** What a stream needs from its connection. Only `call` runs application code synchronously. */
+export interface StreamHost {
+  readonly sendBufferBytes: number;
+  readonly maxSendBufferBytes: number;
+  readonly createError: CreateError;
+  /** The stream has data or its end to send. */
+  markSendable(stream: BaseStream): void;
+  /** The stream has pending events for the application. */
+  scheduleEvents(stream: BaseStream): void;
+  /** Both directions are closed for the application. */
+  onFinished(stream: BaseStream): void;
+  /** Runs an application callback. An exception is rethrown in the next event loop turn. */
+  call(callback: () => void): void;
+}
+
+/** The directions in which this side can use a stream. */
+export interface StreamDirections {
+  readonly send: boolean;
+  readonly receive: boolean;
+}
+
+/** Why a direction of a stream was aborted. */
+export type StreamError = NonNullable<StreamClose["error"]>;
+
+/**
+ * The application's view of a stream: writing, closing and callbacks. Subclasses implement reading
+ * and the wire protocol.
+ */
+export abstract class BaseStream<Host extends StreamHost = StreamHost> implements Stream {
+  /** The stream ID, or -1 while the stream waits for credit. */
+  id = -1;
+  protocol: string;
+  ended = false;
+  resetCode: number | null = null;
+  onDrain: (() => void) | null = null;
+  readonly queue: SendQueue = new SendQueue();
+  /** `write` returned false, and `onDrain` has not been scheduled yet. */
+  needsDrain = false;
+  /** Both directions are closed for the application. */
+  isFinished = false;
+  /** The end or reset of the sending direction has been handed to the network. */
+  isWireSendDone: boolean;
+  /** The end or reset of the receiving direction has been taken from the network. */
+  isWireReceiveDone: boolean;
+  protected readonly host: Host;
+  protected sendState: "open" | "ending" | "closed";
+  protected isReceiveClosed: boolean;
+  /**
+   * `read` has not been called yet or last returned null, so the application expects `onReadable`.
+   */
+  protected wantsReadable = true;
+  protected isReadablePending = false;
+  protected isClosePending = false;
+  /** The first error of either direction. */
+  #error: StreamError | null = null;
+  #sendError: StreamError | null = null;
+  #onReadable: (() => void) | null = null;
+  #onClose: ((close: StreamClose) => void) | null = null;
+
+  constructor(host: Host, protocol: string, directions: StreamDirections) {
+    this.host = host;
+    this.protocol = protocol;
+    this.sendState = directions.send ? "open" : "closed";
+    this.isReceiveClosed = !directions.receive;
+    this.isWireSendDone = !directions.send;
+    this.isWireReceiveDone = !directions.receive;
+  }
+
+  abstract read(): Uint8Array | null;
+  /** Like {@link reset}, but also accepts the transport's own codes. */
+  abstract abortSend(code: number): void;
+  /** Like {@link stop}, but also accepts the transport's own codes. */
+  abstract abortReceive(code: number): void;
+  /** Drops received data that the application has not read. */
+  protected abstract discardUnread(): void;
+
+  get onReadable(): (() => void) | null {
+    return this.#onReadable;
+  }
+
+  set onReadable(callback: (() => void) | null) {
+    this.#onReadable = callback;
+    if (callback !== null && this.isReadablePending) this.host.scheduleEvents(this);
+  }
+
+  get onClose(): ((close: StreamClose) => void) | null {
+    return this.#onClose;
+  }
+
+  set onClose(callback: ((close: StreamClose) => void) | null) {
+    this.#onClose = callback;
+    if (callback !== null && this.isClosePending) this.host.scheduleEvents(this);
+  }
+
+  write(bytes: Uint8Array): boolean {
+    validateBytes(bytes);
+    if (this.sendState !== "open") throw this.#createClosedError();
+    const { queue, host } = this;
+    if (queue.bytes > host.maxSendBufferBytes) {
+      const message = `The stream has ${queue.bytes} unsent bytes, more than maxSendBufferBytes. When write() returns false, wait for onDrain.`;
+      throw host.createError("BUFFER_FULL", message);
+    }
+    if (bytes.length > 0) {
+      queue.push(bytes);
+      host.markSendable(this);
+    }
+    if (queue.bytes < host.sendBufferBytes) return true;
+    this.needsDrain = true;
+    return false;
+  }
+
+  end(): void {
+    if (this.sendState !== "open") return;
+    this.sendState = "ending";
+    this.host.markSendable(this);
+  }
+
+  reset(code: number): void {
+    validateApplicationCode(code);
+    this.abortSend(code);
+  }
+
+  stop(code: number): void {
+    validateApplicationCode(code);
+    this.abortReceive(code);
+  }
+
+  /** Closes a stream that was reset before it had an ID. The peer will never see it. */
+  closeUnopened(code: number): void {
+    this.#abort({ by: "local", code });
+  }
+
+  /** Closes the stream because its connection closed. */
+  closeWithConnection(code: number): void {
+    this.#abort({ by: "connection", code });
+  }
+
+  /** Calls `onDrain`, unless the application reset the stream or the connection closed. */
+  emitDrain(): void {
+    const { onDrain } = this;
+    const isWaiting = this.#sendError === null || this.#sendError.by === "stopped";
+    if (onDrain !== null && isWaiting) this.host.call(onDrain);
+  }
+
+  /** Calls `onClose`, or leaves the event pending until the callback is set. */
+  emitClose(): void {
+    const onClose = this.#onClose;
+    this.isClosePending = onClose === null;
+    if (onClose !== null) this.host.call(() => onClose({ error: this.#error }));
+  }
+
+  /** Calls `onReadable`, or leaves the event pending until the callback is set. */
+  protected callOnReadable(): void {
+    // After a local stop or a lost connection there is nothing to report.
+    if (this.isReceiveClosed && !this.ended && this.resetCode === null) return;
+    const onReadable = this.#onReadable;
+    this.isReadablePending = onReadable === null;
+    if (onReadable === null) return;
+    this.wantsReadable = false;
+    this.host.call(onReadable);
+  }
+
+  /** @param error - null if all data was sent. */
+  protected closeSend(error: StreamError | null): void {
+    this.sendState = "closed";
+    this.#sendError = error;
+    this.#checkFinished(error);
+  }
+
+  /** @param error - null if the application has read all data. */
+  protected closeReceive(error: StreamError | null): void {
+    this.isReceiveClosed = true;
+    if (error === null) this.ended = true;
+    else this.discardUnread();
+    this.#checkFinished(error);
+  }
+
+  #abort(error: StreamError): void {
+    this.isWireReceiveDone = true;
+    this.isWireSendDone = true;
+    if (this.queue.bytes > 0) this.queue.clear();
+    if (this.sendState !== "closed") this.closeSend(error);
+    if (!this.isReceiveClosed) this.closeReceive(error);
+  }
+
+  #checkFinished(error: StreamError | null): void {
+    this.#error ??= error;
+    if (this.isFinished || this.sendState !== "closed" || !this.isReceiveClosed) return;
+    this.isFinished = true;
+    this.host.onFinished(this);
+  }
+
+  #createClosedError(): Error {
+    const error = this.#sendError;
+    let cause = "it was ended or reset, or is read-only";
+    if (error?.by === "stopped") cause = "the peer stopped reading";
+    else if (error?.by === "connection") cause = "its connection is closed";
+    const message = `Cannot write to stream '${this.protocol}': ${cause}.`;
+    return this.host.createError("STREAM_CLOSED", message, { details: { error } });
+  }
+}
+
+/** Other values, such as strings or wider typed arrays, would be sent as the wrong bytes. */
+function validateBytes(bytes: unknown): void {
+  if (bytes instanceof Uint8Array || types.isUint8Array(bytes)) return;
+  throw new TypeError(
+    `write() requires a Uint8Array, but got ${bytes === null ? "null" : `a value of type ${typeof bytes}`}. Encode text with TextEncoder.`,
+  );
+}

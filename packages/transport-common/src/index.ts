@@ -1,0 +1,31 @@
+/**
+ * Code shared by the QUIC and TCP transports. This package is private and is bundled into both.
+ *
+ * @packageDocumentation
+ */
+export { isWildcard, parseSocketAddress } from "./address.js";
+export { BaseConnection, type ConnectionOwner } from "./base-connection.js";
+export { BaseConnectionStreams, type StreamsHost } from "./base-connection-streams.js";
+export {
+  BaseStream,
+  type StreamDirections,
+  type StreamError,
+  type StreamHost,
+} from "./base-stream.js";
+export { BaseStreamTable, getStreamKind, type StreamKind } from "./base-stream-table.js";
+export { BaseTransport } from "./base-transport.js";
+export {
+  closes,
+  maxApplicationCode,
+  maxReasonBytes,
+  sharedCodes,
+  toRemoteClose,
+  truncateReason,
+} from "./close.js";
+export type { CreateError, ErrorDetails, TransportContext } from "./context.js";
+export { validateCredentials } from "./credentials.js";
+export { createDialError, Dial } from "./dial.js";
+export { resolveTransportOptions, sharedDefaults } from "./options.js";
+export { isProtocolName, maxProtocolNameBytes, validateProtocolName } from "./protocol-name.js";
+export { RejectionLog } from "./rejection-log.js";
+export { SendQueue } from "./send-queue.js";

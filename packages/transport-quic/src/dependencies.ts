@@ -1,0 +1,166 @@
+// The interfaces that the session logic depends on: a QUIC engine, which converts between packets
+// and streams without doing I/O, and UDP sockets. `adapters/` implements them with the native
+// quiche binding and `node:dgram`.
+
+/** Returned by {@link EngineConnection.streamReceive} when no data is available. */
+export const engineNone = -1;
+/**
+ * The engine does not know the stream, or the peer aborted it with RESET_STREAM or STOP_SENDING,
+ * which Octopii peers never send.
+ */
+export const engineGone = -2;
+
+/** The contents of a CONNECTION_CLOSE frame. */
+export interface EngineError {
+  /** True for an application error code, false for a QUIC transport error code. */
+  readonly application: boolean;
+  readonly code: number;
+  readonly reason: string;
+}
+
+/** Counters of a connection. */
+export interface EngineStats {
+  readonly bytesSent: number;
+  readonly bytesReceived: number;
+  readonly packetsLost: number;
+  /** Null before the first sample. */
+  readonly roundTripMs: number | null;
+}
+
+/** One QUIC connection in the engine. It performs no I/O. */
+export interface EngineConnection {
+  /**
+   * Processes a datagram and overwrites its bytes. Returns false after a fatal error, which closes
+   * the connection.
+   */
+  receive(datagram: Uint8Array): boolean;
+  /** Writes the next datagram to `out` and returns its length, or 0 if there is nothing to send. */
+  send(out: Uint8Array): number;
+  /** Returns the milliseconds until {@link onTimeout} is due, or null if no timer is running. */
+  timeout(): number | null;
+  onTimeout(): void;
+  isEstablished(): boolean;
+  /** Whether the TLS session was resumed, in which case no certificate or key was verified. */
+  isResumed(): boolean;
+  /** Whether the connection is in the draining period after either side closed it. */
+  isDraining(): boolean;
+  isClosed(): boolean;
+  isTimedOut(): boolean;
+  /** Whether any stream has data to read. */
+  isReadable(): boolean;
+  streamReadable(id: number): boolean;
+  /** Returns the IDs of all readable streams. Slow, because it allocates. */
+  readableStreams(): number[];
+  /**
+   * Reads into `out` and sets {@link finished}. Returns the length, `engineNone` or `engineGone`.
+   */
+  streamReceive(id: number, out: Uint8Array): number;
+  /**
+   * Queues as many bytes as fit and returns that number, or `engineGone`. `fin` applies only if all
+   * bytes fit.
+   */
+  streamSend(id: number, bytes: Uint8Array, fin: boolean): number;
+  /** Returns how many bytes {@link streamSend} would accept now, or 0 for an unknown stream. */
+  streamCapacity(id: number): number;
+  /** Whether the last {@link streamReceive} reached the end of the stream. */
+  readonly finished: boolean;
+  close(application: boolean, code: number, reason: string): void;
+  /** Makes the next packet ack-eliciting. */
+  keepAlive(): void;
+  /** The peer's certificates, leaf first, in DER. */
+  peerChain(): readonly Uint8Array[];
+  peerError(): EngineError | null;
+  localError(): EngineError | null;
+  stats(): EngineStats;
+}
+
+/** Creates connections that share credentials and settings. */
+export interface EngineContext {
+  /** @param sourceId - the local connection ID. */
+  connect(serverName: string, sourceId: Uint8Array): EngineConnection;
+  /**
+   * @param sourceId - the local connection ID, as issued in the Retry packet.
+   * @param originalId - the destination connection ID of the client's first packet.
+   * @param resetToken - the 16-byte stateless reset token (RFC 9000 §10.3).
+   */
+  accept(sourceId: Uint8Array, originalId: Uint8Array, resetToken: Uint8Array): EngineConnection;
+  /** Writes a Retry packet to `out` and returns its length, or 0 on failure. */
+  retry(
+    clientId: Uint8Array,
+    originalId: Uint8Array,
+    newId: Uint8Array,
+    token: Uint8Array,
+    out: Uint8Array,
+  ): number;
+}
+
+/** The settings of an {@link EngineContext}. Certificates and the key are PEM text. */
+export interface EngineSettings {
+  readonly certificate: string;
+  readonly privateKey: string;
+  readonly authorities: string;
+  readonly applicationProtocol: string;
+  readonly idleTimeoutMs: number;
+  readonly udpPayloadBytes: number;
+  readonly streamWindowBytes: number;
+  readonly connectionWindowBytes: number;
+  readonly congestionControl: "cubic" | "reno" | "bbr";
+  /** A file to log TLS secrets to for debugging, or null. */
+  readonly keyLogFile: string | null;
+}
+
+/** A QUIC implementation. */
+export interface QuicEngine {
+  /** @throws if a certificate or key cannot be used. */
+  createContext(settings: EngineSettings): EngineContext;
+}
+
+/** An IP address and its family. */
+export interface ResolvedHost {
+  readonly host: string;
+  readonly family: 4 | 6;
+}
+
+/** Options of {@link UdpSockets.open}. */
+export interface UdpSocketOptions {
+  readonly host: string;
+  readonly port: number;
+  readonly family: 4 | 6;
+  /** The largest datagram that will be sent. */
+  readonly datagramBytes: number;
+  /** The size to request for the socket's receive and send buffers. */
+  readonly systemBufferBytes: number;
+  /** Called for each datagram. The callee owns the bytes. */
+  readonly onDatagram: (datagram: Uint8Array, host: string, port: number) => void;
+}
+
+/** An open UDP socket. */
+export interface UdpSocket {
+  /** The bound address and port. */
+  readonly host: string;
+  readonly port: number;
+  /**
+   * Returns a buffer for one datagram, or null while too many are in flight. Pass the buffer to
+   * {@link send} or {@link release}.
+   */
+  acquire(): Uint8Array | null;
+  /**
+   * Sends the first `length` bytes of an acquired buffer. Never throws: a datagram that cannot be
+   * sent is dropped.
+   */
+  send(buffer: Uint8Array, length: number, host: string, port: number): void;
+  release(buffer: Uint8Array): void;
+  /** Closes the socket after queued datagrams have been sent. */
+  close(): Promise<void>;
+}
+
+/** Opens sockets and resolves names. */
+export interface UdpSockets {
+  /** Binds a socket. Rejects with the system error. */
+  open(options: UdpSocketOptions): Promise<UdpSocket>;
+  /**
+   * Resolves a host name or IP address to at least one address, in order of preference. Rejects
+   * with the system error.
+   */
+  resolve(host: string): Promise<readonly [ResolvedHost, ...ResolvedHost[]]>;
+}

@@ -1,0 +1,80 @@
+import type { Timer } from "@octopii/interfaces";
+import type { TransportContext } from "@octopii/transport-common";
+import { encodePing } from "../wire/frame.js";
+
+/** What {@link KeepAlive} needs from its connection. */
+export interface KeepAliveHost {
+  /** Sends a control frame. */
+  push(frame: Uint8Array): void;
+  /** Nothing was received for `idleTimeoutMs`. */
+  onTimeout(): void;
+}
+
+/** The weight of a new sample in the smoothed round-trip time (RFC 6298). */
+const sampleWeight = 1 / 8;
+
+/**
+ * Pings the peer three times per idle timeout, detects the timeout, and measures the round-trip
+ * time.
+ */
+export class KeepAlive {
+  roundTripMs: number | null = null;
+  readonly #context: TransportContext;
+  readonly #host: KeepAliveHost;
+  #lastActivityAt = 0;
+  /**
+   * Data arrived since the timer last fired. A flag is cheaper than reading the clock each time.
+   */
+  #hasActivity = false;
+  #timer: Timer | null = null;
+  #token: Uint8Array | null = null;
+  #sentAt = 0;
+
+  constructor(context: TransportContext, host: KeepAliveHost) {
+    this.#context = context;
+    this.#host = host;
+  }
+
+  /** Sends the first ping and continues until {@link stop}. */
+  start(): void {
+    this.#lastActivityAt = this.#context.clock.now();
+    this.#ping();
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  /** Records that data arrived from the peer. */
+  recordActivity(): void {
+    this.#hasActivity = true;
+  }
+
+  /** Takes a round-trip sample. A pong that does not match the last ping is ignored. */
+  onPong(token: Uint8Array): void {
+    const expected = this.#token;
+    if (expected === null || !expected.every((byte, i) => byte === token[i])) return;
+    this.#token = null;
+    const sample = this.#context.clock.now() - this.#sentAt;
+    this.roundTripMs =
+      this.roundTripMs === null
+        ? sample
+        : this.roundTripMs + (sample - this.roundTripMs) * sampleWeight;
+  }
+
+  #ping(): void {
+    const { clock, scheduler, random, config } = this.#context;
+    // The token is random so that the peer cannot respond to a ping that it has not received.
+    this.#token = random.bytes(8);
+    this.#sentAt = clock.now();
+    this.#host.push(encodePing(this.#token));
+    this.#timer = scheduler.setTimer(config.idleTimeoutMs / 3, () => {
+      const now = clock.now();
+      if (this.#hasActivity) this.#lastActivityAt = now;
+      this.#hasActivity = false;
+      if (now - this.#lastActivityAt >= config.idleTimeoutMs) this.#host.onTimeout();
+      else this.#ping();
+    });
+  }
+}
