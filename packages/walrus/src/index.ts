@@ -1,5 +1,6 @@
 /**
- * A write-ahead log of many topics in one sequence of segments: what was acknowledged survives a crash, what was corrupt is reported.
+ * A segmented, multi-topic write-ahead log. Acknowledged entries survive a crash, and corruption is
+ * reported.
  *
  * @packageDocumentation
  */
@@ -22,14 +23,14 @@ export { type DumpOptions, type DumpReport, dumpWalrus } from "./tools/dump.js";
 export type { DumpedRecord } from "./tools/dumped-record.js";
 export { inspectWalrus, type LogSummary, type SegmentSummary } from "./tools/inspect.js";
 export { containsWalrus, type Progress, type ToolDependencies } from "./tools/log-directory.js";
-export type { LostEntries } from "./tools/lost.js";
 export {
-  type RepairOptions,
   type RepairDependencies,
-  type RepairReport,
+  type RepairOptions,
   repairWalrus,
 } from "./tools/repair.js";
-export { type TailLogOptions, type TailLogDependencies, tailWalrus } from "./tools/tail-log.js";
+export type { RepairReport } from "./tools/repair-report.js";
+export { type TailLogDependencies, type TailLogOptions, tailWalrus } from "./tools/tail-log.js";
+export type { LostEntries } from "./tools/tail-loss.js";
 export {
   type TopicSummary,
   type VerifyOptions,
@@ -39,9 +40,9 @@ export {
 export type {
   AppendOptions,
   BatchOperation,
+  Corruption,
   Cursor,
   CursorOptions,
-  Corruption,
   Entry,
   IndexRange,
   ReadOptions,

@@ -1,14 +1,17 @@
 import type { Clock, FileSystem, Logger, Random, Scheduler } from "@octopii/interfaces";
 
-/** What the log needs from outside. Each defaults to the system's; the logger to silence. */
+/**
+ * Injected dependencies of the log. Each defaults to the real implementation; the default logger
+ * discards all messages.
+ */
 export interface WalrusDependencies {
   readonly fileSystem?: FileSystem | undefined;
   readonly logger?: Logger | undefined;
-  /** Says when a log whose files block the thread lets others have a turn. */
+  /** With `blocking`, decides when the writer yields to the event loop. */
   readonly clock?: Clock | undefined;
-  /** Gives the turn in which everything that was appended in this one is written. */
+  /** Schedules group commits and the sync interval. */
   readonly scheduler?: Scheduler | undefined;
-  /** Makes the id of a new log. */
+  /** Generates the ID of a new log. */
   readonly random?: Random | undefined;
 }
 
@@ -16,8 +19,9 @@ export interface WalrusDependencies {
 export interface Entry {
   readonly index: number;
   /**
-   * The caller may keep and change it. Payloads that were read together, also by an iterator, are views of one allocation: copy one to transfer it to
-   * another thread, or to keep a short one for long.
+   * Owned by the caller, who may keep and modify it. Payloads read together, including by an
+   * iterator, are views of one buffer. Copy a payload before transferring it to another thread, or
+   * to keep a short one for long.
    */
   readonly payload: Uint8Array;
 }
@@ -28,7 +32,7 @@ export interface IndexRange {
   readonly next: number;
 }
 
-/** One step of a batch. Steps are executed in order. */
+/** One operation of a batch. Operations are executed in order. */
 export type BatchOperation =
   /** Appends the payloads, in order. */
   | { readonly topic: string; readonly append: readonly Uint8Array[] }
@@ -37,147 +41,178 @@ export type BatchOperation =
   /** As {@link Walrus.truncateFront}. */
   | { readonly topic: string; readonly truncateFront: number };
 
-/** How one call is made durable. */
+/** Options of one append or truncation. */
 export interface AppendOptions {
-  /** Whether the call resolves only when it is on stable storage. Default: what the log's `sync` option says. Calls that share a write share its sync. */
+  /**
+   * Whether the call resolves only after an fsync. Default: true if the log's `sync` option is
+   * `always`. Calls that share a write share its fsync.
+   */
   readonly sync?: boolean | undefined;
-  /** Ends a wait for room in a full log: nothing is appended, and the call rejects with the signal's reason. What was taken before is written. */
+  /**
+   * Aborts a wait for space in a full log: nothing is appended, and the call rejects with the
+   * signal's reason. A call that was already admitted is still written.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How much one read returns. */
+/** The limits of one read. */
 export interface ReadOptions {
   /** At most this many entries. Default 1,024. */
   readonly maxEntries?: number | undefined;
-  /** At most this many payload bytes, except that the first entry is returned however long it is. Default 1 MiB. */
+  /** At most this many payload bytes, but always at least one entry. Default 1 MiB. */
   readonly maxBytes?: number | undefined;
 }
 
-/** How a topic is followed. */
+/** Options of {@link Walrus.tail}. */
 export interface TailOptions extends ReadOptions {
-  /** Ends the wait; the iterator rejects with its reason. */
+  /** Aborts the iterator, which rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How a cursor keeps its place. */
+/** Options of {@link Walrus.cursor}. */
 export interface CursorOptions {
   /**
-   * `at-most-once`: the place is on stable storage before `consume` gives the entries, so none is given twice; those that a crash caught
-   * between are not given again. `at-least-once`: the place is stored by the first `consume` after `persistEvery` entries were given, since whoever
-   * asks for more has dealt with them, and sooner if a full log waits for their room; and at `checkpoint`. When the log is closed, the place before
-   * what was given last is stored, as its consumer may have failed. The entries behind the stored place are given again. Default `at-most-once`.
+   * The delivery guarantee. Default `at-most-once`.
+   *
+   * - `at-most-once`: `consume()` stores the new position durably before it returns the entries. No
+   *   entry is delivered twice, and a crash between the two steps skips those entries.
+   * - `at-least-once`: calling `consume()` acknowledges the previous batch. The position is stored
+   *   by the first `consume()` after `persistEvery` entries, sooner if a full log needs their
+   *   space, and by `checkpoint()`. `close()` stores the position before the last batch, which the
+   *   consumer may not have processed. After a restart, entries from the stored position are
+   *   redelivered.
    */
   readonly mode?: "at-most-once" | "at-least-once" | undefined;
-  /** For `at-least-once`: 1 to 1,000,000,000. Default 1,000. */
+  /**
+   * For `at-least-once`: how many entries are delivered between stores. 1 to 1,000,000,000. Default
+   * 1,000.
+   */
   readonly persistEvery?: number | undefined;
 }
 
 /**
- * One consumer's place in a topic, kept in the log under a name. It stays within the topic: front truncation moves it up, and back
- * truncation down, to the topic's bounds. Calls on one cursor are carried out one after the other. Once it is dropped, they are rejected with
- * `OCTOPII_WALRUS_CURSOR_DROPPED`, a `consume` that was under way included if its place was not stored yet.
+ * A named consumer position in a topic, stored in the log. Truncation clamps it to the topic's
+ * bounds. Calls on one cursor run one at a time. Once the cursor is dropped they reject with
+ * `OCTOPII_WALRUS_CURSOR_DROPPED`, including a `consume()` that has not yet stored its position.
  */
 export interface Cursor {
   readonly topic: string;
   readonly name: string;
-  /** The index of the entry that comes next. */
+  /** The index of the next entry to deliver. */
   readonly position: number;
-  /** The entries that come next; the place stays. @throws {WalrusError} as {@link Walrus.read} */
+  /**
+   * Returns the next entries without advancing the position.
+   * @throws {WalrusError} as {@link Walrus.read}
+   */
   peek(options?: ReadOptions): Promise<Entry[]>;
   /**
-   * The entries that come next, and moves the place behind them. Empty if there are none, or if all of them are being replaced again and again.
+   * Returns the next entries and advances the position past them. Returns an empty array if there
+   * are none, or if back truncations keep replacing all of them.
    * @throws {WalrusError} as {@link Walrus.read} and {@link Walrus.append}
    */
   consume(options?: ReadOptions): Promise<Entry[]>;
-  /** Puts the place where it is now on stable storage. @throws {WalrusError} as {@link Walrus.append} */
+  /**
+   * Stores the current position durably.
+   * @throws {WalrusError} as {@link Walrus.append}
+   */
   checkpoint(): Promise<void>;
   /**
-   * Moves the place, and puts it on stable storage.
-   * @param index - taken to the nearest bound if it is outside of the entries that are acknowledged: to pass those on their way, await them first.
+   * Sets the position and stores it durably.
+   * @param index - clamped to the acknowledged entries. To seek past pending appends, await them
+   *   first.
    */
   seek(index: number): Promise<void>;
 }
 
-/** Corrupt bytes. */
+/** The location and description of corrupt data. */
 export interface Corruption {
   readonly file: string;
   readonly offset: number;
   readonly problem: string;
 }
 
-/** What the log is doing. */
+/** The result of {@link Walrus.status}. */
 export interface WalrusStatus {
-  /** `poisoned`: a write or sync failed; open the log anew. */
+  /** `poisoned` means that a write or fsync failed, and the log must be reopened. */
   readonly state: "open" | "poisoned" | "closing" | "closed";
   readonly directory: string;
   /**
-   * What tells this log from every other: 32 lower-case hexadecimal digits. It stays the same until a repair loses something of the log, which
-   * then gets a new one. See `expectedLogId` in the options.
+   * The log's unique ID, 32 lower-case hexadecimal digits. It changes only when a repair loses
+   * data. See the `expectedLogId` option.
    */
   readonly logId: string;
   readonly topics: number;
   readonly segments: number;
   /** The number of the oldest segment. */
   readonly firstSegment: number;
-  /** The number of the segment that is written to. */
+  /** The number of the active segment. */
   readonly lastSegment: number;
-  /** The bytes of all segments. */
+  /** The total size of all segments. */
   readonly bytes: number;
-  /** Of these, roughly, the bytes of entries that are live. */
+  /** The approximate size of the live entries. */
   readonly liveBytes: number;
-  /** The bytes that were taken and are not written yet. */
+  /** The bytes admitted but not yet written. */
   readonly queuedBytes: number;
-  /** The bytes of appends that wait for room because the log is at `maxDiskBytes`. */
+  /** The bytes of appends that wait for space because the log is at `maxDiskBytes`. */
   readonly waitingBytes: number;
-  /** The bytes that were written and are not synced yet. */
+  /** The bytes written but not yet synced. */
   readonly unsyncedBytes: number;
-  /** Syncs since the log was opened. */
+  /** The number of fsyncs since the log was opened. */
   readonly syncs: number;
-  /** Records that were written, truncations, declarations, cursors and moved entries included. */
+  /**
+   * The number of records written since the log was opened, including truncations, topic
+   * declarations, cursor positions and rewritten entries.
+   */
   readonly records: number;
-  /** What opening found. */
+  /** What recovery found when the log was opened. */
   readonly recovery: {
-    /** Whether the log was closed properly, or new. */
+    /** Whether the log was shut down cleanly, or is new. */
     readonly clean: boolean;
     /**
-     * The bytes that were cut from the end of a log that was not closed. Most likely a write that a crash interrupted, so never
-     * acknowledged; but corruption to what the last sync carried, acknowledged or not, cannot be told from that.
+     * The bytes truncated from the end after an unclean shutdown. This is most likely an
+     * unacknowledged torn write, but corruption of the last fsync's data looks the same.
      */
     readonly tornBytes: number;
     /**
-     * Corruption to what does not count any more, such as entries that were truncated: at most one place for each segment. Nothing is lost by it, but
-     * the disk deserves a look. Found with `verifyOnOpen: "all"` only.
+     * Corruption in dead data, such as truncated entries, at most one location per segment. No
+     * entry is lost, but the disk should be checked. Detected only with `verifyOnOpen: "all"`.
      */
     readonly deadCorruption: readonly Corruption[];
   };
 }
 
 /**
- * A log of many topics. Entries of a topic have contiguous indexes; the first is 1.
+ * A write-ahead log with many topics. The entries of a topic have contiguous indexes, starting at
+ * 1.
  *
- * Under the default policy, `always`, whatever a call appends or truncates is durable when its promise resolves; see `sync` in the options
- * for the others. Promises resolve in the order of the calls. Calls need not wait for one another: all that wait while a write is in
- * flight share the next one. Reads see what has been acknowledged.
+ * With the default `sync: "always"`, an append or truncation is durable when its promise resolves.
+ * Promises resolve in call order. Calls may be concurrent: all calls made during a write share the
+ * next one (group commit). Reads see acknowledged data.
  *
- * A call that is rejected before it was taken has the outcome `failed` and changed nothing. When a write or sync fails, its calls are
- * rejected with `OCTOPII_WALRUS_IO_FAILED` and the outcome `unknown`, those that waited behind it with `failed`, and every later call with
- * `OCTOPII_WALRUS_POISONED`, until the log is opened anew.
+ * A call that is rejected before admission has the outcome `failed` and changes nothing. When a
+ * write or fsync fails, its calls reject with `OCTOPII_WALRUS_IO_FAILED` and the outcome `unknown`.
+ * Calls queued behind it have the outcome `failed`. All later calls reject with
+ * `OCTOPII_WALRUS_POISONED` until the log is reopened.
  *
- * At `maxDiskBytes` an append waits for room that is being given back, and with `whenFull: "wait"` for room that others have yet to make. It is
- * taken when there is some: until then it has no index, and truncations that are called after it go before it.
+ * At `maxDiskBytes`, an append waits for space that is being reclaimed. With `whenFull: "wait"` it
+ * also waits for future truncations. It gets its index only once there is space, so truncations
+ * called later can overtake it.
  */
 export interface Walrus {
   /**
-   * Appends one entry; resolves with its index. The topic is made by its first append.
+   * Appends one entry and resolves with its index. The first append creates the topic.
    * @param topic - 1 to 255 bytes of UTF-8.
-   * @param payload - may be empty. Leave it alone until the promise settles.
-   * @throws {WalrusError} `OCTOPII_WALRUS_BUSY`, `_FULL`, `_TOO_LARGE`, `_TOO_MANY_TOPICS`, `_OUT_OF_RANGE`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
+   * @param payload - may be empty. Do not modify or transfer it until the promise settles.
+   * @throws {WalrusError} `OCTOPII_WALRUS_BUSY`, `_FULL`, `_TOO_LARGE`, `_TOO_MANY_TOPICS`,
+   *   `_OUT_OF_RANGE`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number>;
   /**
-   * Executes the operations in order as one: after a crash there are all of them or none. If one of them appends, there must be room for the
-   * batch before it truncates anything: in a full log call {@link Walrus.truncateFront} by itself first.
-   * @returns for each operation the indexes that it appended; an empty range at the topic's end for a truncation.
+   * Executes the operations in order, atomically: after a crash, either all or none are present. A
+   * batch that appends needs space before its truncations free any, so in a full log call
+   * {@link Walrus.truncateFront} separately first.
+   * @returns the indexes appended by each operation. For a truncation, an empty range at the
+   *   topic's end.
    * @throws {WalrusError} as {@link Walrus.append}
    */
   appendBatch(
@@ -185,68 +220,89 @@ export interface Walrus {
     options?: AppendOptions,
   ): Promise<readonly IndexRange[]>;
   /**
-   * Keeps all entries below `index` and drops the others; the next append is `index`. Does nothing if there are none at or above `index`.
-   * @throws {WalrusError} `OCTOPII_WALRUS_OUT_OF_RANGE` if `index` is below the topic's first; otherwise as {@link Walrus.append}
+   * Drops the entries at `index` and above, so that the next append gets `index`. Does nothing if
+   * there are none.
+   * @throws {WalrusError} `OCTOPII_WALRUS_OUT_OF_RANGE` if `index` is below the topic's first;
+   *   otherwise as {@link Walrus.append}
    */
   truncateBack(topic: string, index: number, options?: AppendOptions): Promise<void>;
   /**
-   * Keeps the entries at `index` and above and drops the others. May pass the end: then the topic is empty and the next append is `index`.
-   * Does nothing if there are none below `index` and the end is not below it either.
+   * Drops the entries below `index`. If `index` is past the end, the topic becomes empty and the
+   * next append gets `index`. Does nothing if `index` is not above the topic's first index.
    * @throws {WalrusError} as {@link Walrus.append}
    */
   truncateFront(topic: string, index: number, options?: AppendOptions): Promise<void>;
-  /** The entry with this index; null if the topic does not have it. @throws {WalrusError} as {@link Walrus.read}, except `_TRUNCATED` */
+  /**
+   * Returns the entry at `index`, or null if the topic does not have it.
+   * @throws {WalrusError} as {@link Walrus.read}, except `_TRUNCATED`
+   */
   get(topic: string, index: number): Promise<Entry | null>;
   /**
-   * Entries from index `from` on, oldest first; at least one if there is one. Bytes are checked as they are read.
-   * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first, `OCTOPII_WALRUS_CORRUPT`, `_IO_FAILED`,
-   * `_POISONED`, `_CLOSED`
+   * Reads entries starting at `from`, oldest first, and verifies their checksums. Returns at least
+   * one entry if any exists.
+   * @throws {WalrusError} `OCTOPII_WALRUS_TRUNCATED` if `from` is below the topic's first,
+   *   `OCTOPII_WALRUS_CORRUPT`, `_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   read(topic: string, from: number, options?: ReadOptions): Promise<Entry[]>;
-  /** Entries from index `from` backwards, newest first; from the last one if `from` is beyond it. @throws {WalrusError} as {@link Walrus.read} */
+  /**
+   * Reads entries backwards from `from`, newest first. Starts at the last entry if `from` is past
+   * the end.
+   * @throws {WalrusError} as {@link Walrus.read}
+   */
   readReverse(topic: string, from: number, options?: ReadOptions): Promise<Entry[]>;
-  /** The entries from index `from` on, batch by batch; ends after the last. @throws {WalrusError} as {@link Walrus.read} */
+  /**
+   * Iterates from `from` to the last entry, reading in batches.
+   * @throws {WalrusError} as {@link Walrus.read}
+   */
   entries(topic: string, from: number, options?: ReadOptions): AsyncIterableIterator<Entry>;
   /**
-   * The entries from index `from` on, and then those that come, as they are acknowledged. Ends when the log is closed, and by `return`, which
-   * leaving a `for await` calls; both end a wait, too. `from` may be beyond the end. Where a back truncation replaces entries that were given
-   * already, it goes on from the cut: an index that is not above the last one says so. Where front truncation passes the end, it goes on from there.
-   * @throws {WalrusError} as {@link Walrus.read}; the signal's reason
+   * Iterates from `from`, then waits for new entries as they are acknowledged. `from` may be past
+   * the end. The iterator ends, even while waiting, when the log is closed or `return()` is called,
+   * as by leaving a `for await` loop.
+   *
+   * If a back truncation replaces entries that were already yielded, iteration resumes at the
+   * truncation point; the caller sees an index that is not above the previous one. If a front
+   * truncation passes the end, iteration resumes at the new first index.
+   * @throws {WalrusError} as {@link Walrus.read}, or the signal's reason
    */
   tail(topic: string, from: number, options?: TailOptions): AsyncIterableIterator<Entry>;
   /**
-   * The lowest index that is left and the index of the next append, calls that were taken and are not written yet included.
-   * `{ first: 1, next: 1 }` for a topic that does not exist.
+   * Returns the lowest remaining index and the index of the next append, including calls that are
+   * admitted but not yet written. Returns `{ first: 1, next: 1 }` for an unknown topic.
    */
   bounds(topic: string): IndexRange;
-  /** How many entries there are within {@link Walrus.bounds}. */
+  /** Returns the number of entries within {@link Walrus.bounds}. */
   count(topic: string): number;
-  /** The names of all topics, those that are empty included, in the order in which they were first used. */
+  /** Returns the names of all topics, including empty ones, in order of creation. */
   topics(): string[];
   /**
-   * Opens a cursor: where its name left off, or at the topic's first entry. The same object for the same topic and name while the log is
-   * open; the options of the first call hold. It is stored from its first checkpoint on.
+   * Opens a cursor at its stored position, or at the topic's first entry. Repeated calls return the
+   * same object and ignore `options`. A new cursor is not persistent until its position is first
+   * stored.
    * @throws {WalrusError} `OCTOPII_WALRUS_TOO_MANY_CURSORS`, `_TOO_LARGE`, `_POISONED`, `_CLOSED`
    */
   cursor(topic: string, name: string, options?: CursorOptions): Cursor;
-  /** The cursors of a topic that are stored, by name, with the index that each gives next. */
+  /** Returns the stored cursor positions of a topic, by name. */
   cursors(topic: string): ReadonlyMap<string, number>;
-  /** Forgets a cursor. @throws {WalrusError} as {@link Walrus.append} */
+  /**
+   * Deletes a cursor and its stored position.
+   * @throws {WalrusError} as {@link Walrus.append}
+   */
   dropCursor(topic: string, name: string): Promise<void>;
   /**
-   * Resolves when every call before it is on stable storage, or was rejected. So in a full log with `whenFull: "wait"` it waits as long as the
-   * appends before it do: until somebody makes room, or the log is closed. It does not wait for calls on a {@link Cursor}, which may have to
-   * read first: await those themselves.
+   * Resolves when all earlier calls are durable or rejected. In a full log with `whenFull: "wait"`,
+   * it therefore waits until space is freed or the log is closed. It does not wait for calls on a
+   * {@link Cursor}; await those directly.
    * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, `_POISONED`, `_CLOSED`
    */
   sync(): Promise<void>;
-  /** What the log is doing now. */
+  /** Returns the current state and counters. */
   status(): WalrusStatus;
   /**
-   * Takes nothing more, makes everything durable, marks the log as closed and releases it. A poisoned log is released without the mark.
-   * Repeating the call gives the same promise.
-   * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or something that was acknowledged without a sync may be lost; the
-   * directory is released all the same.
+   * Rejects new calls, syncs all data, writes the clean shutdown marker and releases the lock. A
+   * poisoned log gets no marker. Repeated calls return the same promise.
+   * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` if that fails, or if acknowledged but unsynced
+   *   data may be lost. The lock is released regardless.
    */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;

@@ -3,11 +3,11 @@ import { CursorRegistry } from "./cursors/cursor-registry.js";
 import { ioError, WalrusError } from "./errors.js";
 import type { Hasher } from "./format/hasher.js";
 import type { WalrusConfig } from "./options.js";
-import { Changes } from "./read/changes.js";
+import { ChangeNotifier } from "./read/change-notifier.js";
 import { IndexCache } from "./read/index-cache.js";
 import { LogReader } from "./read/log-reader.js";
 import { SegmentFiles } from "./read/segment-files.js";
-import { Follower } from "./read/tail.js";
+import { TailIterator } from "./read/tail-iterator.js";
 import { Reclaimer } from "./reclaim/reclaimer.js";
 import { Rewriter } from "./reclaim/rewriter.js";
 import type { LogState } from "./state/log-state.js";
@@ -26,6 +26,7 @@ import type {
 } from "./types.js";
 import type { ActiveSegment } from "./write/active-segment.js";
 import { AppendAdmission } from "./write/append-admission.js";
+import { writeCleanShutdownMarker } from "./write/atomic-file.js";
 import { checkIndex } from "./write/batch-plan.js";
 import { CommitQueue } from "./write/commit-queue.js";
 import type { DirectorySyncer } from "./write/directory-syncer.js";
@@ -33,23 +34,22 @@ import { DiskBudget } from "./write/disk-budget.js";
 import { LogWriter } from "./write/log-writer.js";
 import type { SegmentWriter } from "./write/segment-writer.js";
 import { SyncPolicy } from "./write/sync-policy.js";
-import { writeCleanShutdownMarker } from "./write/whole-file.js";
 
-/** What opening has made ready. */
-export interface WalrusParts {
+/** The dependencies and recovered state that `openWalrus()` passes to the log. */
+export interface WalrusContext {
   readonly config: WalrusConfig;
   readonly fileSystem: FileSystem;
   readonly directory: string;
-  readonly names: DirectorySyncer;
+  readonly directorySyncer: DirectorySyncer;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly logger: Logger | null;
   readonly hasher: Hasher;
   readonly lock: FileLock;
   readonly state: LogState;
-  /** As the segments have it. */
+  /** The ID in the segment headers. */
   readonly logId: Uint8Array;
-  /** What the log goes by. */
+  /** The public ID. */
   readonly id: string;
   readonly segments: SegmentWriter;
   readonly active: ActiveSegment;
@@ -58,11 +58,11 @@ export interface WalrusParts {
 
 const unknownTopic: IndexRange = { first: 1, next: 1 };
 
-/** The log: takes calls and hands them to the parts that do the work. */
+/** Implements {@link Walrus} by wiring together the writer, reader, cursors and reclaimer. */
 export class WalrusLog implements Walrus {
-  readonly #parts: WalrusParts;
+  readonly #context: WalrusContext;
   readonly #queue = new CommitQueue();
-  readonly #changes = new Changes();
+  readonly #changes = new ChangeNotifier();
   readonly #policy: SyncPolicy;
   readonly #files: SegmentFiles;
   readonly #budget: DiskBudget;
@@ -74,30 +74,31 @@ export class WalrusLog implements Walrus {
   #closing: Promise<void> | null = null;
   #closed = false;
 
-  constructor(parts: WalrusParts) {
-    const { config, fileSystem, hasher, scheduler, state, segments } = parts;
+  constructor(context: WalrusContext) {
+    const { config, fileSystem, hasher, scheduler, state, segments } = context;
     const seed = (number: number): bigint => segments.seed(number);
-    const kick = (): void => this.#writer.kick();
-    this.#parts = parts;
+    const wakeWriter = (): void => this.#writer.wakeWriter();
+    this.#context = context;
     this.#files = new SegmentFiles(fileSystem, config.directory);
     const index = new IndexCache(this.#files, hasher, seed, config.indexCacheBytes);
     this.#policy = new SyncPolicy(config, scheduler, () => this.#syncLater());
     const checkOpen = (): void => this.#checkOpen();
-    // Here and below what is named comes before what is spread: the other way round takes the engine twenty times as long.
+    // Named properties precede the spread, here and below. V8 is 20 times slower the other way
+    // round.
     this.#budget = new DiskBudget({
       queue: this.#queue,
       checkOpen,
-      kick,
-      reclaim: () => this.#reclaimer.consider(),
+      wakeWriter,
+      reclaim: () => this.#reclaimer.maybeStart(),
       isReclaiming: () => this.#reclaimer.isRunning,
       onFull: () => this.#cursors.releaseConsumed(),
       isReleasing: () => this.#cursors.isReleasing,
-      ...parts,
+      ...context,
     });
     this.#admission = new AppendAdmission(state, this.#queue, config, this.#budget);
     this.#reader = new LogReader(state, this.#files, index, hasher, seed);
     const { segmentBytes, blocking } = config;
-    const onSettled = (): void => this.#settled();
+    const onSettled = (): void => this.#onWriteSettled();
     const onSealed = index.hold.bind(index);
     this.#writer = new LogWriter(
       {
@@ -107,26 +108,26 @@ export class WalrusLog implements Walrus {
         policy: this.#policy,
         onSealed,
         onSettled,
-        ...parts,
+        ...context,
       },
-      parts.active,
+      context.active,
     );
-    const own = { admission: this.#admission, budget: this.#budget, kick };
+    const own = { admission: this.#admission, budget: this.#budget, wakeWriter };
     const isStopping = (): boolean =>
       this.#closing !== null || this.#writer.failure !== null || this.#budget.isOutrun;
-    this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...parts });
+    this.#cursors = new CursorRegistry({ reader: this.#reader, checkOpen, ...own, ...context });
     this.#reclaimer = new Reclaimer({
       files: this.#files,
       index,
-      rewriter: new Rewriter(state, this.#reader, this.#admission, kick, isStopping),
+      rewriter: new Rewriter(state, this.#reader, this.#admission, wakeWriter, isStopping),
       isPoisoned: () => this.#writer.failure !== null,
       isClosing: () => this.#closing !== null,
       isSynced: () => this.#writer.active.unsyncedBytes === 0,
       poison: (error) => this.#writer.poison(error),
       ...own,
-      ...parts,
+      ...context,
     });
-    this.#reclaimer.consider();
+    this.#reclaimer.maybeStart();
   }
 
   append(topic: string, payload: Uint8Array, options?: AppendOptions): Promise<number> {
@@ -139,7 +140,7 @@ export class WalrusLog implements Walrus {
         options?.sync ?? this.#policy.syncsEveryCall,
         options?.signal,
       );
-      this.#writer.kick();
+      this.#writer.wakeWriter();
       return appended;
     } catch (error) {
       return Promise.reject(error);
@@ -158,7 +159,7 @@ export class WalrusLog implements Walrus {
         options?.sync ?? this.#policy.syncsEveryCall,
         options?.signal,
       );
-      this.#writer.kick();
+      this.#writer.wakeWriter();
       return appended;
     } catch (error) {
       return Promise.reject(error);
@@ -173,7 +174,7 @@ export class WalrusLog implements Walrus {
     return this.#truncate({ topic, truncateFront: index }, options);
   }
 
-  /** Gives the very promise that the write resolves: one that is chained to it would resolve after those of later appends. */
+  /** Returns the write's own promise. A chained one would resolve after those of later appends. */
   #truncate(operation: BatchOperation, options?: AppendOptions): Promise<void> {
     try {
       this.#checkOpen();
@@ -182,7 +183,7 @@ export class WalrusLog implements Walrus {
         operation,
         options?.sync ?? this.#policy.syncsEveryCall,
       );
-      this.#writer.kick();
+      this.#writer.wakeWriter();
       return truncated;
     } catch (error) {
       return Promise.reject(error);
@@ -192,7 +193,7 @@ export class WalrusLog implements Walrus {
   async get(topic: string, index: number): Promise<Entry | null> {
     this.#checkOpen();
     checkIndex(index);
-    const known = this.#parts.state.topic(topic);
+    const known = this.#context.state.topic(topic);
     if (known === undefined || index < known.first) return null;
     const [entry] = await this.#reader.read(topic, index, { maxEntries: 1 });
     return entry ?? null;
@@ -229,19 +230,19 @@ export class WalrusLog implements Walrus {
   tail(topic: string, from: number, options: TailOptions = {}): AsyncIterableIterator<Entry> {
     this.#checkOpen();
     checkIndex(from);
-    const { state } = this.#parts;
-    const followed = {
+    const { state } = this.#context;
+    const source = {
       read: (next: number, limits: TailOptions) => this.read(topic, next, limits),
       until: (isDue: () => boolean, signal: AbortSignal) => this.#changes.until(isDue, signal),
       isClosed: () => this.#closing !== null,
       hasFailed: () => this.#writer.failure !== null,
       bounds: () => state.topic(topic) ?? unknownTopic,
-      cuts: () => state.topic(topic)?.cuts ?? 0,
-      following: (index: number) => state.topic(topic)?.following(index) ?? index,
-      watch: (place: LiveCursor) => state.watch(topic, place),
-      unwatch: (place: LiveCursor) => state.unwatch(topic, place),
+      backTruncations: () => state.topic(topic)?.backTruncations ?? 0,
+      getResumeIndex: (index: number) => state.topic(topic)?.getResumeIndex(index) ?? index,
+      watch: (location: LiveCursor) => state.watch(topic, location),
+      unwatch: (location: LiveCursor) => state.unwatch(topic, location),
     };
-    return new Follower(followed, from, options);
+    return new TailIterator(source, from, options);
   }
 
   bounds(topic: string): IndexRange {
@@ -264,7 +265,7 @@ export class WalrusLog implements Walrus {
   }
 
   cursors(topic: string): ReadonlyMap<string, number> {
-    return new Map(this.#parts.state.topic(topic)?.cursors);
+    return new Map(this.#context.state.topic(topic)?.cursors);
   }
 
   async dropCursor(topic: string, name: string): Promise<void> {
@@ -274,15 +275,15 @@ export class WalrusLog implements Walrus {
 
   async sync(): Promise<void> {
     this.#checkOpen();
-    const passed = this.#budget.passed();
+    const passed = this.#budget.waitForQueued();
     if (passed !== null) await passed;
     const barrier = this.#admission.barrier(true);
-    this.#writer.kick();
+    this.#writer.wakeWriter();
     await barrier;
   }
 
   status(): WalrusStatus {
-    const { config, id, recovery, state } = this.#parts;
+    const { config, id, recovery, state } = this.#context;
     const { segments } = state;
     return {
       state: this.#state(),
@@ -306,8 +307,8 @@ export class WalrusLog implements Walrus {
   close(): Promise<void> {
     if (this.#closing === null) {
       this.#closing = this.#close();
-      // Whoever waits for room hears that there will be none.
-      this.#budget.serve();
+      // Rejects the appends that wait for space.
+      this.#budget.admitWaiters();
     }
     return this.#closing;
   }
@@ -316,16 +317,16 @@ export class WalrusLog implements Walrus {
     return this.close();
   }
 
-  #settled(): void {
+  #onWriteSettled(): void {
     this.#changes.notify();
-    this.#reclaimer.consider();
-    this.#budget.serve();
+    this.#reclaimer.maybeStart();
+    this.#budget.admitWaiters();
   }
 
-  /** The interval is over. Whoever calls next hears of a failure. */
+  /** Runs when the sync interval expires. The next call reports any failure. */
   #syncLater(): void {
     this.#admission.barrier(true).catch(() => undefined);
-    this.#writer.kick();
+    this.#writer.wakeWriter();
   }
 
   #state(): WalrusStatus["state"] {
@@ -335,17 +336,17 @@ export class WalrusLog implements Walrus {
   }
 
   #checkOpen(): void {
-    const { directory } = this.#parts.config;
+    const { directory } = this.#context.config;
     if (this.#closing !== null) {
       throw new WalrusError(
         "OCTOPII_WALRUS_CLOSED",
-        `The log in ${directory} is closed; open it again.`,
+        `The log in ${directory} is closed. Open it again.`,
         { outcome: "failed" },
       );
     }
     const failure = this.#writer.failure;
     if (failure === null) return;
-    const message = `The log in ${directory} takes nothing since a write or sync failed; close it, check the disk, and open it again.`;
+    const message = `The log in ${directory} rejects all calls because a write or fsync failed. Close it, check the disk and open it again.`;
     throw new WalrusError("OCTOPII_WALRUS_POISONED", message, {
       outcome: "failed",
       cause: failure,
@@ -353,13 +354,14 @@ export class WalrusLog implements Walrus {
   }
 
   async #close(): Promise<void> {
-    const { directory } = this.#parts.config;
+    const { directory } = this.#context.config;
     try {
-      await this.#settle();
+      await this.#drain();
       this.#changes.notify();
       await this.#closeFiles();
-      if (this.#writer.failure === null) await this.#writeMark();
-      // Whoever was told "written" and not "synced" has nobody else to hear it from.
+      if (this.#writer.failure === null) await this.#writeShutdownMarker();
+      // Unsynced writes were already acknowledged, so only `close()` can report that they may be
+      // lost.
       else if (this.#writer.active.unsyncedBytes > 0)
         throw this.#writer.failure.cause ?? this.#writer.failure;
     } catch (error) {
@@ -367,8 +369,8 @@ export class WalrusLog implements Walrus {
     } finally {
       this.#policy.stop();
       this.#closed = true;
-      await this.#parts.lock.release().catch((error: unknown) => {
-        throw ioError("give back the directory", directory, error, "unknown");
+      await this.#context.lock.release().catch((error: unknown) => {
+        throw ioError("unlock the directory", directory, error, "unknown");
       });
     }
   }
@@ -384,27 +386,27 @@ export class WalrusLog implements Walrus {
 
   async #syncAll(): Promise<void> {
     const barrier = this.#admission.barrier(true).catch(() => undefined);
-    this.#writer.kick();
+    this.#writer.wakeWriter();
     await barrier;
   }
 
-  /** Everything that was taken is on stable storage, or its callers have heard why not. */
-  async #settle(): Promise<void> {
+  /** Waits until every admitted call is durable or rejected. */
+  async #drain(): Promise<void> {
     await this.#syncAll();
     const checkpoints = this.#cursors.checkpointAll();
-    this.#writer.kick();
+    this.#writer.wakeWriter();
     await checkpoints;
     await this.#reclaimer.settled();
-    // What the last step of reclaiming had in hand.
+    // Sync the records of the last reclaim step.
     await this.#syncAll();
-    // That may have made a segment removable. Whoever opens the log next must not meet its removal.
+    // That may have made a segment removable. Finish removing it before the log can be reopened.
     await this.#reclaimer.settled();
   }
 
-  async #writeMark(): Promise<void> {
+  async #writeShutdownMarker(): Promise<void> {
     const { number, end, previous } = this.#writer.active;
-    await writeCleanShutdownMarker(this.#parts, {
-      logId: this.#parts.logId,
+    await writeCleanShutdownMarker(this.#context, {
+      logId: this.#context.logId,
       segment: number,
       end,
       last: previous,

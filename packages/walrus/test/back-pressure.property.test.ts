@@ -11,20 +11,20 @@ import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
 const segmentBytes = 4096;
 const appended = 150;
-/** Far more turns of the event loop than any schedule needs. */
+/** Far more event loop turns than any schedule needs. */
 const maxTurns = 30_000;
 
-/** What the payload of the entry that stays for good is made of. */
+/** The fill byte of the entry that is never truncated. */
 const idle = 7;
 
-function corruptionIdle(disk: CrashDisk): void {
+function corruptIdleEntry(disk: CrashDisk): void {
   for (const [path, bytes] of disk.files()) {
     const at = Buffer.from(bytes).indexOf(Buffer.alloc(20, idle));
     if (at >= 0) disk.overwrite(path, at, idle + 1);
   }
 }
 
-/** A log that is full most of the time, writers who wait for room in it, and readers who make room. */
+/** A mostly full log, with writers that wait for space and readers that free it. */
 class Traffic {
   readonly problems = new Set<string>();
   readonly #random: () => number;
@@ -32,10 +32,10 @@ class Traffic {
   readonly #topics: readonly string[];
   /** The number in each entry's payload, by topic and index. */
   readonly #written = new Map<string, number>();
-  /** The numbers of the appends that were called and have not settled. */
+  /** The numbers of the pending appends. */
   readonly #unsettled = new Set<number>();
   readonly #keptSegments: number;
-  /** Whether an entry is corrupt on the way that nobody reads and the log has to move. */
+  /** Whether to corrupt an entry that is never read but must be rewritten. */
   readonly #isCorrupt: boolean;
   #numbers = 0;
   #writing = 3;
@@ -59,19 +59,18 @@ class Traffic {
   async run(): Promise<void> {
     const disk = new CrashDisk();
     const log = await openWalrus(this.#options, { fileSystem: disk });
-    // It stays for good, and has to be moved out of the way again and again.
+    // This entry is never truncated, so it is rewritten repeatedly.
     await log.append("idle", new Uint8Array(20).fill(idle));
     const kept = [{ topic: "kept", append: [new Uint8Array(1_200), new Uint8Array(1_200)] }];
     while (log.status().bytes < this.#keptSegments * segmentBytes) await log.appendBatch(kept);
-    if (this.#isCorrupt) corruptionIdle(disk);
+    if (this.#isCorrupt) corruptIdleEntry(disk);
     disk.onIo = () => turns(Math.floor(this.#random() * 3));
     const writers = [1, 2, 3].map(() => this.#write(log));
     const readers = this.#topics.map((topic) =>
       this.#read(log, log.cursor(topic, "reader", { mode: "at-least-once", persistEvery: 10 })),
     );
     for (let turn = 0; this.#writing > 0 && turn < maxTurns; turn++) await turns(1);
-    if (this.#writing > 0)
-      this.problems.add(`writers wait for ever: ${JSON.stringify(log.status())}`);
+    if (this.#writing > 0) this.problems.add(`writers are stuck: ${JSON.stringify(log.status())}`);
     this.#writing = 0;
     await Promise.all(readers);
     await log.close();
@@ -84,18 +83,20 @@ class Traffic {
       const topic = this.#pick(this.#topics);
       const payload = new Uint8Array(4 + Math.floor(this.#random() * this.#pick([20, 900, 1_900])));
       new DataView(payload.buffer).setUint32(0, number);
-      const patience = new AbortController();
-      const taken = log.append(topic, payload, { signal: patience.signal });
+      const abortable = new AbortController();
+      const taken = log.append(topic, payload, { signal: abortable.signal });
       this.#unsettled.add(number);
       if (this.#random() < 0.1)
-        void this.#sync(log).catch((error: unknown) => this.#excuse(error));
-      // The caller's buffer is the caller's again.
+        void this.#sync(log).catch((error: unknown) => this.#checkExpectedError(error));
+      // The caller may reuse a short payload immediately.
       payload.fill(255);
       if (this.#random() < 0.15)
-        void turns(Math.floor(this.#random() * 20)).then(() => patience.abort(new Error("enough")));
+        void turns(Math.floor(this.#random() * 20)).then(() =>
+          abortable.abort(new Error("enough")),
+        );
       await taken.then(
         (index) => this.#written.set(`${topic} ${index}`, number),
-        (error: unknown) => this.#excuse(error, patience.signal),
+        (error: unknown) => this.#checkExpectedError(error, abortable.signal),
       );
       this.#unsettled.delete(number);
     }
@@ -105,7 +106,7 @@ class Traffic {
   async #sync(log: Walrus): Promise<void> {
     const before = [...this.#unsettled];
     await log.sync();
-    // The writers hear of their appends a few steps after the log has settled them.
+    // Writers see their results a few microtasks after the log settles them.
     await turns(1);
     if (before.some((number) => this.#unsettled.has(number)))
       this.problems.add("a sync did not wait for an append that was called before it");
@@ -115,10 +116,10 @@ class Traffic {
     for (let next = 1; this.#writing > 0; await turns(Math.floor(this.#random() * 4))) {
       const entries = await cursor
         .consume({ maxEntries: this.#pick([1, 5, 100]) })
-        .catch((error: unknown) => this.#excuse(error));
+        .catch((error: unknown) => this.#checkExpectedError(error));
       for (const { index, payload } of entries ?? []) {
         if (index !== next)
-          this.problems.add(`${cursor.topic} gave entry ${index} where ${next} was due`);
+          this.problems.add(`${cursor.topic} returned entry ${index} instead of ${next}`);
         next = index + 1;
         const number = new DataView(payload.buffer, payload.byteOffset).getUint32(0);
         if (
@@ -130,16 +131,18 @@ class Traffic {
           );
       }
       if (this.#options.retention === "manual")
-        await log.truncateFront(cursor.topic, next).catch((error: unknown) => this.#excuse(error));
+        await log
+          .truncateFront(cursor.topic, next)
+          .catch((error: unknown) => this.#checkExpectedError(error));
     }
   }
 
-  #excuse(error: unknown, signal?: AbortSignal): void {
+  #checkExpectedError(error: unknown, signal?: AbortSignal): void {
     if (error === signal?.reason || isWalrusError(error, "OCTOPII_WALRUS_BUSY")) return;
-    const isOfCorruption =
+    const isCorruptionError =
       isWalrusError(error, "OCTOPII_WALRUS_FULL") &&
       isWalrusError(error.cause, "OCTOPII_WALRUS_CORRUPT");
-    if (!this.#isCorrupt || !isOfCorruption) this.problems.add(String(error));
+    if (!this.#isCorrupt || !isCorruptionError) this.problems.add(String(error));
   }
 
   #pick<T>(choices: readonly T[]): T {
@@ -147,7 +150,7 @@ class Traffic {
   }
 }
 
-test("writers who wait for room go on as readers make it: none for ever, none refused, and nothing lost or changed", {
+test("unblocks all waiting writers as readers free space, and loses nothing", {
   timeout: 120_000,
 }, async () => {
   for (let seed = 1; seed <= 100; seed++) {

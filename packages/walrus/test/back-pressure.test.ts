@@ -13,7 +13,7 @@ const open = (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Pro
     { fileSystem: disk },
   );
 
-/** Appends until a call is refused, or waits. */
+/** Appends until a call is rejected or blocks. */
 async function fill(log: Walrus): Promise<{ outcome: unknown }> {
   for (;;) {
     const call = follow(log.append("a", payload));
@@ -22,7 +22,7 @@ async function fill(log: Walrus): Promise<{ outcome: unknown }> {
   }
 }
 
-/** A signal, and how many listen to it. */
+/** Returns a signal and a way to count its listeners. */
 function watched(): { signal: AbortSignal; listeners: () => number; abort: () => void } {
   const controller = new AbortController();
   const { signal } = controller;
@@ -35,7 +35,7 @@ function watched(): { signal: AbortSignal; listeners: () => number; abort: () =>
 
 describe("a full log", () => {
   it.each(["reject", "wait"] as const)(
-    "takes an append right behind a truncation that makes room: %s",
+    "accepts an append right after a truncation frees space: %s",
     async (whenFull) => {
       const log = await open({ whenFull });
       const controller = new AbortController();
@@ -55,7 +55,7 @@ describe("a full log", () => {
     },
   );
 
-  it("has no room for a batch that would make it, and has once that was done first", async () => {
+  it("rejects a batch that needs the space it would free, until truncated separately", async () => {
     const log = await open();
     await fill(log);
     const { first, next } = log.bounds("a");
@@ -70,7 +70,7 @@ describe("a full log", () => {
     await log.close();
   });
 
-  it("refuses at once where nothing can be given back", async () => {
+  it("rejects immediately if nothing can be reclaimed", async () => {
     const log = await open();
     await fill(log);
     await expect(log.append("a", payload)).rejects.toMatchObject({
@@ -81,13 +81,13 @@ describe("a full log", () => {
   });
 });
 
-describe("a log whose writers wait for room", () => {
+describe("a log whose writers wait for space", () => {
   const full = async (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()) => {
     const log = await open({ whenFull: "wait", ...options }, disk);
     return { log, first: await fill(log) };
   };
 
-  it("lets them go on in their order, also those that came once there was room, and stays within its disk", async () => {
+  it("admits them in order, including late arrivals, and stays within its limit", async () => {
     const { log } = await full();
     const order: number[] = [];
     const { next } = log.bounds("a");
@@ -117,7 +117,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("gives a consumer the pace", async () => {
+  it("paces a writer to its consumer", async () => {
     const log = await open({ whenFull: "wait", retention: "consumed" });
     const reader = log.cursor("a", "reader", { mode: "at-least-once" });
     const written = (async () => {
@@ -132,7 +132,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("writes what they were given, whatever became of short payloads and of the batch meanwhile", async () => {
+  it("ignores changes to short payloads and batches made while waiting", async () => {
     const { log } = await full();
     const bytes = Uint8Array.of(1);
     const payloads = [bytes];
@@ -147,7 +147,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("refuses a long payload that was transferred meanwhile, and does not take it for an empty one", async () => {
+  it("rejects a long payload that was transferred while waiting", async () => {
     const log = await open({ whenFull: "wait", segmentBytes: 65_536, maxDiskBytes: 4 * 65_536 });
     const long = (): Uint8Array => new Uint8Array(80_000);
     for (let i = 0; i < 3; i++) await log.append("a", long());
@@ -167,7 +167,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("lets one give up by its signal, and goes on with those behind it", async () => {
+  it("aborts one call by its signal and admits the later ones", async () => {
     const { log } = await full();
     const controller = new AbortController();
     const one = follow(log.append("b", payload, { signal: controller.signal }));
@@ -183,30 +183,30 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("listens to a signal once, however many wait by it, and no longer than they do", async () => {
+  it("adds one listener per signal and removes it when no call waits", async () => {
     const { log } = await full();
-    const { signal, ...patience } = watched();
+    const { signal, ...abortable } = watched();
     const calls = Array.from({ length: 30 }, () =>
       follow(log.append("b", new Uint8Array(100), { signal })),
     );
     await rest();
-    expect(patience.listeners()).toBe(1);
+    expect(abortable.listeners()).toBe(1);
     await log.truncateFront("a", log.bounds("a").next);
     await rest();
     expect(calls.map(({ outcome }) => typeof outcome)).toEqual(Array(30).fill("number"));
-    expect(patience.listeners()).toBe(0);
+    expect(abortable.listeners()).toBe(0);
     await fill(log);
     const late = Array.from({ length: 30 }, () =>
       follow(log.append("b", new Uint8Array(100), { signal })),
     );
-    patience.abort();
-    expect(patience.listeners()).toBe(0);
+    abortable.abort();
+    expect(abortable.listeners()).toBe(0);
     await rest();
     expect(late.map(({ outcome }) => outcome)).toEqual(Array(30).fill("enough"));
     await log.close();
   });
 
-  it("refuses them when it is closed, and when it fails", async () => {
+  it("rejects them when it is closed or poisoned", async () => {
     const closed = await full();
     await closed.log.close();
     expect(closed.first.outcome).toBe("OCTOPII_WALRUS_CLOSED");
@@ -221,7 +221,7 @@ describe("a log whose writers wait for room", () => {
     await failed.log.close();
   });
 
-  it("has no more of them than maxQueuedBytes allows, and takes truncations all the same", async () => {
+  it("limits them to maxQueuedBytes and still accepts truncations", async () => {
     const { log } = await full({ maxRecordBytes: 1000, maxQueuedBytes: 2000 });
     const calls = Array.from({ length: 5 }, () => follow(log.append("a", payload)));
     await rest();
@@ -236,7 +236,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("refuses what no truncation could make room for", async () => {
+  it("rejects a call that no truncation could make fit", async () => {
     const { log, first } = await full();
     const long = follow(log.append("a", new Uint8Array(5 * segmentBytes)));
     await log.truncateFront("a", log.bounds("a").next);
@@ -248,7 +248,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("does not hold all up for one that may never fit, though truncation has made room for the others", async () => {
+  it("does not block other calls behind one that may never fit", async () => {
     const log = await open({ whenFull: "wait" });
     await log.append("idle", payload);
     await fill(log);
@@ -260,7 +260,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("has room for them again where most of it stays for good, and all else was truncated", async () => {
+  it("frees space when most of the log stays live and the rest is truncated", async () => {
     const log = await open({ whenFull: "wait", maxDiskBytes: 16 * segmentBytes });
     while (log.status().bytes < 13 * segmentBytes) await log.append("kept", payload);
     for (let round = 0; round < 3; round++) {
@@ -272,7 +272,7 @@ describe("a log whose writers wait for room", () => {
     await log.close();
   });
 
-  it("refuses them when the disk does not give the room back, so that somebody hears of it", async () => {
+  it("rejects them when a segment cannot be removed", async () => {
     const disk = new CrashDisk();
     const { log, first } = await full({}, disk);
     const rename = vi

@@ -25,11 +25,11 @@ const calls: BatchOperation[][] = [
   [{ topic: "a", append: [payload("a3"), payload("a4", 70)] }],
 ];
 
-/** The files of a small log of two segments, and what it held after each call. */
+/** The files of a two-segment log, and its contents after each call. */
 interface Fixture {
   readonly files: Map<string, Uint8Array>;
   readonly after: string[];
-  /** Where the last commit begins and the log ends. */
+  /** The byte range of the last commit. */
   readonly lastCommit: { readonly start: number; readonly end: number };
 }
 
@@ -42,17 +42,19 @@ async function makeLog(closed: boolean): Promise<Fixture> {
   for (const operations of calls) {
     model.apply(operations);
     after.push(model.describe());
-    start = disk.files().get(SECOND)?.length ?? 0;
+    start = disk.files().get(secondSegmentPath)?.length ?? 0;
     await log.appendBatch(operations);
   }
   if (closed) await log.close();
   const files = disk.files();
-  expect([...files.keys()]).toEqual(closed ? [FIRST, SECOND, mark] : [FIRST, SECOND]);
-  return { files, after, lastCommit: { start, end: files.get(SECOND)?.length ?? 0 } };
+  expect([...files.keys()]).toEqual(
+    closed ? [firstSegmentPath, secondSegmentPath, mark] : [firstSegmentPath, secondSegmentPath],
+  );
+  return { files, after, lastCommit: { start, end: files.get(secondSegmentPath)?.length ?? 0 } };
 }
 
-const FIRST = "/log/0000000000000001.wal";
-const SECOND = "/log/0000000000000002.wal";
+const firstSegmentPath = "/log/0000000000000001.wal";
+const secondSegmentPath = "/log/0000000000000002.wal";
 const mark = "/log/closed.mark";
 
 let closedLog: Fixture;
@@ -61,17 +63,17 @@ const { stackTraceLimit } = Error;
 beforeAll(async () => {
   closedLog = await makeLog(true);
   openLog = await makeLog(false);
-  // Tens of thousands of refusals are thrown here, and nobody reads their traces.
+  // Capturing stack traces for tens of thousands of errors would be slow.
   Error.stackTraceLimit = 0;
 });
 afterAll(() => {
   Error.stackTraceLimit = stackTraceLimit;
 });
 
-/** `isWarned`: opening told of corruption to what does not count any more. */
+/** `isWarned` is true if opening reported corruption in dead data. */
 type Outcome =
   | { readonly opened: string; readonly isWarned: boolean }
-  | { readonly refused: WalrusErrorCode; readonly message: string }
+  | { readonly rejected: WalrusErrorCode; readonly message: string }
   | { readonly unread: string };
 
 function sameFiles(
@@ -86,7 +88,10 @@ function sameFiles(
   );
 }
 
-/** Opens a log from files, and reads all of it. A refusal must leave the files, and the lock, as they were. */
+/**
+ * Opens a log from files and reads all of it. A failed open must leave the files and the lock
+ * unchanged.
+ */
 async function tryOpen(
   files: ReadonlyMap<string, Uint8Array>,
   verifyOnOpen: "tail" | "all" = "tail",
@@ -98,8 +103,8 @@ async function tryOpen(
   } catch (error) {
     if (!isWalrusError(error)) throw error;
     if (!sameFiles(disk.files(), files) || disk.isLocked)
-      throw new Error(`a refusal changed the directory: ${error.message}`);
-    return { refused: error.code, message: error.message };
+      throw new Error(`a failed open changed the directory: ${error.message}`);
+    return { rejected: error.code, message: error.message };
   }
   try {
     return {
@@ -120,19 +125,19 @@ function withFile(
   return new Map(files).set(path, bytes);
 }
 
-function fileOf(fixture: Fixture, path: string): Uint8Array {
+function getFile(fixture: Fixture, path: string): Uint8Array {
   const bytes = fixture.files.get(path);
   if (bytes === undefined) throw new Error(`${path} is not in the log`);
   return bytes;
 }
 
-const sentence = /^\/log\/\S+ is corrupt at offset \d+: .+\. Nothing was changed; .+\.$/;
+const sentence = /^\/log\/\S+ is corrupt at offset \d+: .+\. Nothing was changed\. .+\.$/;
 
-/** As an assertion, but cheap enough for tens of thousands of calls. */
+/** Avoids `expect()`, which is too slow for tens of thousands of calls. */
 function expectCorrupt(outcome: Outcome, what: string): void {
   const right =
-    "refused" in outcome &&
-    outcome.refused === "OCTOPII_WALRUS_CORRUPT" &&
+    "rejected" in outcome &&
+    outcome.rejected === "OCTOPII_WALRUS_CORRUPT" &&
     sentence.test(outcome.message);
   if (!right) expect.fail(`${what}: ${JSON.stringify(outcome)}`);
 }
@@ -160,11 +165,14 @@ async function flipEveryByte(
   return flips;
 }
 
-/** What a flip in a sealed segment may lead to: a refusal, a read that says so, or nothing at all where no live entry is touched. */
+/**
+ * A flip in a sealed segment must fail the open, fail a read, or be harmless because it misses all
+ * live entries.
+ */
 function expectNoWrongData(outcome: Outcome, right: string, what: string): keyof typeof seen {
-  if ("refused" in outcome) {
+  if ("rejected" in outcome) {
     expectCorrupt(outcome, what);
-    return "refused";
+    return "rejected";
   }
   if ("unread" in outcome) return "unread";
   if (outcome.opened !== right)
@@ -172,15 +180,15 @@ function expectNoWrongData(outcome: Outcome, right: string, what: string): keyof
   return "harmless";
 }
 
-const seen = { refused: 0, unread: 0, harmless: 0 };
+const seen = { rejected: 0, unread: 0, harmless: 0 };
 
 async function expectFound(files: ReadonlyMap<string, Uint8Array>, what: string): Promise<void> {
   const report = await verifyWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-  if (report.sound === (report.deadCorruption.length === 0))
+  if (report.valid === (report.deadCorruption.length === 0))
     expect.fail(`${what}: verify found nothing`);
 }
 
-test("in a log that was closed, a flip of any byte in any file is refused, reported by a read, or harmless; verify finds each", {
+test("never returns wrong data after a bit flip in a closed log, and verify finds each", {
   timeout: 120_000,
 }, async () => {
   const right = closedLog.after.at(-1) ?? "";
@@ -189,37 +197,37 @@ test("in a log that was closed, a flip of any byte in any file is refused, repor
     const what = `${path} flipped at ${at}`;
     const outcome = await tryOpen(files);
     counts[expectNoWrongData(outcome, right, what)]++;
-    if (path !== FIRST) expectCorrupt(outcome, what);
+    if (path !== firstSegmentPath) expectCorrupt(outcome, what);
     await expectFound(files, what);
   });
-  expect(counts.refused + counts.unread + counts.harmless).toBe(flips);
+  expect(counts.rejected + counts.unread + counts.harmless).toBe(flips);
   expect(flips).toBe([...closedLog.files.values()].reduce((sum, bytes) => sum + bytes.length, 0));
   expect(counts.unread).toBeGreaterThan(1000);
-  expect(counts.refused).toBeGreaterThan(1000);
+  expect(counts.rejected).toBeGreaterThan(1000);
 });
 
 test.each(["closed", "not closed"])(
-  "where all is to be verified, every flip in a log that was %s is refused or told of, but one in an open log's last commit",
+  "reports every flip outside a possibly torn commit with verifyOnOpen all: %s",
   async (state) => {
     const fixture = state === "closed" ? closedLog : openLog;
     const { start } = openLog.lastCommit;
     let warned = 0;
     await flipEveryByte(fixture, async ({ path, at, files }) => {
       const outcome = await tryOpen(files, "all");
-      if (state === "not closed" && path === SECOND && at >= start)
+      if (state === "not closed" && path === secondSegmentPath && at >= start)
         expect(outcome).toEqual({ opened: openLog.after.at(-2), isWarned: false });
-      else if (path === FIRST && "opened" in outcome) {
+      else if (path === firstSegmentPath && "opened" in outcome) {
         expect(outcome).toEqual({ opened: fixture.after.at(-1), isWarned: true });
         warned++;
       } else expectCorrupt(outcome, `${path} flipped at ${at}`);
     });
-    // Its entries but one are dead.
+    // All but one of the first segment's entries are dead.
     expect(warned).toBeGreaterThan(200);
   },
   120_000,
 );
 
-test("in a log that was not closed, only a flip in the very last commit passes for a torn write", {
+test("treats only a flip in the last commit of an unclosed log as a torn write", {
   timeout: 120_000,
 }, async () => {
   const { start, end } = openLog.lastCommit;
@@ -228,20 +236,20 @@ test("in a log that was not closed, only a flip in the very last commit passes f
   await flipEveryByte(openLog, async ({ path, at, files }) => {
     const what = `${path} flipped at ${at}`;
     const outcome = await tryOpen(files);
-    if (path === SECOND && at >= start) {
+    if (path === secondSegmentPath && at >= start) {
       expect(outcome).toEqual({ opened: openLog.after.at(-2), isWarned: false });
       passed++;
       return;
     }
-    if (path === SECOND) expectCorrupt(outcome, what);
+    if (path === secondSegmentPath) expectCorrupt(outcome, what);
     else expectNoWrongData(outcome, right, what);
     await expectFound(files, what);
   });
   expect(passed).toBe(end - start);
 });
 
-/** The entries in a description of a log, by topic and index. */
-function entriesOf(description: string): Map<string, string> {
+/** Parses a log description into entries by topic and index. */
+function parseEntries(description: string): Map<string, string> {
   const entries = new Map<string, string>();
   for (const line of description.split("\n")) {
     const [, topic = "", first = "", rest = ""] = /^(\S+) (\d+): ?(.*)$/.exec(line) ?? [];
@@ -251,12 +259,12 @@ function entriesOf(description: string): Map<string, string> {
   return entries;
 }
 
-test("a repair of any flipped byte leaves a log that opens, without what was corrupt and what was before that in its topic, and keeps a copy of what it changed", {
+test("repairs any bit flip, drops only affected prefixes and keeps a backup", {
   timeout: 120_000,
 }, async () => {
   const counts = { untouched: 0, whole: 0, less: 0 };
   const random = seededRandom(12);
-  const right = entriesOf(closedLog.after.at(-1) ?? "");
+  const right = parseEntries(closedLog.after.at(-1) ?? "");
   await flipEveryByte(closedLog, async ({ path, at, files }) => {
     if (random() > 0.25) return;
     const what = `${path} flipped at ${at}`;
@@ -265,15 +273,15 @@ test("a repair of any flipped byte leaves a log that opens, without what was cor
     expect(disk.isLocked).toBe(false);
     const kept = disk.files().get(`${report.backup}${path.slice("/log".length)}`);
     if (kept !== undefined && Buffer.compare(kept, files.get(path) ?? kept) !== 0)
-      expect.fail(`${what}: the copy is another`);
-    const found = entriesOf(
+      expect.fail(`${what}: the backup differs`);
+    const found = parseEntries(
       await describeLog(
         await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem: disk }),
       ),
     );
-    // An entry comes back only if the truncation that took it away is what was corrupt.
+    // An entry may reappear only if the truncation that dropped it was corrupted.
     for (const [entry, payload] of found) {
-      if (payload === right.get(entry) || (entry === "a 1" && path === SECOND)) continue;
+      if (payload === right.get(entry) || (entry === "a 1" && path === secondSegmentPath)) continue;
       expect.fail(`${what}: ${entry} is ${payload}`);
     }
     const missing = [...right.keys()].filter((entry) => !found.has(entry));
@@ -283,7 +291,7 @@ test("a repair of any flipped byte leaves a log that opens, without what was cor
       missing.length > 0 &&
       ((report.lostBytes === 0 && report.lost.length === 0) || report.newLogId === null)
     )
-      expect.fail(`${what}: does not say what was lost`);
+      expect.fail(`${what}: the loss is not reported`);
     // One commit has entries of two topics.
     if (new Set(missing.map((entry) => entry[0])).size > 2)
       expect.fail(`${what}: ${missing.join()} are gone`);
@@ -293,7 +301,7 @@ test("a repair of any flipped byte leaves a log that opens, without what was cor
   expect(counts.less).toBeGreaterThan(300);
 });
 
-test("a closed log is refused when any of its files is cut, at whatever length", {
+test("rejects a closed log with any file truncated to any length", {
   timeout: 60_000,
 }, async () => {
   for (const [path, bytes] of closedLog.files) {
@@ -306,97 +314,107 @@ test("a closed log is refused when any of its files is cut, at whatever length",
   }
 });
 
-test("a log that was not closed and is cut at any length holds whole calls, from the first on, or is refused", {
+test("recovers a prefix of whole calls from a truncated unclosed log, or rejects it", {
   timeout: 60_000,
 }, async () => {
-  // What a sealed segment has lost at its end, it has lost of its trailer.
-  const first = fileOf(openLog, FIRST);
+  // Truncating a sealed segment always destroys its trailer.
+  const first = getFile(openLog, firstSegmentPath);
   for (let length = 0; length < first.length; length++) {
     expectCorrupt(
-      await tryOpen(withFile(openLog.files, FIRST, first.subarray(0, length))),
-      `${FIRST} cut at ${length}`,
+      await tryOpen(withFile(openLog.files, firstSegmentPath, first.subarray(0, length))),
+      `${firstSegmentPath} cut at ${length}`,
     );
   }
-  const second = fileOf(openLog, SECOND);
+  const second = getFile(openLog, secondSegmentPath);
   const opened = new Set<string>();
   for (let length = 0; length <= second.length; length++) {
-    const outcome = await tryOpen(withFile(openLog.files, SECOND, second.subarray(0, length)));
+    const outcome = await tryOpen(
+      withFile(openLog.files, secondSegmentPath, second.subarray(0, length)),
+    );
     if ("opened" in outcome) {
       expect(openLog.after).toContain(outcome.opened);
       opened.add(outcome.opened);
     } else {
-      expect(opened.size, "its head is never cut by a crash").toBe(0);
+      expect(opened.size, "a crash never truncates the checkpoint").toBe(0);
     }
   }
   expect([...opened]).toEqual(openLog.after.slice(-opened.size));
   expect(opened.size).toBeGreaterThan(2);
 });
 
-test("bytes after the end are cut if the log was not closed, and refused if it was", async () => {
+test("truncates trailing bytes of an unclosed log and rejects those of a closed one", async () => {
   for (const garbage of [new Uint8Array(5), new Uint8Array(3000), payload("garbage", 200)]) {
-    const open = withFile(openLog.files, SECOND, Buffer.concat([fileOf(openLog, SECOND), garbage]));
+    const open = withFile(
+      openLog.files,
+      secondSegmentPath,
+      Buffer.concat([getFile(openLog, secondSegmentPath), garbage]),
+    );
     expect(await tryOpen(open)).toMatchObject({ opened: openLog.after.at(-1) });
     const closed = withFile(
       closedLog.files,
-      SECOND,
-      Buffer.concat([fileOf(closedLog, SECOND), garbage]),
+      secondSegmentPath,
+      Buffer.concat([getFile(closedLog, secondSegmentPath), garbage]),
     );
-    expect(await tryOpen(closed)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
-    const sealed = withFile(openLog.files, FIRST, Buffer.concat([fileOf(openLog, FIRST), garbage]));
-    expect(await tryOpen(sealed)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
+    expect(await tryOpen(closed)).toMatchObject({ rejected: "OCTOPII_WALRUS_CORRUPT" });
+    const sealed = withFile(
+      openLog.files,
+      firstSegmentPath,
+      Buffer.concat([getFile(openLog, firstSegmentPath), garbage]),
+    );
+    expect(await tryOpen(sealed)).toMatchObject({ rejected: "OCTOPII_WALRUS_CORRUPT" });
   }
 });
 
-test("a frame of an older state of the log, put in its place, is refused", async () => {
-  // The same calls in another log: every byte of it is valid there.
+test("rejects segments from another log and swapped segments", async () => {
+  // The same calls in another log, where every byte is valid.
   const other = await makeLog(false);
-  for (const path of [FIRST, SECOND]) {
-    expect(await tryOpen(withFile(openLog.files, path, fileOf(other, path)))).toMatchObject({
-      refused: "OCTOPII_WALRUS_CORRUPT",
+  for (const path of [firstSegmentPath, secondSegmentPath]) {
+    expect(await tryOpen(withFile(openLog.files, path, getFile(other, path)))).toMatchObject({
+      rejected: "OCTOPII_WALRUS_CORRUPT",
     });
   }
   const swapped = new Map([
-    [FIRST, fileOf(openLog, SECOND)],
-    [SECOND, fileOf(openLog, FIRST)],
+    [firstSegmentPath, getFile(openLog, secondSegmentPath)],
+    [secondSegmentPath, getFile(openLog, firstSegmentPath)],
   ]);
-  expect(await tryOpen(swapped)).toMatchObject({ refused: "OCTOPII_WALRUS_CORRUPT" });
+  expect(await tryOpen(swapped)).toMatchObject({ rejected: "OCTOPII_WALRUS_CORRUPT" });
 });
 
-test("a corrupt byte before the last commit is reported with file, offset and what is wrong", async () => {
-  const bytes = fileOf(openLog, SECOND).slice();
+test("reports corruption before the last commit with file, offset and problem", async () => {
+  const bytes = getFile(openLog, secondSegmentPath).slice();
   const at = Buffer.from(bytes).indexOf("<c1>");
   bytes[at] = 0;
-  const disk = new CrashDisk(withFile(openLog.files, SECOND, bytes));
+  const disk = new CrashDisk(withFile(openLog.files, secondSegmentPath, bytes));
   const error = await openWalrus(options, { fileSystem: disk }).catch((reason: unknown) => reason);
   expect(error).toMatchObject({
     code: "OCTOPII_WALRUS_CORRUPT",
     details: {
-      file: SECOND,
+      file: secondSegmentPath,
       offset: at - 24,
-      problem: expect.stringContaining("the checksum of a record does not match"),
+      problem: expect.stringContaining("record checksum mismatch"),
     },
   });
 });
 
-test("a cut tail is logged with its place, and without a claim about where it came from", async () => {
-  const bytes = fileOf(openLog, SECOND).slice(0, -1);
+test("logs a truncated tail with its location and both possible causes", async () => {
+  const bytes = getFile(openLog, secondSegmentPath).slice(0, -1);
   const lines: unknown[] = [];
   const quiet = (): void => undefined;
   const warn = (fields: unknown, message: string): void => void lines.push([fields, message]);
   const logger = { trace: quiet, debug: quiet, info: quiet, warn, error: quiet };
   const log = await openWalrus(options, {
-    fileSystem: new CrashDisk(withFile(openLog.files, SECOND, bytes)),
+    fileSystem: new CrashDisk(withFile(openLog.files, secondSegmentPath, bytes)),
     logger,
   });
   const { start } = openLog.lastCommit;
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: bytes.length - start });
-  const words = expect.stringMatching(
-    /an interrupted write, or corruption within the last sync, which looks the same$/,
-  );
-  expect(lines).toEqual([[{ file: SECOND, offset: start, bytes: bytes.length - start }, words]]);
+  const words = expect.stringMatching(/\(torn write or corruption in the last sync\)$/);
+  expect(lines).toEqual([
+    [{ file: secondSegmentPath, offset: start, bytes: bytes.length - start }, words],
+  ]);
 });
 
-test("under a policy that syncs later, the last commit is all that the last sync carried, until anything is written behind it", async () => {
+test("treats all data of the last deferred fsync as torn until more is written", async () => {
   const disk = new CrashDisk();
   const relaxed = { directory: "/log", sync: "never" } as const;
   const log = await openWalrus(relaxed, { fileSystem: disk });
@@ -405,13 +423,13 @@ test("under a policy that syncs later, the last commit is all that the last sync
     const bytes = files.get("/log/0000000000000001.wal") as Uint8Array;
     bytes[Buffer.from(bytes).indexOf(Buffer.alloc(20, 7))] = 6;
     return openWalrus(relaxed, { fileSystem: new CrashDisk(files) }).then(
-      (again) => ({ count: again.count("a"), isCut: again.status().recovery.tornBytes > 0 }),
+      (again) => ({ count: again.count("a"), isTruncated: again.status().recovery.tornBytes > 0 }),
       ({ code }: { code: string }) => code,
     );
   };
   for (let at = 0; at < 100; at++) await log.append("a", new Uint8Array(20).fill(7));
   await log.sync();
-  expect(await openCorrupt()).toEqual({ count: 0, isCut: true });
+  expect(await openCorrupt()).toEqual({ count: 0, isTruncated: true });
   await log.append("b", new Uint8Array(0));
   expect(await openCorrupt()).toBe("OCTOPII_WALRUS_CORRUPT");
   await log.close();

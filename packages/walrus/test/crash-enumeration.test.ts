@@ -6,7 +6,10 @@ import { describeLog, payload } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { type Burst, droppingWorkloads, smallLog, workloads } from "./support/workloads.js";
 
-/** So many unsynced changes are combined in every way; of more, so many combinations are drawn, and all prefixes taken. */
+/**
+ * Up to `combined` unsynced changes are tried in every combination. Beyond that, all prefixes and
+ * `drawn` random combinations are tried.
+ */
 const [combined, drawn] = [8, 256];
 
 interface Counts {
@@ -16,7 +19,7 @@ interface Counts {
   nested: number;
 }
 
-/** Runs a workload and crashes it after every I/O, in every way. */
+/** Runs a workload and simulates every possible crash after each I/O. */
 class Enumeration {
   readonly #random = seededRandom(7);
   readonly #disk = new CrashDisk();
@@ -24,18 +27,18 @@ class Enumeration {
   readonly #run: WorkloadRun;
   readonly #agree: Agreement;
   readonly counts: Counts = { crashPoints: 0, states: 0, torn: 0, nested: 0 };
-  /** What was found on each disk that was recovered: many crashes leave the same. */
+  /** Caches recovery results by disk fingerprint, since many crashes leave the same files. */
   readonly #found = new Map<string, string>();
 
   constructor(options: Partial<WalrusOptions>, agree: Agreement = (one, other) => one === other) {
     const { maxDiskBytes, ...unlimited } = options;
     this.#agree = agree;
     this.#run = new WorkloadRun({ ...smallLog, ...options }, this.#disk);
-    // Where writers wait for consumers, those that come after a crash would wait for ever: there are none.
+    // No consumers run after a crash, so waiting writers would block indefinitely.
     this.#options = { ...smallLog, ...(options.whenFull === "wait" ? unlimited : options) };
   }
 
-  /** As an assertion, but cheap enough for tens of thousands of calls. */
+  /** Avoids `expect()`, which is too slow for tens of thousands of calls. */
   #expectOneOf(allowed: readonly string[], found: string, what: string): void {
     if (allowed.includes(found) || allowed.some((one) => this.#agree(one, found))) return;
     expect.fail(`${what}; found:\n${found}\nallowed:\n${allowed.join("\nor:\n")}`);
@@ -52,7 +55,7 @@ class Enumeration {
   async #crashHere(): Promise<void> {
     const { allowed } = this.#run;
     this.counts.crashPoints++;
-    // All at once: the log fills its file ahead meanwhile, and its disk changes.
+    // Take all crash images synchronously, because preallocation keeps changing the disk.
     const crashed = this.#disk.crashes(this.#random, combined, drawn);
     await this.#killHere(this.#disk.afterKill(), allowed);
     const right = new Set<string>();
@@ -66,7 +69,9 @@ class Enumeration {
     }
   }
 
-  /** The process dies and the machine runs on; the next process goes on with what it sees, and then the power fails. */
+  /**
+   * Kills the process without a power failure, appends from a new process, and then cuts the power.
+   */
   async #killHere(disk: CrashDisk, allowed: readonly string[]): Promise<void> {
     const log = await openWalrus(this.#options, { fileSystem: disk });
     this.#expectOneOf(
@@ -81,12 +86,15 @@ class Enumeration {
       this.#expectOneOf(
         [acknowledged],
         await describeLog(reopened),
-        "what a second process saw and added survives the power",
+        "what a second process read and appended survives a power failure",
       );
     }
   }
 
-  /** Opens what a crash left, crashes that too, and checks that all agree; gives what is there. */
+  /**
+   * Recovers a crash image, crashes the recovery too, and checks that all results agree. Returns
+   * the contents.
+   */
   async #recover(disk: CrashDisk, isDeep: boolean): Promise<string> {
     const fingerprint = disk.fingerprint();
     const known = this.#found.get(fingerprint);
@@ -123,7 +131,7 @@ class Enumeration {
     return found;
   }
 
-  /** A recovered log takes appends, closes, and has them when it is opened again. */
+  /** Checks that a recovered log accepts an append and keeps it across a reopen. */
   async #goOn(log: Walrus, disk: CrashDisk, found: string): Promise<void> {
     const name = `new ${this.counts.nested}`;
     expect(await log.append(name, payload("x"))).toBe(1);
@@ -133,7 +141,7 @@ class Enumeration {
     this.#expectOneOf(
       [found === "" ? expected : `${found}\n${expected}`],
       await describeLog(reopened),
-      "a recovered log goes on",
+      "a recovered log accepts appends",
     );
     await reopened.close();
   }
@@ -149,7 +157,7 @@ async function enumerate(
   const enumeration = new Enumeration(options, agree);
   await enumeration.run(bursts);
   const { crashPoints, states, torn, nested } = enumeration.counts;
-  // The test is worth nothing if crashes were not torn, or hardly happened.
+  // Guard against a vacuous test: there must be many crashes, and torn ones.
   expect(crashPoints).toBeGreaterThan(40);
   expect(states).toBeGreaterThan(400);
   expect(torn).toBeGreaterThan(30);
@@ -157,13 +165,13 @@ async function enumerate(
 }
 
 test.each(workloads)(
-  "after every I/O of %s, every crash leaves a log that opens with all that was acknowledged",
+  "recovers all acknowledged writes after a crash at any I/O of %s",
   { timeout },
   async (_, bursts, options) => enumerate(bursts, options),
 );
 
 test.each(droppingWorkloads)(
-  "after every I/O of %s, every crash leaves a log that opens with all that was acknowledged, but for what it may drop by itself",
+  "recovers all retained acknowledged writes after a crash at any I/O of %s",
   { timeout },
   async (_, bursts, options, agree) => enumerate(bursts, options, agree),
 );

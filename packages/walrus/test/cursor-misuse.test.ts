@@ -17,12 +17,12 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const texts = (entries: readonly { payload: Uint8Array }[]): string[] =>
   entries.map(({ payload }) => new TextDecoder().decode(payload));
 
-describe("a cursor's misuse is refused, and the log goes on", () => {
+describe("rejects cursor misuse and stays usable", () => {
   test.each([
     ["an empty name", ""],
     ["a name that is too long", "x".repeat(300)],
-    ["no text", 7 as unknown as string],
-  ])("to drop %s", async (_what, name) => {
+    ["a non-string", 7 as unknown as string],
+  ])("dropping %s", async (_what, name) => {
     const disk = new CrashDisk();
     const log = await open({}, disk);
     await log.append("a", bytes("1"));
@@ -32,7 +32,7 @@ describe("a cursor's misuse is refused, and the log goes on", () => {
     await (await open({}, new CrashDisk(disk.files()))).close();
   });
 
-  test.each([Number.NaN, 1.5, "2" as unknown as number])("to seek %s", async (index) => {
+  test.each([Number.NaN, 1.5, "2" as unknown as number])("seeking %s", async (index) => {
     const disk = new CrashDisk();
     const log = await open({}, disk);
     for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
@@ -48,18 +48,15 @@ test.each([
   ["empty", ""],
   ["too long", "x".repeat(70_000)],
   ["not well-formed", "\ud800"],
-  ["no text", 7 as unknown as string],
-])(
-  "a cursor of a topic that cannot be, its name being %s, is refused at once and takes no place",
-  async (_what, topic) => {
-    const log = await open({ maxCursors: 1 });
-    expect(() => log.cursor(topic, "c")).toThrow("A topic's name");
-    expect(log.cursor("a", "c").position).toBe(1);
-    await log.close();
-  },
-);
+  ["a non-string", 7 as unknown as string],
+])("rejects a cursor whose topic name is %s without counting it", async (_what, topic) => {
+  const log = await open({ maxCursors: 1 });
+  expect(() => log.cursor(topic, "c")).toThrow("A topic name");
+  expect(log.cursor("a", "c").position).toBe(1);
+  await log.close();
+});
 
-describe("a cursor gives what replaced the entries that it was reading", () => {
+describe("a cursor delivers the entries that replace those it was reading", () => {
   test.each([
     ["at-most-once", 0],
     ["at-most-once", 2],
@@ -67,16 +64,16 @@ describe("a cursor gives what replaced the entries that it was reading", () => {
     ["at-least-once", 0],
     ["at-least-once", 2],
     ["at-least-once", 5],
-  ] as const)("%s, replaced after %i turns of its promise", async (mode, turns) => {
+  ] as const)("%s, replaced after %i microtasks", async (mode, turns) => {
     const log = await open();
     for (let i = 1; i <= 5; i++) await log.append("a", bytes(`old${i}`));
     const cursor = log.cursor("a", "c", { mode });
     const consuming = cursor.consume();
     for (let i = 0; i < turns; i++) await Promise.resolve();
-    const news = ["new3", "new4", "new5"].map(bytes);
+    const replacements = ["new3", "new4", "new5"].map(bytes);
     const replacing = log.appendBatch([
       { topic: "a", truncateBack: 3 },
-      { topic: "a", append: news },
+      { topic: "a", append: replacements },
     ]);
     const given = texts(await consuming);
     await replacing;
@@ -112,7 +109,7 @@ describe("a cursor gives what replaced the entries that it was reading", () => {
   });
 });
 
-test("a cursor stays where it was when its place cannot be stored, and gives again what it could not give", async () => {
+test("keeps a cursor in place and redelivers when its position cannot be stored", async () => {
   const disk = new CrashDisk();
   const log = await open({ maxRecordBytes: 2000, maxQueuedBytes: 3000, segmentBytes: 65536 }, disk);
   for (let i = 1; i <= 4; i++) await log.append("a", bytes(`e${i}`));
@@ -124,7 +121,7 @@ test("a cursor stays where it was when its place cannot be stored, and gives aga
   disk.onIo = async (operation) => {
     if (operation === "write") await held;
   };
-  // The queue is full while the cursor wants to store.
+  // Fill the queue before the cursor stores its position.
   const filling = [2000, 650].map((length) => log.append("b", new Uint8Array(length)));
   await expect(cursor.consume({ maxEntries: 2 })).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_BUSY",
@@ -136,7 +133,7 @@ test("a cursor stays where it was when its place cannot be stored, and gives aga
   await log.close();
 });
 
-test("a read below the first index of a topic that was emptied is an error, not an empty answer", async () => {
+test("rejects a read below the first index of an emptied topic", async () => {
   const log = await open();
   for (let i = 1; i <= 5; i++) await log.append("a", bytes("x"));
   await log.truncateFront("a", 6);
@@ -145,9 +142,9 @@ test("a read below the first index of a topic that was emptied is an error, not 
   await log.close();
 });
 
-test("a log whose directory is relative stays where it was opened, wherever the process goes", async () => {
-  const house = mkdtempSync(join(tmpdir(), "octopii-walrus-"));
-  const [one, two] = [join(house, "one"), join(house, "two")];
+test("resolves a relative directory at open and ignores later chdir", async () => {
+  const tempDirectory = mkdtempSync(join(tmpdir(), "octopii-walrus-"));
+  const [one, two] = [join(tempDirectory, "one"), join(tempDirectory, "two")];
   for (const directory of [one, join(two, "log")]) mkdirSync(directory, { recursive: true });
   const here = process.cwd();
   try {
@@ -161,12 +158,12 @@ test("a log whose directory is relative stays where it was opened, wherever the 
     await again.close();
   } finally {
     process.chdir(here);
-    rmSync(house, { recursive: true });
+    rmSync(tempDirectory, { recursive: true });
   }
 });
 
-describe("cursors without end", () => {
-  test("are refused beyond maxCursors, stored or not, and room is made by dropping one", async () => {
+describe("cursor limits", () => {
+  test("rejects cursors beyond maxCursors, stored or not, until one is dropped", async () => {
     const disk = new CrashDisk();
     const options = { directory: "/log", maxCursors: 3 };
     const log = await openWalrus(options, { fileSystem: disk });
@@ -185,7 +182,7 @@ describe("cursors without end", () => {
     await again.close();
   });
 
-  test("do not cost an entry where what they have passed cannot be dropped just now", async () => {
+  test("delivers all entries when the queue is too full to drop consumed ones", async () => {
     const log = await openWalrus(
       { directory: "/log", retention: "consumed", maxRecordBytes: 1_000, maxQueuedBytes: 2_000 },
       { fileSystem: new CrashDisk() },
@@ -193,7 +190,7 @@ describe("cursors without end", () => {
     for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(10));
     const cursor = log.cursor("a", "c");
     const consuming = cursor.consume();
-    // The queue is full when the place has just been stored.
+    // The queue is full just after the position is stored.
     const filling = (async () => {
       for (let i = 0; i < 200; i++) {
         await Promise.allSettled([
@@ -209,7 +206,7 @@ describe("cursors without end", () => {
   });
 });
 
-describe("a cursor that is dropped", () => {
+describe("a dropped cursor", () => {
   const calls = {
     consume: (cursor: Cursor) => cursor.consume({ maxEntries: 1 }),
     checkpoint: (cursor: Cursor) => cursor.checkpoint(),
@@ -218,7 +215,7 @@ describe("a cursor that is dropped", () => {
   const dropped = { code: "OCTOPII_WALRUS_CURSOR_DROPPED", outcome: "failed" };
 
   test.each(["consume", "checkpoint", "seek"] as const)(
-    "does not come back by a %s that was under way",
+    "is not recreated by a pending %s",
     async (name) => {
       for (let turns = 0; turns < 12; turns++) {
         const log = await open();
@@ -238,7 +235,7 @@ describe("a cursor that is dropped", () => {
     },
   );
 
-  test("begins anew at once, though the drop is still on its way to the disk", async () => {
+  test("can be reopened from the start while the drop is pending", async () => {
     const log = await open();
     for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
     await log.cursor("a", "c").consume();
@@ -249,7 +246,7 @@ describe("a cursor that is dropped", () => {
     await log.close();
   });
 
-  test("says so to whoever still has it, and its name can be used again", async () => {
+  test("rejects further calls and frees its name", async () => {
     const log = await open();
     for (const text of ["1", "2", "3"]) await log.append("a", bytes(text));
     const old = log.cursor("a", "c", { mode: "at-least-once" });
@@ -263,7 +260,7 @@ describe("a cursor that is dropped", () => {
     await log.close();
   });
 
-  test("does not keep the others' entries in a full log", async () => {
+  test("does not hold back retention in a full log", async () => {
     const log = await open({ maxDiskBytes: 16_384, whenFull: "wait", retention: "consumed" });
     for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(500));
     const reader = log.cursor("a", "reader");

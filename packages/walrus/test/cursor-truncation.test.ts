@@ -18,7 +18,7 @@ const numbered = (word: string, from: number, to: number): string[] =>
 const fill = (log: Walrus, word: string, from: number, to: number) =>
   log.appendBatch([{ topic: "a", append: numbered(word, from, to).map(bytes) }]);
 
-/** Has all operations of one kind wait until the function that it gives is called. */
+/** Blocks all operations of one kind until the returned function is called. */
 function hold(disk: CrashDisk, kind: Operation): () => void {
   let go: () => void = () => undefined;
   const held = new Promise<void>((resolve) => {
@@ -36,7 +36,7 @@ const replace = (log: Walrus) =>
   ]);
 
 test.each(["at-most-once", "at-least-once"] as const)(
-  "a cursor that is older than its topic goes back with the topic's end, %s",
+  "rewinds a cursor created before its topic on back truncation: %s",
   async (mode) => {
     const log = await open();
     const cursor = log.cursor("a", "c", { mode });
@@ -50,7 +50,7 @@ test.each(["at-most-once", "at-least-once"] as const)(
   },
 );
 
-test("so does one that was first read while its topic was on the way to the disk", async () => {
+test("rewinds a cursor first read while its topic was being written", async () => {
   const log = await open();
   const cursor = log.cursor("a", "c");
   const filling = fill(log, "old", 1, 5);
@@ -63,7 +63,7 @@ test("so does one that was first read while its topic was on the way to the disk
   await log.close();
 });
 
-test("a seek that is refused does not take the cursor past what replaced the end meanwhile", async () => {
+test("does not skip replacement entries after a rejected seek", async () => {
   const disk = new CrashDisk();
   const log = await open({ maxRecordBytes: 2000, maxQueuedBytes: 3000 }, disk);
   await fill(log, "old", 1, 10);
@@ -72,7 +72,7 @@ test("a seek that is refused does not take the cursor past what replaced the end
   let go = hold(disk, "write");
   const replacing = replace(log);
   await rest(5);
-  // The seek waits for the cut. This append shares its wait and hears first, so the queue is full when the seek goes on.
+  // The seek waits for the truncation. This append resolves just before it, and fills the queue.
   const filling = log.append("b", bytes("1")).then(() => {
     go = hold(disk, "write");
     return Promise.all([2000, 900].map((length) => log.append("b", new Uint8Array(length))));
@@ -87,7 +87,7 @@ test("a seek that is refused does not take the cursor past what replaced the end
   await log.close();
 });
 
-test("a seek that waits for its turn goes back with the topic's end, too", async () => {
+test("rewinds a queued seek on back truncation", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   await fill(log, "old", 1, 10);

@@ -3,14 +3,14 @@ import { describe, expect, it } from "vitest";
 import { openWalrus, repairWalrus, verifyWalrus, type Walrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-/** Corruption to what counts, and to what does not count any more, in a log of several segments. */
+/** Corruption of live and dead data in a log of several segments. */
 
 const segment = (number: number): string => `/log/${String(number).padStart(16, "0")}.wal`;
 const open = (fileSystem: CrashDisk, options = {}): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes: 4096, ...options }, { fileSystem });
 
-/** The byte at which a payload of so many equal bytes begins. */
-const placeOf = (
+/** Finds the offset of a payload of `length` bytes equal to `fill`. */
+const findPayload = (
   files: Map<string, Uint8Array>,
   path: string,
   fill: number,
@@ -23,7 +23,10 @@ function flip(files: Map<string, Uint8Array>, path: string, at: number): CrashDi
   return new CrashDisk(new Map([...files, [path, bytes]]));
 }
 
-/** Topic "raft" has 60 entries, of which all below the tenth are truncated; topic "idle" one before them and one in their midst. */
+/**
+ * Topic "raft" has 60 entries, with the first nine truncated. Topic "idle" has one entry before
+ * them and one in the middle.
+ */
 async function makeLog(): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await open(disk);
@@ -39,7 +42,7 @@ async function makeLog(): Promise<Map<string, Uint8Array>> {
   return disk.files();
 }
 
-async function contentsOf(log: Walrus): Promise<Record<string, number[]>> {
+async function readContents(log: Walrus): Promise<Record<string, number[]>> {
   const read = async (topic: string): Promise<number[]> =>
     (await log.read(topic, log.bounds(topic).first)).map(({ payload }) => payload[0] ?? 0);
   return { raft: await read("raft"), idle: await read("idle") };
@@ -48,13 +51,13 @@ async function contentsOf(log: Walrus): Promise<Record<string, number[]>> {
 const upTo = (first: number, last: number): number[] =>
   Array.from({ length: last - first + 1 }, (_, at) => first + at);
 
-describe("corruption to entries that were truncated", () => {
-  it("is told by verify beside its verdict, and no reason for a repair to change anything", async () => {
+describe("corruption of truncated entries", () => {
+  it("is reported by verify as harmless and left alone by repair", async () => {
     const files = await makeLog();
-    const disk = flip(files, segment(1), placeOf(files, segment(1), 5, 200));
+    const disk = flip(files, segment(1), findPayload(files, segment(1), 5, 200));
     const before = disk.files();
     const report = await verifyWalrus("/log", {}, { fileSystem: disk });
-    expect(report).toMatchObject({ sound: true, problem: null });
+    expect(report).toMatchObject({ valid: true, problem: null });
     expect(report.topics).toMatchObject([
       { name: "idle", first: 1, next: 3 },
       { name: "raft", first: 10, next: 61 },
@@ -74,9 +77,9 @@ describe("corruption to entries that were truncated", () => {
     expect(disk.files()).toEqual(before);
   });
 
-  it("keeps no log from opening that is read as a whole, which tells of it", async () => {
+  it("is logged by verifyOnOpen all without failing the open", async () => {
     const files = await makeLog();
-    const fileSystem = flip(files, segment(1), placeOf(files, segment(1), 5, 200));
+    const fileSystem = flip(files, segment(1), findPayload(files, segment(1), 5, 200));
     const warnings: unknown[] = [];
     const logger = {
       warn: (fields: unknown) => void warnings.push(fields),
@@ -86,7 +89,7 @@ describe("corruption to entries that were truncated", () => {
       { directory: "/log", segmentBytes: 4096, verifyOnOpen: "all" },
       { fileSystem, logger },
     );
-    expect(await contentsOf(log)).toEqual({ raft: upTo(10, 60), idle: [201, 202] });
+    expect(await readContents(log)).toEqual({ raft: upTo(10, 60), idle: [201, 202] });
     expect(log.status().recovery.deadCorruption).toEqual([
       expect.objectContaining({ file: segment(1) }),
     ]);
@@ -95,17 +98,17 @@ describe("corruption to entries that were truncated", () => {
   });
 });
 
-describe("corruption to entries that count", () => {
+describe("corruption of live entries", () => {
   it.each([
     {
-      name: "takes those before them in their topic along, and nothing else",
+      name: "drops only them and the earlier entries of their topic",
       fill: 20,
       length: 200,
       raft: upTo(21, 60),
       idle: [201, 202],
     },
     {
-      name: "in another topic leaves the rest alone",
+      name: "leaves other topics intact",
       fill: 202,
       length: 40,
       raft: upTo(10, 60),
@@ -115,8 +118,8 @@ describe("corruption to entries that count", () => {
     const files = await makeLog();
     const path = [1, 2, 3]
       .map(segment)
-      .find((one) => placeOf(files, one, fill, length) >= 0) as string;
-    const disk = flip(files, path, placeOf(files, path, fill, length));
+      .find((one) => findPayload(files, one, fill, length) >= 0) as string;
+    const disk = flip(files, path, findPayload(files, path, fill, length));
     await expect(open(disk, { verifyOnOpen: "all" })).rejects.toMatchObject({
       code: "OCTOPII_WALRUS_CORRUPT",
       details: { file: path },
@@ -128,12 +131,12 @@ describe("corruption to entries that count", () => {
     ]);
     expect(report.newLogId).not.toBeNull();
     const log = await open(disk, { verifyOnOpen: "all" });
-    expect(await contentsOf(log)).toEqual({ raft, idle });
+    expect(await readContents(log)).toEqual({ raft, idle });
     expect(log.bounds("idle").next).toBe(3);
     await log.close();
   });
 
-  it("wherever it is in a sealed segment, undoes no truncation and takes no entry of a later one", {
+  it("never undoes a truncation or loses later segments, at any offset", {
     timeout: 60_000,
   }, async () => {
     const files = await makeLog();
@@ -142,7 +145,7 @@ describe("corruption to entries that count", () => {
       const disk = flip(files, segment(2), at);
       await repairWalrus("/log", {}, { fileSystem: disk });
       const log = await open(disk, { verifyOnOpen: "all" });
-      const { raft = [] } = await contentsOf(log);
+      const { raft = [] } = await readContents(log);
       expect(raft).toEqual(upTo(log.bounds("raft").first, 60));
       expect(raft.length, `flipped at ${at}`).toBeGreaterThan(25);
       expect(raft.length).toBeLessThan(52);
@@ -152,7 +155,7 @@ describe("corruption to entries that count", () => {
 });
 
 describe("corruption in the last segment", () => {
-  it("costs one topic what was before it, and the other nine nothing", async () => {
+  it("loses a prefix of one topic and nothing of the other nine", async () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     const topics = Array.from({ length: 10 }, (_, at) => `t${at}`);
@@ -166,12 +169,12 @@ describe("corruption in the last segment", () => {
     await log.truncateFront("t5", 30);
     await log.close();
     const files = disk.files();
-    const spoilt = flip(files, segment(1), placeOf(files, segment(1), 9, 50));
-    const report = await repairWalrus("/log", {}, { fileSystem: spoilt });
+    const corrupted = flip(files, segment(1), findPayload(files, segment(1), 9, 50));
+    const report = await repairWalrus("/log", {}, { fileSystem: corrupted });
     expect(report.lost).toEqual([{ topic: "t0", first: 1, next: 3 }]);
     const again = await openWalrus(
       { directory: "/log", verifyOnOpen: "all" },
-      { fileSystem: spoilt },
+      { fileSystem: corrupted },
     );
     for (const topic of topics) {
       const first = topic === "t0" ? 3 : topic === "t5" ? 30 : 1;

@@ -5,7 +5,7 @@ import { CrashDisk } from "./support/crash-disk.js";
 
 const segmentBytes = 4096;
 const modes = ["wait", "reject"] as const;
-/** Nearly a segment that nobody truncates. */
+/** Almost a segment of entries that are never truncated. */
 const kept = { topic: "kept", append: Array.from({ length: 3 }, () => new Uint8Array(1200)) };
 
 const open = (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Promise<Walrus> =>
@@ -20,7 +20,7 @@ const open = (options: Partial<WalrusOptions> = {}, disk = new CrashDisk()): Pro
     { fileSystem: disk },
   );
 
-/** Appends until a call is refused, or waits. */
+/** Appends until a call is rejected or blocks. */
 async function fill(log: Walrus, bytes = 500): Promise<{ outcome: unknown }> {
   for (;;) {
     const call = follow(log.append("a", new Uint8Array(bytes)));
@@ -35,7 +35,7 @@ const truncateAll = (log: Walrus, topic = "a"): Promise<void> =>
 describe("an append that finds the log full", () => {
   describe.each(modes)("%s", (whenFull) => {
     it.each([500, 5])(
-      "gets the room of a few segments that were truncated behind many that stay: entries of %i bytes",
+      "gets the space of a few truncated segments after many live ones: %i-byte entries",
       async (bytes) => {
         const log = await open({ whenFull, maxDiskBytes: 64 * segmentBytes });
         while (log.status().bytes < 61 * segmentBytes) await log.appendBatch([kept]);
@@ -48,7 +48,7 @@ describe("an append that finds the log full", () => {
       },
     );
 
-    it("gets it also where the log was opened anew in between", async () => {
+    it("gets that space after a reopen", async () => {
       const disk = new CrashDisk();
       const options = { whenFull, maxDiskBytes: 64 * segmentBytes };
       let log = await open(options, disk);
@@ -62,7 +62,7 @@ describe("an append that finds the log full", () => {
     });
 
     it.each([false, true])(
-      "gets the room of long entries that went from beside short ones; opened anew in between: %s",
+      "gets the space of long entries truncated beside short ones (reopened: %s)",
       async (isReopened) => {
         const disk = new CrashDisk();
         const options = { whenFull, segmentBytes: 65_536, maxDiskBytes: 16 * 65_536 };
@@ -86,7 +86,7 @@ describe("an append that finds the log full", () => {
       },
     );
 
-    it("gets a whole segment that is dead in a short log, though less than one was truncated", async () => {
+    it("gets a segment of dead bytes in a short log after a smaller truncation", async () => {
       const log = await open({ whenFull, segmentBytes: 65_536, maxDiskBytes: 8 * 65_536 });
       while (log.status().bytes < 7.2 * 65_536) await log.append("kept", new Uint8Array(500));
       const full = await fill(log);
@@ -98,11 +98,12 @@ describe("an append that finds the log full", () => {
       await log.close();
     });
 
-    it("gets the room of one segment that is longer than the others, written to, and empty", async () => {
+    it("gets the space of an oversized active segment with no live entries", async () => {
       const disk = new CrashDisk();
       let log = await open({ whenFull }, disk);
       disk.onIo = () => rest(2);
-      // Those that come while the first is written share one write, and so a segment, with their truncation.
+      // Appends made during the first write share one write, and so one segment, with their
+      // truncation.
       const calls = [log.append("a", new Uint8Array(10))];
       await rest(1);
       for (let i = 0; i < 15; i++) calls.push(log.append("a", new Uint8Array(1000)));
@@ -118,7 +119,7 @@ describe("an append that finds the log full", () => {
     });
   });
 
-  it("hears why, if a corrupt entry holds the room up, and gets it once that entry is gone", async () => {
+  it("fails with the cause if a corrupt entry blocks reclaiming, until it is truncated", async () => {
     const disk = new CrashDisk();
     const log = await open({ maxDiskBytes: 8 * segmentBytes }, disk);
     await log.append("idle", new Uint8Array(50).fill(7));
@@ -140,17 +141,17 @@ describe("an append that finds the log full", () => {
     await log.close();
   });
 
-  it("is not written after its signal ended it, though the same signal has just made room by ending another", async () => {
+  it("is not written after an abort, even if the same abort freed its way", async () => {
     const log = await open();
     while (log.status().bytes < 4 * segmentBytes - 1000) await log.append("a", new Uint8Array(500));
-    const patience = new AbortController();
-    const { signal } = patience;
+    const abortable = new AbortController();
+    const { signal } = abortable;
     const calls = [2000, 1].map((bytes) =>
       follow(log.append("b", new Uint8Array(bytes), { signal })),
     );
     await rest();
     expect(calls.map(({ outcome }) => outcome)).toEqual([null, null]);
-    patience.abort(new Error("enough"));
+    abortable.abort(new Error("enough"));
     await rest();
     expect(calls.map(({ outcome }) => outcome)).toEqual(["enough", "enough"]);
     expect(log.count("b")).toBe(0);
@@ -158,7 +159,7 @@ describe("an append that finds the log full", () => {
   });
 });
 
-describe("sync, while appends wait for room", () => {
+describe("sync() while appends wait for space", () => {
   const waiting = async (disk = new CrashDisk()) => {
     const log = await open({ sync: "never" }, disk);
     const append = await fill(log);
@@ -168,7 +169,7 @@ describe("sync, while appends wait for room", () => {
     return { log, append, sync };
   };
 
-  it("waits for them, and not for those that came later", async () => {
+  it("waits for them but not for later ones", async () => {
     const { log, append, sync } = await waiting();
     const later = Array.from({ length: 14 }, () => follow(log.append("a", new Uint8Array(1500))));
     await truncateAll(log);
@@ -179,7 +180,7 @@ describe("sync, while appends wait for room", () => {
     await log.close();
   });
 
-  it("resolves when the log is closed and they are refused, and rejects when the log fails", async () => {
+  it("resolves when close() rejects them, and rejects when the log is poisoned", async () => {
     const closed = await waiting();
     await closed.log.close();
     expect(closed.sync.outcome).toBe("synced, and the append: OCTOPII_WALRUS_CLOSED");
@@ -196,7 +197,7 @@ describe("sync, while appends wait for room", () => {
 });
 
 test.each([0.5, 0.9])(
-  "reading alone takes a full log over its limit by little: rewriteAtDeadRatio %d",
+  "bounds how far cursor records exceed the limit: rewriteAtDeadRatio %d",
   async (rewriteAtDeadRatio) => {
     const maxDiskBytes = 32 * segmentBytes;
     const log = await open({ maxDiskBytes, rewriteAtDeadRatio, sync: "never" });
@@ -208,27 +209,27 @@ test.each([0.5, 0.9])(
       await reader.seek(1 + (i % 500));
       most = Math.max(most, log.status().bytes);
     }
-    // A sixteenth, and what is written until it is given back.
+    // A sixteenth, plus what is written while it is reclaimed.
     expect(most).toBeLessThan(maxDiskBytes * (1 + 1 / 16) + 3 * segmentBytes);
     await log.close();
   },
 );
 
-test("a file that cannot be removed does not let the log take more disk than it says", async () => {
+test("stays within its disk limit when a file cannot be removed", async () => {
   const disk = new CrashDisk();
   const log = await open({ preallocateBytes: 0 }, disk);
   const onDisk = (): number =>
     [...disk.files().values()].reduce((sum, { length }) => sum + length, 0);
   disk.fault = (operation) =>
     operation === "remove" ? Object.assign(new Error("EPERM"), { code: "EPERM" }) : null;
-  let refused: unknown = null;
-  for (let i = 0; i < 200 && refused === null; i++) {
+  let rejection: unknown = null;
+  for (let i = 0; i < 200 && rejection === null; i++) {
     await log.append("a", new Uint8Array(500)).catch((error: unknown) => {
-      refused = error;
+      rejection = error;
     });
     await truncateAll(log);
   }
-  expect(refused).toMatchObject({ code: "OCTOPII_WALRUS_FULL", cause: { code: "EPERM" } });
+  expect(rejection).toMatchObject({ code: "OCTOPII_WALRUS_FULL", cause: { code: "EPERM" } });
   expect(onDisk()).toBeLessThan(6 * segmentBytes);
   disk.fault = null;
   expect(await log.append("a", new Uint8Array(500))).toBeGreaterThan(0);

@@ -8,13 +8,13 @@ const systemError = (code: string): Error =>
   Object.assign(new Error(`${code}: it went wrong.`), { code });
 
 test.each([
-  ["ENOSPC", "Make room on the disk, then open the log again."],
+  ["ENOSPC", "Free disk space, then open the log again."],
   [
     "EMFILE",
-    "Raise the number of files that the process may have open (ulimit -n), or close some, then open the log again.",
+    "Raise the process's open file limit (ulimit -n) or close some files, then open the log again.",
   ],
   ["EIO", "Check the disk, then open the log again."],
-])("a write that fails with %s says what helps", async (code, remedy) => {
+])("suggests a remedy for a write that fails with %s", async (code, remedy) => {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
   disk.fault = (operation) => (operation === "write" ? systemError(code) : null);
@@ -23,7 +23,7 @@ test.each([
   await log.close();
 });
 
-test("a read that fails may be tried again in the same log, and says so", async () => {
+test("suggests retrying a failed read, and the retry works", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
   await log.append("a", new Uint8Array(1));
@@ -34,20 +34,20 @@ test("a read that fails may be tried again in the same log, and says so", async 
   await log.close();
 });
 
-test("a directory that is none is named", async () => {
+test("names a path that is not a directory", async () => {
   await expect(openWalrus({ directory: import.meta.filename })).rejects.toThrow(
-    /^Could not claim the directory .*error-messages\.test\.ts: ENOTDIR: .* Check the path, then try again\.$/,
+    /^Could not lock the directory .*error-messages\.test\.ts: ENOTDIR: .* Check the path, then try again\.$/,
   );
 });
 
-test("a log that was not closed before it is opened again is named as the likely cause", async () => {
+test("points to a missing close() when this process holds the lock", async () => {
   const directory = await mkdtemp(`${tmpdir()}/walrus-`);
   const log = await openWalrus({ directory });
   try {
-    const refused = openWalrus({ directory });
-    await expect(refused).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED" });
-    await expect(refused).rejects.toThrow(
-      `process ${process.pid}, which is this one; close() what it has open there first, or give each log`,
+    const rejection = openWalrus({ directory });
+    await expect(rejection).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED" });
+    await expect(rejection).rejects.toThrow(
+      `this process (${process.pid}). Close the log that is open there, or use a separate directory`,
     );
   } finally {
     await log.close();

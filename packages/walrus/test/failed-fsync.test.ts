@@ -12,12 +12,9 @@ import { describeLog, payload } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
-/*
- * A sync that fails once and then lies: after a failed sync some systems take what was to be synced for clean. It stays visible, and
- * no later sync puts it on stable storage.
- */
+/* After a failed fsync, some kernels mark the affected pages as clean. The data stays readable, but no later fsync makes it durable. */
 
-/** Opens it again, as often as that needs: the sync may have failed while the log was opened before. */
+/** Opens the log, retrying once because the injected fsync failure may hit the open itself. */
 async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<typeof openWalrus> {
   return openWalrus(options, { fileSystem: disk }).catch(() =>
     openWalrus(options, { fileSystem: disk }),
@@ -25,7 +22,7 @@ async function openAgain(options: WalrusOptions, disk: CrashDisk): ReturnType<ty
 }
 
 test.each(workloads)(
-  "whichever sync of %s fails and is lied about later, nothing acknowledged is lost",
+  "loses nothing acknowledged when any one fsync of %s fails",
   async (_, bursts, changes) => {
     const options = { ...smallLog, ...changes };
     const random = seededRandom(13);
@@ -46,7 +43,7 @@ test.each(workloads)(
       if (!run.allowed.includes(found))
         expect.fail(`sync ${nth}: found\n${found}\nallowed\n${run.allowed.join("\nor\n")}`);
       await log.append("after the failure", payload("x"), { sync: true });
-      // What is dead goes now, behind the segment whose removal may have been lied about.
+      // Remove later segments too, after the one whose removal may not be durable.
       for (let at = 0; at < 3; at++)
         await log.append("busy", payload("more", 3000), { sync: true });
       await log.truncateFront("busy", log.bounds("busy").next, { sync: true });
@@ -66,13 +63,13 @@ test.each(workloads)(
   },
 );
 
-test("a repair syncs anew what it leaves, for the last sync of who wrote it may have failed", async () => {
+test("rewrites the tail during repair, in case the writer's last fsync failed", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus({ ...smallLog, preallocateBytes: 0 }, { fileSystem: disk });
   while (log.status().segments < 3) await log.append("a", payload("full", 500));
   await log.append("b", payload("sound", 100));
   disk.syncsUntilFailure = 1;
-  await expect(log.append("b", payload("doubtful", 100))).rejects.toMatchObject({
+  await expect(log.append("b", payload("unsynced", 100))).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_IO_FAILED",
   });
   await log.close().catch(() => undefined);
@@ -93,7 +90,7 @@ test("a repair syncs anew what it leaves, for the last sync of who wrote it may 
   }
 });
 
-test("an entry in a new segment is not acknowledged if the sync behind a removal failed beside, and took the segment's name for clean", async () => {
+test("fails an append to a new segment when a concurrent directory fsync fails", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus({ ...smallLog, preallocateBytes: 0 }, { fileSystem: disk });
   while (log.status().segments < 2) await log.append("a", payload("full", 500));
@@ -102,7 +99,7 @@ test("an entry in a new segment is not acknowledged if the sync behind a removal
   let syncs = 0;
   vi.spyOn(disk, "syncDirectory").mockImplementation(async (path) => {
     if (++syncs > 1) return syncNames(path);
-    // The next segment has its name by now, and whoever made it hears of its own sync first.
+    // Wait until the next segment is named, and let its own fsync complete first.
     while (![...disk.files().keys()].some((name) => name.endsWith("3.wal"))) await rest(1);
     disk.syncsUntilFailure = 1;
     const failed = syncNames(path);
@@ -118,7 +115,10 @@ test("an entry in a new segment is not acknowledged if the sync behind a removal
   await log.close().catch(() => undefined);
 });
 
-/** A log whose file is being filled with zeros, the sync of which has yet to fail: it is heard of later than a sync behind it could be. */
+/**
+ * Returns a log whose preallocation fsync is about to fail, and reports the failure later than a
+ * subsequent fsync could complete.
+ */
 async function beingFilled(
   sync: "always" | "never",
 ): Promise<{ log: Walrus; disk: CrashDisk; fail: () => void }> {
@@ -146,13 +146,13 @@ async function beingFilled(
     { fileSystem: disk },
   );
   isArmed = true;
-  await log.append("a", payload("its segment is filled ahead from now on"), { sync: true });
+  await log.append("a", payload("starts preallocation"), { sync: true });
   await expect.poll(() => fail).not.toBeNull();
   return { log, disk, fail: () => fail?.() };
 }
 
 test.each(["a barrier", "an append that is synced"])(
-  "%s fails if a sync of zeros has, and took what was written before for clean",
+  "fails %s after a preallocation fsync has dropped earlier writes",
   async (what) => {
     const { log, fail } = await beingFilled("never");
     await log.append("a", payload("written, not synced"));
@@ -168,7 +168,7 @@ test.each(["a barrier", "an append that is synced"])(
   },
 );
 
-test("an append fails if a sync of zeros does while it is written, and takes it for clean", async () => {
+test("fails an append when a concurrent preallocation fsync fails", async () => {
   const { log, disk, fail } = await beingFilled("always");
   disk.onIo = async (operation) => {
     if (operation !== "write") return;
@@ -182,7 +182,7 @@ test("an append fails if a sync of zeros does while it is written, and takes it 
   await log.close().catch(() => undefined);
 });
 
-test("the zeros behind the end do not come back in a closed log, though the sync of their cut failed at an earlier close", async () => {
+test("keeps preallocated zeros truncated after a failed fsync in an earlier close", async () => {
   const disk = new CrashDisk();
   const open = (fileSystem: CrashDisk): Promise<Walrus> =>
     openWalrus({ directory: "/log", preallocateBytes: 1024 }, { fileSystem });

@@ -34,7 +34,7 @@ async function expectPoisoned(log: Walrus): Promise<void> {
   expect(log.status()).toMatchObject({ state: "poisoned", queuedBytes: 0 });
 }
 
-test("a write that fails poisons the log: its callers cannot know, those behind it failed, and so does everything later", async () => {
+test("poisons the log on a failed write: its calls are unknown, later ones failed", async () => {
   const { disk, log } = await opened();
   const behind: Promise<unknown>[] = [];
   failOnce(disk, "write", /\.wal$/);
@@ -63,12 +63,12 @@ test("a write that fails poisons the log: its callers cannot know, those behind 
   }
   await expectPoisoned(log);
   await log.close();
-  expect([...disk.files().keys()], "a poisoned log gets no mark of a clean close").toEqual([
+  expect([...disk.files().keys()], "a poisoned log gets no clean shutdown marker").toEqual([
     "/log/0000000000000001.wal",
   ]);
 });
 
-test("what a failed write left behind is on stable storage before the reopened log says that it is there", async () => {
+test("makes the remains of a failed write durable before a reopen exposes them", async () => {
   const { disk, log } = await opened();
   disk.syncsUntilFailure = 1;
   await expect(log.append("a", payload("a2"))).rejects.toMatchObject({ outcome: "unknown" });
@@ -89,7 +89,7 @@ test.each<[string, Operation, RegExp]>([
   ["its renaming", "rename", /2\.wal$/],
   ["the sync of the directory", "syncDirectory", /./],
 ])(
-  "a failure of %s while a segment rolls poisons the log, and nothing of the waiting calls was written",
+  "poisons the log and writes no waiting call if %s fails during a roll",
   async (_, operation, path) => {
     const { disk, log } = await opened();
     await log.append("a", payload("a2", 3700));
@@ -113,7 +113,7 @@ test.each<[string, Operation, RegExp]>([
   },
 );
 
-test("a segment that cannot be removed is tried again later; a removal that cannot be synced poisons", async () => {
+test("retries a failed segment removal, and poisons the log if its fsync fails", async () => {
   const { disk, log } = await opened();
   await log.append("a", payload("a2", 3600));
   await log.append("a", payload("a3", 3000));
@@ -135,7 +135,7 @@ test("a segment that cannot be removed is tried again later; a removal that cann
   expect(reopened.bounds("a")).toEqual({ first: 5, next: 7 });
 });
 
-test("a read that fails rejects and leaves the log as it is", async () => {
+test("rejects a failed read and stays usable", async () => {
   const { disk, log } = await opened();
   failOnce(disk, "read", /\.wal$/);
   await expect(log.read("a", 1)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
@@ -151,7 +151,7 @@ test("a read that fails rejects and leaves the log as it is", async () => {
   expect(await reopened.append("a", payload("a2"))).toBe(2);
 });
 
-test("a read rejects the same where the index of a sealed segment cannot be read", async () => {
+test("rejects a read when the index of a sealed segment is unreadable", async () => {
   const { disk, log } = await opened();
   await log.append("a", payload("a2", 3600));
   await log.append("a", payload("a3", 3000));
@@ -167,7 +167,7 @@ test("a read rejects the same where the index of a sealed segment cannot be read
   expect((await reopened.read("a", 1)).length).toBe(3);
 });
 
-test("a read checks the bytes that it reads", async () => {
+test("verifies checksums on read", async () => {
   const { disk, log } = await opened();
   await log.append("a", payload("secret"));
   disk.overwrite(
@@ -187,22 +187,19 @@ test.each<[Operation, RegExp]>([
   ["open", /\.wal$/],
   ["remove", /\.mark$/],
   ["syncDirectory", /./],
-])(
-  "a failure of %s while a log opens rejects, releases the lock and loses nothing",
-  async (operation, path) => {
-    const { disk, log } = await opened();
-    await log.close();
-    failOnce(disk, operation, path);
-    await expect(openWalrus(options, { fileSystem: disk })).rejects.toMatchObject({
-      code: "OCTOPII_WALRUS_IO_FAILED",
-    });
-    expect(disk.isLocked).toBe(false);
-    const reopened = await openWalrus(options, { fileSystem: disk });
-    expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });
-  },
-);
+])("releases the lock and loses nothing when %s fails during open", async (operation, path) => {
+  const { disk, log } = await opened();
+  await log.close();
+  failOnce(disk, operation, path);
+  await expect(openWalrus(options, { fileSystem: disk })).rejects.toMatchObject({
+    code: "OCTOPII_WALRUS_IO_FAILED",
+  });
+  expect(disk.isLocked).toBe(false);
+  const reopened = await openWalrus(options, { fileSystem: disk });
+  expect(reopened.bounds("a")).toEqual({ first: 1, next: 2 });
+});
 
-test("a close that cannot leave its mark rejects and releases the directory", async () => {
+test("rejects close() and releases the lock when the marker cannot be written", async () => {
   const { disk, log } = await opened();
   failOnce(disk, "write", /mark/, "ENOSPC");
   await expect(log.close()).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
@@ -213,7 +210,7 @@ test("a close that cannot leave its mark rejects and releases the directory", as
 });
 
 test.each(["when it is closed", "before"])(
-  "a close says so if a sync that failed %s may have lost what was acknowledged without one",
+  "rejects close() if an fsync that failed %s may have lost acknowledged data",
   async (when) => {
     const disk = new CrashDisk();
     const log = await openWalrus({ ...options, sync: "never" }, { fileSystem: disk });
@@ -234,7 +231,7 @@ test.each(["when it is closed", "before"])(
   },
 );
 
-test("a payload that was transferred away while it waited fails the sync instead of corrupting the log", async () => {
+test("fails the write instead of corrupting the log when a queued payload is transferred", async () => {
   const { disk, log } = await opened();
   const large = new Uint8Array(100_000);
   const appended = log.append("a", large);

@@ -30,7 +30,7 @@ async function filled(
   return log;
 }
 
-test("entries are read backwards, by index and in batches, through sealed segments and after a restart", async () => {
+test("reads backwards, by index and in batches, across segments and restarts", async () => {
   const disk = new CrashDisk();
   const first = await filled(60, {}, disk);
   expect(first.status().segments).toBeGreaterThan(4);
@@ -41,14 +41,14 @@ test("entries are read backwards, by index and in batches, through sealed segmen
       Array.from({ length: 40 }, (_, at) => 40 - at),
     );
     expect(indexes(await log.readReverse("a", 30, { maxBytes: 500 }))).toEqual([30, 29]);
-    expect(await log.readReverse("nobody", 5)).toEqual([]);
+    expect(await log.readReverse("unknown", 5)).toEqual([]);
     for (const index of [1, 17, 42, 60])
       expect(await log.get("b", index)).toEqual({
         index,
         payload: new Uint8Array(payload(`b${index}`, 90)),
       });
     expect(await log.get("b", 61)).toBe(null);
-    expect(await log.get("nobody", 1)).toBe(null);
+    expect(await log.get("unknown", 1)).toBe(null);
     expect(log.count("a")).toBe(60);
   }
   await first.truncateFront("a", 50);
@@ -61,7 +61,7 @@ test("entries are read backwards, by index and in batches, through sealed segmen
   });
 });
 
-test("a small index cache gives the same entries", async () => {
+test("returns the same entries with a small index cache", async () => {
   const disk = new CrashDisk();
   await (await filled(60, {}, disk)).close();
   const log = await open({ indexCacheBytes: 1024 * 1024 }, disk);
@@ -75,7 +75,7 @@ test("a small index cache gives the same entries", async () => {
   }
 });
 
-test("a tail gives what is there and then what comes, in order, until its signal or the close", async () => {
+test("tails existing and new entries in order until aborted or closed", async () => {
   const log = await open();
   await log.append("a", payload("1"));
   const seen: number[] = [];
@@ -94,7 +94,7 @@ test("a tail gives what is there and then what comes, in order, until its signal
   expect(seen).toEqual(Array.from({ length: 20 }, (_, at) => at + 1));
 });
 
-test("a tail of a topic that is truncated below its place says so, and a poisoned log ends it with the reason", async () => {
+test("ends a tail with an error on front truncation or a poisoned log", async () => {
   const disk = new CrashDisk();
   const log = await filled(3, {}, disk);
   const tail = log.tail("a", 1, { maxEntries: 1 });
@@ -109,7 +109,7 @@ test("a tail of a topic that is truncated below its place says so, and a poisone
   await expect(waiting).rejects.toMatchObject({ code: "OCTOPII_WALRUS_POISONED" });
 });
 
-test("a at-most-once cursor has stored its place before it gives entries; a peek moves nothing", async () => {
+test("stores an at-most-once position before delivery, and peeks without moving", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
   const cursor = log.cursor("a", "worker");
@@ -131,7 +131,7 @@ test("a at-most-once cursor has stored its place before it gives entries; a peek
   expect(crashed.cursor("a", "worker").position).toBe(1);
 });
 
-test("an at-least-once cursor stores its place every so often, on demand, and at the close", async () => {
+test("stores an at-least-once position periodically, on demand and on close", async () => {
   const disk = new CrashDisk();
   const log = await filled(30, {}, disk);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once", persistEvery: 10 });
@@ -140,7 +140,7 @@ test("an at-least-once cursor stores its place every so often, on demand, and at
   await cursor.consume({ maxEntries: 9 });
   expect(await after()).toBe(undefined);
   await cursor.consume({ maxEntries: 1 });
-  // Whoever was given the tenth may be gone before it was dealt with.
+  // The consumer may crash before it has processed the tenth entry.
   expect(await after()).toBe(undefined);
   await cursor.consume({ maxEntries: 5 });
   expect(await after()).toBe(11);
@@ -149,11 +149,11 @@ test("an at-least-once cursor stores its place every so often, on demand, and at
   await cursor.consume({ maxEntries: 2 });
   await cursor.consume({ maxEntries: 3 });
   await log.close();
-  // The last three were given, and nobody has said or shown that they were dealt with.
+  // The last three were delivered but never acknowledged.
   expect(await after()).toBe(18);
 });
 
-test("an at-least-once cursor gives again what its consumer failed at before the log was closed", async () => {
+test("redelivers the batch that an at-least-once consumer failed on", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
   const consume = async (): Promise<void> => {
@@ -170,19 +170,19 @@ test("an at-least-once cursor gives again what its consumer failed at before the
   expect(indexes(await again.cursor("a", "worker").consume())).toEqual([5, 6, 7, 8, 9, 10]);
 });
 
-test("a place that is stored at the close has moved with the truncations since", async () => {
+test("adjusts the position stored on close for later truncations", async () => {
   const disk = new CrashDisk();
   const log = await filled(10, {}, disk);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
   await cursor.consume({ maxEntries: 6 });
   await cursor.consume({ maxEntries: 2 });
   await log.truncateBack("a", 4);
-  for (let i = 0; i < 9; i++) await log.append("a", payload("anew"));
+  for (let i = 0; i < 9; i++) await log.append("a", payload("replacement"));
   await log.close();
   expect((await open({}, new CrashDisk(disk.files()))).cursors("a").get("worker")).toBe(4);
 });
 
-test("a cursor stays within its topic, and goes where it is told", async () => {
+test("clamps a cursor to its topic on truncation and seek", async () => {
   const log = await filled(10);
   const cursor = log.cursor("a", "worker");
   await cursor.consume({ maxEntries: 8 });
@@ -199,7 +199,7 @@ test("a cursor stays within its topic, and goes where it is told", async () => {
   for (const name of ["", "\ud800", "x".repeat(256)]) expect(() => log.cursor("a", name)).toThrow();
 });
 
-test("consumed entries go, if the log is told so, once every cursor has passed them", async () => {
+test("drops entries that all cursors have passed under retention consumed", async () => {
   const log = await filled(60, { retention: "consumed" });
   const [one, two] = [log.cursor("a", "one"), log.cursor("a", "two")];
   await two.consume({ maxEntries: 5 });
@@ -212,7 +212,7 @@ test("consumed entries go, if the log is told so, once every cursor has passed t
 });
 
 test.each(["at-most-once", "at-least-once"] as const)(
-  "entries wait for an open cursor that stored no place yet, %s",
+  "retains entries for an open cursor with no stored position: %s",
   async (mode) => {
     const log = await filled(60, { retention: "consumed" });
     const [quick, slow] = [log.cursor("a", "quick"), log.cursor("a", "slow", { mode })];
@@ -231,7 +231,7 @@ test.each(["at-most-once", "at-least-once"] as const)(
       if (given.length > 60) break;
     }
     expect(given.slice(0, 60)).toEqual(Array.from({ length: 60 }, (_, at) => at + 1));
-    // What was given is dropped only when a crash would not have it given again.
+    // Delivered entries are dropped only once a crash could not redeliver them.
     if (mode === "at-least-once") expect(log.bounds("a").first).toBe(1);
     await slow.checkpoint();
     await expect.poll(() => log.bounds("a").first).toBeGreaterThan(20);
@@ -240,7 +240,7 @@ test.each(["at-most-once", "at-least-once"] as const)(
 );
 
 test.each(["never", "interval", "bytes"] as const)(
-  "under %s an append resolves with the write, a sync is a barrier, and a call may ask for its own",
+  "defers fsync under sync %s until sync() or a per-call override",
   async (sync) => {
     const disk = new CrashDisk();
     const log = await open(
@@ -279,7 +279,7 @@ test.each(["never", "interval", "bytes"] as const)(
   },
 );
 
-test("at its budget a log refuses appends until room is made, and never what makes room", async () => {
+test("rejects appends at maxDiskBytes but accepts the truncation that frees space", async () => {
   const log = await open({ maxDiskBytes: 16384 });
   const fill = async (): Promise<unknown> => {
     for (;;) await log.append("a", payload("x", 1000));
@@ -291,7 +291,7 @@ test("at its budget a log refuses appends until room is made, and never what mak
   await expect.poll(() => log.append("a", payload("y", 1000)).catch(() => 0)).toBeGreaterThan(0);
 });
 
-test("a log that may evict drops its oldest entries, topic by topic, and stays near its budget", async () => {
+test("evicts the oldest entries of all topics to stay near maxDiskBytes", async () => {
   const disk = new CrashDisk();
   const log = await open({ maxDiskBytes: 20_000, whenFull: "evict" }, disk);
   await log.append("quiet", payload("q"));
@@ -307,7 +307,7 @@ test("a log that may evict drops its oldest entries, topic by topic, and stays n
   expect((await open({}, new CrashDisk(disk.files()))).bounds("a")).toEqual(log.bounds("a"));
 });
 
-test("an idle topic does not hold the disk: its entries are moved, more than once, and read as before", async () => {
+test("rewrites an idle topic repeatedly so that it does not pin old segments", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   const idle = Array.from({ length: 9 }, (_, at) => payload(`idle ${at}`, 100 + at));
@@ -331,7 +331,7 @@ test("an idle topic does not hold the disk: its entries are moved, more than onc
   }
 });
 
-test("a writer that never lets go of a blocking log leaves a turn to timers, so that what it wrote is synced and signals are heard", async () => {
+test("lets timers and the sync interval run during a blocking append loop", async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     const log = await openWalrus({
@@ -353,7 +353,7 @@ test("a writer that never lets go of a blocking log leaves a turn to timers, so 
   }
 });
 
-test("a payload of any length is one write with its neighbours, and a blocking log does what the other does", async () => {
+test("writes a 9 MB payload between small ones, with and without blocking I/O", async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   try {
     for (const blocking of [true, false]) {

@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 
-test("without a free descriptor the log says so, keeps what it acknowledged, and goes on when there are some again", {
+test("reports EMFILE, keeps acknowledged entries and recovers once descriptors are free", {
   timeout: 60_000,
 }, async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);

@@ -8,10 +8,7 @@ import { describeLog, describeTopic } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
-/*
- * Logs that walrus wrote, read by a reader that was written from docs/WALRUS-FORMAT.md alone. Where the two differ, the document or the
- * code is wrong.
- */
+/* Reads logs with an independent reader written from docs/WALRUS-FORMAT.md alone. If the two disagree, either the document or the code is wrong. */
 
 let xxh64: Xxh64;
 beforeAll(async () => {
@@ -19,11 +16,11 @@ beforeAll(async () => {
   xxh64 = (seed, bytes) => h64Raw(bytes, seed);
 });
 
-function directoryOf(disk: CrashDisk): Directory {
+function listFiles(disk: CrashDisk): Directory {
   return new Map([...disk.files()].map(([path, bytes]) => [path.slice("/log/".length), bytes]));
 }
 
-/** What the reader makes of a directory, in the words of {@link describeLog}; or that it is corrupt. */
+/** Returns the reader's result in the format of {@link describeLog}, or "corrupt". */
 function readBy(how: "readAll" | "readQuickly", directory: Directory): string {
   try {
     const { topics } = new FormatReader(directory, xxh64)[how]();
@@ -43,7 +40,7 @@ function readBy(how: "readAll" | "readQuickly", directory: Directory): string {
 }
 
 test.each(workloads)(
-  "the document is enough to read the log of %s, closed, open, and after any crash",
+  "reads the log of %s from the format document alone, also after crashes",
   async (_, bursts, changes) => {
     const disk = new CrashDisk();
     const random = seededRandom(3);
@@ -51,7 +48,7 @@ test.each(workloads)(
     disk.onIo = async (operation) => {
       if (operation === "read" || random() < 0.8) return;
       for (const crashed of disk.crashes(random, 2, 3)) {
-        const directory = directoryOf(crashed);
+        const directory = listFiles(crashed);
         const log = await openWalrus({ ...smallLog, ...changes }, { fileSystem: crashed });
         const found = await describeLog(log);
         expect(readBy("readAll", directory)).toBe(found);
@@ -62,13 +59,13 @@ test.each(workloads)(
     const run = new WorkloadRun({ ...smallLog, ...changes }, disk);
     await run.run(bursts);
     const [found] = run.allowed;
-    expect(readBy("readAll", directoryOf(disk))).toBe(found);
-    expect(readBy("readQuickly", directoryOf(disk))).toBe(found);
+    expect(readBy("readAll", listFiles(disk))).toBe(found);
+    expect(readBy("readQuickly", listFiles(disk))).toBe(found);
     expect(crashes).toBeGreaterThan(40);
   },
 );
 
-test("the document tells corruption from a torn write as walrus does, byte for byte", async () => {
+test("agrees with the format document on corruption versus torn write for each byte", async () => {
   const verdicts = { corrupt: 0, torn: 0 };
   for (const isClosed of [true, false]) {
     const disk = new CrashDisk();
@@ -82,15 +79,15 @@ test("the document tells corruption from a torn write as walrus does, byte for b
       for (let at = 0; at < bytes.length; at += 7) {
         const flipped = new CrashDisk(disk.files());
         flipped.overwrite(path, at, (bytes[at] ?? 0) ^ (1 << (at % 8)));
-        // The document's reader reads everything, and does not ask what still counts.
+        // The independent reader also rejects corruption in dead data.
         const report = await verifyWalrus("/log", {}, { fileSystem: flipped });
-        const sound = report.sound && report.deadCorruption.length === 0;
-        const read = readBy("readAll", directoryOf(flipped));
-        if ((read !== "corrupt") !== sound)
+        const valid = report.valid && report.deadCorruption.length === 0;
+        const read = readBy("readAll", listFiles(flipped));
+        if ((read !== "corrupt") !== valid)
           expect.fail(
-            `${path} flipped at ${at}: walrus finds it ${sound ? "sound" : "corrupt"}, the document not`,
+            `${path} flipped at ${at}: walrus finds it ${valid ? "valid" : "corrupt"}, the document does not`,
           );
-        verdicts[sound ? "torn" : "corrupt"]++;
+        verdicts[valid ? "torn" : "corrupt"]++;
       }
     }
   }

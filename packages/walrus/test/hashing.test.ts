@@ -1,19 +1,19 @@
 import fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
-import { openPublic, openXxhash, type Xxhash } from "../src/adapters/xxhash.js";
+import { openFallback, openXxhash, type Xxhash } from "../src/adapters/xxhash.js";
 import { FrameKind, RecordType } from "../src/format/format.js";
-import { benchBytes, Hasher, hasherBytes, openHasher } from "../src/format/hasher.js";
+import { Hasher, hasherBytes, openHasher, scratchBytes } from "../src/format/hasher.js";
 import { RecordHasher } from "../src/format/record-hasher.js";
-import { FrameBuilder, vectoredFromBytes } from "../src/write/frame-builder.js";
-import { sealedRecord } from "./support/sealed-record.js";
+import { FrameBuilder, minVectoredBytes } from "../src/write/frame-builder.js";
+import { checksummedRecord } from "./support/checksummed-record.js";
 
-const SEED = 0x1234_5678_9abc_def0n;
+const checksumSeed = 0x1234_5678_9abc_def0n;
 let hasher: Hasher;
 let publicHasher: Hasher;
 
 beforeAll(async () => {
   hasher = await openHasher();
-  publicHasher = new Hasher(await openPublic(hasherBytes));
+  publicHasher = new Hasher(await openFallback(hasherBytes));
 });
 
 function pattern(length: number, salt: number): Uint8Array {
@@ -22,15 +22,15 @@ function pattern(length: number, salt: number): Uint8Array {
   return bytes;
 }
 
-test("the compiled code and the package's own interface give the same hashes, whole and in pieces that take turns", async () => {
-  const both: readonly Xxhash[] = [await openXxhash(hasherBytes), await openPublic(hasherBytes)];
+test("computes the same hashes with raw WebAssembly and the fallback, also interleaved", async () => {
+  const both: readonly Xxhash[] = [await openXxhash(hasherBytes), await openFallback(hasherBytes)];
   const hashes = both.map((xxhash) => {
     const bytes = pattern(5000, 3);
     xxhash.memory.set(bytes, 128);
     const found: bigint[] = [];
     for (const length of [0, 1, 7, 31, 32, 33, 256, 4999])
-      found.push(BigInt.asUintN(64, xxhash.hash(128, length, SEED)));
-    const first = xxhash.start(SEED);
+      found.push(BigInt.asUintN(64, xxhash.hash(128, length, checksumSeed)));
+    const first = xxhash.start(checksumSeed);
     const second = xxhash.start(7n);
     first.update(128, 100);
     second.update(128, 33);
@@ -38,7 +38,7 @@ test("the compiled code and the package's own interface give the same hashes, wh
     second.update(161, 4839);
     found.push(BigInt.asUintN(64, first.digest()), BigInt.asUintN(64, second.digest()));
     found.push(
-      BigInt.asUintN(64, xxhash.hash(128, 4872, SEED)),
+      BigInt.asUintN(64, xxhash.hash(128, 4872, checksumSeed)),
       BigInt.asUintN(64, xxhash.hash(128, 4872, 7n)),
     );
     return found;
@@ -48,15 +48,15 @@ test("the compiled code and the package's own interface give the same hashes, wh
   expect([first, second]).toEqual([firstWhole, secondWhole]);
 });
 
-test("records that stand in a row verify wherever the bench begins, every flip is found, and the array stays as it is", () => {
+test("verifies consecutive records at any alignment, and leaves them unchanged", () => {
   const lengths = [
     0,
     1,
     300,
-    benchBytes - 24,
+    scratchBytes - 24,
     5,
     60_000,
-    benchBytes,
+    scratchBytes,
     60_000,
     9,
     200_000,
@@ -65,18 +65,18 @@ test("records that stand in a row verify wherever the bench begins, every flip i
   ];
   for (const hashing of [hasher, publicHasher]) {
     const records = lengths.map((length, number) =>
-      sealedRecord(number + 1, pattern(length, number), SEED, hasher),
+      checksummedRecord(number + 1, pattern(length, number), checksumSeed, hasher),
     );
     const bytes = Buffer.concat(records.map(({ whole }) => whole));
     const before = Buffer.from(bytes);
-    const other = new RecordHasher(hashing, SEED).begin(bytes, bytes.length);
-    const checked = new RecordHasher(hashing, SEED).begin(bytes, bytes.length);
+    const other = new RecordHasher(hashing, checksumSeed).begin(bytes, bytes.length);
+    const checked = new RecordHasher(hashing, checksumSeed).begin(bytes, bytes.length);
     let at = 0;
     for (const [number, { whole, position }] of records.entries()) {
       const end = at + whole.length;
       expect(checked.verify(at, end, position), `record ${number}`).toBe(true);
       expect(checked.verify(at, end, position + 1)).toBe(false);
-      // Another's filling of the bench must not pass for ours.
+      // Another hasher's use of the scratch buffer must invalidate ours.
       if (number % 2 === 0)
         expect(other.verify(0, records[0]?.whole.length ?? 0, records[0]?.position ?? 0)).toBe(
           true,
@@ -99,29 +99,29 @@ test("records that stand in a row verify wherever the bench begins, every flip i
 const payloads = fc.array(
   fc.oneof(
     fc.nat(400),
-    fc.constantFrom(0, vectoredFromBytes - 1, vectoredFromBytes, vectoredFromBytes + 500),
+    fc.constantFrom(0, minVectoredBytes - 1, minVectoredBytes, minVectoredBytes + 500),
   ),
   {
     maxLength: 12,
   },
 );
 
-test("a frame whose checksums were made ahead, for the right place or a wrong one, is the one that was finished at once", () => {
+test("builds the same frame whether or not checksums were computed ahead", () => {
   fc.assert(
     fc.property(
       payloads,
       fc.array(fc.constantFrom(0, 64, 4096), { maxLength: 12 }),
       (lengths, ahead) => {
-        const place = { seed: SEED, position: 4096, previous: 5n, durable: 64 };
+        const place = { seed: checksumSeed, position: 4096, previous: 5n, durable: 64 };
         const plain = new FrameBuilder();
         const eager = new FrameBuilder();
-        // Twice, since builders are used again.
+        // Twice, because builders are reused.
         for (let round = 0; round < 2; round++) {
           for (const [number, length] of lengths.entries()) {
             for (const builder of [plain, eager])
               builder.add(RecordType.append, 1, number + 1, pattern(length, number + round));
             const position = ahead[number] ?? 0;
-            if (position > 0) eager.sealAhead(SEED, position, hasher);
+            if (position > 0) eager.hashAhead(checksumSeed, position, hasher);
           }
           for (const builder of [plain, eager]) builder.addTopic(2, "b", 1, 1);
           const [due, found] = [plain, eager].map((builder) => {
@@ -152,16 +152,16 @@ test("a frame whose checksums were made ahead, for the right place or a wrong on
   );
 });
 
-test("a payload that was transferred away before its frame was finished is reported, ahead and at the end", () => {
+test("reports a transferred payload from both hashAhead() and finish()", () => {
   const builder = new FrameBuilder();
-  const payload = new Uint8Array(vectoredFromBytes);
+  const payload = new Uint8Array(minVectoredBytes);
   builder.add(RecordType.append, 1, 1, payload);
   structuredClone(payload.buffer, { transfer: [payload.buffer] });
-  expect(() => builder.sealAhead(SEED, 64, hasher)).toThrow("changed or transferred");
+  expect(() => builder.hashAhead(checksumSeed, 64, hasher)).toThrow("changed or transferred");
   expect(() =>
     builder.finish(
       FrameKind.commit,
-      { seed: SEED, position: 64, previous: 0n, durable: 64 },
+      { seed: checksumSeed, position: 64, previous: 0n, durable: 64 },
       hasher,
     ),
   ).toThrow("changed or transferred");

@@ -4,7 +4,7 @@ import { follow, rest } from "./support/calls.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
 const payload = new Uint8Array(1000);
-/** There is no room for it behind twelve of the others. */
+/** Does not fit after twelve short payloads. */
 const long = new Uint8Array(4000);
 
 const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walrus> =>
@@ -19,7 +19,7 @@ const open = (whenFull: "wait" | "reject", disk = new CrashDisk()): Promise<Walr
     { fileSystem: disk },
   );
 
-/** Appends twelve entries, and has a consumer ask for so many of them, one call after the other. */
+/** Appends twelve entries, then calls `consume()` once for each count. */
 async function consumeOfTwelve(log: Walrus, ...counts: number[]): Promise<void> {
   for (let i = 0; i < 12; i++) await log.append("a", payload);
   const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
@@ -32,9 +32,9 @@ async function appendLong(log: Walrus): Promise<unknown> {
   return call.outcome;
 }
 
-describe("a log that gets full while its consumer asks for nothing", () => {
+describe("a log that fills up while its consumer is idle", () => {
   it.each(["wait", "reject"] as const)(
-    "gives the room of what was consumed to the append that needs it, %s",
+    "frees consumed entries for an append that needs the space: %s",
     async (whenFull) => {
       const log = await open(whenFull);
       await consumeOfTwelve(log, 12, 1);
@@ -50,7 +50,7 @@ describe("a log that gets full while its consumer asks for nothing", () => {
     await log.close();
   });
 
-  it("keeps what was given last, which the consumer may yet fail at", async () => {
+  it("keeps the last delivered batch, which may be unprocessed", async () => {
     const log = await open("wait");
     await consumeOfTwelve(log, 7, 5);
     expect(await appendLong(log)).toBe(13);
@@ -59,7 +59,7 @@ describe("a log that gets full while its consumer asks for nothing", () => {
     await log.close();
   });
 
-  it("gives back what was consumed before it was opened", async () => {
+  it("frees entries consumed before a reopen", async () => {
     const disk = new CrashDisk();
     const before = await open("wait", disk);
     await consumeOfTwelve(before, 12, 1);
@@ -72,7 +72,7 @@ describe("a log that gets full while its consumer asks for nothing", () => {
 
 describe("a log that has rejected an append", () => {
   it.each(["at-most-once", "at-least-once"] as const)(
-    "takes it as soon as all is consumed, %s",
+    "accepts it once everything is consumed: %s",
     async (mode) => {
       const disk = new CrashDisk();
       const log = await open("reject", disk);
@@ -82,7 +82,8 @@ describe("a log that has rejected an append", () => {
       const cursor = log.cursor("a", "worker", { mode });
       expect(await cursor.consume()).toHaveLength(4);
       expect(await cursor.consume()).toEqual([]);
-      // Neither a rejection nor an empty answer waits for the disk: a loop of the two would keep the drop from ever being written.
+      // Neither a rejection nor an empty batch waits for I/O, so a retry loop of the two could
+      // starve the truncation.
       expect(await log.append("a", long)).toBe(5);
       await log.close();
     },

@@ -4,13 +4,13 @@ import { IndexCache } from "../src/read/index-cache.js";
 import type { SegmentFiles } from "../src/read/segment-files.js";
 import { EntryTable } from "../src/state/entry-table.js";
 
-test("the tables of many topics with an entry each count for what they take, which is hardly their places", async () => {
+test("accounts for the fixed overhead of many single-entry tables", async () => {
   const capacity = 1024 * 1024;
   const cache = new IndexCache({} as SegmentFiles, await openHasher(), () => 0n, capacity);
   const tables = Array.from({ length: 20_000 }, (_, at) => new EntryTable(at, 1, 1));
   for (const table of tables) cache.hold([table]);
-  const held = tables.filter(({ places }) => places !== null).length;
-  // Some 300 bytes each.
+  const held = tables.filter(({ locations }) => locations !== null).length;
+  // About 300 bytes each.
   expect(held).toBeGreaterThan(capacity / 600);
   expect(held).toBeLessThan(capacity / 200);
   expect(cache.bytes).toBeLessThanOrEqual(capacity);

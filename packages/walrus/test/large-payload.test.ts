@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 const mib = 2 ** 20;
 const gib = 2 ** 30;
 
-test("a payload of 1 GiB is written, recovered and read without being held twice", {
+test("writes, recovers and reads a 1 GiB payload without an extra copy", {
   timeout: 300_000,
 }, async () => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);

@@ -13,7 +13,7 @@ import { CrashDisk } from "./support/crash-disk.js";
 
 const mib = 1024 * 1024;
 
-/** What a tool says of the log: its topics, or what is wrong. */
+/** Runs a tool and returns the log's topics, or the problem. */
 type Look = (dependencies: ToolDependencies) => Promise<unknown>;
 
 const looks: readonly (readonly [string, Look])[] = [
@@ -38,15 +38,18 @@ const looks: readonly (readonly [string, Look])[] = [
   ],
 ];
 
-/** A log that something happens to while somebody looks at it. */
+/** A log, and an event that happens while a tool reads it. */
 interface Scene {
   readonly log: Walrus;
-  /** Gives the log as it is open then. */
+  /** Returns the log handle that is current afterwards. */
   readonly event: () => Promise<Walrus>;
 }
 
-/** Plays the scene over and over, with the event at the first read of a file, at the second, and so on. */
-async function lookBeside(
+/**
+ * Runs the scenario repeatedly, triggering the event at the first file read, then the second, and
+ * so on.
+ */
+async function runDuringEvent(
   look: Look,
   begin: (disk: CrashDisk) => Promise<Scene>,
 ): Promise<unknown[]> {
@@ -72,9 +75,9 @@ async function lookBeside(
 const open = (disk: CrashDisk, segmentBytes?: number): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes }, { fileSystem: disk });
 
-describe.each(looks)("%s does not take for corruption that a log", (_, look) => {
-  test("is written to, beyond what has been read", async () => {
-    const found = await lookBeside(look, async (disk) => {
+describe.each(looks)("%s reports no corruption when the log", (_, look) => {
+  test("grows during the read", async () => {
+    const found = await runDuringEvent(look, async (disk) => {
       const log = await open(disk);
       const end = mib - 700;
       while (log.status().bytes < end)
@@ -89,7 +92,7 @@ describe.each(looks)("%s does not take for corruption that a log", (_, look) => 
   });
 
   test("loses its oldest segments", async () => {
-    const found = await lookBeside(look, async (disk) => {
+    const found = await runDuringEvent(look, async (disk) => {
       const log = await open(disk, 4096);
       for (let i = 0; i < 20; i++) await log.append("a", new Uint8Array(1000));
       const event = async (): Promise<Walrus> => {
@@ -103,7 +106,7 @@ describe.each(looks)("%s does not take for corruption that a log", (_, look) => 
   });
 
   test.each(["is opened", "is opened and closed again"])("%s", async (what) => {
-    const found = await lookBeside(look, async (disk) => {
+    const found = await runDuringEvent(look, async (disk) => {
       const log = await open(disk, 4096);
       for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(1000));
       await log.close();
@@ -119,8 +122,8 @@ describe.each(looks)("%s does not take for corruption that a log", (_, look) => 
   });
 });
 
-describe("dumpWalrus beside a writer that is faster than its receiver", () => {
-  /** Dumps a log of 28 segments, which loses two and gains two with each frame that is given. */
+describe("dumpWalrus with a writer faster than its receiver", () => {
+  /** Dumps a log of 28 segments that loses two and gains two after each dumped frame. */
   async function dumpSlowly(onRecord: (record: DumpedRecord) => void): Promise<DumpReport> {
     const disk = new CrashDisk();
     const log = await open(disk, 4096);
@@ -140,7 +143,7 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
     }
   }
 
-  test("leaves out what is removed, however often that happens, and says so in the end", async () => {
+  test("skips removed segments repeatedly and reports an incomplete dump", async () => {
     const segments = new Set<number>();
     expect(await dumpSlowly(({ segment }) => void segments.add(segment))).toEqual({
       isComplete: false,
@@ -148,7 +151,7 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
     expect([...segments]).toEqual([1, 5, 9, 13, 17, 21, 25]);
   });
 
-  test("says that nothing is missing if nothing was removed", async () => {
+  test("reports a complete dump if nothing was removed", async () => {
     const fileSystem = new CrashDisk();
     const log = await open(fileSystem, 4096);
     for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(3000));
@@ -158,7 +161,7 @@ describe("dumpWalrus beside a writer that is faster than its receiver", () => {
     await log.close();
   });
 
-  test("ends with what the receiver throws", async () => {
+  test("rejects with the receiver's error", async () => {
     const enough = new Error("enough");
     let appends = 0;
     const dumped = dumpSlowly(({ type }) => {

@@ -2,13 +2,13 @@ import { expect, test, vi } from "vitest";
 import { openWalrus, repairWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-/** Segments that are far too short to take what comes after them. */
+/** Lowers the segment size limit so that merged segments exceed it. */
 vi.mock("../src/format/format.js", async (importOriginal) => ({
   ...(await importOriginal<object>()),
   maxSegmentBytes: 10_000,
 }));
 
-test("a repair keeps the newer part of a log where a gap divides it and one segment cannot take what is behind that", async () => {
+test("keeps the part after a gap when it is too large to merge into one segment", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
   for (let i = 1; i <= 60; i++) await log.append("a", new Uint8Array(400).fill(i));

@@ -20,7 +20,7 @@ async function fiveSegments(closed: boolean): Promise<Map<string, Uint8Array>> {
 }
 
 /** A failed open must change nothing, not even temporary files left by a crash. */
-async function expectRefusal(
+async function expectOpenError(
   files: Map<string, Uint8Array>,
   code: string,
   message: RegExp,
@@ -37,7 +37,7 @@ test.each([1, 2, 3, 4])(
   async (number) => {
     const files = await fiveSegments(false);
     files.delete(path(number));
-    await expectRefusal(
+    await expectOpenError(
       files,
       "OCTOPII_WALRUS_CORRUPT",
       new RegExp(`^${path(number)} is missing: `),
@@ -48,9 +48,9 @@ test.each([1, 2, 3, 4])(
 test("reports a closed log without its last segment, or without any, as corrupt", async () => {
   const files = await fiveSegments(true);
   files.delete(path(5));
-  await expectRefusal(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
+  await expectOpenError(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
   for (let number = 1; number < 5; number++) files.delete(path(number));
-  await expectRefusal(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
+  await expectOpenError(files, "OCTOPII_WALRUS_CORRUPT", new RegExp(`^${path(5)} is missing: `));
 });
 
 test("reports an extra segment after a clean shutdown as corruption", async () => {
@@ -61,7 +61,7 @@ test("reports an extra segment after a clean shutdown as corruption", async () =
   const longer = disk
     .files()
     .set("/log/closed.mark", files.get("/log/closed.mark") ?? new Uint8Array(0));
-  await expectRefusal(
+  await expectOpenError(
     longer,
     "OCTOPII_WALRUS_CORRUPT",
     /the log was closed, it ended with 0000000000000005\.wal/,
@@ -91,7 +91,7 @@ test.each([
   toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
   files.set(path(1), bytes);
   const message = new RegExp(`^${path(1)} has ${words}, which this release cannot read\\. .+\\.$`);
-  await expectRefusal(files, "OCTOPII_WALRUS_UNSUPPORTED_VERSION", message);
+  await expectOpenError(files, "OCTOPII_WALRUS_UNSUPPORTED_VERSION", message);
 });
 
 test("rejects a marker of a later version with a clear message", async () => {
@@ -100,7 +100,7 @@ test("rejects a marker of a later version with a clear message", async () => {
   const bytes = files.get("/log/closed.mark")?.slice() ?? new Uint8Array(0);
   bytes[8] = 9;
   toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
-  await expectRefusal(
+  await expectOpenError(
     files.set("/log/closed.mark", bytes),
     "OCTOPII_WALRUS_UNSUPPORTED_VERSION",
     /format version 9/,
@@ -113,7 +113,7 @@ test("reports a misnamed segment with valid checksums as corruption", async () =
   const bytes = files.get(path(1))?.slice() ?? new Uint8Array(0);
   setUint64(toDataView(bytes), 16, 7);
   toDataView(bytes).setBigUint64(56, hasher.hash(bytes.subarray(0, 56), 0n), true);
-  await expectRefusal(
+  await expectOpenError(
     files.set(path(1), bytes),
     "OCTOPII_WALRUS_CORRUPT",
     /header says segment 7, but its name says 1/,

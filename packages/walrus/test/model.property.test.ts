@@ -37,7 +37,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   },
 );
 
-test("a log holds what the contract says, through truncation, rolling, reclaim, restarts and crashes", async () => {
+test("matches the model through truncation, rolling, reclaim, restarts and crashes", async () => {
   const options = { directory: "/log", segmentBytes: 4096 };
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 60 }), async (steps) => {
@@ -76,13 +76,13 @@ test("a log holds what the contract says, through truncation, rolling, reclaim, 
   );
 });
 
-interface Place {
+interface EntryLocation {
   readonly segment: number;
   readonly offset: number;
   readonly length: number;
 }
 
-/** One topic's index beside a plain map, and the segments' counts of live runs beside a plain count. */
+/** Compares a topic index with a plain map, and the segments' live run counts with a recount. */
 function exercise(
   moves: readonly {
     readonly kind: "append" | "back" | "front" | "move";
@@ -92,7 +92,7 @@ function exercise(
   const segments = new SegmentTable();
   segments.add(1, 100, 0);
   const index = new TopicIndex(1, "a", 1, 1, segments);
-  const places = new Map<number, Place>();
+  const locations = new Map<number, EntryLocation>();
   let first = 1;
   let next = 1;
   for (const { kind, amount } of moves) {
@@ -100,11 +100,11 @@ function exercise(
       if (amount % 3 === 0) segments.add(segments.last + 1, 100, 0);
       const records = new FrameRecords();
       for (let at = 0; at < amount; at++) {
-        const place = { segment: segments.last, offset: (next * 7) % 4_000_000_000, length: at };
-        records.add(RecordType.append, index.id, next, place.offset, place.length);
-        places.set(next++, place);
+        const location = { segment: segments.last, offset: (next * 7) % 4_000_000_000, length: at };
+        records.add(RecordType.append, index.id, next, location.offset, location.length);
+        locations.set(next++, location);
       }
-      // What follows is another topic's, another kind of record, or not what is due: none of it is taken.
+      // Add a record that `appendAll` must not take: wrong topic, type or index.
       records.add(
         amount % 2 === 0 ? RecordType.append : RecordType.move,
         index.id + (amount % 2),
@@ -114,48 +114,48 @@ function exercise(
       );
       expect(index.appendAll(records, 0, segments.last)).toBe(amount);
     } else if (kind === "move") {
-      // As the rewriter does: what lies in the oldest segment goes to the newest.
+      // Like the rewriter, move entries from the oldest segment to the newest.
       segments.add(segments.last + 1, 100, 0);
-      const oldest = Math.min(...[...places.values()].map((place) => place.segment));
-      for (const [at, { segment, length }] of [...places].sort(([a], [b]) => a - b)) {
+      const oldest = Math.min(...[...locations.values()].map((location) => location.segment));
+      for (const [at, { segment, length }] of [...locations].sort(([a], [b]) => a - b)) {
         if (segment !== oldest || at % 5 === amount % 5) continue;
-        const place = { segment: segments.last, offset: at * 3, length };
-        index.move(at, place.segment, place.offset, place.length);
-        places.set(at, place);
+        const location = { segment: segments.last, offset: at * 3, length };
+        index.move(at, location.segment, location.offset, location.length);
+        locations.set(at, location);
       }
     } else if (kind === "back") {
       const keep = first + Math.floor(((next - first) * (amount % 100)) / 100);
       index.truncateBack(keep);
-      for (let at = keep; at < next; at++) places.delete(at);
+      for (let at = keep; at < next; at++) locations.delete(at);
       next = keep;
     } else {
       const keep = first + Math.floor(((next - first) * (amount % 120)) / 100);
       index.truncateFront(keep);
-      for (let at = first; at < keep; at++) places.delete(at);
+      for (let at = first; at < keep; at++) locations.delete(at);
       first = keep;
       next = Math.max(next, keep);
     }
     expect([index.first, index.next, index.missing]).toEqual([first, next, null]);
   }
-  for (const [at, place] of places) {
+  for (const [at, location] of locations) {
     const [run] = index.runsFrom(at);
     const slot = (at - (run?.table.first ?? 0)) * 2;
     const found = {
       segment: run?.table.segment,
-      offset: run?.table.places?.[slot],
-      length: run?.table.places?.[slot + 1],
+      offset: run?.table.locations?.[slot],
+      length: run?.table.locations?.[slot + 1],
     };
     const isThere = run !== undefined && run.first <= at && at < run.next;
     if (
       !isThere ||
-      found.segment !== place.segment ||
-      found.offset !== place.offset ||
-      found.length !== place.length
+      found.segment !== location.segment ||
+      found.offset !== location.offset ||
+      found.length !== location.length
     ) {
-      expect.fail(`entry ${at}: ${JSON.stringify(found)} instead of ${JSON.stringify(place)}`);
+      expect.fail(`entry ${at}: ${JSON.stringify(found)} instead of ${JSON.stringify(location)}`);
     }
   }
-  const live = new Set([...places.values()].map((place) => place.segment));
+  const live = new Set([...locations.values()].map((location) => location.segment));
   const removable: number[] = [];
   for (let number = segments.removable(); number !== null; number = segments.removable()) {
     removable.push(number);
@@ -166,7 +166,7 @@ function exercise(
   expect(segments.first).toBe(oldestLive);
 }
 
-test("a topic's index finds every entry, and knows which segments are live, through any truncation", () => {
+test("tracks every entry and live segment through any truncation", () => {
   const moves = fc.array(
     fc.record({
       kind: fc.constantFrom(

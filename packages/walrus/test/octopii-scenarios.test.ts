@@ -1,6 +1,7 @@
 /**
- * What Octopii's fuzzer does to its log, at its counts and rates: `simulation`, in its mixture of operations. Each seed is one history of a
- * log whose disk fails and whose machine loses power, held against a model after every read and every restart.
+ * A translation of the log fuzzer `simulation` in Octopii, with its operation mix, counts and error
+ * rates. Each seed is one history with disk errors and power failures, checked against a model
+ * after every read and restart.
  */
 import { beforeAll, expect, test } from "vitest";
 import {
@@ -26,28 +27,31 @@ const options = {
   preallocateBytes: 4_096,
 };
 const topics = ["log", "votes", "peers", "state"];
-/** A start that fails so often finds a disk that works, while it lasts: with 30 % of all operations failing it would take thousands. */
+/**
+ * After this many failed opens, faults are suspended for one. At a 30% error rate an open would
+ * otherwise take thousands of attempts.
+ */
 const maxFailedStarts = 3;
 
 interface Topic {
   first: number;
   readonly entries: string[];
-  /** Where its consumer is. */
+  /** The consumer's position. */
   position: number;
 }
 
 interface Counts {
   crashes: number;
   errors: number;
-  doubts: number;
+  unknownOutcomes: number;
   consumed: number;
 }
 
 const same = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-/** One log, its disk, and what it must hold. */
+/** One log with its disk and model. */
 class History {
-  readonly counts: Counts = { crashes: 0, errors: 0, doubts: 0, consumed: 0 };
+  readonly counts: Counts = { crashes: 0, errors: 0, unknownOutcomes: 0, consumed: 0 };
   readonly #random: () => number;
   readonly #errorRate: number;
   #disk = new CrashDisk();
@@ -55,8 +59,8 @@ class History {
   readonly #model = new Map<string, Topic>(
     topics.map((name) => [name, { first: 1, entries: [], position: 1 }]),
   );
-  /** What the call that nobody answered does to the model, if it has happened. */
-  #doubt: (() => void) | null = null;
+  /** Applies the call with an unknown outcome to the model. */
+  #pendingEffect: (() => void) | null = null;
 
   constructor(seed: number, errorRate: number) {
     this.#random = seededRandom(seed);
@@ -94,7 +98,10 @@ class History {
     return Math.floor(this.#random() * limit);
   }
 
-  /** Octopii's mixture, in percent: append 41, batch 10, two topics at once 5, read 25, batch read 7, housekeeping 6, crash 6. */
+  /**
+   * Octopii's mixture, in percent: append 41, batch 10, two topics at once 5, read 25, batch read
+   * 7, housekeeping 6, crash 6.
+   */
   async #step(number: number): Promise<void> {
     const dice = this.#below(100);
     const topic = topics[this.#below(topics.length)] as string;
@@ -127,15 +134,15 @@ class History {
     });
   }
 
-  /** Until it is answered nobody knows whether a call has had its effect. */
+  /** The outcome of a call is unknown until it resolves. */
   async #change(call: Promise<unknown>, effect: () => void): Promise<void> {
-    this.#doubt = effect;
+    this.#pendingEffect = effect;
     await call;
-    this.#doubt = null;
+    this.#pendingEffect = null;
     effect();
   }
 
-  /** Half of all reads move the consumer's place, and half only look. */
+  /** Half of the reads consume and half peek. */
   async #consume(name: string, count: number): Promise<void> {
     const topic = this.#topic(name);
     const due = topic.entries.slice(
@@ -148,7 +155,7 @@ class History {
         found.length === due.length && found.every((entry, at) => same(entry.payload) === due[at]);
       if (!isRight)
         expect.fail(
-          `${name} gives ${found.length} entries from ${topic.position} on where ${due.length} others are due`,
+          `${name} returned ${found.length} entries from ${topic.position}, which differ from the ${due.length} expected`,
         );
     };
     if (this.#below(2) === 0) return check(await cursor.peek({ maxEntries: count }));
@@ -163,14 +170,14 @@ class History {
     this.counts.consumed += found.length;
   }
 
-  /** Gives back the room of what was consumed. */
+  /** Truncates the consumed entries. */
   async #tidy(name: string): Promise<void> {
     await this.#opened.sync();
     const { first, position } = this.#topic(name);
     if (position > first) await this.#write([{ topic: name, truncateFront: position }]);
   }
 
-  /** Ends this life, by a power cut or by a kill, and begins the next one. */
+  /** Restarts after a power failure or a kill. */
   async #restart(isPowerCut: boolean): Promise<void> {
     this.counts.errors += this.#errors;
     this.#errors = 0;
@@ -203,7 +210,10 @@ class History {
     }
   }
 
-  /** What was acknowledged is there; what was in doubt is there whole, or not at all. */
+  /**
+   * Checks that acknowledged calls are present, and that a call with an unknown outcome is all or
+   * nothing.
+   */
   #settle(): void {
     const log = this.#opened;
     const found = topics.map((name) => {
@@ -212,9 +222,9 @@ class History {
     });
     const expected = (): string => topics.map((name) => this.#describe(name)).join(", ");
     const certain = expected();
-    if (this.#doubt !== null) this.counts.doubts++;
-    if (certain !== found.join(", ")) this.#doubt?.();
-    this.#doubt = null;
+    if (this.#pendingEffect !== null) this.counts.unknownOutcomes++;
+    if (certain !== found.join(", ")) this.#pendingEffect?.();
+    this.#pendingEffect = null;
     if (expected() !== found.join(", "))
       expect.fail(`after a restart: ${found.join(", ")}\nexpected: ${certain}\nor: ${expected()}`);
   }
@@ -224,7 +234,7 @@ class History {
     return describe(name, first, first + entries.length, position);
   }
 
-  /** Every byte of what is left. */
+  /** Compares all remaining payloads with the model. */
   async #compare(): Promise<void> {
     this.#disk.fault = null;
     for (const name of topics) {
@@ -239,9 +249,9 @@ class History {
 const describe = (name: string, first: number, next: number, position: number): string =>
   `${name} ${first}..${next} @${position}`;
 
-/** Several histories after each other. */
+/** Runs one history per seed. */
 async function run(seeds: number, operations: number, errorRate: number): Promise<Counts> {
-  const total: Counts = { crashes: 0, errors: 0, doubts: 0, consumed: 0 };
+  const total: Counts = { crashes: 0, errors: 0, unknownOutcomes: 0, consumed: 0 };
   for (let seed = 1; seed <= seeds; seed++) {
     const history = new History(seed * 1_000 + operations, errorRate);
     await history.run(operations).catch((error: unknown) => {
@@ -254,7 +264,7 @@ async function run(seeds: number, operations: number, errorRate: number): Promis
   return total;
 }
 
-/** Seeds, operations of each, and the share of the disk's operations that fail. */
+/** Seeds, operations per seed, and the fraction of disk operations that fail. */
 type Row = readonly [seeds: number, operations: number, errorRate: number];
 
 const always: readonly Row[] = [
@@ -263,7 +273,10 @@ const always: readonly Row[] = [
   [4, 2_000, 0.1],
   [8, 1_200, 0.1],
 ];
-/** `pnpm test:long` runs these whole, `pnpm test` one seed of each with a tenth of the operations. */
+/**
+ * `pnpm test:long` runs these in full. `pnpm test` runs one seed of each, with a tenth of the
+ * operations.
+ */
 const long: readonly Row[] = [
   [3, 20_000, 0],
   [3, 15_000, 0.07],
@@ -280,14 +293,14 @@ const rows = isLong
   : [...always, ...long.map(([, operations, rate]): Row => [1, operations / 10, rate])];
 
 test.each(rows)(
-  "%i times %i operations, with %f of all disk operations failing, lose nothing",
+  "loses nothing in %i runs of %i operations with a disk error rate of %f",
   { timeout: 1_800_000 },
   async (...row) => {
     const [seeds, operations, errorRate] = row;
-    const { crashes, errors, doubts, consumed } = await run(...row);
+    const { crashes, errors, unknownOutcomes, consumed } = await run(...row);
     expect(crashes).toBeGreaterThan((seeds * operations) / 25);
     expect(consumed).toBeGreaterThan((seeds * operations) / 30);
     expect(errors > 0).toBe(errorRate > 0);
-    expect(doubts > 0).toBe(errorRate > 0);
+    expect(unknownOutcomes > 0).toBe(errorRate > 0);
   },
 );

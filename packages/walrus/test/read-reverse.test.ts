@@ -4,14 +4,14 @@ import { openWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
 
-test("entries that are read backwards are copied to the hasher many at a time", async () => {
+test("copies entries to the hasher in batches when reading backwards", async () => {
   const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });
   const append = Array.from({ length: 1000 }, (_, at) => payload(`${at}`, 600));
   await log.appendBatch([{ topic: "a", append }]);
   const hasher = await openHasher();
-  const before = hasher.fillings;
+  const before = hasher.fillCount;
   const entries = await log.readReverse("a", 1000);
-  expect(hasher.fillings - before).toBeLessThan(10);
+  expect(hasher.fillCount - before).toBeLessThan(10);
   expect(
     Buffer.concat(entries.map((entry) => entry.payload)).equals(Buffer.concat(append.toReversed())),
   ).toBe(true);

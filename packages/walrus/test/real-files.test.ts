@@ -12,7 +12,7 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-test("a log in a directory that does not exist yet is made, written, closed, opened and read", async () => {
+test("creates, writes, closes, reopens and reads a log in a new directory", async () => {
   const options = { directory: `${directory}/not/there/yet`, segmentBytes: 4096 };
   const log = await openWalrus(options);
   await Promise.all(
@@ -36,7 +36,7 @@ test("a log in a directory that does not exist yet is made, written, closed, ope
   await reopened.close();
 });
 
-test("a closed log whose file was cut is refused, with every file as it was and no lock left", async () => {
+test("rejects a truncated closed log, leaving its files unchanged and no lock", async () => {
   const log = await openWalrus({ directory });
   await log.append("a", payload("1"));
   await log.close();

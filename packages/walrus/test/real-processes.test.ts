@@ -9,11 +9,14 @@ import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest
 import { openWalrus, verifyWalrus, type WalrusOptions } from "../src/index.js";
 import { seededRandom } from "./support/crash-disk.js";
 import { describeLog, payload } from "./support/model.js";
-import { entryOf } from "./support/writer-entries.js";
+import { createEntry } from "./support/writer-entries.js";
 
 const kills = process.env.OCTOPII_TEST_LONG === "1" ? 1000 : 50;
 
-/** Where the writer's program is: in one file, for a process that had to translate the sources would take longer to start than to write. */
+/**
+ * The directory of the bundled writer program. Transpiling on each start would take longer than the
+ * writes.
+ */
 let programs: string;
 beforeAll(async () => {
   programs = await mkdtemp(`${tmpdir()}/octopii-writer-`);
@@ -39,14 +42,17 @@ afterEach(async () => {
   await rm(directory, { recursive: true, force: true });
 });
 
-/** What a writer process said before it died. */
+/** What a writer process reported before it died. */
 interface Acknowledged {
   readonly next: Map<string, number>;
   readonly first: Map<string, number>;
   tornBytes: number;
 }
 
-/** Runs a writer, kills it once it has said `lines` lines unless `before` in its command line does, and gives all that it said. */
+/**
+ * Runs a writer and kills it after `lines` lines of output, unless the command prefix `before`
+ * kills it first. Returns what it reported.
+ */
 async function writeAndKill(lines: number, before: readonly string[] = []): Promise<Acknowledged> {
   const [program = "", ...args] = [
     ...before,
@@ -55,70 +61,69 @@ async function writeAndKill(lines: number, before: readonly string[] = []): Prom
     directory,
   ];
   const child: ChildProcess = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-  const said: Acknowledged = { next: new Map(), first: new Map(), tornBytes: 0 };
+  const reported: Acknowledged = { next: new Map(), first: new Map(), tornBytes: 0 };
   const exited = once(child, "exit");
   if (child.stdout === null) throw new Error("no standard output");
   let left = lines;
   for await (const line of createInterface({ input: child.stdout })) {
     const [, topic, front, index] = /^(topic \d) (front )?(\d+)$/.exec(line) ?? [];
-    if (topic !== undefined && front !== undefined) said.first.set(topic, Number(index));
-    else if (topic !== undefined) said.next.set(topic, Number(index) + 1);
-    else said.tornBytes = Number(/^ready (\d+)$/.exec(line)?.[1]);
+    if (topic !== undefined && front !== undefined) reported.first.set(topic, Number(index));
+    else if (topic !== undefined) reported.next.set(topic, Number(index) + 1);
+    else reported.tornBytes = Number(/^ready (\d+)$/.exec(line)?.[1]);
     if (--left === 0) child.kill("SIGKILL");
   }
   expect((await exited)[1]).toBe("SIGKILL");
-  return said;
+  return reported;
 }
 
-/** What all writers so far were promised, and what the log was found to hold. */
-class Promised {
+/** The acknowledged entries of all writers so far. */
+class AcknowledgedEntries {
   readonly #next = new Map<string, number>();
 
   get entries(): number {
     return [...this.#next.values()].reduce((sum, end) => sum + end, 0);
   }
 
-  /** Opens the log, holds it against what was said, and leaves it closed, or as a killed process does. */
-  async check(said: Acknowledged, close: boolean): Promise<void> {
+  /** Checks the log against a writer's report. Leaves it closed, or as if killed. */
+  async check(reported: Acknowledged, close: boolean): Promise<void> {
     const log = await openWalrus({ directory });
-    for (const [topic, acknowledged] of said.next) this.#next.set(topic, acknowledged);
+    for (const [topic, acknowledged] of reported.next) this.#next.set(topic, acknowledged);
     for (const [topic, acknowledged] of this.#next) {
       const bounds = log.bounds(topic);
       expect(bounds.next, topic).toBeGreaterThanOrEqual(acknowledged);
-      expect(
-        bounds.next,
-        "each writer has at most one append that it has not heard of",
-      ).toBeLessThanOrEqual(acknowledged + 1);
-      expect(bounds.first).toBeGreaterThanOrEqual(said.first.get(topic) ?? 1);
+      expect(bounds.next, "each writer has at most one unacknowledged append").toBeLessThanOrEqual(
+        acknowledged + 1,
+      );
+      expect(bounds.first).toBeGreaterThanOrEqual(reported.first.get(topic) ?? 1);
       let due = bounds.first;
       for await (const { index, payload: found } of log.entries(topic, bounds.first)) {
-        if (index !== due++ || Buffer.compare(found, entryOf(topic, index)) !== 0)
+        if (index !== due++ || Buffer.compare(found, createEntry(topic, index)) !== 0)
           expect.fail(`entry ${index} of ${topic}`);
       }
       expect(due).toBe(bounds.next);
       this.#next.set(topic, bounds.next);
     }
     await log.close();
-    // Without its mark the next writer finds it as after a crash.
+    // Without the marker, the next writer recovers as after a crash.
     if (!close) await rm(`${directory}/closed.mark`);
   }
 }
 
-test(`a writer that is killed ${kills} times loses nothing that it acknowledged`, {
+test(`loses nothing acknowledged when a writer is killed ${kills} times`, {
   timeout: 3_600_000,
 }, async () => {
-  const promised = new Promised();
+  const promised = new AcknowledgedEntries();
   const random = seededRandom(3);
   const long = [1, 700, 2500, 2501, 3333];
   for (let kill = 0; kill < kills; kill++) {
-    const said = await writeAndKill(long[kill] ?? 1 + Math.floor(random() * 400));
-    await promised.check(said, kill % 2 === 0);
+    const reported = await writeAndKill(long[kill] ?? 1 + Math.floor(random() * 400));
+    await promised.check(reported, kill % 2 === 0);
   }
   expect((await verifyWalrus(directory)).problem).toBe(null);
   expect(promised.entries).toBeGreaterThan(8000);
 });
 
-/** Why the tracer cannot be used here; null if it can. */
+/** Returns why strace is unusable here, or null. */
 function tracerProblem(): string | null {
   const { error, status, stderr } = spawnSync("strace", ["-o", "/dev/null", "true"], {
     encoding: "utf8",
@@ -126,16 +131,16 @@ function tracerProblem(): string | null {
   return error !== undefined ? error.message : status === 0 ? null : stderr;
 }
 
-test("a writer that is killed at its n-th write loses nothing that it acknowledged", {
+test("loses nothing acknowledged when a writer is killed at its n-th write", {
   timeout: 300_000,
 }, async () => {
   const problem = tracerProblem();
-  // Where there is no tracer the loop above is all there is; this says so instead of seeming to test something.
+  // Without strace this test checks nothing, so say so.
   if (problem !== null)
     process.stderr.write(
-      `No process was killed at its n-th write, for want of strace: ${problem}\n`,
+      `Skipped killing a writer at its n-th write, because strace is unavailable: ${problem}\n`,
     );
-  const promised = new Promised();
+  const promised = new AcknowledgedEntries();
   for (const nth of problem === null ? [1, 2, 9, 40, 133] : []) {
     const inject = [
       "strace",
@@ -153,7 +158,7 @@ test("a writer that is killed at its n-th write loses nothing that it acknowledg
   expect(promised.entries === 0).toBe(problem !== null);
 });
 
-/** Fills the log until the disk says no. */
+/** Appends until a write fails. */
 async function fillDisk(options: WalrusOptions): Promise<{ next: number; failure: unknown }> {
   const log = await openWalrus(options);
   let failure: unknown = null;
@@ -164,7 +169,7 @@ async function fillDisk(options: WalrusOptions): Promise<{ next: number; failure
   return { next, failure };
 }
 
-test("on a full disk the log says so, keeps what it acknowledged, and goes on when there is room", {
+test("reports a full disk, keeps acknowledged entries and recovers once there is space", {
   timeout: 60_000,
 }, async () => {
   const mounted = spawnSync(
@@ -175,7 +180,7 @@ test("on a full disk the log says so, keeps what it acknowledged, and goes on wh
   const isMounted = mounted.status === 0;
   if (!isMounted)
     process.stderr.write(
-      `No disk was filled, for want of a mount: ${mounted.error?.message ?? mounted.stderr}\n`,
+      `Using maxDiskBytes instead of a full disk, because mount failed: ${mounted.error?.message ?? mounted.stderr}\n`,
     );
   try {
     const options = {

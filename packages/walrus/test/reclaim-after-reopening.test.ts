@@ -10,7 +10,10 @@ const evicting = { maxDiskBytes: 16 * segmentBytes, whenFull: "evict" } as const
 const open = (disk: CrashDisk, options: Partial<WalrusOptions>): Promise<Walrus> =>
   openWalrus({ directory: "/log", segmentBytes, ...options }, { fileSystem: disk });
 
-/** Nearly sixteen segments, opened anew: of each topic one long entry and 19 short ones, whose lengths only the segments have. */
+/**
+ * Returns a reopened log of almost 16 segments, with no index in memory. Each topic has one long
+ * entry and 19 short ones.
+ */
 async function reopened(disk: CrashDisk, options: Partial<WalrusOptions>): Promise<Walrus> {
   const log = await open(disk, options);
   const append = [new Uint8Array(20_000), ...Array.from({ length: 19 }, () => new Uint8Array(1))];
@@ -19,23 +22,20 @@ async function reopened(disk: CrashDisk, options: Partial<WalrusOptions>): Promi
   return open(disk, options);
 }
 
-describe("a log that was opened anew, of which the long entries were truncated beside short ones", () => {
+describe("a reopened log whose long entries were truncated beside short ones", () => {
   it.each([
     ["without a limit", {}],
-    ["that evicts", evicting],
-  ])(
-    "%s, is soon at most about twice as long as what is live, and has all of that",
-    async (_, options) => {
-      const log = await reopened(new CrashDisk(), options);
-      for (const topic of topics) await log.truncateFront(topic, 2);
-      await rest(1000);
-      expect(log.status().bytes).toBeLessThan(4 * segmentBytes);
-      expect(topics.map((topic) => log.count(topic))).toEqual(topics.map(() => 19));
-      await log.close();
-    },
-  );
+    ["with eviction", evicting],
+  ])("shrinks to about twice its live size and keeps all live entries: %s", async (_, options) => {
+    const log = await reopened(new CrashDisk(), options);
+    for (const topic of topics) await log.truncateFront(topic, 2);
+    await rest(1000);
+    expect(log.status().bytes).toBeLessThan(4 * segmentBytes);
+    expect(topics.map((topic) => log.count(topic))).toEqual(topics.map(() => 19));
+    await log.close();
+  });
 
-  it("evicts nothing that is live when it comes to its limit in the same moment", async () => {
+  it("evicts nothing live when it reaches its limit in the same batch", async () => {
     const log = await reopened(new CrashDisk(), evicting);
     const operations = topics.map((topic) => ({ topic, truncateFront: 2 }));
     await log.appendBatch([...operations, { topic: "next", append: [new Uint8Array(60_000)] }]);
@@ -45,7 +45,7 @@ describe("a log that was opened anew, of which the long entries were truncated b
     await log.close();
   });
 
-  it("evicts all the same where a corrupt index keeps it from counting", async () => {
+  it("still evicts when a corrupt index prevents a recount", async () => {
     const disk = new CrashDisk();
     const log = await reopened(disk, evicting);
     const length = Buffer.from(new Uint32Array([20_000]).buffer);

@@ -11,15 +11,15 @@ const topics = (count: number): string[] =>
 
 describe("a log in which nothing is dead", () => {
   it.each([
-    ["in which heads are most of each segment", 40, 100],
-    ["whose heads are longer than a segment", 100, 100],
-    ["of a few bytes per topic, each in a frame of its own", 30, 1],
-  ])("%s is left as it is, also when it is opened again", async (_, count, bytes) => {
+    ["whose segments are mostly checkpoints", 40, 100],
+    ["whose checkpoints are longer than a segment", 100, 100],
+    ["with a few bytes per topic, each in its own frame", 30, 1],
+  ])("%s is not rewritten, even after a reopen", async (_, count, bytes) => {
     const disk = new CrashDisk();
     let log = await open(disk);
     for (const topic of topics(count)) await log.append(topic, new Uint8Array(bytes));
     await rest();
-    // Frames of their own may be made one; after that there is nothing to gain.
+    // Small frames may be merged once. After that, a rewrite gains nothing.
     for (let round = 0; round < 3; round++) {
       const before = log.status();
       await rest();
@@ -37,22 +37,22 @@ describe("a log in which nothing is dead", () => {
   });
 });
 
-it("a log that is short of descriptors while it removes a segment goes on, and removes it later", async () => {
+it("retries a segment removal that failed with EMFILE", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   const fill = async (): Promise<void> => {
     for (let i = 0; i < 60; i++) await log.append("a", new Uint8Array(200));
   };
   await fill();
-  let refused = 0;
+  let failures = 0;
   disk.fault = (operation) => {
     if (operation !== "syncDirectory") return null;
-    refused++;
+    failures++;
     return Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" });
   };
   await log.truncateFront("a", 50);
   await rest();
-  expect(refused).toBe(1);
+  expect(failures).toBe(1);
   disk.fault = null;
   await fill();
   await rest();
@@ -65,7 +65,7 @@ it("a log that is short of descriptors while it removes a segment goes on, and r
 });
 
 describe("an idle topic", () => {
-  it("does not hold the disk that entries of others had, which were truncated", async () => {
+  it("does not pin the space of other topics' truncated entries", async () => {
     const log = await open(new CrashDisk());
     await log.append("idle", new Uint8Array(10));
     for (let i = 1; i <= 400; i++) {
@@ -78,7 +78,7 @@ describe("an idle topic", () => {
     await log.close();
   });
 
-  it("does not hold the disk that the places of cursors took", async () => {
+  it("does not pin the space of cursor records", async () => {
     const log = await open(new CrashDisk());
     for (let i = 0; i < 10; i++) await log.append("idle", new Uint8Array(10));
     const cursor = log.cursor("idle", "reader");
@@ -101,7 +101,7 @@ describe("many topics in the oldest segment", () => {
     return { log, disk };
   };
 
-  it("are moved together, in a few syncs", async () => {
+  it("are rewritten together, in a few fsyncs", async () => {
     const { log } = await wasteful();
     const before = log.status().syncs;
     await log.truncateFront("busy", 200);
@@ -112,7 +112,7 @@ describe("many topics in the oldest segment", () => {
     await log.close();
   });
 
-  it("do not hold up a close", async () => {
+  it("do not delay close()", async () => {
     const { log, disk } = await wasteful();
     await log.truncateFront("busy", 200);
     const before = log.status().syncs;
@@ -123,7 +123,7 @@ describe("many topics in the oldest segment", () => {
     await again.close();
   });
 
-  it("settle when the disk fails in the middle, and nothing is left unhandled", async () => {
+  it("cause no unhandled rejection when the disk fails during the rewrite", async () => {
     const { log, disk } = await wasteful();
     await log.truncateFront("busy", 200);
     disk.failWrites();
@@ -134,7 +134,7 @@ describe("many topics in the oldest segment", () => {
   });
 });
 
-test("a writer that waits for each of its calls is never told that too much waits, whatever the log moves meanwhile", async () => {
+test("does not count rewrites against maxQueuedBytes for a sequential writer", async () => {
   const disk = new CrashDisk();
   const log = await open(disk, {
     segmentBytes: 256 * 1024,
@@ -150,7 +150,7 @@ test("a writer that waits for each of its calls is never told that too much wait
     await appended;
     if (i % 10 === 0) await log.truncateFront("busy", log.bounds("busy").next);
   }
-  // Or it was moved at some other time, and this proves nothing.
+  // Guard against a vacuous test: the rewrite must have overlapped the appends.
   expect(most).toBeGreaterThan(65_536);
   expect(log.status().firstSegment).toBeGreaterThan(1);
   await log.close();
@@ -165,9 +165,9 @@ describe("a full log", () => {
     );
 
   it.each([
-    ["an idle topic has an entry before those that are truncated", 1_000_000, 0.2],
-    ["what is truncated lies between entries of others", 3, 1],
-  ])("has room again where %s", async (_, every, part) => {
+    ["an idle topic has an entry before the truncated ones", 1_000_000, 0.2],
+    ["the truncated entries are interleaved with live ones", 3, 1],
+  ])("frees space when %s", async (_, every, part) => {
     const log = await open(new CrashDisk(), { segmentBytes, maxDiskBytes: 16 * segmentBytes });
     let count = 0;
     while ((await appendTo(log, count % every === 0 ? "idle" : "busy")) === "taken") count++;
@@ -183,7 +183,7 @@ describe("a full log", () => {
   });
 });
 
-it("a full log tries again to give disk back, though it gets no other segment by which to notice", async () => {
+it("retries reclaiming in a full log without waiting for a new segment", async () => {
   const disk = new CrashDisk();
   const log = await open(disk, { maxDiskBytes: 4 * 4096 });
   const append = (): Promise<number> => log.append("a", new Uint8Array(500));
@@ -202,7 +202,7 @@ it("a full log tries again to give disk back, though it gets no other segment by
 });
 
 it.each(["reject", "evict"] as const)(
-  "goes on giving disk back after a name went and the answer was an error: %s",
+  "keeps reclaiming after a rename succeeds but reports an error: %s",
   async (whenFull) => {
     const disk = new CrashDisk();
     const onDisk = (): number =>
@@ -232,7 +232,7 @@ it.each(["reject", "evict"] as const)(
   },
 );
 
-describe("a full log that drops what was consumed", () => {
+describe("a full log with retention consumed", () => {
   const options = { maxDiskBytes: 4 * 4096, retention: "consumed" } as const;
   const append = async (log: Walrus): Promise<string> =>
     log.append("a", new Uint8Array(500)).then(
@@ -242,13 +242,13 @@ describe("a full log that drops what was consumed", () => {
   const fill = async (log: Walrus): Promise<void> => {
     while ((await append(log)) === "taken");
   };
-  /** Until a consumer is told that there is nothing more. */
+  /** Consumes until the cursor returns an empty batch. */
   const consumeAll = async (cursor: Cursor): Promise<void> => {
     while ((await cursor.consume()).length > 0);
     await rest();
   };
 
-  it("has room again once a cursor has passed everything whose place is stored only every so often", async () => {
+  it("frees space once an at-least-once cursor has passed everything", async () => {
     const log = await open(new CrashDisk(), options);
     await fill(log);
     await consumeAll(log.cursor("a", "reader", { mode: "at-least-once" }));
@@ -256,7 +256,7 @@ describe("a full log that drops what was consumed", () => {
     await log.close();
   });
 
-  it("has room again once the only cursor that was behind is dropped", async () => {
+  it("frees space once the only lagging cursor is dropped", async () => {
     const log = await open(new CrashDisk(), options);
     await log.cursor("a", "gone").checkpoint();
     await fill(log);
@@ -265,14 +265,14 @@ describe("a full log that drops what was consumed", () => {
     await log.dropCursor("a", "gone");
     await rest();
     expect(await append(log)).toBe("taken");
-    // Nobody reads it any more, and nobody has said that nobody will.
+    // A topic without cursors keeps its entries.
     await log.dropCursor("a", "reader");
     await rest();
     expect(log.count("a")).toBeGreaterThan(0);
     await log.close();
   });
 
-  it("has room again where all was consumed before a restart and nothing was dropped", async () => {
+  it("frees entries that were consumed but not dropped before a restart", async () => {
     const disk = new CrashDisk();
     const before = await open(disk, { ...options, retention: "manual" });
     await fill(before);
@@ -284,7 +284,7 @@ describe("a full log that drops what was consumed", () => {
   });
 });
 
-it("a log that evicts keeps to its disk, though its queue is always full and shorter than what drops an entry of each topic", async () => {
+it("evicts even when the queue is full and smaller than the eviction batch", async () => {
   const disk = new CrashDisk();
   const segmentBytes = 16_384;
   const log = await open(disk, {
@@ -305,7 +305,7 @@ it("a log that evicts keeps to its disk, though its queue is always full and sho
   await log.close();
 });
 
-it("a log that evicts keeps to its disk, though each write is longer than a segment and another one waits behind it", async () => {
+it("bounds an evicting log under back-to-back writes larger than a segment", async () => {
   const disk = new CrashDisk();
   const log = await open(disk, { maxDiskBytes: 4 * 4096, whenFull: "evict", sync: "never" });
   disk.onIo = () => new Promise((resolve) => setImmediate(resolve));
@@ -320,7 +320,7 @@ it("a log that evicts keeps to its disk, though each write is longer than a segm
   const first = writer();
   await new Promise((resolve) => setImmediate(resolve));
   await Promise.all([first, writer()]);
-  // The oldest must be dropped, and that must be durable, before they go; meanwhile a few more are written.
+  // More is written while the truncation is made durable and the files are removed.
   expect(most).toBeLessThan(8 * 200_000);
   await log.close();
 });

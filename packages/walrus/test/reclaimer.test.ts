@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { Reclaimer, type ReclaimerParts } from "../src/reclaim/reclaimer.js";
+import { Reclaimer, type ReclaimerContext } from "../src/reclaim/reclaimer.js";
 
-test("a segment that became removable while there was nothing to move goes as well: nobody else may ever ask for it", async () => {
+test("removes a segment that became dead while there was nothing to rewrite", async () => {
   let removable: number | null = null;
   const removed: string[] = [];
   const segments = {
@@ -21,22 +21,22 @@ test("a segment that became removable while there was nothing to move goes as we
       rewriteAtDeadRatio: 0.5,
     },
     state: { segments },
-    budget: { lackingBytes: 0, serve: () => undefined },
-    names: { sync: async () => undefined },
+    budget: { lackingBytes: 0, admitWaiters: () => undefined },
+    directorySyncer: { sync: async () => undefined },
     fileSystem: {
       rename: async () => undefined,
       remove: async (path: string) => removed.push(path),
     },
     files: { retire: async () => undefined, path: (number: number) => `/log/${number}` },
     rewriter: { rewrite: async () => 0 },
-    // What kept the entries from being moved is applied now.
+    // The barrier applies the truncation that blocked the rewrite.
     admission: { barrier: async () => (removable = 1) },
-    kick: () => undefined,
+    wakeWriter: () => undefined,
     logger: null,
     ...{ isPoisoned: () => false, isClosing: () => false, isSynced: () => true },
   };
-  const reclaimer = new Reclaimer(parts as unknown as ReclaimerParts);
-  reclaimer.consider();
+  const reclaimer = new Reclaimer(parts as unknown as ReclaimerContext);
+  reclaimer.maybeStart();
   await reclaimer.settled();
   expect(removed).toHaveLength(1);
 });

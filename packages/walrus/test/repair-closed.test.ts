@@ -6,13 +6,13 @@ import { repairWithCrashes } from "./support/repair-with-crashes.js";
 
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
-/** A log of several segments that was closed, with replaced entries and others after them in the last one. */
+/** A closed log whose last segment has replaced entries, followed by other entries. */
 async function replacedLog(
   sync: "always" | "interval" | "bytes" | "never",
 ): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await openWalrus(
-    { directory: "/log", segmentBytes: 8192, sync: sync },
+    { directory: "/log", segmentBytes: 8192, sync },
     { fileSystem: disk },
   );
   for (let i = 1; i <= 30; i++) await log.append("a", text(`old${i}`.padEnd(400)));
@@ -24,14 +24,14 @@ async function replacedLog(
   return disk.files();
 }
 
-function spoilLast(files: Map<string, Uint8Array>): void {
+function corruptLastSegment(files: Map<string, Uint8Array>): void {
   const last = files.get(segment(2)) as Uint8Array;
   const at = Buffer.from(last).indexOf("spoil me");
   expect(at).toBeGreaterThan(0);
   last[at] = (last[at] as number) ^ 1;
 }
 
-async function contentsOf(fileSystem: CrashDisk) {
+async function readContents(fileSystem: CrashDisk) {
   const log = await openWalrus({ directory: "/log", verifyOnOpen: "all" }, { fileSystem });
   const behind = await log.read("behind", log.bounds("behind").first);
   const newest = await log.get("a", 28);
@@ -44,49 +44,49 @@ async function contentsOf(fileSystem: CrashDisk) {
 
 const kept = { behind: [1, 2, 3, 4, 5].map((i) => `kept${i}`), newest: "new28" };
 
-describe("a repair of a log that was closed", () => {
+describe("a repair of a closed log", () => {
   const spoils: [string, (files: Map<string, Uint8Array>) => unknown][] = [
     [
-      "is cut short",
+      "is truncated",
       (files) => files.set(segment(1), (files.get(segment(1)) as Uint8Array).slice(0, 3000)),
     ],
     ["has lost its head", (files) => files.get(segment(1))?.fill(0, 0, 600)],
   ];
 
-  describe.each(spoils)("of which an older segment %s", (_, spoil) => {
+  describe.each(spoils)("when an older segment %s", (_, spoil) => {
     it.each(["always", "interval", "bytes", "never"] as const)(
-      "keeps what is behind corruption in the last one, with sync %s",
+      "keeps the entries after corruption in the last segment, with sync %s",
       async (sync) => {
         const files = await replacedLog(sync);
         spoil(files);
-        spoilLast(files);
+        corruptLastSegment(files);
         const fileSystem = new CrashDisk(files);
         const { lost } = await repairWalrus("/log", {}, { fileSystem });
         expect(lost.map(({ topic }) => topic).sort()).toEqual(["a", "corrupt"]);
-        expect(await contentsOf(fileSystem)).toEqual(kept);
+        expect(await readContents(fileSystem)).toEqual(kept);
       },
     );
 
-    it("loses the same wherever a crash interrupts it", { timeout: 60_000 }, async () => {
+    it("loses the same entries wherever a crash interrupts it", { timeout: 60_000 }, async () => {
       const files = await replacedLog("never");
       spoil(files);
-      spoilLast(files);
+      corruptLastSegment(files);
       const { report: whole, states } = await repairWithCrashes(new CrashDisk(files), 17, 2, 3);
       expect(states.length).toBeGreaterThan(30);
       for (const state of states) {
         const again = await repairWalrus("/log", {}, { fileSystem: state });
-        // It may tell of a commit, too, that the first repair was writing.
+        // It may also report a commit that the first repair was writing.
         if (again.changed)
           expect(again).toMatchObject({
             lost: whole.lost,
             otherLosses: expect.arrayContaining([...whole.otherLosses]),
           });
-        expect(await contentsOf(state)).toEqual(kept);
+        expect(await readContents(state)).toEqual(kept);
       }
     });
   });
 
-  it("whose last file is missing brings back what was replaced in it", async () => {
+  it("restores replaced entries when the last segment is missing", async () => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log", segmentBytes: 4096 }, { fileSystem: disk });
     for (let i = 1; i <= 12; i++) await log.append("a", text(`old${i}`.padEnd(400)));
@@ -102,7 +102,7 @@ describe("a repair of a log that was closed", () => {
     await again.close();
   });
 
-  it("whose last file is cut short leaves it as it was there, wherever the cut is", async () => {
+  it("reverts to the truncation point of the last segment, at any offset", async () => {
     const files = await closedLog(1024 * 1024);
     const whole = files.get(segment(1)) as Uint8Array;
     // Each entry takes 472 bytes.
@@ -118,7 +118,7 @@ describe("a repair of a log that was closed", () => {
   });
 });
 
-it("a repair that loses only what passes for a torn write tells of it, and the log keeps its id, as after a crash", async () => {
+it("reports a lost torn write but keeps the log ID, as recovery would", async () => {
   const files = await closedLog();
   files.delete("/log/closed.mark");
   const last = files.get(
@@ -130,34 +130,31 @@ it("a repair that loses only what passes for a torn write tells of it, and the l
   const report = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
   expect(report).toMatchObject({ changed: true, lostBytes: 472, newLogId: null });
   expect(report.otherLosses).toEqual([
-    expect.stringContaining("Whatever else stood in the 472 bytes"),
+    expect.stringContaining("Any other records in the 472 unreadable bytes"),
   ]);
 });
 
 it.each<[string, (files: Map<string, Uint8Array>) => unknown]>([
-  ["an entry", spoilLast],
+  ["an entry", corruptLastSegment],
   ["an index", (files) => files.get(segment(1))?.fill(0, -8)],
-])(
-  "a repair of %s takes no read that fails for corruption: it stops, and the next one loses no more for it",
-  async (_, spoil) => {
-    const files = await replacedLog("never");
-    spoil(files);
-    const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
-    for (let failing = 1; ; failing++) {
-      const fileSystem = new CrashDisk(files);
-      let reads = 0;
-      fileSystem.fault = (operation) =>
-        operation === "read" && ++reads === failing ? new Error("EIO") : null;
-      const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
-        expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
-        return repairWalrus("/log", {}, { fileSystem });
-      });
-      if (reads < failing) return;
-      expect(await contentsOf(fileSystem)).toEqual(kept);
-      expect(report).toMatchObject({
-        lost,
-        newLogId: newLogId === null ? null : expect.any(String),
-      });
-    }
-  },
-);
+])("stops a repair of %s on a read error, and loses nothing extra on retry", async (_, spoil) => {
+  const files = await replacedLog("never");
+  spoil(files);
+  const { lost, newLogId } = await repairWalrus("/log", {}, { fileSystem: new CrashDisk(files) });
+  for (let failing = 1; ; failing++) {
+    const fileSystem = new CrashDisk(files);
+    let reads = 0;
+    fileSystem.fault = (operation) =>
+      operation === "read" && ++reads === failing ? new Error("EIO") : null;
+    const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: unknown) => {
+      expect(error).toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });
+      return repairWalrus("/log", {}, { fileSystem });
+    });
+    if (reads < failing) return;
+    expect(await readContents(fileSystem)).toEqual(kept);
+    expect(report).toMatchObject({
+      lost,
+      newLogId: newLogId === null ? null : expect.any(String),
+    });
+  }
+});

@@ -2,13 +2,16 @@ import { expect, test } from "vitest";
 import { openWalrus, repairWalrus, type Walrus } from "../src/index.js";
 import { CrashDisk, seededRandom } from "./support/crash-disk.js";
 
-/** Random logs, corrupt at random: whatever a repair leaves opens, is whole, and gives nothing that had been replaced. */
+/**
+ * Corrupts random logs at random. A repaired log must open, have no gaps and return no replaced
+ * entry.
+ */
 
 const seeds = 80;
 const options = { directory: "/log", segmentBytes: 4096 };
 const topics = ["a", "b", "c"];
 
-/** For each topic and index when it was given which payloads, by the number of the step. */
+/** For each topic and index, the payloads written to it and the step of each. */
 type History = Map<string, { step: number; payload: string }[]>;
 const hex = (payload: Uint8Array): string => Buffer.from(payload).toString("hex");
 
@@ -38,7 +41,7 @@ async function step(
   ]);
 }
 
-/** The steps after which an entry was the newest at its index: from `first` on, and before `next`. */
+/** Returns the steps `[first, next)` during which a payload was the current one at its index. */
 function currentAt(
   history: History,
   key: string,
@@ -52,8 +55,8 @@ function currentAt(
   };
 }
 
-/** A bad byte, a bad sector, a file that is cut short, or one that is gone. */
-function corruption(files: Map<string, Uint8Array>, below: (limit: number) => number): void {
+/** Corrupts a byte, zeroes a sector, truncates a file or deletes one. */
+function corruptRandomly(files: Map<string, Uint8Array>, below: (limit: number) => number): void {
   const names = [...files.keys()].filter((name) => name.endsWith(".wal"));
   const name = names[below(names.length)] ?? "";
   const bytes = files.get(name) ?? new Uint8Array(0);
@@ -65,10 +68,10 @@ function corruption(files: Map<string, Uint8Array>, below: (limit: number) => nu
   else files.delete(name);
 }
 
-test("a log that is corrupt at random and repaired is whole, and holds nothing that was replaced", {
+test("repairs random corruption without leaving gaps or replaced entries", {
   timeout: 120_000,
 }, async () => {
-  const outcomes = { refused: 0, lossy: 0, lossless: 0 };
+  const outcomes = { rejected: 0, lossy: 0, lossless: 0 };
   for (let seed = 1; seed <= seeds; seed++) {
     const random = seededRandom(seed);
     const below = (limit: number): number => Math.floor(random() * limit);
@@ -78,16 +81,16 @@ test("a log that is corrupt at random and repaired is whole, and holds nothing t
     for (let left = 20 + below(80); left > 0; left--) await step(log, below, history, 100 - left);
     await log.close();
     const files = disk.files();
-    for (let left = 1 + below(2); left > 0; left--) corruption(files, below);
+    for (let left = 1 + below(2); left > 0; left--) corruptRandomly(files, below);
     const fileSystem = new CrashDisk(files);
     const report = await repairWalrus("/log", {}, { fileSystem }).catch((error: Error) => error);
     if (report instanceof Error) {
       expect(report.message, `seed ${seed}`).toMatch(/nothing was changed/i);
-      outcomes.refused++;
+      outcomes.rejected++;
       continue;
     }
     const again = await openWalrus({ ...options, verifyOnOpen: "all" }, { fileSystem });
-    // Where the end is lost, what was current then is right: one step must do for all entries.
+    // If the end is lost, an earlier state is valid, but all entries must be from the same step.
     let from = 0;
     let to = Number.POSITIVE_INFINITY;
     for (const topic of topics) {
@@ -106,7 +109,7 @@ test("a log that is corrupt at random and repaired is whole, and holds nothing t
     await again.close();
     outcomes[report.newLogId === null ? "lossless" : "lossy"]++;
   }
-  expect(outcomes.refused).toBeLessThan(seeds / 10);
+  expect(outcomes.rejected).toBeLessThan(seeds / 10);
   expect(outcomes.lossy).toBeGreaterThan(seeds / 4);
   expect(outcomes.lossless).toBeGreaterThan(seeds / 10);
 });

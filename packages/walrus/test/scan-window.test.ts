@@ -3,12 +3,12 @@ import { expect, test } from "vitest";
 import { ScanWindow, windowBytes } from "../src/recovery/scan-window.js";
 import { memoryFile } from "./support/memory-file.js";
 
-/** Each four bytes say where they are. */
+/** Each four-byte word holds its own index. */
 const bytes = new Uint8Array(
   Uint32Array.from({ length: (3.5 * windowBytes) / 4 }, (_, at) => at).buffer,
 );
 
-test("a window that reads ahead shows the same bytes as one that does not, wherever it is sent", async () => {
+test("shows the same bytes with and without read-ahead, after any seek", async () => {
   const step = fc.oneof(
     {
       weight: 8,
@@ -49,7 +49,7 @@ test("a window that reads ahead shows the same bytes as one that does not, where
   );
 });
 
-test("what is read ahead fails when it is asked for, and not before", async () => {
+test("reports a failed read-ahead only when those bytes are loaded", async () => {
   const file = memoryFile(bytes);
   let reads = 0;
   const failing = {
@@ -67,7 +67,7 @@ test("what is read ahead fails when it is asked for, and not before", async () =
   expect(await window.load(0)).toBe(windowBytes);
   await window.settled();
   await expect(window.load(windowBytes)).rejects.toThrow("EIO");
-  const unasked = new ScanWindow(
+  const unused = new ScanWindow(
     failing,
     bytes.length,
     new Uint8Array(windowBytes),
@@ -75,7 +75,7 @@ test("what is read ahead fails when it is asked for, and not before", async () =
     new Uint8Array(windowBytes),
   );
   reads = 0;
-  await unasked.load(0);
-  expect(await unasked.load(8)).toBeGreaterThan(0);
-  expect(unasked.bytes[0]).toBe(bytes[8]);
+  await unused.load(0);
+  expect(await unused.load(8)).toBeGreaterThan(0);
+  expect(unused.bytes[0]).toBe(bytes[8]);
 });

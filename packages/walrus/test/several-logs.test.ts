@@ -3,7 +3,7 @@ import { beforeAll, expect, test } from "vitest";
 import { openWalrus, prepareWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { payload } from "./support/model.js";
 
-/** Several logs in one process share nothing: neither numbers, nor files, nor when they sync. */
+/** Logs in one process share no segment numbers, files or sync policy. */
 
 beforeAll(prepareWalrus);
 
@@ -18,7 +18,7 @@ function open(
   );
 }
 
-test("each has its own segments, from 1 on, and what one gives up is nobody else's loss", async () => {
+test("numbers and reclaims the segments of each log independently", async () => {
   const world = createSimulation({ seed: 1 });
   const process = world.process("n");
   const names = ["log", "peers", "meta"];
@@ -42,7 +42,7 @@ test("each has its own segments, from 1 on, and what one gives up is nobody else
   for (const log of others) expect(await world.runUntilSettled(log.read("t", 1))).toHaveLength(60);
 });
 
-test("each syncs as its own options say, whichever was opened first", async () => {
+test("applies each log's own sync policy", async () => {
   const world = createSimulation({ seed: 2, disk: {} });
   const process = world.process("n");
   const lazy = await world.runUntilSettled(open(process, "lazy", { sync: "never" }));
@@ -58,7 +58,7 @@ test("each syncs as its own options say, whichever was opened first", async () =
   expect(again.count("t")).toBe(20);
 });
 
-test("a segment that cannot be made rejects who waits for it, blocks nobody, and the log opens again with all that it acknowledged", async () => {
+test("isolates a failed segment creation to one log, which reopens without loss", async () => {
   const world = createSimulation({ seed: 3 });
   const process = world.process("n");
   const log = await world.runUntilSettled(open(process, "log"));

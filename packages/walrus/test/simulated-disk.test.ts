@@ -18,7 +18,7 @@ const options = {
   maxQueuedBytes: 65536,
 };
 
-/** All calls that were ever taken on one disk, in order, and how many of them were acknowledged. */
+/** All calls made on one disk, in order, and how many were acknowledged. */
 class History {
   calls: BatchOperation[][] = [];
   acknowledged = 0;
@@ -29,7 +29,10 @@ class History {
     return model.describe();
   }
 
-  /** What a crash left must be the acknowledged calls and then a prefix of the others; forgets those that are gone. */
+  /**
+   * Checks that a crash left the acknowledged calls and a prefix of the others. Forgets the lost
+   * ones.
+   */
   settle(found: string): void {
     for (let count = this.acknowledged; count <= this.calls.length; count++) {
       if (this.describeAfter(count) !== found) continue;
@@ -43,7 +46,7 @@ class History {
   }
 }
 
-/** One life of a process that writes until something stops it. */
+/** Runs a writer until its process is stopped. */
 async function live(process: SimulatedProcess, history: History, counts: Counts): Promise<void> {
   const { fileSystem, scheduler, random } = process;
   const log = await openWalrus(options, { fileSystem, scheduler, random });
@@ -83,7 +86,7 @@ function call(log: Walrus, dice: number): BatchOperation[] {
   const append = Array.from({ length: 1 + ((dice >>> 4) % 3) }, (_, at) =>
     payload(`${dice}.${at}`, size),
   );
-  // Of the calls of one burst none has been taken yet, so only what any order of them leaves possible may be asked for.
+  // No call of the burst is admitted yet, so use only operations that are valid in any order.
   if (dice % 11 === 0) return [{ topic, truncateFront: Math.max(1, next - 2) }];
   if (dice % 13 === 0)
     return [
@@ -119,7 +122,7 @@ async function runWorld(world: World, counts: Counts): Promise<void> {
     await world.runFor(1 + (random.uint32() % 60)).catch((error: unknown) => {
       failure ??= error;
     });
-    // The disk may fail while the log is being opened, or while it is read and gives disk back meanwhile.
+    // The disk may fail during open, or during a reclaim that runs beside the reads.
     const isExpected =
       isWalrusError(failure, "OCTOPII_WALRUS_IO_FAILED") ||
       isWalrusError(failure, "OCTOPII_WALRUS_POISONED");
@@ -135,7 +138,7 @@ async function runWorld(world: World, counts: Counts): Promise<void> {
   }
 }
 
-test("worlds with power cuts, kills and failing writes never lose an acknowledged call, nor half of one", {
+test("keeps acknowledged calls whole through power failures, kills and write errors", {
   timeout: 60_000,
 }, async () => {
   const counts: Counts = { powerLosses: 0, kills: 0, poisoned: 0, closed: 0, torn: 0 };

@@ -14,7 +14,7 @@ import { payload } from "./support/model.js";
 
 const options = { directory: "/log", preallocateBytes: 0 };
 const path = "/log/0000000000000001.wal";
-/** The head of a log without topics: its header and an empty checkpoint. */
+/** The size of a segment header plus an empty checkpoint. */
 const head = segmentHeaderBytes + frameHeaderBytes;
 
 let hasher: Hasher;
@@ -22,7 +22,7 @@ beforeAll(async () => {
   hasher = await openHasher();
 });
 
-/** A log with one entry, in topic 1, that was not closed. */
+/** An unclosed log with one entry in topic 1. */
 async function smallLog(): Promise<Uint8Array> {
   const disk = new CrashDisk();
   const log = await openWalrus(options, { fileSystem: disk });
@@ -30,7 +30,10 @@ async function smallLog(): Promise<Uint8Array> {
   return disk.files().get(path) ?? new Uint8Array(0);
 }
 
-/** A frame that this very log could have written at `position` after the frame with checksum `previous`. */
+/**
+ * Builds a frame that is valid for this log at `position`, after the frame with checksum
+ * `previous`.
+ */
 function frameAt(
   log: Uint8Array,
   position: number,
@@ -47,7 +50,7 @@ function frameAt(
   );
 }
 
-/** The checksum of the log's last frame: the one after the head. */
+/** Returns the checksum of the log's only commit frame. */
 function lastChecksum(log: Uint8Array): bigint {
   return Buffer.from(log).readBigUInt64LE(head + 40);
 }
@@ -59,7 +62,7 @@ async function open(...parts: Uint8Array[]): Promise<{ next: number; tornBytes: 
   return { next: log.bounds("a").next, tornBytes: log.status().recovery.tornBytes };
 }
 
-test("a frame made by hand as the log makes them is taken, so the tests below fail for no other reason", async () => {
+test("accepts a valid hand-built frame (control for the tests below)", async () => {
   const log = await smallLog();
   expect(await open(log, frameAt(log, log.length, lastChecksum(log), 2, "a2"))).toEqual({
     next: 3,
@@ -67,7 +70,7 @@ test("a frame made by hand as the log makes them is taken, so the tests below fa
   });
 });
 
-test("a frame that is valid in itself but follows another one than stands before it is corruption", async () => {
+test("reports a valid frame with the wrong previous checksum as corruption", async () => {
   const log = await smallLog();
   await expect(
     open(log, frameAt(log, log.length, lastChecksum(log) + 1n, 2, "a2")),
@@ -76,12 +79,12 @@ test("a frame that is valid in itself but follows another one than stands before
     details: {
       file: path,
       offset: log.length,
-      problem: "a frame that does not follow the one before it",
+      problem: "the frame does not chain to the previous one",
     },
   });
 });
 
-test("a torn frame whose missing records are filled by those of an older write at the same place is cut", async () => {
+test("truncates a torn frame that is completed by stale records of an older write", async () => {
   const log = await smallLog();
   const written = frameAt(log, log.length, lastChecksum(log), 2, "new");
   const older = frameAt(log, log.length, lastChecksum(log), 2, "old");
@@ -93,11 +96,11 @@ test("a torn frame whose missing records are filled by those of an older write a
 });
 
 test.each([
-  ["an index that is not due", 5, FrameKind.commit, /entry 5 of topic "a" where 2 is due/],
-  ["an unknown kind", 2, 9, /a frame of unknown kind 9/],
-  ["a checkpoint where none may be", 2, FrameKind.checkpoint, /a record of type 1 in a checkpoint/],
-  ["an entry in a seal", 2, FrameKind.seal, /a record of type 1 in a seal/],
-])("a whole frame with %s is no torn write", async (_, index, kind, problem) => {
+  ["an unexpected index", 5, FrameKind.commit, /entry 5 of topic "a" where 2 was expected/],
+  ["an unknown kind", 2, 9, /unknown frame kind 9/],
+  ["a misplaced checkpoint", 2, FrameKind.checkpoint, /unexpected record type 1 in a checkpoint/],
+  ["an entry in a seal", 2, FrameKind.seal, /unexpected record type 1 in a seal/],
+])("reports a complete frame with %s as corruption", async (_, index, kind, problem) => {
   const log = await smallLog();
   const frame = frameAt(log, log.length, lastChecksum(log), index, "a2", kind);
   await expect(open(log, frame)).rejects.toMatchObject({
@@ -106,7 +109,7 @@ test.each([
   });
 });
 
-test("what was cut does not come back behind what is written in its place", async () => {
+test("leaves no bytes of a truncated tail after the next append", async () => {
   const log = await smallLog();
   const first = frameAt(log, log.length, lastChecksum(log), 2, "torn one".padEnd(100, "."));
   const disk = new CrashDisk(new Map([[path, Buffer.concat([log, first.subarray(0, -1)])]]));

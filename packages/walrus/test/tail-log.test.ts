@@ -24,7 +24,7 @@ async function rest(): Promise<void> {
   for (let turn = 0; turn < 100; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** The indexes of the entries that are given while something happens. */
+/** Returns the entries that `tailWalrus` reports while `happen` runs. */
 async function follow(fileSystem: CrashDisk, happen: () => Promise<void>): Promise<string[]> {
   const seen: string[] = [];
   const stop = new AbortController();
@@ -39,7 +39,7 @@ async function follow(fileSystem: CrashDisk, happen: () => Promise<void>): Promi
   return seen;
 }
 
-test("a log is followed on when it was opened again after its last segment was sealed and before there was another", async () => {
+test("keeps following after a reopen truncates a seal without a successor", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   for (let i = 0; i < 3; i++) await log.append("a", new Uint8Array(1000));
@@ -60,7 +60,7 @@ test("a log is followed on when it was opened again after its last segment was s
   expect(seen).toEqual([4, 5, 6, 7, 8].map((index) => `a ${index}`));
 });
 
-test("whoever follows a log from now on does not read all of it first", async () => {
+test("skips old segments when following only new records", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   for (let i = 0; i < 30; i++) await log.append("a", new Uint8Array(1000));
@@ -73,39 +73,39 @@ test("whoever follows a log from now on does not read all of it first", async ()
   await log.close();
 });
 
-test("what the receiver of records throws comes out as it was thrown, and ends the following, or the dump", async () => {
+test("rejects tailWalrus and dumpWalrus with the callback's own error", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   await log.append("a", new Uint8Array(10));
-  const refuse = (): void => {
+  const fail = (): void => {
     throw new RangeError("no more");
   };
   await expect(
-    tailWalrus("/log", refuse, { onlyNew: false }, { fileSystem: disk, scheduler }),
+    tailWalrus("/log", fail, { onlyNew: false }, { fileSystem: disk, scheduler }),
   ).rejects.toThrow(new RangeError("no more"));
-  await expect(dumpWalrus("/log", refuse, {}, { fileSystem: disk })).rejects.toThrow(
+  await expect(dumpWalrus("/log", fail, {}, { fileSystem: disk })).rejects.toThrow(
     new RangeError("no more"),
   );
   await log.close();
 });
 
-test("a process that is short of descriptors at first still gives only what is new", async () => {
+test("reports only new records after initial EMFILE errors", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   await log.append("a", new Uint8Array(10));
-  let refusals = 0;
+  let failures = 0;
   disk.fault = (operation) =>
-    operation === "open" && refusals++ < 3
+    operation === "open" && failures++ < 3
       ? Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" })
       : null;
   expect(await follow(disk, async () => void (await log.append("a", new Uint8Array(10))))).toEqual([
     "a 2",
   ]);
-  expect(refusals).toBeGreaterThan(3);
+  expect(failures).toBeGreaterThan(3);
   await log.close();
 });
 
-test("following ends at its signal, however much there is still to read", async () => {
+test("stops on abort even with records left to read", async () => {
   const disk = new CrashDisk();
   const log = await open(disk);
   for (let i = 0; i < 10; i++) await log.append("a", new Uint8Array(1000));

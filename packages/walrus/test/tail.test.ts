@@ -8,7 +8,7 @@ const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const shown = ({ index, payload }: Entry): string =>
   `${index}:${new TextDecoder().decode(payload)}`;
 
-/** Takes what is given until nothing more comes for a while. */
+/** Collects the entries of a tail in the background. */
 function collect(
   log: Walrus,
   from: number,
@@ -32,8 +32,8 @@ async function five(log: Walrus): Promise<void> {
   await log.appendBatch([{ topic: "a", append: [1, 2, 3, 4, 5].map((i) => bytes(`old${i}`)) }]);
 }
 
-describe("a tail whose topic is cut", () => {
-  it("goes on from the cut with what came in its place", async () => {
+describe("a tail whose topic is truncated", () => {
+  it("resumes at the truncation point with the replacement entries", async () => {
     const log = await open();
     await five(log);
     const { seen, ended } = collect(log, 1);
@@ -49,7 +49,7 @@ describe("a tail whose topic is cut", () => {
     expect(seen.slice(5)).toEqual(["3:new3", "4:new4", "5:new5", "6:new6"]);
   });
 
-  it("says so where some of what came in its place is gone before it was given", async () => {
+  it("rejects if replacement entries are dropped before it yields them", async () => {
     const log = await open();
     await five(log);
     const { seen, ended } = collect(log, 1);
@@ -67,7 +67,7 @@ describe("a tail whose topic is cut", () => {
     await log.close();
   });
 
-  it("gives nothing that was replaced before it was given, however far it has read", async () => {
+  it("discards buffered entries that were replaced", async () => {
     const log = await open();
     await five(log);
     const tail = log.tail("a", 1);
@@ -83,7 +83,7 @@ describe("a tail whose topic is cut", () => {
     await log.close();
   });
 
-  it("gives nothing below where it began", async () => {
+  it("never yields entries below its start index", async () => {
     const log = await open();
     await five(log);
     const { seen, ended } = collect(log, 5);
@@ -96,13 +96,13 @@ describe("a tail whose topic is cut", () => {
     expect(seen).toEqual(["5:old5", "5:new5"]);
   });
 
-  it("is told where its entries went at the front", async () => {
+  it("rejects with the new first index after a front truncation", async () => {
     const log = await open();
     await five(log);
     const tail = log.tail("a", 1, { maxEntries: 2 });
     await tail.next();
     await log.truncateFront("a", 8);
-    // What it has read ahead was there when it was read.
+    // Buffered entries existed when they were read, so they are still yielded.
     const entries: (Entry | undefined)[] = [];
     const error = await (async () => {
       for (;;) entries.push((await tail.next()).value);
@@ -121,25 +121,22 @@ describe("a tail that waits", () => {
     ["at the end", 5, 6],
     ["beyond the end", 5, 8],
     ["for a topic that does not exist", 0, 1],
-  ])(
-    "%s goes on behind a front truncation that passes the end, having missed nothing",
-    async (_, count, from) => {
-      const log = await open();
-      if (count > 0) await five(log);
-      const { seen, ended } = collect(log, from);
-      await rest();
-      await log.truncateFront("a", 10);
-      await log.truncateFront("a", 20);
-      await rest();
-      await log.append("a", bytes("new"));
-      await rest();
-      await log.close();
-      expect(await ended).toBeUndefined();
-      expect(seen).toEqual(["20:new"]);
-    },
-  );
+  ])("%s resumes after a front truncation past the end", async (_, count, from) => {
+    const log = await open();
+    if (count > 0) await five(log);
+    const { seen, ended } = collect(log, from);
+    await rest();
+    await log.truncateFront("a", 10);
+    await log.truncateFront("a", 20);
+    await rest();
+    await log.append("a", bytes("new"));
+    await rest();
+    await log.close();
+    expect(await ended).toBeUndefined();
+    expect(seen).toEqual(["20:new"]);
+  });
 
-  it("hears of entries that came and went before it could read them, also where the truncation passed the end", async () => {
+  it("rejects if it missed entries, even when the truncation passed the end", async () => {
     const log = await open();
     await five(log);
     const { seen, ended } = collect(log, 6);
@@ -157,7 +154,7 @@ describe("a tail that waits", () => {
     await log.close();
   });
 
-  it("ends by return, and leaves nothing behind", async () => {
+  it("ends on return()", async () => {
     const log = await open();
     await five(log);
     const tail = log.tail("a", 6);
@@ -169,7 +166,7 @@ describe("a tail that waits", () => {
     await log.close();
   });
 
-  it("ends by its signal with the reason, and by close without", async () => {
+  it("rejects with the abort reason, and ends normally on close", async () => {
     const log = await open();
     const controller = new AbortController();
     const given = log
@@ -183,7 +180,7 @@ describe("a tail that waits", () => {
     expect(await other).toEqual({ done: true, value: undefined });
   });
 
-  it("leaves nothing with a signal that outlives it, however many there are", async () => {
+  it("adds one listener to a signal shared by many tails", async () => {
     const log = await open();
     const { signal } = new AbortController();
     const added = vi.spyOn(signal, "addEventListener");
@@ -194,7 +191,7 @@ describe("a tail that waits", () => {
   });
 
   it.each(["abort", "return", "append"])(
-    "hears of its %s at whatever moment of a read that comes",
+    "notices its %s at any point during a read",
     async (what) => {
       const log = await open();
       const missed: number[] = [];
@@ -224,7 +221,7 @@ describe("a tail that waits", () => {
     },
   );
 
-  it("stays asleep while only other topics are written to", async () => {
+  it("does not wake for writes to other topics", async () => {
     const log = await open();
     await five(log);
     const read = vi.spyOn(log, "read");
@@ -244,7 +241,7 @@ describe("a tail that waits", () => {
     await log.close();
   });
 
-  it("answers several calls in their order", async () => {
+  it("resolves concurrent next() calls in order", async () => {
     const log = await open();
     const tail = log.tail("a", 1);
     const calls = [tail.next(), tail.next(), tail.next()];

@@ -17,27 +17,27 @@ async function open(
   return openWalrus({ directory: "/log", ...options }, { fileSystem: disk });
 }
 
-async function textsOf(log: Walrus, topic: string, from: number, limits = {}): Promise<string[]> {
+async function readTexts(log: Walrus, topic: string, from: number, limits = {}): Promise<string[]> {
   return (await log.read(topic, from, limits)).map(
     (entry) => `${entry.index}:${Buffer.from(entry.payload)}`,
   );
 }
 
-test("entries get contiguous indexes from 1, per topic, and come back as they were", async () => {
+test("assigns contiguous indexes from 1 per topic and reads entries back", async () => {
   const log = await open();
   expect(await log.append("a", payload("x"))).toBe(1);
   expect(await log.append("b", payload("y"))).toBe(1);
   expect(await log.append("a", new Uint8Array(0))).toBe(2);
-  expect(await textsOf(log, "a", 1)).toEqual(["1:<x>", "2:"]);
-  expect(await textsOf(log, "b", 1)).toEqual(["1:<y>"]);
+  expect(await readTexts(log, "a", 1)).toEqual(["1:<x>", "2:"]);
+  expect(await readTexts(log, "b", 1)).toEqual(["1:<y>"]);
   expect(log.topics()).toEqual(["a", "b"]);
   expect(log.bounds("a")).toEqual({ first: 1, next: 3 });
-  expect(log.bounds("nobody")).toEqual({ first: 1, next: 1 });
-  expect(await log.read("nobody", 1)).toEqual([]);
-  expect(log.topics()).not.toContain("nobody");
+  expect(log.bounds("unknown")).toEqual({ first: 1, next: 1 });
+  expect(await log.read("unknown", 1)).toEqual([]);
+  expect(log.topics()).not.toContain("unknown");
 });
 
-test("what is appended in one turn shares one sync, and what comes meanwhile shares the next", async () => {
+test("shares one fsync per turn, and the next among appends made meanwhile", async () => {
   const log = await open();
   const order: number[] = [];
   const note = (index: number): void => void order.push(index);
@@ -49,7 +49,7 @@ test("what is appended in one turn shares one sync, and what comes meanwhile sha
   expect(order).toEqual(Array.from({ length: 1000 }, (_, at) => at + 1));
 });
 
-test("a payload below the vectored size may be changed as soon as append has returned", async () => {
+test("copies a short payload before append() returns", async () => {
   const log = await open();
   const bytes = new Uint8Array(60_000).fill(1);
   const appended = log.append("a", bytes);
@@ -58,7 +58,7 @@ test("a payload below the vectored size may be changed as soon as append has ret
   expect((await log.read("a", 1))[0]?.payload.every((byte) => byte === 1)).toBe(true);
 });
 
-test("long payloads, alone and between short ones, come back whole, also after a restart", async () => {
+test("round-trips long payloads between short ones, also after a restart", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   const long = Uint8Array.from({ length: 3_000_000 }, (_, at) => at % 251);
@@ -79,40 +79,34 @@ test("long payloads, alone and between short ones, come back whole, also after a
 });
 
 test.each([
-  ["two things at once", { topic: "a", append: [payload("x")], truncateFront: 2 }],
-  ["nothing that is known", { topic: "a", payload: payload("x") }],
+  ["two actions", { topic: "a", append: [payload("x")], truncateFront: 2 }],
+  ["an unknown action", { topic: "a", payload: payload("x") }],
   ["nothing", null],
-])(
-  "an operation that says %s is refused with its batch, and not half carried out",
-  async (_, operation) => {
-    const log = await open();
-    await log.append("a", payload("1"));
-    const batch = [{ topic: "a", append: [payload("2")] }, operation as BatchOperation];
-    await expect(log.appendBatch(batch)).rejects.toThrow(
-      "must be an object with a topic and one of append, truncateBack and truncateFront",
-    );
-    expect(log.bounds("a")).toEqual({ first: 1, next: 2 });
-    await log.close();
-  },
-);
+])("rejects a whole batch with an operation that specifies %s", async (_, operation) => {
+  const log = await open();
+  await log.append("a", payload("1"));
+  const batch = [{ topic: "a", append: [payload("2")] }, operation as BatchOperation];
+  await expect(log.appendBatch(batch)).rejects.toThrow(
+    "must be an object with a topic and exactly one of append, truncateBack and truncateFront",
+  );
+  expect(log.bounds("a")).toEqual({ first: 1, next: 2 });
+  await log.close();
+});
 
 test.each([
   ["an empty payload by itself", new Uint8Array(0)],
   ["a payload by itself", payload("2")],
   ["a set", new Set([payload("2")])],
   ["nothing", undefined],
-])(
-  "a batch that appends %s instead of an array is refused, and not taken for one that appends nothing",
-  async (_, append) => {
-    const log = await open();
-    await expect(
-      log.appendBatch([{ topic: "a", append } as unknown as BatchOperation]),
-    ).rejects.toThrow("append must be an array of payloads");
-    await log.close();
-  },
-);
+])("rejects a batch that appends %s instead of an array", async (_, append) => {
+  const log = await open();
+  await expect(
+    log.appendBatch([{ topic: "a", append } as unknown as BatchOperation]),
+  ).rejects.toThrow("append must be an array of payloads");
+  await log.close();
+});
 
-test("a read returns at least one entry, and no more than asked for", async () => {
+test("returns at least one entry and otherwise respects the read limits", async () => {
   const log = await open();
   await log.appendBatch([
     { topic: "a", append: ["1", "2", "3", "4", "5"].map((name) => payload(name, 100)) },
@@ -132,7 +126,7 @@ test("a read returns at least one entry, and no more than asked for", async () =
     await expect(log.read("a", from)).rejects.toThrow(RangeError);
 });
 
-test("reads run over the records of other topics, and through many segments", async () => {
+test("reads past other topics' records and across many segments", async () => {
   const log = await open({ segmentBytes: 4096 });
   for (let at = 1; at <= 60; at++) {
     await log.appendBatch([
@@ -141,13 +135,13 @@ test("reads run over the records of other topics, and through many segments", as
     ]);
   }
   expect(log.status().segments).toBeGreaterThan(10);
-  expect(await textsOf(log, "a", 1)).toEqual(
+  expect(await readTexts(log, "a", 1)).toEqual(
     Array.from({ length: 60 }, (_, at) => `${at + 1}:<a${at + 1}>`),
   );
   const seen: number[] = [];
   for await (const entry of log.entries("b", 7, { maxEntries: 4 })) seen.push(entry.index);
   expect(seen).toEqual(Array.from({ length: 54 }, (_, at) => at + 7));
-  // More segments at once than stay open.
+  // Read more segments concurrently than the file cache keeps open.
   const reads = await Promise.all(
     Array.from({ length: 60 }, (_, at) => log.read("b", at + 1, { maxEntries: 1 })),
   );
@@ -157,7 +151,7 @@ test("reads run over the records of other topics, and through many segments", as
   await log.close();
 });
 
-test("truncateBack keeps what is below, and the next append takes its index", async () => {
+test("keeps lower entries on truncateBack and reuses the truncated index", async () => {
   const log = await open();
   await log.appendBatch([
     { topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) },
@@ -165,10 +159,10 @@ test("truncateBack keeps what is below, and the next append takes its index", as
   await log.truncateBack("a", 3);
   expect(log.bounds("a")).toEqual({ first: 1, next: 3 });
   expect(await log.append("a", payload("3 again"))).toBe(3);
-  expect(await textsOf(log, "a", 1)).toEqual(["1:<1>", "2:<2>", "3:<3 again>"]);
+  expect(await readTexts(log, "a", 1)).toEqual(["1:<1>", "2:<2>", "3:<3 again>"]);
   await log.truncateBack("a", 4);
   await log.truncateBack("a", 1000);
-  await log.truncateBack("nobody", 1);
+  await log.truncateBack("unknown", 1);
   expect(log.bounds("a")).toEqual({ first: 1, next: 4 });
   expect(log.topics()).toEqual(["a"]);
   await log.truncateFront("a", 3);
@@ -179,13 +173,13 @@ test("truncateBack keeps what is below, and the next append takes its index", as
   expect(await log.append("a", payload("x"))).toBe(3);
 });
 
-test("truncateFront keeps what is above, and may pass the end", async () => {
+test("keeps higher entries on truncateFront, which may pass the end", async () => {
   const log = await open();
   await log.appendBatch([
     { topic: "a", append: ["1", "2", "3", "4"].map((name) => payload(name)) },
   ]);
   await log.truncateFront("a", 3);
-  expect(await textsOf(log, "a", 3)).toEqual(["3:<3>", "4:<4>"]);
+  expect(await readTexts(log, "a", 3)).toEqual(["3:<3>", "4:<4>"]);
   await expect(log.read("a", 2)).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_TRUNCATED",
     details: { first: 3 },
@@ -203,7 +197,7 @@ test("truncateFront keeps what is above, and may pass the end", async () => {
     await expect(log.truncateFront("a", index)).rejects.toThrow(RangeError);
 });
 
-test("a batch is executed in order, and says which indexes it appended", async () => {
+test("executes a batch in order and returns the appended ranges", async () => {
   const log = await open();
   const operations: BatchOperation[] = [
     { topic: "a", append: [payload("1"), payload("2"), payload("3")] },
@@ -221,12 +215,12 @@ test("a batch is executed in order, and says which indexes it appended", async (
     { first: 10, next: 11 },
     { first: 1, next: 1 },
   ]);
-  expect(await textsOf(log, "a", 1)).toEqual(["1:<1>", "2:<2 again>"]);
+  expect(await readTexts(log, "a", 1)).toEqual(["1:<1>", "2:<2 again>"]);
   expect(log.topics()).toEqual(["a", "b"]);
   expect(await log.appendBatch([])).toEqual([]);
 });
 
-test("a batch that cannot be done as a whole changes nothing", async () => {
+test("changes nothing if any operation of a batch is invalid", async () => {
   const log = await open({ maxRecordBytes: 100 });
   await log.append("a", payload("1"));
   await log.truncateFront("a", 2);
@@ -248,7 +242,7 @@ test("a batch that cannot be done as a whole changes nothing", async () => {
   expect(await log.append("a", payload("2"))).toBe(2);
 });
 
-test("bounds count what was taken; reads return what is durable", async () => {
+test("includes pending appends in bounds but not in reads", async () => {
   const log = await open();
   const appended = log.append("a", payload("1"));
   expect(log.bounds("a")).toEqual({ first: 1, next: 2 });
@@ -257,7 +251,7 @@ test("bounds count what was taken; reads return what is durable", async () => {
   expect((await log.read("a", 1)).length).toBe(1);
 });
 
-test("sync resolves after everything that was taken before it, and at once if nothing waits", async () => {
+test("resolves sync() after earlier calls, without an fsync if nothing is pending", async () => {
   const log = await open();
   let isAppended = false;
   void log.append("a", payload("1")).then(() => {
@@ -270,7 +264,7 @@ test("sync resolves after everything that was taken before it, and at once if no
   expect(log.status().syncs).toBe(syncs);
 });
 
-test("a queue that is full rejects, and takes again when it has drained", async () => {
+test("rejects appends while the queue is full and accepts them once it drains", async () => {
   const log = await open({ maxRecordBytes: 1000, maxQueuedBytes: 4000 });
   const results = await Promise.allSettled(
     Array.from({ length: 10 }, () => log.append("a", payload("x", 1000))),
@@ -284,7 +278,7 @@ test("a queue that is full rejects, and takes again when it has drained", async 
   await expect(log.appendBatch(batch)).rejects.toMatchObject({ code: "OCTOPII_WALRUS_TOO_LARGE" });
 });
 
-test("names, payloads and topics have limits", async () => {
+test("enforces the limits on names, payloads and topics", async () => {
   const log = await open({ maxTopics: 2, maxRecordBytes: 10 });
   await expect(log.append("a", payload("", 11))).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_TOO_LARGE",
@@ -304,7 +298,7 @@ test("names, payloads and topics have limits", async () => {
   await expect(log.appendBatch([{ topic: "c", truncateFront: 5 }])).rejects.toMatchObject(tooMany);
 });
 
-test("indexes end at the largest safe integer, and survive a restart there", async () => {
+test("stops at the largest safe index and keeps it across a restart", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   const last = Number.MAX_SAFE_INTEGER - 1;
@@ -317,10 +311,10 @@ test("indexes end at the largest safe integer, and survive a restart there", asy
   await expect(log.truncateFront("a", Number.MAX_SAFE_INTEGER + 1)).rejects.toThrow(RangeError);
   await log.close();
   const reopened = await open({}, disk);
-  expect(await textsOf(reopened, "a", last)).toEqual([`${last}:<last>`]);
+  expect(await readTexts(reopened, "a", last)).toEqual([`${last}:<last>`]);
 });
 
-test("segments in which nothing is live are removed, oldest first; the entries of a slow topic are moved out of the way", async () => {
+test("removes dead segments oldest first and rewrites the entries of a slow topic", async () => {
   const disk = new CrashDisk();
   const log = await open({ segmentBytes: 4096 }, disk);
   for (let at = 1; at <= 20; at++) await log.append("a", payload(`${at}`, 1500));
@@ -332,18 +326,18 @@ test("segments in which nothing is live are removed, oldest first; the entries o
   await expect.poll(() => log.status().firstSegment).toBeGreaterThan(slowSegment);
   await expect.poll(() => log.status().segments).toBeLessThanOrEqual(2);
   expect(log.status().firstSegment).toBeGreaterThanOrEqual(lastSegment);
-  expect(await textsOf(log, "slow", 1)).toEqual(["1:<here>"]);
+  expect(await readTexts(log, "slow", 1)).toEqual(["1:<here>"]);
   expect(
-    await textsOf(await open({ segmentBytes: 4096 }, new CrashDisk(disk.files())), "slow", 1),
+    await readTexts(await open({ segmentBytes: 4096 }, new CrashDisk(disk.files())), "slow", 1),
   ).toEqual(["1:<here>"]);
   await log.truncateFront("slow", 2);
   const files = [...disk.files()].filter(([path]) => path.endsWith(".wal"));
   expect(files.reduce((sum, [, bytes]) => sum + bytes.length, 0)).toBe(log.status().bytes);
-  expect(await textsOf(log, "a", 40)).toHaveLength(1);
+  expect(await readTexts(log, "a", 40)).toHaveLength(1);
   expect(log.bounds("slow")).toEqual({ first: 2, next: 2 });
 });
 
-test("a read that has begun ends with what it saw, whatever is truncated meanwhile", async () => {
+test("completes a read unaffected by a concurrent truncation", async () => {
   const disk = new CrashDisk();
   const log = await open({ segmentBytes: 4096 }, disk);
   for (let at = 1; at <= 6; at++) await log.append("a", payload(`${at}`, 3000));
@@ -360,7 +354,7 @@ test("a read that has begun ends with what it saw, whatever is truncated meanwhi
   await expect.poll(() => log.status().segments).toBe(1);
 });
 
-test("close makes everything durable, refuses more, and may be called again", async () => {
+test("syncs on close(), rejects later calls and allows a repeated close()", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   const appended = log.append("a", payload("1"));
@@ -379,7 +373,7 @@ test("close makes everything durable, refuses more, and may be called again", as
   expect((await open({}, disk)).status().recovery).toMatchObject({ clean: true, tornBytes: 0 });
 });
 
-test("a directory that is in use is refused", async () => {
+test("rejects a directory that is in use", async () => {
   const disk = new CrashDisk();
   const log = await open({}, disk);
   await expect(open({}, disk)).rejects.toMatchObject({
@@ -390,7 +384,7 @@ test("a directory that is in use is refused", async () => {
   await (await open({}, disk)).close();
 });
 
-test("options that cannot work are refused, all problems at once", async () => {
+test("rejects invalid options and lists all problems", async () => {
   const wrong = {
     directory: "",
     segmentBytes: 1,
@@ -403,7 +397,7 @@ test("options that cannot work are refused, all problems at once", async () => {
   for (const name of Object.keys(wrong)) expect(String(error)).toContain(name);
 });
 
-test("isWalrusError goes by the shape, not by the class", () => {
+test("recognises errors in isWalrusError by shape instead of class", () => {
   const foreign = Object.assign(new Error("x"), { code: "OCTOPII_WALRUS_BUSY" });
   expect(isWalrusError(foreign)).toBe(true);
   expect(isWalrusError(foreign, "OCTOPII_WALRUS_BUSY")).toBe(true);
@@ -418,7 +412,7 @@ test("isWalrusError goes by the shape, not by the class", () => {
     expect(isWalrusError(other)).toBe(false);
 });
 
-test("truncations resolve before the appends that were called after them", async () => {
+test("resolves truncations before later appends", async () => {
   const log = await open();
   const append = (): Promise<number> => log.append("a", payload("x"));
   const calls = [append(), log.truncateBack("a", 1), append(), log.truncateFront("a", 2), append()];

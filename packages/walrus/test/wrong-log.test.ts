@@ -5,10 +5,10 @@ import { afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { openWalrus, prepareWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
-import { simulatedSnapshotOf, snapshotOf } from "./support/snapshot.js";
+import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.js";
 
 const segment = "0000000000000001.wal";
-const stranger = "00112233445566778899aabbccddeeff";
+const otherLogId = "00112233445566778899aabbccddeeff";
 
 let root: string;
 beforeAll(prepareWalrus);
@@ -19,7 +19,7 @@ afterEach(async () => {
   await rm(root, { recursive: true, force: true });
 });
 
-function refusal(
+function wrongLog(
   directory: string,
   expected: string,
   found: string | null,
@@ -37,7 +37,7 @@ function refusal(
   };
 }
 
-/** A closed log of one entry; gives its id. */
+/** Creates a closed log with one entry and returns its ID. */
 async function makeLog(directory: string): Promise<string> {
   const log = await openWalrus({ directory });
   await log.append("a", payload("1"));
@@ -45,7 +45,7 @@ async function makeLog(directory: string): Promise<string> {
   return log.status().logId;
 }
 
-test("a log keeps its id, and opens for whoever expects it", async () => {
+test("keeps its ID and opens with a matching expectedLogId", async () => {
   const directory = `${root}/log`;
   const id = await makeLog(directory);
   expect(id).toMatch(/^[0-9a-f]{32}$/);
@@ -58,7 +58,7 @@ test("a log keeps its id, and opens for whoever expects it", async () => {
   expect(await makeLog(`${root}/other`)).not.toBe(id);
 });
 
-test("another log than the expected one is refused, with every byte as it was, whether or not it was closed", async () => {
+test("rejects an unexpected log, closed or not, and leaves it unchanged", async () => {
   const directory = `${root}/log`;
   const id = await makeLog(directory);
   await writeFile(`${directory}/0000000000000002.wal.tmp`, "half a segment");
@@ -67,44 +67,44 @@ test("another log than the expected one is refused, with every byte as it was, w
       await unlink(`${directory}/closed.mark`);
       await writeFile(`${directory}/${segment}`, "torn", { flag: "a" });
     }
-    const before = await snapshotOf(root);
-    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(
-      refusal(directory, stranger, id),
+    const before = await snapshotDirectory(root);
+    await expect(openWalrus({ directory, expectedLogId: otherLogId })).rejects.toMatchObject(
+      wrongLog(directory, otherLogId, id),
     );
-    expect(await snapshotOf(root)).toEqual(before);
+    expect(await snapshotDirectory(root)).toEqual(before);
   }
   const log = await openWalrus({ directory, expectedLogId: id });
   expect(log.status().recovery).toMatchObject({ clean: false, tornBytes: 4 });
   await log.close();
 });
 
-test("an expected log that is not there is not made, nor is its directory", async () => {
+test("creates neither log nor directory when the expected log is absent", async () => {
   const foreign = `${root}/foreign`;
   await makeLog(foreign);
   await unlink(`${foreign}/${segment}`);
   await unlink(`${foreign}/closed.mark`);
   await writeFile(`${foreign}/${segment}.tmp`, "half a segment");
   await writeFile(`${foreign}/notes.txt`, "not ours");
-  const before = await snapshotOf(root);
+  const before = await snapshotDirectory(root);
   for (const directory of [root, foreign, `${root}/missing`, `${root}/missing/deeper`]) {
-    await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject(
-      refusal(directory, stranger, null),
+    await expect(openWalrus({ directory, expectedLogId: otherLogId })).rejects.toMatchObject(
+      wrongLog(directory, otherLogId, null),
     );
-    expect(await snapshotOf(root)).toEqual(before);
+    expect(await snapshotDirectory(root)).toEqual(before);
   }
 });
 
-test("corruption is reported as such, whatever log was expected", async () => {
+test("reports corruption before checking expectedLogId", async () => {
   const directory = `${root}/log`;
   await makeLog(directory);
   await unlink(`${directory}/${segment}`);
-  await expect(openWalrus({ directory, expectedLogId: stranger })).rejects.toMatchObject({
+  await expect(openWalrus({ directory, expectedLogId: otherLogId })).rejects.toMatchObject({
     code: "OCTOPII_WALRUS_CORRUPT",
   });
 });
 
-test.each(["", "abc", stranger.toUpperCase(), `${stranger}0`, 7 as unknown as string])(
-  "%j is no id of a log",
+test.each(["", "abc", otherLogId.toUpperCase(), `${otherLogId}0`, 7 as unknown as string])(
+  "rejects %j as a log ID",
   async (expectedLogId) => {
     const opening = openWalrus({ directory: `${root}/log`, expectedLogId });
     await expect(opening).rejects.toMatchObject({
@@ -115,7 +115,7 @@ test.each(["", "abc", stranger.toUpperCase(), `${stranger}0`, 7 as unknown as st
   },
 );
 
-test("on a simulated disk too, neither another log nor an empty directory is changed", async () => {
+test("changes neither another log nor an empty directory on a simulated disk", async () => {
   const world = createSimulation({ seed: 1 });
   const process = world.process("node");
   const { fileSystem, scheduler, random } = process;
@@ -127,21 +127,25 @@ test("on a simulated disk too, neither another log nor an empty directory is cha
   const { logId } = log.status();
   await world.runUntilSettled(log.close());
   await world.runUntilSettled(fileSystem.makeDirectory("empty"));
-  const before = await simulatedSnapshotOf(world, process, "data/log");
-  await expect(open("data/log", stranger)).rejects.toMatchObject(
-    refusal("data/log", stranger, logId),
+  const before = await snapshotSimulatedDirectory(world, process, "data/log");
+  await expect(open("data/log", otherLogId)).rejects.toMatchObject(
+    wrongLog("data/log", otherLogId, logId),
   );
-  await expect(open("empty", stranger)).rejects.toMatchObject(refusal("empty", stranger, null));
-  await expect(open("missing", stranger)).rejects.toMatchObject(refusal("missing", stranger, null));
-  expect(await simulatedSnapshotOf(world, process, "data/log")).toEqual(before);
-  expect(await simulatedSnapshotOf(world, process, "empty")).toEqual({});
+  await expect(open("empty", otherLogId)).rejects.toMatchObject(
+    wrongLog("empty", otherLogId, null),
+  );
+  await expect(open("missing", otherLogId)).rejects.toMatchObject(
+    wrongLog("missing", otherLogId, null),
+  );
+  expect(await snapshotSimulatedDirectory(world, process, "data/log")).toEqual(before);
+  expect(await snapshotSimulatedDirectory(world, process, "empty")).toEqual({});
   expect(await world.runUntilSettled(fileSystem.readDirectory("."))).toEqual(["data", "empty"]);
   const same = await open("data/log", logId);
   expect(same.status().logId).toBe(logId);
   await world.runUntilSettled(same.close());
 });
 
-test("an option that is misspelt is refused, and no new log is begun for want of it", async () => {
+test("rejects a misspelt option instead of creating a new log", async () => {
   const fileSystem = new CrashDisk();
   const options = { directory: "/log", expectedLogID: "0".repeat(32) };
   await expect(openWalrus(options, { fileSystem })).rejects.toMatchObject({

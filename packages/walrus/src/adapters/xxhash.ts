@@ -3,53 +3,53 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import openPublicXxhash from "xxhash-wasm";
 
-/** xxHash64 over a memory that the caller fills. Addresses count from the memory's first byte. */
+/** xxHash64 over a memory that the caller fills. Addresses are offsets into that memory. */
 export interface Xxhash {
-  /** Always the same array. */
+  /** Never reallocated, so views of it stay valid. */
   readonly memory: Uint8Array;
-  /** The hash of a part of the memory: of its 64 bits as a signed or an unsigned number. */
+  /** Hashes a range of the memory. The 64-bit result may be signed or unsigned. */
   readonly hash: (at: number, length: number, seed: bigint) => bigint;
-  /** Begins a running hash. Others may be begun and go on meanwhile. */
+  /** Starts an incremental hash. Several can be in progress at once. */
   readonly start: (seed: bigint) => RunningXxhash;
 }
 
-/** A hash over several parts. */
+/** An incremental hash. */
 export interface RunningXxhash {
   update(at: number, length: number): void;
-  /** Of the 64 bits as a signed or an unsigned number. */
+  /** The 64-bit result may be signed or unsigned. */
   digest(): bigint;
 }
 
-/** What the compiled module gives. */
+/** The exports of the WebAssembly module. */
 interface CompiledXxhash {
   readonly mem: { readonly buffer: ArrayBuffer; grow(pages: number): number };
   xxh64(at: number, length: number, seed: bigint): bigint;
-  /** Sets the seeded words of the state at `state`, and leaves the others. */
+  /** Initialises only the seed-dependent words of the state at address `state`. */
   init64(state: number, seed: bigint): void;
   update64(state: number, at: number, length: number): void;
   digest64(state: number): bigint;
 }
 
-/** The part of the global object that TypeScript knows for browsers only. */
+/** TypeScript declares this global only in its browser libraries. */
 declare const WebAssembly: {
   instantiate(code: Uint8Array): Promise<{ readonly instance: { readonly exports: unknown } }>;
 };
 
 const pageBytes = 64 * 1024;
-/** The length of a running hash's state; the memory begins with room for one. */
+/** The size of an incremental hash's state. The start of the memory is reserved for one. */
 export const stateBytes = 88;
 
 /**
- * The compiled code that xxhash-wasm carries, with a memory of our own filling. The package's JavaScript copies each input and hides the
- * memory, which for a record of a few hundred bytes costs more than the hash; it is used where the file with the code is not to be found,
- * such as in a program that was bundled.
+ * Loads the WebAssembly module of xxhash-wasm and exposes its memory. The package's JavaScript
+ * wrapper copies each input, which costs more than hashing a record of a few hundred bytes. The
+ * wrapper is the fallback when the `.wasm` file cannot be found, as in a bundled program.
  */
 export async function openXxhash(memoryBytes: number): Promise<Xxhash> {
-  const code = await compiledCode();
-  return code === null ? openPublic(memoryBytes) : openCompiled(code, memoryBytes);
+  const code = await readWasmFile();
+  return code === null ? openFallback(memoryBytes) : openCompiled(code, memoryBytes);
 }
 
-async function compiledCode(): Promise<Uint8Array | null> {
+async function readWasmFile(): Promise<Uint8Array | null> {
   try {
     const main = createRequire(import.meta.url).resolve("xxhash-wasm");
     return await readFile(join(dirname(main), "..", "workerd", "xxhash.wasm"));
@@ -61,7 +61,7 @@ async function compiledCode(): Promise<Uint8Array | null> {
 async function openCompiled(code: Uint8Array, memoryBytes: number): Promise<Xxhash> {
   const { instance } = await WebAssembly.instantiate(code);
   const { mem, xxh64, init64, update64, digest64 } = instance.exports as CompiledXxhash;
-  // Once only: to grow takes the bytes away from all arrays that were made before.
+  // Grow only once: growing detaches every existing view of the memory.
   mem.grow(Math.max(0, Math.ceil((memoryBytes - mem.buffer.byteLength) / pageBytes)));
   const memory = new Uint8Array(mem.buffer);
   const start = (seed: bigint): RunningXxhash => {
@@ -83,8 +83,8 @@ async function openCompiled(code: Uint8Array, memoryBytes: number): Promise<Xxha
   return { memory, hash: xxh64, start };
 }
 
-/** The same by the package's own interface: slower for short inputs. */
-export async function openPublic(memoryBytes: number): Promise<Xxhash> {
+/** The fallback that uses the public API of xxhash-wasm. Slower for short inputs. */
+export async function openFallback(memoryBytes: number): Promise<Xxhash> {
   const { h64Raw, create64 } = await openPublicXxhash();
   const memory = new Uint8Array(memoryBytes);
   return {

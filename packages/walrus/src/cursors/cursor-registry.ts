@@ -8,46 +8,48 @@ import type { CursorOptions, Entry, ReadOptions } from "../types.js";
 import type { AppendAdmission } from "../write/append-admission.js";
 import { checkTopicName } from "../write/batch-plan.js";
 import type { DiskBudget } from "../write/disk-budget.js";
-import { type CursorHost, LogCursor, type Take } from "./log-cursor.js";
+import { type CursorHost, LogCursor, type OnEntries } from "./log-cursor.js";
 
 const defaultPersistEvery = 1000;
 
-/** What the cursors of a log work with. */
-export interface CursorRegistryParts {
+export interface CursorRegistryContext {
   readonly config: WalrusConfig;
   readonly state: LogState;
   readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly reader: LogReader;
   readonly checkOpen: () => void;
-  readonly kick: () => void;
+  readonly wakeWriter: () => void;
 }
 
-/** The cursors of a log. */
+/** Opens, stores and drops the cursors of a log, and implements `retention: "consumed"`. */
 export class CursorRegistry {
-  readonly #parts: CursorRegistryParts;
+  readonly #context: CursorRegistryContext;
   readonly #open = new Map<string, LogCursor>();
   readonly #host: CursorHost;
-  /** The keys of all there are, stored or open. */
-  readonly #known = new Set<string>();
-  /** The last drop of each key that is on its way to the disk: until it is there, the log still shows the place that it takes away. */
+  /** The keys of all cursors, stored or open. */
+  readonly #keys = new Set<string>();
+  /**
+   * The latest pending drop of each key. Until it is written, the log state still shows the dropped
+   * position.
+   */
   readonly #dropping = new Map<string, Promise<unknown>>();
   #releases = 0;
 
-  constructor(parts: CursorRegistryParts) {
-    this.#parts = parts;
-    const { state, budget } = parts;
+  constructor(context: CursorRegistryContext) {
+    this.#context = context;
+    const { state, budget } = context;
     for (const { name: topic, cursors } of state.topics()) {
-      for (const name of cursors.keys()) this.#known.add(keyOf(topic, name));
+      for (const name of cursors.keys()) this.#keys.add(toCursorKey(topic, name));
     }
     const clamp = (topic: string, position: number): number =>
       state.topic(topic)?.clamp(position) ?? 1;
     this.#host = {
-      read: (cursor, options, take) => this.#read(cursor, options, take),
-      isWaitedFor: () => parts.config.retention === "consumed" && budget.lacksRoom,
-      store: (cursor, placeNow) => this.#store(cursor, placeNow),
-      watch: (topic, place) => state.watch(topic, place),
-      unwatch: (topic, place) => state.unwatch(topic, place),
+      read: (cursor, options, onEntries) => this.#read(cursor, options, onEntries),
+      isSpaceNeeded: () => context.config.retention === "consumed" && budget.lacksSpace,
+      store: (cursor, getPosition) => this.#store(cursor, getPosition),
+      watch: (topic, location) => state.watch(topic, location),
+      unwatch: (topic, location) => state.unwatch(topic, location),
       clamp,
     };
   }
@@ -59,17 +61,17 @@ export class CursorRegistry {
   ): LogCursor {
     checkName(name);
     if (mode !== "at-most-once" && mode !== "at-least-once")
-      throw new TypeError(`mode must be at-most-once or at-least-once.`);
+      throw new TypeError("mode must be at-most-once or at-least-once.");
     if (!Number.isSafeInteger(persistEvery) || persistEvery < 1 || persistEvery > 1e9)
       throw new RangeError(
-        `persistEvery must be a whole number from 1 to 1000000000, not ${String(persistEvery)}.`,
+        `persistEvery must be an integer from 1 to 1000000000, not ${String(persistEvery)}.`,
       );
-    const key = keyOf(topic, name);
+    const key = toCursorKey(topic, name);
     const known = this.#open.get(key);
     if (known !== undefined) return known;
-    const index = this.#parts.state.topic(topic);
+    const index = this.#context.state.topic(topic);
     if (index === undefined) checkTopicName(topic);
-    this.#admit(key);
+    this.#checkLimit(key);
     const stored = this.#dropping.has(key) ? undefined : index?.cursors.get(name);
     const position = stored ?? index?.first ?? 1;
     const cursor = new LogCursor(
@@ -80,55 +82,55 @@ export class CursorRegistry {
       mode === "at-most-once" ? 0 : persistEvery,
     );
     this.#open.set(key, cursor);
-    for (const place of [cursor, cursor.handled]) this.#parts.state.watch(topic, place);
+    for (const location of [cursor, cursor.handled]) this.#context.state.watch(topic, location);
     return cursor;
   }
 
-  #admit(key: string): void {
-    const { maxCursors } = this.#parts.config;
-    const known = this.#known;
+  #checkLimit(key: string): void {
+    const { maxCursors } = this.#context.config;
+    const known = this.#keys;
     if (!known.has(key) && known.size >= maxCursors) {
-      const message = `The log has ${known.size} cursors and maxCursors is ${maxCursors}; drop some, or raise it.`;
+      const message = `The log has ${known.size} cursors and maxCursors is ${maxCursors}. Drop unused cursors or raise the limit.`;
       throw new WalrusError("OCTOPII_WALRUS_TOO_MANY_CURSORS", message, { outcome: "failed" });
     }
     known.add(key);
   }
 
-  /** Resolves when all that was taken so far has been written. */
-  async #applied(): Promise<void> {
-    const { admission, kick, checkOpen } = this.#parts;
+  /** Resolves when every call admitted so far has been written. */
+  async #waitForApplied(): Promise<void> {
+    const { admission, wakeWriter, checkOpen } = this.#context;
     const barrier = admission.barrier(false);
-    kick();
+    wakeWriter();
     await barrier;
     checkOpen();
   }
 
   async drop(topic: string, name: string): Promise<void> {
     checkName(name);
-    const key = keyOf(topic, name);
+    const key = toCursorKey(topic, name);
     const cursor = this.#open.get(key);
     if (cursor !== undefined)
-      for (const place of [cursor, cursor.handled]) this.#parts.state.unwatch(topic, place);
+      for (const location of [cursor, cursor.handled]) this.#context.state.unwatch(topic, location);
     this.#open.delete(key);
-    this.#known.delete(key);
-    const dropped = this.#parts.admission.dropCursor(topic, name, true);
+    this.#keys.delete(key);
+    const dropped = this.#context.admission.dropCursor(topic, name, true);
     this.#dropping.set(key, dropped);
-    this.#parts.kick();
+    this.#context.wakeWriter();
     try {
       await dropped;
     } finally {
       if (this.#dropping.get(key) === dropped) this.#dropping.delete(key);
     }
-    // It may have been the one that the others' entries were kept for.
+    // This cursor may have been the only one holding back retention.
     this.#dropConsumed(topic);
   }
 
   /**
-   * Takes the places up to which consumers have dealt with what they were given, where those are ahead of what is stored. Needs all that was taken
-   * before to be applied.
+   * Stores the processed position of every cursor that is ahead of its stored position. All calls
+   * admitted earlier must have been applied.
    */
   checkpointAll(): Promise<unknown> {
-    const { admission } = this.#parts;
+    const { admission } = this.#context;
     const ahead = [...this.#open.values()].filter((cursor) => cursor.isAhead);
     return Promise.allSettled(
       ahead.map(({ topic, name, handled }) =>
@@ -137,80 +139,84 @@ export class CursorRegistry {
     );
   }
 
-  /** Drops what has been consumed, without waiting for consumers to ask for more: they may be waiting for the very append that needs the room. */
+  /**
+   * Drops consumed entries without waiting for the next `consume()`. A consumer may itself be
+   * waiting for the append that needs the space.
+   */
   releaseConsumed(): void {
-    const { config, state } = this.#parts;
+    const { config, state } = this.#context;
     if (config.retention !== "consumed") return;
     for (const { name } of state.topics()) this.#dropConsumed(name);
     for (const cursor of this.#open.values()) {
-      // If that fails, its next `consume` tries again, and tells why not.
+      // On failure, the cursor's next `consume()` retries and reports the error.
       if (cursor.isAhead) this.#release(cursor.storeHandled());
     }
   }
 
-  /** Whether a drop of what was consumed, or a place that is stored for the sake of one, is on its way to the disk. */
+  /** Whether a truncation of consumed entries, or a position stored to allow one, is pending. */
   get isReleasing(): boolean {
     return this.#releases > 0;
   }
 
-  /** Has appends that find no room wait for a step that may make some, however it ends. */
+  /** Keeps appends that lack space waiting until `step`, which may free some, has settled. */
   #release(step: Promise<void>): void {
     const end = (): void => {
       this.#releases--;
-      this.#parts.budget.serve();
+      this.#context.budget.admitWaiters();
     };
     this.#releases++;
     step.then(end, end);
   }
 
-  /** A place that was stored behind the drop would bring the cursor back, with nobody to move it on. */
-  #checkKnown(cursor: LogCursor): void {
-    this.#parts.checkOpen();
+  /** Storing a position after the drop would recreate the cursor with no consumer to advance it. */
+  #checkNotDropped(cursor: LogCursor): void {
+    this.#context.checkOpen();
     const { topic, name } = cursor;
-    if (this.#open.get(keyOf(topic, name)) === cursor) return;
-    const message = `Cursor ${name} of topic ${topic} was dropped, and its place with it; call cursor() to begin anew.`;
+    if (this.#open.get(toCursorKey(topic, name)) === cursor) return;
+    const message = `Cursor ${name} of topic ${topic} was dropped and its position is gone. Call cursor() to create a new one.`;
     throw new WalrusError("OCTOPII_WALRUS_CURSOR_DROPPED", message, { outcome: "failed" });
   }
 
-  async #read(cursor: LogCursor, options: ReadOptions, take?: Take): Promise<Entry[]> {
-    const { budget, admission, reader } = this.#parts;
+  async #read(cursor: LogCursor, options: ReadOptions, onEntries?: OnEntries): Promise<Entry[]> {
+    const { budget, admission, reader } = this.#context;
     const { topic } = cursor;
     for (let isRepeated = false; ; isRepeated = true) {
-      this.#checkKnown(cursor);
-      // What could not be dropped when the log got full may still be there.
-      if (budget.lacksRoom) this.#dropConsumed(topic);
-      // What would be read is about to be replaced.
-      if (Number.isFinite(admission.cuts.lowest(topic))) await this.#applied();
-      const cut = admission.cuts.watch(topic);
+      this.#checkNotDropped(cursor);
+      // Consumed entries that could not be dropped when the log filled up may still be there.
+      if (budget.lacksSpace) this.#dropConsumed(topic);
+      // A pending back truncation is about to replace the entries.
+      if (Number.isFinite(admission.truncations.lowest(topic))) await this.#waitForApplied();
+      const watch = admission.truncations.watch(topic);
       try {
         const read = await reader.read(topic, this.#host.clamp(topic, cursor.position), options);
-        const isCut = Number.isFinite(cut.lowest);
-        const entries = isCut ? read.filter(({ index }) => index < cut.lowest) : read;
-        // Once: a writer may replace these entries without a pause, and every other call on the cursor waits for this one.
-        if (isCut && entries.length === 0 && !isRepeated) continue;
-        await take?.(entries);
+        const isTruncated = Number.isFinite(watch.lowest);
+        const entries = isTruncated ? read.filter(({ index }) => index < watch.lowest) : read;
+        // Retry only once: a writer may replace these entries continuously, and all other calls on
+        // the cursor wait for this one.
+        if (isTruncated && entries.length === 0 && !isRepeated) continue;
+        await onEntries?.(entries);
         return entries;
       } finally {
-        cut.end();
+        watch.end();
       }
     }
   }
 
-  async #store(cursor: LogCursor, placeNow: () => number): Promise<void> {
-    const { admission, kick } = this.#parts;
+  async #store(cursor: LogCursor, getPosition: () => number): Promise<void> {
+    const { admission, wakeWriter } = this.#context;
     const { topic, name } = cursor;
-    this.#checkKnown(cursor);
-    while (placeNow() > admission.cuts.lowest(topic)) {
-      await this.#applied();
-      this.#checkKnown(cursor);
+    this.#checkNotDropped(cursor);
+    while (getPosition() > admission.truncations.lowest(topic)) {
+      await this.#waitForApplied();
+      this.#checkNotDropped(cursor);
     }
-    const stored = admission.cursor(topic, name, placeNow(), false);
-    kick();
+    const stored = admission.cursor(topic, name, getPosition(), false);
+    wakeWriter();
     await stored;
     this.#dropConsumed(topic);
   }
 
-  /** Whether somebody reads the topic who, as far as the log knows, has passed nothing yet. */
+  /** Whether the topic has an open cursor with no stored position yet. */
   #hasUnstored({ name: topic, cursors }: TopicIndex): boolean {
     for (const cursor of this.#open.values()) {
       if (cursor.topic === topic && !cursors.has(cursor.name)) return true;
@@ -218,9 +224,12 @@ export class CursorRegistry {
     return false;
   }
 
-  /** Drops what all cursors of the topic have passed, if the log is told so, where that empties a run: for less it is not worth a record. */
+  /**
+   * Under `retention: "consumed"`, drops the entries that all cursors of the topic have passed.
+   * Does so only if that empties a run, since less is not worth a record.
+   */
   #dropConsumed(name: string): void {
-    const { config, state, admission, kick } = this.#parts;
+    const { config, state, admission, wakeWriter } = this.#context;
     const topic = state.topic(name);
     const run = topic?.runs[0];
     if (
@@ -230,8 +239,8 @@ export class CursorRegistry {
       topic.cursors.size === 0
     )
       return;
-    // Nobody has passed what takes the place of the old end.
-    let passed = admission.cuts.lowest(name);
+    // No cursor has passed the entries that will replace a truncated suffix.
+    let passed = admission.truncations.lowest(name);
     for (const position of topic.cursors.values()) passed = Math.min(passed, position);
     if (
       passed < run.next ||
@@ -239,21 +248,21 @@ export class CursorRegistry {
       this.#hasUnstored(topic)
     )
       return;
-    // The place is stored, whatever becomes of this.
+    // The position is already stored, whether or not this truncation succeeds.
     this.#release(admission.dropFront([{ topic: name, index: passed }], false));
-    kick();
+    wakeWriter();
   }
 }
 
-function keyOf(topic: string, name: string): string {
+function toCursorKey(topic: string, name: string): string {
   return JSON.stringify([topic, name]);
 }
 
 function checkName(name: string): void {
   if (typeof name !== "string" || name === "" || /\p{Surrogate}/u.test(name))
-    throw new TypeError("A cursor's name must be a well-formed string of at least one character.");
+    throw new TypeError("A cursor name must be a non-empty, well-formed string.");
   const bytes = new TextEncoder().encode(name).length;
   if (bytes <= maxCursorNameBytes) return;
-  const message = `A cursor's name of ${bytes} bytes is too long; ${maxCursorNameBytes} are allowed.`;
+  const message = `A cursor name of ${bytes} bytes is too long; the limit is ${maxCursorNameBytes}.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
 }

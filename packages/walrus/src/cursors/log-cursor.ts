@@ -1,24 +1,31 @@
 import type { LiveCursor } from "../state/topic-index.js";
 import type { Cursor, Entry, ReadOptions } from "../types.js";
 
-/** Called with entries as soon as they are read, before anybody can replace them. */
-export type Take = (entries: readonly Entry[]) => Promise<void>;
+/** Called with entries as soon as they are read, before a truncation can replace them. */
+export type OnEntries = (entries: readonly Entry[]) => Promise<void>;
 
-/** What a cursor needs of its log. */
+/** The log operations that a cursor uses. */
 export interface CursorHost {
-  /** Entries from the cursor's position on, as `Walrus.read` gives them, but none that were replaced while they were read. */
-  readonly read: (cursor: LogCursor, options: ReadOptions, take?: Take) => Promise<Entry[]>;
-  /** Whether an append was refused that waits for what cursors have passed. */
-  readonly isWaitedFor: () => boolean;
   /**
-   * Puts a cursor's place on stable storage. Rejects if the cursor was dropped, as `read` does. @param placeNow - asked until no cut below it is
-   * under way: a place of before would stand behind what takes the place of the old end.
+   * Reads from the cursor's position like `Walrus.read`, omitting entries replaced during the read.
    */
-  readonly store: (cursor: LogCursor, placeNow: () => number) => Promise<void>;
-  /** Truncations of the topic move the place from now on. */
-  readonly watch: (topic: string, place: LiveCursor) => void;
-  readonly unwatch: (topic: string, place: LiveCursor) => void;
-  /** The nearest index within the bounds of what was acknowledged. */
+  readonly read: (
+    cursor: LogCursor,
+    options: ReadOptions,
+    onEntries?: OnEntries,
+  ) => Promise<Entry[]>;
+  /** Whether an append lacks space that dropping consumed entries would free. */
+  readonly isSpaceNeeded: () => boolean;
+  /**
+   * Stores the cursor's position durably. Like `read`, rejects if the cursor was dropped.
+   * @param getPosition - called again until no back truncation below the position is pending. A
+   *   stale position would skip the entries that replace the truncated ones.
+   */
+  readonly store: (cursor: LogCursor, getPosition: () => number) => Promise<void>;
+  /** Registers a position so that truncations of the topic adjust it. */
+  readonly watch: (topic: string, location: LiveCursor) => void;
+  readonly unwatch: (topic: string, location: LiveCursor) => void;
+  /** Returns the nearest index within the acknowledged bounds of the topic. */
   readonly clamp: (topic: string, position: number) => number;
 }
 
@@ -26,15 +33,20 @@ export interface CursorHost {
 export class LogCursor implements Cursor, LiveCursor {
   readonly topic: string;
   readonly name: string;
-  /** Changed from outside, too, when the topic is truncated. */
+  /** Also updated by the topic when it is truncated. */
   position: number;
   readonly #host: CursorHost;
-  /** How many entries may be given before the place behind them is stored; 0 if it is stored before they are given. */
+  /**
+   * How many entries may be delivered before the position is stored. 0 stores it before delivery.
+   */
   readonly #persistEvery: number;
-  /** The place before what was given last: whoever has it may not have dealt with it yet. Moved by truncations like `position`. */
+  /**
+   * The position before the last delivered batch, which the consumer may still be processing.
+   * Truncations adjust it like `position`.
+   */
   readonly handled: LiveCursor;
   #unstored = 0;
-  /** Those of them that were given last. */
+  /** How many of the `#unstored` entries are in the last delivered batch. */
   #unhandled = 0;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -53,33 +65,33 @@ export class LogCursor implements Cursor, LiveCursor {
     this.#persistEvery = persistEvery;
   }
 
-  /** Whether entries were dealt with since the place was stored. */
+  /** Whether entries have been processed since the position was last stored. */
   get isAhead(): boolean {
     return this.#unstored > this.#unhandled;
   }
 
   peek(options: ReadOptions = {}): Promise<Entry[]> {
-    return this.#inTurn(() => this.#host.read(this, options));
+    return this.#enqueue(() => this.#host.read(this, options));
   }
 
   consume(options: ReadOptions = {}): Promise<Entry[]> {
-    return this.#inTurn(async () => {
-      // Whoever asks for more has dealt with what was given before, and not with what comes now.
+    return this.#enqueue(async () => {
+      // Calling `consume()` again acknowledges the previous batch, but not the one returned now.
       this.handled.position = this.position;
       this.#unhandled = 0;
-      if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isWaitedFor()))
+      if (this.isAhead && (this.#unstored >= this.#persistEvery || this.#host.isSpaceNeeded()))
         await this.#store();
-      return this.#host.read(this, options, (entries) => this.#pass(entries));
+      return this.#host.read(this, options, (entries) => this.#advance(entries));
     });
   }
 
   checkpoint(): Promise<void> {
-    return this.#inTurn(() => this.#store());
+    return this.#enqueue(() => this.#store());
   }
 
-  /** Stores the place before what was given last, if that is ahead of what is stored. */
+  /** Stores the position before the last delivered batch, if it is ahead of the stored one. */
   storeHandled(): Promise<void> {
-    return this.#inTurn(async () => {
+    return this.#enqueue(async () => {
       if (!this.isAhead) return;
       await this.#host.store(this, () => this.handled.position);
       this.#unstored = this.#unhandled;
@@ -88,22 +100,25 @@ export class LogCursor implements Cursor, LiveCursor {
 
   async seek(index: number): Promise<void> {
     if (!Number.isSafeInteger(index))
-      throw new RangeError(`A cursor's place must be a whole number, not ${String(index)}.`);
-    // The cursor stays where it is until the new place is stored. Truncations move both, from the call on.
-    const place: LiveCursor = { position: index };
-    this.#host.watch(this.topic, place);
+      throw new RangeError(`A cursor position must be an integer, not ${String(index)}.`);
+    // The cursor stays put until the new position is stored. Meanwhile truncations adjust both.
+    const location: LiveCursor = { position: index };
+    this.#host.watch(this.topic, location);
     try {
-      await this.#inTurn(() => {
-        place.position = this.#host.clamp(this.topic, place.position);
-        return this.#store(place);
+      await this.#enqueue(() => {
+        location.position = this.#host.clamp(this.topic, location.position);
+        return this.#store(location);
       });
     } finally {
-      this.#host.unwatch(this.topic, place);
+      this.#host.unwatch(this.topic, location);
     }
   }
 
-  /** Moves the place at once, so that a truncation that is taken from here on moves it again; and back, if it cannot be stored. */
-  async #pass(entries: readonly Entry[]): Promise<void> {
+  /**
+   * Advances the position immediately, so that later truncations adjust it. Moves it back if it
+   * cannot be stored.
+   */
+  async #advance(entries: readonly Entry[]): Promise<void> {
     const last = entries.at(-1);
     if (last === undefined) return;
     const next = last.index + 1;
@@ -122,15 +137,15 @@ export class LogCursor implements Cursor, LiveCursor {
     }
   }
 
-  async #store(place: LiveCursor = this): Promise<void> {
-    await this.#host.store(this, () => place.position);
-    this.position = place.position;
-    this.handled.position = place.position;
+  async #store(location: LiveCursor = this): Promise<void> {
+    await this.#host.store(this, () => location.position);
+    this.position = location.position;
+    this.handled.position = location.position;
     this.#unstored = 0;
     this.#unhandled = 0;
   }
 
-  #inTurn<T>(step: () => Promise<T>): Promise<T> {
+  #enqueue<T>(step: () => Promise<T>): Promise<T> {
     const result = this.#last.then(step);
     this.#last = result.catch(() => undefined);
     return result;

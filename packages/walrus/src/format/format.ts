@@ -1,4 +1,7 @@
-/** The numbers of the file format; `docs/WALRUS-FORMAT.md` in the repository explains them to the byte. All integers are little-endian. */
+/**
+ * Constants of the file format, which `docs/WALRUS-FORMAT.md` specifies. All integers are
+ * little-endian.
+ */
 
 /** The version that this code writes, and the only one that it reads. */
 export const formatVersion = 2;
@@ -8,8 +11,8 @@ export const segmentMagic: Uint8Array = new Uint8Array([
   0x4f, 0x43, 0x54, 0x4f, 0x57, 0x41, 0x4c, 0x31,
 ]);
 
-/** The first eight bytes of the mark of a clean close: `OCTOCLSD`. */
-export const markMagic: Uint8Array = new Uint8Array([
+/** The first eight bytes of the clean shutdown marker: `OCTOCLSD`. */
+export const shutdownMarkerMagic: Uint8Array = new Uint8Array([
   0x4f, 0x43, 0x54, 0x4f, 0x43, 0x4c, 0x53, 0x44,
 ]);
 
@@ -17,46 +20,49 @@ export const markMagic: Uint8Array = new Uint8Array([
 export const frameMagic = 0x52464c57;
 export const frameMagicFirstByte = 0x57;
 
-/** The first eight bytes of the mark of a repair that lost something: `OCTOREPD`. */
+/** The first eight bytes of the repair marker: `OCTOREPD`. */
 export const repairMagic: Uint8Array = new Uint8Array([
   0x4f, 0x43, 0x54, 0x4f, 0x52, 0x45, 0x50, 0x44,
 ]);
 
 export const segmentHeaderBytes = 64;
-export const markBytes = 64;
+export const markerBytes = 64;
 export const frameHeaderBytes = 48;
 export const recordHeaderBytes = 24;
 export const logIdBytes = 16;
 
-/** What a frame is. */
+/** The kinds of frame. */
 export const FrameKind = {
-  /** One sync: everything that was appended since the sync before. */
+  /** One atomic write: all records queued since the previous write. */
   commit: 1,
-  /** The end of a segment that is followed by another: where its live entries are. */
+  /** Ends a segment that has a successor, and indexes its live entries. */
   seal: 2,
-  /** The head of a segment: all topics with their bounds, and all cursors. */
+  /** Starts a segment, and lists all topics with their bounds and all cursors. */
   checkpoint: 3,
 } as const;
 
-/** What a record is. Types from `firstFooterType` stand in a seal only, and a reader that does not know them passes over them. */
+/**
+ * The types of record. Types from `firstFooterType` up appear only in a seal, and readers skip
+ * those they do not know.
+ */
 export const RecordType = {
   /** One entry of a topic; `index` is its index. */
   append: 1,
-  /** Entries at `index` and above are gone. */
+  /** Removes the entries at `index` and above. */
   truncateBack: 2,
-  /** Entries below `index` are gone. */
+  /** Removes the entries below `index`. */
   truncateFront: 3,
   /** Declares a topic: `index` is its first index, the payload its next index and its name. */
   topic: 4,
-  /** As an append of an entry that the topic has already: from here on it is in this place. */
+  /** A copy of an existing entry, which supersedes its earlier location. */
   move: 5,
-  /** A cursor stands before `index`; the payload is its name. */
+  /** Sets a cursor's position to `index`. The payload is the cursor name. */
   cursor: 6,
-  /** A cursor is gone; the payload is its name. */
+  /** Removes a cursor. The payload is the cursor name. */
   dropCursor: 7,
-  /** In a seal: where a run of entries that begins with `index` stands in the segment. */
+  /** In a seal: the locations of a run of consecutive entries starting at `index`. */
   run: 128,
-  /** In a seal, last: all runs of the segment, and where their records are. */
+  /** The last record of a seal: lists all runs of the segment and the offsets of their records. */
   directory: 129,
 } as const;
 export const firstFooterType = 128;
@@ -65,7 +71,7 @@ export const firstFooterType = 128;
 export const trailerMagic = 0x52544c57;
 /** The last bytes of a sealed segment. */
 export const trailerBytes = 40;
-/** Entries that one run may have, so that a run's part of the index is half a megabyte at most. */
+/** Limits the index of one run to 512 KiB. */
 export const maxRunEntries = 65_536;
 
 /** The bytes before the name in a topic record's payload. */
@@ -77,10 +83,10 @@ export const maxCursorNameBytes = 255;
 export const maxTopicRecordBytes: number =
   recordHeaderBytes + topicPayloadPrefixBytes + maxTopicNameBytes;
 
-/** No segment is longer, so offsets fit in 32 bits. */
+/** Keeps offsets within 32 bits. */
 export const maxSegmentBytes = 0xffff_ffff;
 
-/** Segment files are named by number, in as many digits as a safe integer needs, so that names sort as numbers do. */
+/** Segment numbers are padded to the width of a safe integer, so that names sort numerically. */
 const numberDigits = 16;
 const segmentNamePattern = /^(\d{16})\.wal$/;
 
@@ -89,25 +95,27 @@ export function segmentName(number: number): string {
   return `${String(number).padStart(numberDigits, "0")}.wal`;
 }
 
-/** The number in a segment's name; null if `name` is not one. */
+/** Parses a segment file name. Returns null for any other name. */
 export function segmentNumber(name: string): number | null {
   const digits = segmentNamePattern.exec(name)?.[1];
   const number = digits === undefined ? 0 : Number(digits);
   return number > 0 && Number.isSafeInteger(number) ? number : null;
 }
 
-/** The mark of a clean close. */
-export const markName = "closed.mark";
+/** The file name of the clean shutdown marker. */
+export const shutdownMarkerName = "closed.mark";
 
-/** The mark of a repair that lost something. */
+/** The file name of the marker left by a repair that lost data. */
 export const repairMarkerName = "repaired.mark";
 
-/** What a file is called until it is whole and durable. */
+/** Appended to a file's name until it is complete and durable. */
 export const temporarySuffix = ".tmp";
 
-/** Whether `name` is a file of ours that a crash may leave half made. */
+/** Whether `name` is a temporary file of the log, which a crash may leave incomplete. */
 export function isTemporaryName(name: string): boolean {
   if (!name.endsWith(temporarySuffix)) return false;
   const final = name.slice(0, -temporarySuffix.length);
-  return final === markName || final === repairMarkerName || segmentNumber(final) !== null;
+  return (
+    final === shutdownMarkerName || final === repairMarkerName || segmentNumber(final) !== null
+  );
 }

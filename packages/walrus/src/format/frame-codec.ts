@@ -2,30 +2,29 @@ import { setUint64 } from "./bytes.js";
 import { FrameKind, frameHeaderBytes, frameMagic } from "./format.js";
 import type { Hasher } from "./hasher.js";
 
-/*
- * A frame header: u32 magic, u8 kind, u24 zero, u32 record count, u32 body length, u32 durable, u32 zero, u64 checksum of the frame before
- * (or of the segment's header), u64 hash of the records' checksums, u64 checksum. The last is taken while its field holds the frame's
- * offset in the file.
- */
+/* Frame header: u32 magic, u8 kind, u24 zero, u32 record count, u32 body length, u32 durable, u32 zero, u64 checksum of the previous frame (or of the segment header), u64 hash of the record checksums, u64 checksum. The checksum is computed with the frame's file offset in its field. */
 
 const checksumAt = 40;
 
-/** What a frame's header says. */
+/** A decoded frame header. */
 export interface FrameHeader {
   readonly kind: number;
   readonly count: number;
   /** The bytes of all records, headers included. */
   readonly bodyBytes: number;
-  /** Up to which offset of this segment everything was on stable storage when the frame was written: the proof that corruption there is corruption. */
+  /**
+   * The segment was durable up to this offset when the frame was written. Bad bytes below it are
+   * therefore corruption, not a torn write.
+   */
   readonly durable: number;
-  /** Links frames into a chain, so that none can be missing or stem from another time. */
+  /** The previous frame's checksum. The chain exposes missing and stale frames. */
   readonly previous: bigint;
-  /** Ties the header to these very records. */
+  /** The hash of the record checksums, which binds the header to its records. */
   readonly digest: bigint;
   readonly checksum: bigint;
 }
 
-/** Writes a header into the first bytes of `bytes`; gives its checksum. */
+/** Writes a header at the start of `bytes` and returns its checksum. */
 export function writeFrameHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -48,7 +47,10 @@ export function writeFrameHeader(
   return checksum;
 }
 
-/** The header at `at`; null if there is none that is valid at `position` in its file. Leaves `bytes` as they were. */
+/**
+ * Decodes the header at `at`. Returns null unless it is valid for file offset `position`. Leaves
+ * `bytes` unchanged.
+ */
 export function readFrameHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -74,7 +76,7 @@ export function readFrameHeader(
   };
 }
 
-/** Whether `kind` is one that this format has. */
+/** Whether this format version defines `kind`. */
 export function isFrameKind(kind: number): boolean {
   return kind === FrameKind.commit || kind === FrameKind.seal || kind === FrameKind.checkpoint;
 }

@@ -7,14 +7,11 @@ import {
 } from "./format.js";
 import type { Hasher, HashStream } from "./hasher.js";
 
-/*
- * A record: u32 payload length, u8 type, u24 topic id, u56 index, u8 encoding (0: plain), u64 checksum, payload. The checksum is taken while its own field holds
- * the record's offset in the file, and its seed comes from the log and the segment: bytes that end up elsewhere do not pass for valid.
- */
+/* Record: u32 payload length, u8 type, u24 topic ID, u56 index, u8 encoding (0: plain), u64 checksum, payload. The checksum is computed with the record's file offset in its field, and is seeded from the log ID and segment number. A misdirected write therefore fails validation. */
 
 export const checksumAt = 16;
 
-/** Where a topic stands, as a topic record says. */
+/** A decoded topic record. */
 export interface TopicDeclaration {
   readonly id: number;
   readonly name: string;
@@ -22,11 +19,11 @@ export interface TopicDeclaration {
   readonly next: number;
 }
 
-/** Where a cursor stands, as its record says. */
+/** A decoded cursor record. */
 export interface CursorRecord {
   readonly topic: number;
   readonly name: string;
-  /** The index of the entry that it gives next. */
+  /** The index of the next entry to deliver. */
   readonly position: number;
 }
 
@@ -60,45 +57,51 @@ export function recordIndex(view: DataView, at: number): number {
   return getUint64(view, at + 8);
 }
 
-/** How the payload is encoded: 0 as it is; other numbers are for compression and encryption, to come. */
+/**
+ * Reads the payload encoding. 0 is plain; other values are reserved for compression and encryption.
+ */
 export function recordEncoding(view: DataView, at: number): number {
   return view.getUint8(at + 15);
 }
 
-/** Makes sure that a payload which was not copied still has the length that its record's header, at `at`, tells. */
-export function checkOutside(outside: Uint8Array, view: DataView, at: number): void {
-  if (outside.length !== recordLength(view, at))
+/** Checks that an uncopied payload still has the length recorded in its header at `at`. */
+export function checkExternalPayload(external: Uint8Array, view: DataView, at: number): void {
+  if (external.length !== recordLength(view, at))
     throw new TypeError("A payload was changed or transferred before it was written.");
 }
 
 /**
- * The checksum of the record whose header is at `at` and whose payload, `outside`, does not follow it in `bytes`.
- * @param position - the record's offset in the file.
+ * Computes the checksum of a record whose header is at `at` and whose payload is in a separate
+ * buffer, `external`.
+ * @param position - the record's file offset.
  */
-export function checksumOutside(
+export function checksumExternalRecord(
   bytes: Uint8Array,
   view: DataView,
   at: number,
   position: number,
-  outside: Uint8Array,
+  external: Uint8Array,
   seed: bigint,
   hasher: Hasher,
 ): bigint {
-  checkOutside(outside, view, at);
+  checkExternalPayload(external, view, at);
   setUint64(view, at + checksumAt, position);
   return hasher
     .start(seed)
     .update(bytes.subarray(at, at + recordHeaderBytes))
-    .update(outside)
+    .update(external)
     .digest();
 }
 
-/** The checksum that the record at `at` carries. */
+/** Reads the checksum field of the record at `at`. */
 export function storedChecksum(view: DataView, at: number): bigint {
   return view.getBigUint64(at + checksumAt, true);
 }
 
-/** Whether the record at `at`, which is whole in `bytes`, has the checksum of its bytes at `position` in the file. Leaves `bytes` as they were. */
+/**
+ * Verifies the checksum of the complete record at `at`, for file offset `position`. Leaves `bytes`
+ * unchanged.
+ */
 export function verifyRecord(
   bytes: Uint8Array,
   view: DataView,
@@ -117,7 +120,10 @@ export function verifyRecord(
   return actual === stored;
 }
 
-/** Begins the checksum of a record that is too long to be held whole: the payload follows by `update`. Leaves `bytes` as they were. */
+/**
+ * Starts the checksum of a record too large to buffer. The caller passes the payload to `update()`.
+ * Leaves `bytes` unchanged.
+ */
 export function startVerifying(
   bytes: Uint8Array,
   view: DataView,
@@ -135,7 +141,7 @@ export function startVerifying(
 
 const encoder = new TextEncoder();
 
-/** The payload of a topic record. */
+/** Encodes the payload of a topic record. */
 export function encodeTopicPayload(name: string, next: number): Uint8Array {
   const encoded = encoder.encode(name);
   const payload = new Uint8Array(topicPayloadPrefixBytes + encoded.length);
@@ -146,7 +152,7 @@ export function encodeTopicPayload(name: string, next: number): Uint8Array {
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** What the topic record at `at`, which is whole in `bytes`, declares; null if it makes no sense. */
+/** Decodes the complete topic record at `at`. Returns null if it is invalid. */
 export function decodeTopicRecord(
   bytes: Uint8Array,
   view: DataView,
@@ -169,12 +175,12 @@ export function decodeTopicRecord(
   }
 }
 
-/** The payload of a cursor's records. */
+/** Encodes the payload of a `cursor` or `dropCursor` record. */
 export function encodeCursorName(name: string): Uint8Array {
   return encoder.encode(name);
 }
 
-/** What the cursor's record at `at`, which is whole in `bytes`, says; null if it makes no sense. */
+/** Decodes the complete cursor record at `at`. Returns null if it is invalid. */
 export function decodeCursorRecord(
   bytes: Uint8Array,
   view: DataView,

@@ -1,18 +1,18 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { segmentName } from "../format/format.js";
 
-/** Segments that are kept open for reading while nobody reads them. */
+/** How many idle segment files stay open. */
 const idleFiles = 16;
 
 interface HeldSegment {
-  /** Null until somebody reads. */
+  /** Null until the first read. */
   file: Promise<File> | null;
   holders: number;
-  /** Called when the last holder is gone. */
+  /** Called when the last holder releases the segment. */
   onIdle: (() => void) | null;
 }
 
-/** The segments that are open for reading. A segment that somebody holds is neither closed nor removed. */
+/** Reference-counted read handles of segments. A held segment is neither closed nor removed. */
 export class SegmentFiles {
   readonly #fileSystem: FileSystem;
   readonly #directory: string;
@@ -28,12 +28,12 @@ export class SegmentFiles {
     return `${this.#directory}/${segmentName(number)}`;
   }
 
-  /** Keeps a segment from now on, synchronously; `release` it once for each call. */
+  /** Holds a segment synchronously. Pair each call with `release()`. */
   hold(number: number): void {
     this.#hold(number);
   }
 
-  /** Holds a segment and opens its file; `release` it once for each call, whether or not its file could be opened. */
+  /** Holds a segment and opens its file. Pair each call with `release()`, even if opening fails. */
   acquire(number: number): Promise<File> {
     const segment = this.#hold(number);
     if (segment.file !== null) return segment.file;
@@ -63,7 +63,7 @@ export class SegmentFiles {
     this.#closeSurplus();
   }
 
-  /** Resolves when nobody holds the segment and its file is closed. */
+  /** Waits until the segment has no holders, then closes its file. */
   async retire(number: number): Promise<void> {
     const segment = this.#held.get(number);
     if (segment === undefined) return;
@@ -91,7 +91,7 @@ export class SegmentFiles {
   }
 }
 
-/** A file that could not be opened needs no closing, and one that was only read loses nothing if closing fails. */
+/** Ignores errors: either the file never opened, or it was read-only and no data can be lost. */
 async function closeQuietly(segment: HeldSegment): Promise<void> {
   await segment.file?.then((file) => file.close()).catch(() => undefined);
 }

@@ -1,37 +1,37 @@
 import { recordHeaderBytes } from "../format/format.js";
 
-/** Bytes of other topics between two records that are read over rather than around. */
+/** The largest gap between two records that one file read covers. */
 const gapBytes = 16 * 1024;
 /** One read of the file covers no more than this, unless a single record is longer. */
 const spanBytes = 1024 * 1024;
 
-/** Neighbouring records of one topic that are read in one go. */
+/** Nearby records of one topic that are fetched with one file read. */
 export interface Span {
   readonly segment: number;
-  /** The part of the file that has them. */
+  /** The byte range in the file. */
   readonly start: number;
   readonly end: number;
-  /** The index of the record that is given out first. */
+  /** The index of the entry that is returned first. */
   readonly firstIndex: number;
-  /** Where each record is and how long its payload, two numbers each, in the order of the indexes. */
-  readonly places: Uint32Array;
+  /** The offset and payload length of each record, in index order. */
+  readonly locations: Uint32Array;
   readonly payloadBytes: number;
 }
 
-/** Entries of one run that may be read. */
-export interface Stretch {
+/** The entries of one run that a read may return. */
+export interface SlotRange {
   readonly segment: number;
   /** As in an {@link EntryTable}. */
-  readonly places: Uint32Array;
-  /** Which of them comes first, in the order of reading. */
+  readonly locations: Uint32Array;
+  /** The slot that is read first. */
   readonly slot: number;
-  /** Which of them is not read any more. */
+  /** The slot at which reading stops (exclusive). */
   readonly stop: number;
-  /** The index of the first. */
+  /** The index of the entry in `slot`. */
   readonly index: number;
 }
 
-/** Gathers records into spans, until enough were asked for. */
+/** Groups records into spans, up to the limits of a read. */
 export class SpanPlan {
   readonly spans: Span[] = [];
   readonly #step: 1 | -1;
@@ -46,19 +46,22 @@ export class SpanPlan {
     this.#maxBytes = maxBytes;
   }
 
-  /** Adds what fits of a stretch; false if that is not all of it, or nothing more would fit. The very first record is always taken. */
-  add(stretch: Stretch): boolean {
-    const { places, stop } = stretch;
+  /**
+   * Adds as much of a range as fits, and always the first record of the read. Returns false once a
+   * limit is reached.
+   */
+  add(range: SlotRange): boolean {
+    const { locations, stop } = range;
     const step = this.#step;
-    let slot = stretch.slot;
+    let slot = range.slot;
     while (slot !== stop) {
       const first = slot;
-      let start = places[slot * 2] ?? 0;
+      let start = locations[slot * 2] ?? 0;
       let end = start;
       let payloadBytes = 0;
       for (; slot !== stop; slot += step) {
-        const offset = places[slot * 2] ?? 0;
-        const length = places[slot * 2 + 1] ?? 0;
+        const offset = locations[slot * 2] ?? 0;
+        const length = locations[slot * 2 + 1] ?? 0;
         const isTooMuch =
           this.#entries >= this.#maxEntries ||
           (this.#entries > 0 && this.#bytes + length > this.#maxBytes);
@@ -71,15 +74,15 @@ export class SpanPlan {
         if (after > end) end = after;
       }
       if (slot === first) return false;
-      this.spans.push(spanOf(stretch, first, slot, start, end, payloadBytes));
+      this.spans.push(createSpan(range, first, slot, start, end, payloadBytes));
     }
     return this.#entries < this.#maxEntries && this.#bytes < this.#maxBytes;
   }
 }
 
-/** The places are copied: those of the segment that is written to change when its end is cut. */
-function spanOf(
-  { segment, places, slot, index }: Stretch,
+/** Copies the locations, because a back truncation can change those of the active segment. */
+function createSpan(
+  { segment, locations, slot, index }: SlotRange,
   from: number,
   to: number,
   start: number,
@@ -87,11 +90,11 @@ function spanOf(
   payloadBytes: number,
 ): Span {
   const copied =
-    from < to ? places.slice(from * 2, to * 2) : places.slice((to + 1) * 2, (from + 1) * 2);
-  return { segment, start, end, firstIndex: index + from - slot, places: copied, payloadBytes };
+    from < to ? locations.slice(from * 2, to * 2) : locations.slice((to + 1) * 2, (from + 1) * 2);
+  return { segment, start, end, firstIndex: index + from - slot, locations: copied, payloadBytes };
 }
 
-/** Whether a record stands so close to a span that one read covers both. */
+/** Whether a record is close enough to a span for one read to cover both. */
 function fits(start: number, end: number, offset: number, after: number): boolean {
   if (offset - end > gapBytes || start - after > gapBytes) return false;
   return Math.max(after, end) - Math.min(offset, start) <= spanBytes;

@@ -2,13 +2,14 @@ import { frameHeaderBytes } from "../format/format.js";
 import type { Segment, SegmentTable } from "../state/segment-table.js";
 import { stepBytes } from "./rewriter.js";
 
-/** The share of a segment that may be live if the rest is to be had for moving it: that costs little beside what it gives. */
+/** A segment with at most this live fraction is cheap to rewrite relative to the space it frees. */
 const liveRatio = 1 / 8;
 
 /**
- * Whether moving the little that is live in the oldest segment gives disk back, though the log as a whole has next to no dead bytes: heads and
- * seals are none, and come again only if the move takes a new segment. It cannot go on for ever, since each move leaves fewer segments, or has
- * the next one do so, or takes dead entries away.
+ * Whether rewriting the few live entries of the oldest segment frees space, even though the log has
+ * almost no dead bytes. Checkpoints and seals do not count as dead, yet they recur only if the
+ * rewrite starts a new segment. The process terminates: each rewrite reduces the segment count,
+ * lets the next rewrite do so, or removes dead entries.
  */
 export function isOldestWorthMoving(segments: SegmentTable, segmentBytes: number): boolean {
   const [oldest, next, active] = [
@@ -19,15 +20,16 @@ export function isOldestWorthMoving(segments: SegmentTable, segmentBytes: number
   if (oldest === undefined || next === undefined || active === undefined || !isNearlyDead(oldest))
     return false;
   if (active.bytes + movedBytes(oldest) <= segmentBytes) return true;
-  // It takes a new segment, which is a gain if the one behind the oldest goes as well, or the oldest is more than its head.
+  // The rewrite needs a new segment. That pays off if the second-oldest segment goes too, or if the
+  // oldest is more than half dead entries.
   if (
     next.liveRuns === 0 ||
-    oldest.bytes - oldest.frameworkBytes - oldest.liveBytes > segmentBytes / 2
+    oldest.bytes - oldest.overheadBytes - oldest.liveBytes > segmentBytes / 2
   )
     return true;
   return (
     isNearlyDead(next) &&
-    active.frameworkBytes + movedBytes(oldest) + movedBytes(next) <= segmentBytes
+    active.overheadBytes + movedBytes(oldest) + movedBytes(next) <= segmentBytes
   );
 }
 
@@ -35,7 +37,7 @@ function isNearlyDead({ bytes, liveBytes }: Segment): boolean {
   return liveBytes <= bytes * liveRatio;
 }
 
-/** What the live entries of a segment take when they are moved, with their frames. */
+/** The size of a segment's live entries after a rewrite, including frame headers. */
 function movedBytes({ liveBytes }: Segment): number {
   return liveBytes + (1 + Math.ceil(liveBytes / stepBytes)) * frameHeaderBytes;
 }

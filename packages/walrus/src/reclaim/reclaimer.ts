@@ -6,56 +6,64 @@ import type { AppendAdmission } from "../write/append-admission.js";
 import type { DiskBudget } from "../write/disk-budget.js";
 import { isOldestWorthMoving } from "./oldest-segment.js";
 import type { Rewriter } from "./rewriter.js";
-import { SegmentRemover, type SegmentRemoverParts } from "./segment-remover.js";
+import { SegmentRemover, type SegmentRemoverContext } from "./segment-remover.js";
 
-/** The share of dead bytes, of whatever kind, that is moved for as soon as an append waits for room: in a short log any whole segment. */
+/**
+ * The dead fraction that triggers a rewrite while an append waits for space. In a short log, any
+ * whole segment reaches it.
+ */
 const deadRatioWhenWaitedFor = 1 / 8;
-/** How far the places of cursors may take the log over its limit. Less would cost more: the whole log is gone through to give them back. */
+/**
+ * How far cursor records may push the log over its limit. A lower value costs more, because
+ * reclaiming them rewrites the whole log.
+ */
 const overRatio = 1 / 16;
 
-/** What the reclaimer works with. */
-export interface ReclaimerParts extends SegmentRemoverParts {
+export interface ReclaimerContext extends SegmentRemoverContext {
   readonly logger: Logger | null;
   readonly index: IndexCache;
   readonly admission: AppendAdmission;
   readonly budget: DiskBudget;
   readonly rewriter: Rewriter;
-  /** Wakes the writer. */
-  readonly kick: () => void;
-  /** Whether the log failed: then nothing is changed any more. */
+  readonly wakeWriter: () => void;
+  /** A poisoned log must not be modified. */
   readonly isPoisoned: () => boolean;
-  /** Whether it is being closed: then what is dead still goes, and nothing else is begun. */
+  /** While the log closes, dead segments are still removed, but no other work starts. */
   readonly isClosing: () => boolean;
-  /** Whether all that was written is on stable storage. */
+  /** Whether everything written is durable. */
   readonly isSynced: () => boolean;
 }
 
 /**
- * Gives disk back: removes the oldest segments while nothing in them is live, moves what little is live in the oldest to the end of the log
- * when it holds up too much, and drops the oldest entries where the budget says so. One step at a time, beside the appends.
+ * Frees disk space in the background, one step at a time. It removes the oldest segments once they
+ * are dead, rewrites the live entries of the oldest segment when they pin too much space, and
+ * evicts entries under `whenFull: "evict"`.
  */
 export class Reclaimer {
-  readonly #parts: ReclaimerParts;
+  readonly #context: ReclaimerContext;
   readonly #remover: SegmentRemover;
   #running: Promise<void> | null = null;
-  /** The last segment there was when a step failed: it is tried again when there is another, or an append was refused that needs it. */
+  /**
+   * The active segment at the last failure. Reclaiming resumes with the next segment, or when an
+   * append lacks space.
+   */
   #failedAt = 0;
-  /** Up to which segment it is on stable storage that nothing is live. */
+  /** Segments up to this number are dead, and the records that made them dead are durable. */
   #deadTo = 0;
 
-  constructor(parts: ReclaimerParts) {
-    this.#parts = parts;
-    this.#remover = new SegmentRemover(parts);
+  constructor(context: ReclaimerContext) {
+    this.#context = context;
+    this.#remover = new SegmentRemover(context);
   }
 
-  /** Starts to reclaim if there is something to gain. Cheap if there is not. */
-  consider(): void {
+  /** Starts reclaiming if there is space to gain. Cheap otherwise. */
+  maybeStart(): void {
     if (this.#running !== null || !this.#isDue()) return;
     this.#running = this.#run().then((failure) => {
       this.#running = null;
-      // What came up behind the last look: nobody else may ever ask for it.
-      if (failure === null) this.consider();
-      this.#parts.budget.serve(failure);
+      // Work may have come up since the last check, and no other call may trigger it.
+      if (failure === null) this.maybeStart();
+      this.#context.budget.admitWaiters(failure);
     });
   }
 
@@ -63,24 +71,27 @@ export class Reclaimer {
     return this.#running !== null;
   }
 
-  /** Resolves when nothing is being reclaimed. */
+  /** Resolves when the reclaimer is idle. */
   async settled(): Promise<void> {
     while (this.#running !== null) await this.#running;
   }
 
   #isDue(): boolean {
-    const { state, budget, isPoisoned, isClosing } = this.#parts;
+    const { state, budget, isPoisoned, isClosing } = this.#context;
     if (isPoisoned() || (state.segments.last === this.#failedAt && budget.lackingBytes === 0))
       return false;
     return (
       state.segments.removable() !== null ||
       (!isClosing() &&
-        (this.#isOverBudget() || this.#isWasteful() || this.#isInDoubt() || this.#isOldestWanted()))
+        (this.#isOverBudget() ||
+          this.#isWasteful() ||
+          this.#needsRecount() ||
+          this.#isOldestWanted()))
     );
   }
 
   #isOverBudget(): boolean {
-    const { config, state } = this.#parts;
+    const { config, state } = this.#context;
     return (
       config.maxDiskBytes !== null &&
       config.whenFull === "evict" &&
@@ -89,14 +100,15 @@ export class Reclaimer {
     );
   }
 
-  /** Whether it is worth moving what is live in the oldest segment, so that dead entries go. */
-  #isWasteful(deadBytes: number = this.#parts.state.segments.deadBytes): boolean {
-    const { budget, config, state } = this.#parts;
+  /** Whether there are enough dead bytes to justify rewriting the oldest segment. */
+  #isWasteful(deadBytes: number = this.#context.state.segments.deadBytes): boolean {
+    const { budget, config, state } = this.#context;
     const { segmentBytes, maxDiskBytes, rewriteAtDeadRatio } = config;
     const { bytes } = state.segments;
     if (deadBytes < segmentBytes) return false;
     const { lackingBytes } = budget;
-    // Whoever waits may wait for ever if this is not done. But what stands between the entries of a queue goes with them, soon and for nothing.
+    // Without a rewrite, a waiting append may wait indefinitely. But dead bytes between the entries
+    // of a queue are soon freed with those entries at no cost.
     if (lackingBytes > 0 && deadBytes >= lackingBytes) {
       if (deadBytes > bytes * deadRatioWhenWaitedFor || state.segments.freedBytes >= segmentBytes)
         return true;
@@ -107,148 +119,161 @@ export class Reclaimer {
     return deadBytes > Math.max(2 * segmentBytes, bytes * rewriteAtDeadRatio);
   }
 
-  /** Whether there may be more to gain than the estimates say. Unless somebody waits, less than a segment is not worth reading indexes for. */
-  #isInDoubt(): boolean {
-    const { budget, config, state } = this.#parts;
-    const { deadBytes, doubtfulBytes } = state.segments;
-    if (budget.lackingBytes > 0) return doubtfulBytes > 0;
-    return doubtfulBytes >= config.segmentBytes && this.#isWasteful(deadBytes + doubtfulBytes);
+  /**
+   * Whether exact counts might reveal more dead bytes than the estimates. Less than a segment
+   * justifies reading indexes only if an append is waiting.
+   */
+  #needsRecount(): boolean {
+    const { budget, config, state } = this.#context;
+    const { deadBytes, uncertainBytes } = state.segments;
+    if (budget.lackingBytes > 0) return uncertainBytes > 0;
+    return uncertainBytes >= config.segmentBytes && this.#isWasteful(deadBytes + uncertainBytes);
   }
 
-  /** Whether somebody waits for room that the oldest segment has, though the log is not wasteful. */
+  /**
+   * Whether an append waits for space that the oldest segment can free, even if the log is not
+   * wasteful.
+   */
   #isOldestWanted(): boolean {
-    const { budget, config, state } = this.#parts;
+    const { budget, config, state } = this.#context;
     return budget.lackingBytes > 0 && isOldestWorthMoving(state.segments, config.segmentBytes);
   }
 
-  /** Gives why it could not go on; null if nothing was in the way. */
+  /** Returns the error that stopped it, or null. */
   async #run(): Promise<unknown> {
     try {
       while (this.#isDue()) {
-        if (this.#parts.state.segments.removable() !== null) await this.#removeOldest();
-        else if (this.#isOverBudget()) await this.#makeRoom();
-        else if (!this.#isWasteful() && this.#isInDoubt()) await this.#count();
-        else if (hasOlder(this.#parts.state)) await this.#rewriteOldest();
+        if (this.#context.state.segments.removable() !== null) await this.#removeOldest();
+        else if (this.#isOverBudget()) await this.#freeSpace();
+        else if (!this.#isWasteful() && this.#needsRecount()) await this.#recount();
+        else if (hasOlder(this.#context.state)) await this.#rewriteOldest();
         else await this.#beginSegment();
       }
       return null;
     } catch (error) {
-      this.#failedAt = this.#parts.state.segments.last;
-      const { logger, config } = this.#parts;
+      this.#failedAt = this.#context.state.segments.last;
+      const { logger, config } = this.#context;
       if (!isWalrusError(error, "OCTOPII_WALRUS_CLOSED"))
         logger?.warn(
           { error, directory: config.directory },
-          "walrus could not give disk back; it will try again with the next segment, or when an append needs the room",
+          "Failed to reclaim WAL space; retrying at the next segment or when an append needs space",
         );
       return error;
     }
   }
 
-  /** What made a segment removable must be durable before it goes; the segments after it restate all that it said of topics and cursors. */
+  /**
+   * The records that made the segment dead must be durable before it is removed. Later checkpoints
+   * repeat its topics and cursors.
+   */
   async #removeOldest(): Promise<void> {
-    const { budget, state, logger } = this.#parts;
+    const { budget, state, logger } = this.#context;
     const number = state.segments.removable();
     if (number === null) return;
     await this.#remover.removeLeftOver();
     if (number > this.#deadTo) await this.#syncDead();
     if (!(await this.#remover.removeOldest())) return;
-    budget.serve();
-    logger?.debug({ segment: number }, "walrus removed a segment");
+    budget.admitWaiters();
+    logger?.debug({ segment: number }, "Removed WAL segment");
   }
 
-  /** One sync for all that are dead by now: under load a segment may come with each. */
+  /**
+   * Uses one fsync for all segments that are dead by now. Under load, each fsync may add a segment.
+   */
   async #syncDead(): Promise<void> {
-    const { admission, kick, state, isSynced } = this.#parts;
+    const { admission, wakeWriter, state, isSynced } = this.#context;
     const { deadTo } = state.segments;
     if (!isSynced()) {
       const synced = admission.barrier(true);
-      kick();
+      wakeWriter();
       await synced;
     }
     this.#deadTo = deadTo;
   }
 
-  /** Drops what is live only where it does not do to move it, so that what is dead goes. */
-  async #makeRoom(): Promise<void> {
-    const { budget, config, isClosing, logger, state } = this.#parts;
+  /** Evicts live entries only if a rewrite cannot free enough space. */
+  async #freeSpace(): Promise<void> {
+    const { budget, config, isClosing, logger, state } = this.#context;
     try {
-      if (state.segments.doubtfulBytes > 0) await this.#count();
-      // Moving may be slower than the appends beside it.
+      if (state.segments.uncertainBytes > 0) await this.#recount();
+      // Concurrent appends may outpace the rewrite.
       if (!budget.isOutrun && this.#isWasteful()) return await this.#rewriteOldest();
     } catch (error) {
       if (isClosing()) return;
       logger?.warn(
         { error, directory: config.directory },
-        "walrus could not move live entries, and drops the oldest instead",
+        "Failed to rewrite live WAL entries; evicting the oldest instead",
       );
     }
     if (this.#isOverBudget() && !isClosing()) await this.#evict();
   }
 
-  /** Drops the entries of as many of the oldest segments as are too many, all at once. */
+  /** Drops the entries of enough old segments to get within the limit, in one batch. */
   async #evict(): Promise<void> {
-    const { config, state, admission, kick, logger } = this.#parts;
+    const { config, state, admission, wakeWriter, logger } = this.#context;
     const kept = state.segments.keptWithin(config.maxDiskBytes ?? Number.POSITIVE_INFINITY);
-    const places = [...state.topics()].flatMap((topic) => {
+    const locations = [...state.topics()].flatMap((topic) => {
       const last = topic.runs.findLast(({ table }) => table.segment < kept);
       const first = admission.bounds(topic.name)?.first ?? 0;
-      // An end that is being cut just now: what takes its place is new, and has the indexes of what is old.
-      const index = Math.min(last?.next ?? 0, admission.cuts.lowest(topic.name));
+      // After a pending back truncation, new entries reuse the old indexes and must not be evicted.
+      const index = Math.min(last?.next ?? 0, admission.truncations.lowest(topic.name));
       return index <= first ? [] : [{ topic: topic.name, index }];
     });
-    const evicted = admission.dropFront(places, true);
-    kick();
+    const evicted = admission.dropFront(locations, true);
+    wakeWriter();
     await evicted;
     logger?.info(
-      { before: kept, topics: places.length },
-      "walrus dropped the oldest entries: the log is over maxDiskBytes",
+      { before: kept, topics: locations.length },
+      "Evicted the oldest WAL entries to stay within maxDiskBytes",
     );
   }
 
-  /** Counts what was estimated, so that nobody is refused or left waiting, and nothing is dropped or kept, by an estimate. */
-  async #count(): Promise<void> {
-    const { budget, index, isClosing, state } = this.#parts;
-    const { doubtfulBytes } = state.segments;
-    state.segments.doubtfulBytes = 0;
+  /**
+   * Replaces estimated sizes by exact ones, so that no append is rejected or blocked, and no entry
+   * evicted or kept, because of an estimate.
+   */
+  async #recount(): Promise<void> {
+    const { budget, index, isClosing, state } = this.#context;
+    const { uncertainBytes } = state.segments;
+    state.segments.uncertainBytes = 0;
     try {
       for (const topic of state.topics()) {
         for (const run of topic.estimatedRuns()) {
           if (isClosing()) return;
           if (budget.isOutrun && this.#isOverBudget()) {
-            state.segments.doubtfulBytes += doubtfulBytes;
+            state.segments.uncertainBytes += uncertainBytes;
             return;
           }
-          topic.count(run, await index.places(run.table));
+          topic.count(run, await index.locations(run.table));
         }
       }
     } catch (error) {
-      state.segments.doubtfulBytes += doubtfulBytes;
+      state.segments.uncertainBytes += uncertainBytes;
       throw error;
     }
   }
 
   async #rewriteOldest(): Promise<void> {
-    const { admission, kick, state, rewriter, logger } = this.#parts;
+    const { admission, wakeWriter, state, rewriter, logger } = this.#context;
     const oldest = state.segments.first;
     const moved = await rewriter.rewrite(oldest);
     if (moved > 0) {
-      logger?.debug(
-        { segment: oldest, entries: moved },
-        "walrus moved live entries to the end of the log",
-      );
+      logger?.debug({ segment: oldest, entries: moved }, "Rewrote live WAL entries");
       return;
     }
-    // What is left there is being truncated just now.
+    // The remaining entries have a pending truncation.
     const applied = admission.barrier(false);
-    kick();
+    wakeWriter();
     await applied;
   }
 
-  /** All that is dead is in the segment that is written to: it can go once there is another. */
+  /**
+   * All dead bytes are in the active segment, which can be removed only after it has a successor.
+   */
   async #beginSegment(): Promise<void> {
-    const { admission, kick } = this.#parts;
+    const { admission, wakeWriter } = this.#context;
     const begun = admission.beginSegment();
-    kick();
+    wakeWriter();
     await begun;
   }
 }

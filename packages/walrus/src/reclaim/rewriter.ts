@@ -4,34 +4,37 @@ import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { AppendAdmission, MovedEntry } from "../write/append-admission.js";
 
-/** How much is read and written at a time, over all topics, so that appends are hardly held up. */
+/** How much one step reads and writes, over all topics. Small enough not to delay appends. */
 export const stepBytes: number = 1024 * 1024;
 const stepEntries = 4096;
 
-/** Writes entries once more at the end of the log, so that an old segment is not kept for their sake. */
+/** Copies live entries to the end of the log, so that their old segment can be removed. */
 export class Rewriter {
   readonly #state: LogState;
   readonly #reader: LogReader;
   readonly #admission: AppendAdmission;
-  readonly #kick: () => void;
+  readonly #wakeWriter: () => void;
   readonly #isStopping: () => boolean;
 
-  /** @param isStopping - asked between steps: nothing more is begun once it gives true. */
+  /** @param isStopping - checked between steps. Once it returns true, no new step starts. */
   constructor(
     state: LogState,
     reader: LogReader,
     admission: AppendAdmission,
-    kick: () => void,
+    wakeWriter: () => void,
     isStopping: () => boolean,
   ) {
     this.#state = state;
     this.#reader = reader;
     this.#admission = admission;
-    this.#kick = kick;
+    this.#wakeWriter = wakeWriter;
     this.#isStopping = isStopping;
   }
 
-  /** Moves what is live in a segment. Gives how many entries were moved. Rejects if one cannot be read: then the segment must stay. */
+  /**
+   * Moves the live entries of a segment and returns their count. Rejects if one is unreadable, in
+   * which case the segment must stay.
+   */
   async rewrite(segment: number): Promise<number> {
     let moved = 0;
     for (let step = await this.#pass(segment); step > 0; step = await this.#pass(segment))
@@ -39,7 +42,10 @@ export class Rewriter {
     return moved;
   }
 
-  /** One step of every topic that has something live in the segment; topics share syncs, of which a thousand small ones would need as many. */
+  /**
+   * Moves one batch of each topic that is live in the segment. Topics share a step, so that many
+   * small topics need only one fsync.
+   */
   async #pass(segment: number): Promise<number> {
     let moved = 0;
     let step = new Step();
@@ -59,44 +65,50 @@ export class Rewriter {
     return moved;
   }
 
-  /** Takes some entries from `first` on into a step; gives 0 if that one is being truncated just now. */
+  /**
+   * Adds entries starting at `first` to a step. Returns 0 if that entry has a pending truncation.
+   */
   async #gather(topic: TopicIndex, first: number, next: number, step: Step): Promise<number> {
-    const { cuts } = this.#admission;
-    // What was taken and is not applied yet may remove what would be read now.
-    if (cuts.lowest(topic.name) <= first || (this.#admission.bounds(topic.name)?.first ?? 0) > first)
+    const { truncations: cuts } = this.#admission;
+    // An admitted but unapplied truncation may remove the entries.
+    if (
+      cuts.lowest(topic.name) <= first ||
+      (this.#admission.bounds(topic.name)?.first ?? 0) > first
+    )
       return 0;
     const limits = { maxEntries: Math.min(next - first, stepEntries), maxBytes: stepBytes };
-    const cut = cuts.watch(topic.name);
+    const watch = cuts.watch(topic.name);
     try {
       const entries = (await this.#reader.read(topic.name, first, limits)).filter(
-        ({ index }) => index < cut.lowest,
+        ({ index }) => index < watch.lowest,
       );
       const done = this.#admission.move(topic.name, entries);
       if (done === null) return 0;
       step.add(done, entries);
       return entries.length;
     } finally {
-      cut.end();
+      watch.end();
     }
   }
 
   async #finish({ waits }: Step): Promise<void> {
     if (waits.length === 0) return;
-    this.#kick();
+    this.#wakeWriter();
     await Promise.all(waits);
-    // Their frame comes again with them, whenever they are moved: a log that took it for waste might rewrite itself for ever.
+    // Every rewrite needs this frame header again. Counting it as dead could cause endless
+    // rewriting.
     const { segments } = this.#state;
-    segments.countFramework(segments.last, frameHeaderBytes);
+    segments.countOverhead(segments.last, frameHeaderBytes);
   }
 }
 
-/** Entries that go to the disk together, and who waits for them. */
+/** Entries that are written together, with the promises of their writes. */
 class Step {
   bytes = 0;
   readonly waits: Promise<void>[] = [];
 
   add(done: Promise<void>, entries: readonly MovedEntry[]): void {
-    // Others may have the disk fail before this step waits for it.
+    // Another write may poison the log before this promise is awaited.
     done.catch(() => undefined);
     this.waits.push(done);
     for (const { payload } of entries) this.bytes += recordHeaderBytes + payload.length;

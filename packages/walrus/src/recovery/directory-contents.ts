@@ -1,22 +1,27 @@
-import { isTemporaryName, markName, repairMarkerName, segmentNumber } from "../format/format.js";
+import {
+  isTemporaryName,
+  repairMarkerName,
+  segmentNumber,
+  shutdownMarkerName,
+} from "../format/format.js";
 
-/** The names in a log's directory that matter. */
+/** The files of a log in its directory. */
 export interface DirectoryContents {
   readonly segments: readonly number[];
   readonly temporaries: readonly string[];
-  /** Whether the mark of a clean close is there. */
-  readonly marked: boolean;
-  /** Whether the mark of a repair that lost something is there. */
-  readonly repaired: boolean;
+  /** Whether the clean shutdown marker exists. */
+  readonly hasShutdownMarker: boolean;
+  /** Whether the repair marker exists. */
+  readonly hasRepairMarker: boolean;
 }
 
-/** Sorts the names in a directory. Others than ours are left alone. */
-export function sortNames(names: readonly string[]): DirectoryContents {
+/** Classifies the file names in a directory. Ignores unrelated files. */
+export function classifyFiles(names: readonly string[]): DirectoryContents {
   const segments = names.map(segmentNumber).filter((number) => number !== null);
   return {
     segments: segments.sort((a, b) => a - b),
     temporaries: names.filter(isTemporaryName),
-    marked: names.includes(markName),
-    repaired: names.includes(repairMarkerName),
+    hasShutdownMarker: names.includes(shutdownMarkerName),
+    hasRepairMarker: names.includes(repairMarkerName),
   };
 }

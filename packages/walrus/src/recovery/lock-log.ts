@@ -1,7 +1,11 @@
 import type { FileLock, FileSystem } from "@octopii/interfaces";
 import { ioError, isWalrusError, WalrusError } from "../errors.js";
 
-/** Claims a log's directory, provisionally. @param prepare - done first. @throws {WalrusError} `OCTOPII_WALRUS_LOCKED`, `_IO_FAILED` */
+/**
+ * Takes a provisional lock on a log's directory.
+ * @param prepare - runs before locking.
+ * @throws {WalrusError} `OCTOPII_WALRUS_LOCKED`, `_IO_FAILED`
+ */
 export async function lockLog(
   fileSystem: FileSystem,
   directory: string,
@@ -13,7 +17,7 @@ export async function lockLog(
   } catch (error) {
     if (isWalrusError(error)) throw error;
     if (!(error instanceof Error && "code" in error && error.code === "ELOCKED"))
-      throw ioError("claim the directory", directory, error);
+      throw ioError("lock the directory", directory, error);
     throw new WalrusError(
       "OCTOPII_WALRUS_LOCKED",
       `The log cannot be opened: ${error.message.replace(/^ELOCKED: /, "")}.`,

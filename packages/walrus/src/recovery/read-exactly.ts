@@ -1,7 +1,7 @@
 import type { File } from "@octopii/interfaces";
 import { ioError } from "../errors.js";
 
-/** Fills `bytes` or fails. */
+/** Fills `bytes` from `position`, and throws on a short read. */
 export async function readExactly(
   file: File,
   bytes: Uint8Array,
@@ -13,6 +13,6 @@ export async function readExactly(
     throw ioError(
       "read",
       path,
-      new Error(`only ${got} of ${bytes.length} bytes are there at ${position}`),
+      new Error(`short read: ${got} of ${bytes.length} bytes at offset ${position}`),
     );
 }

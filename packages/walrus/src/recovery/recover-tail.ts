@@ -4,17 +4,20 @@ import { segmentHeaderBytes, temporarySuffix } from "../format/format.js";
 import { readExactly } from "./read-exactly.js";
 import type { RecoveredLog } from "./recovery.js";
 
-const tailCut =
-  "walrus cut the bad tail of a log that was not closed: an interrupted write, or corruption within the last sync, which looks the same";
+const tailTruncatedWarning =
+  "Truncated the WAL tail after an unclean shutdown (torn write or corruption in the last sync)";
 
-/** How much of what is written anew is held at a time. */
+/** The buffer size for rewriting the tail. */
 const rewriteBytes = 1024 * 1024;
 
 /**
- * Makes certain that what recovery found is on stable storage before anybody builds on it. A torn tail is cut, durably, so that nothing of
- * it can come back behind later frames. All from the point that the last frame calls durable is written anew: whoever wrote it may have
- * died before it was synced, or been told that the sync failed, and after a failed sync a system may take for clean what is not on disk.
- * For the same reason a segment in which nothing was committed yet is made anew, so that its name is, too.
+ * Makes the recovered state durable before anything is appended to it.
+ *
+ * A torn tail is truncated durably, so that it cannot reappear after later frames. Everything after
+ * the last frame's `durable` offset is written again: the previous process may have crashed before
+ * its fsync, or the fsync may have failed, after which some kernels mark unwritten pages as clean.
+ * For the same reason, a segment without commits is recreated, which also rewrites its directory
+ * entry.
  */
 export async function recoverTail(
   fileSystem: FileSystem,
@@ -26,29 +29,31 @@ export async function recoverTail(
   const { end, lastFrame, durable } = log.end;
   const file = await fileSystem.open(path, { mode: "readWrite" });
   try {
-    if (log.tornBytes > 0) logger?.warn({ file: path, offset: end, bytes: log.tornBytes }, tailCut);
+    if (log.tornBytes > 0)
+      logger?.warn({ file: path, offset: end, bytes: log.tornBytes }, tailTruncatedWarning);
     if (lastFrame === segmentHeaderBytes) {
-      const anew = await fileSystem.open(path + temporarySuffix, { mode: "create" });
+      const copy = await fileSystem.open(path + temporarySuffix, { mode: "create" });
       try {
-        await writeAnew(file, path, 0, end, anew);
+        await copyAndSync(file, path, 0, end, copy);
       } finally {
-        await anew.close();
+        await copy.close();
       }
       await fileSystem.rename(path + temporarySuffix, path);
     } else {
-      // Even if it seems to end there: the sync of an earlier cut may have failed.
+      // Truncate even if the file appears to end here: the fsync of an earlier truncation may have
+      // failed.
       await file.truncate(end);
-      await writeAnew(file, path, Math.min(lastFrame, durable), end, file);
+      await copyAndSync(file, path, Math.min(lastFrame, durable), end, file);
     }
   } catch (error) {
-    throw isWalrusError(error) ? error : ioError("settle the tail of", path, error);
+    throw isWalrusError(error) ? error : ioError("recover the tail of", path, error);
   } finally {
     await file.close();
   }
   await fileSystem.syncDirectory(directory);
 }
 
-async function writeAnew(
+async function copyAndSync(
   from: File,
   path: string,
   start: number,

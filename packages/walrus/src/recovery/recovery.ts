@@ -1,7 +1,15 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { asWalrusError, corruptionError, missingFileError } from "../errors.js";
-import { type CleanShutdownMarker, decodeCleanShutdownMarker } from "../format/clean-shutdown-marker.js";
-import { markBytes, markName, segmentHeaderBytes, segmentName } from "../format/format.js";
+import {
+  type CleanShutdownMarker,
+  decodeCleanShutdownMarker,
+} from "../format/clean-shutdown-marker.js";
+import {
+  markerBytes,
+  segmentHeaderBytes,
+  segmentName,
+  shutdownMarkerName,
+} from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { LogState } from "../state/log-state.js";
@@ -11,27 +19,28 @@ import type { DirectoryContents } from "./directory-contents.js";
 import { FrameScanner } from "./frame-scanner.js";
 import { readExactly } from "./read-exactly.js";
 import { ScanWindow, windowBytes } from "./scan-window.js";
-import { readHeader, readOutline, type SegmentMetadata } from "./segment-metadata.js";
+import { readHeader, readSegmentMetadata, type SegmentMetadata } from "./segment-metadata.js";
 import { type LogEnd, SegmentScan } from "./segment-scan.js";
 
-/** Sealed segments whose ends are read at the same time. */
-const outlinesAtOnce = 8;
+/** How many sealed segments have their metadata read concurrently. */
+const metadataConcurrency = 8;
 
-/** What was found in a directory. Nothing in it has been changed yet. */
+/** The result of reading a log directory. No file has been modified yet. */
 export interface RecoveredLog {
   readonly state: LogState;
   readonly logId: Uint8Array;
   readonly end: LogEnd;
-  /** The bytes after `end`, zeros that were written ahead left out, which pass for a torn write. */
+  /** The size of the torn write after `end`, excluding preallocated zeros. */
   readonly tornBytes: number;
-  /** Whether the log was closed properly. */
+  /** Whether the log was shut down cleanly. */
   readonly clean: boolean;
 }
 
 /**
- * Finds out what a log holds, and judges it: reads the ends of sealed segments and all of the last one. Changes nothing.
+ * Reads and validates the metadata of sealed segments and the whole last segment. Modifies nothing.
  * @returns null if there is no log.
- * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
+ * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
+ *   `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function recover(
   fileSystem: FileSystem,
@@ -42,7 +51,7 @@ export async function recover(
   return new Recovery(fileSystem, directory, hasher).run(contents);
 }
 
-/** Opens a file for reading, and closes it whatever happens. */
+/** Opens a file for reading, calls `use`, and always closes the file. */
 export async function withFile<T>(
   fileSystem: FileSystem,
   path: string,
@@ -59,34 +68,34 @@ export async function withFile<T>(
   }
 }
 
-/** Reads the mark of a clean close. */
-export async function readMark(
+/** Reads the clean shutdown marker. */
+export async function readShutdownMarker(
   fileSystem: FileSystem,
   directory: string,
   hasher: Hasher,
 ): Promise<CleanShutdownMarker> {
-  const path = `${directory}/${markName}`;
+  const path = `${directory}/${shutdownMarkerName}`;
   return withFile(fileSystem, path, async (file, size) => {
-    const bytes = new Uint8Array(Math.min(size, markBytes + 1));
+    const bytes = new Uint8Array(Math.min(size, markerBytes + 1));
     await readExactly(file, bytes, 0, path);
     return decodeCleanShutdownMarker(path, bytes, hasher);
   });
 }
 
-/** No segment may be missing between others, nor at the end if the mark names one. */
+/** Checks that segment numbers are contiguous and end where the marker, if any, says. */
 export function checkNumbers(
   directory: string,
   numbers: readonly number[],
-  mark: CleanShutdownMarker | null,
+  marker: CleanShutdownMarker | null,
 ): void {
   const path = (number: number): string => `${directory}/${segmentName(number)}`;
   for (const [at, number] of numbers.entries()) {
     const due = (numbers[0] ?? 0) + at;
     if (number !== due) throw missingFileError(path(due), `${segmentName(number)} follows it`);
   }
-  if (mark === null) return;
+  if (marker === null) return;
   const last = numbers.at(-1) ?? 0;
-  const { segment } = mark;
+  const { segment } = marker;
   if (last < segment)
     throw missingFileError(path(segment), "the log ended in it when it was closed");
   if (last > segment)
@@ -97,25 +106,30 @@ export function checkNumbers(
     );
 }
 
-/** The log must end as the mark of its close says. */
-export function checkMark(path: string, mark: CleanShutdownMarker, logId: Uint8Array, end: LogEnd): void {
-  if (!mark.logId.every((byte, at) => logId[at] === byte))
-    throw corruptionError(path, 24, "it belongs to another log than the mark of the close");
-  if (mark.end !== end.end)
+/** Checks that the log ends where the clean shutdown marker says. */
+export function checkShutdownMarker(
+  path: string,
+  marker: CleanShutdownMarker,
+  logId: Uint8Array,
+  end: LogEnd,
+): void {
+  if (!marker.logId.every((byte, at) => logId[at] === byte))
+    throw corruptionError(path, 24, "its log ID differs from that of the clean shutdown marker");
+  if (marker.end !== end.end)
     throw corruptionError(
       path,
-      Math.min(mark.end, end.end),
-      `it ended at ${mark.end} when the log was closed, and now at ${end.end}`,
+      Math.min(marker.end, end.end),
+      `it ended at ${marker.end} when the log was closed, and now at ${end.end}`,
     );
-  if (mark.last !== end.previous)
+  if (marker.last !== end.previous)
     throw corruptionError(
       path,
       end.lastFrame,
-      "its last frame is not the one that it had when the log was closed",
+      "its last frame differs from the one in the clean shutdown marker",
     );
 }
 
-/** A segment must be of the same log as the one before it, and follow that one's seal. */
+/** Checks that a segment has the log ID and the seal checksum of its predecessor. */
 export function checkFollows(
   path: string,
   header: { logId: Uint8Array; previous: bigint },
@@ -123,22 +137,18 @@ export function checkFollows(
 ): void {
   if (before === null) return;
   if (!before.logId.every((byte, at) => header.logId[at] === byte))
-    throw corruptionError(path, 24, "it belongs to another log than the segment before it");
+    throw corruptionError(path, 24, "its log ID differs from that of the previous segment");
   if (header.previous !== before.seal)
-    throw corruptionError(
-      path,
-      40,
-      "it does not follow the segment before it: that one's seal is another",
-    );
+    throw corruptionError(path, 40, "its header does not match the seal of the previous segment");
 }
 
-/** Every entry that should be there is in one of the segments. */
+/** Checks that every live entry is in some segment. */
 export function checkComplete(directory: string, oldest: number, state: LogState): void {
   const topic = state.incompleteTopic();
   if (topic === null) return;
   throw missingFileError(
     `${directory}/${segmentName(oldest - 1)}`,
-    `entry ${topic.missing} of topic "${topic.name}" is in no other`,
+    `no other segment has entry ${topic.missing} of topic "${topic.name}"`,
   );
 }
 
@@ -154,61 +164,66 @@ class Recovery {
     this.#hasher = hasher;
   }
 
-  async run({ segments: numbers, marked }: DirectoryContents): Promise<RecoveredLog | null> {
-    const mark = marked ? await readMark(this.#fileSystem, this.#directory, this.#hasher) : null;
-    checkNumbers(this.#directory, numbers, mark);
+  async run({
+    segments: numbers,
+    hasShutdownMarker,
+  }: DirectoryContents): Promise<RecoveredLog | null> {
+    const marker = hasShutdownMarker
+      ? await readShutdownMarker(this.#fileSystem, this.#directory, this.#hasher)
+      : null;
+    checkNumbers(this.#directory, numbers, marker);
     const last = numbers.at(-1);
     if (last === undefined) return null;
-    const outlines = await this.#readOutlines(numbers.slice(0, -1));
-    const found = await this.#scanLast(last, outlines, mark !== null);
+    const sealedSegments = await this.#readAllMetadata(numbers.slice(0, -1));
+    const found = await this.#scanLast(last, sealedSegments, marker !== null);
     checkComplete(this.#directory, numbers[0] ?? 0, this.#state);
-    if (mark !== null) checkMark(this.#path(last), mark, found.logId, found.end);
-    return { state: this.#state, ...found, clean: mark !== null };
+    if (marker !== null) checkShutdownMarker(this.#path(last), marker, found.logId, found.end);
+    return { state: this.#state, ...found, clean: marker !== null };
   }
 
   #path(number: number): string {
     return `${this.#directory}/${segmentName(number)}`;
   }
 
-  async #readOutlines(numbers: readonly number[]): Promise<SegmentMetadata[]> {
-    const outlines: SegmentMetadata[] = [];
-    for (let at = 0; at < numbers.length; at += outlinesAtOnce) {
-      const reads = numbers.slice(at, at + outlinesAtOnce).map((number) => {
+  async #readAllMetadata(numbers: readonly number[]): Promise<SegmentMetadata[]> {
+    const sealedSegments: SegmentMetadata[] = [];
+    for (let at = 0; at < numbers.length; at += metadataConcurrency) {
+      const reads = numbers.slice(at, at + metadataConcurrency).map((number) => {
         const path = this.#path(number);
         return withFile(this.#fileSystem, path, (file, size) =>
-          readOutline(path, file, size, number, this.#hasher),
+          readSegmentMetadata(path, file, size, number, this.#hasher),
         );
       });
       await Promise.allSettled(reads);
-      outlines.push(...(await Promise.all(reads)));
+      sealedSegments.push(...(await Promise.all(reads)));
     }
-    for (const [at, { number, header }] of outlines.entries()) {
-      const before = outlines[at - 1];
+    for (const [at, { number, header }] of sealedSegments.entries()) {
+      const before = sealedSegments[at - 1];
       checkFollows(
         this.#path(number),
         header,
         before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
       );
     }
-    return outlines;
+    return sealedSegments;
   }
 
   async #scanLast(
     number: number,
-    outlines: readonly SegmentMetadata[],
+    sealedSegments: readonly SegmentMetadata[],
     clean: boolean,
   ): Promise<Omit<RecoveredLog, "state" | "clean">> {
     const path = this.#path(number);
     const state = this.#state;
     return withFile(this.#fileSystem, path, async (file, size) => {
       const header = await readHeader(path, file, size, number, this.#hasher);
-      const before = outlines.at(-1);
+      const before = sealedSegments.at(-1);
       checkFollows(
         path,
         header,
         before === undefined ? null : { logId: before.header.logId, seal: before.trailer.seal },
       );
-      addSealed(state, outlines);
+      addSealed(state, sealedSegments);
       state.segments.add(number, size, 0);
       const spare = size > windowBytes ? new Uint8Array(windowBytes) : null;
       const window = new ScanWindow(
@@ -231,7 +246,7 @@ class Recovery {
         {
           checkpoint: (records) =>
             state.loadCheckpoint(records) ??
-            coverSealed(state, outlines, number, (sealed) => this.#path(sealed)),
+            indexSealed(state, sealedSegments, number, (sealed) => this.#path(sealed)),
           commit: (records) => state.applyCommit(records, number),
           seal: () => null,
         },
@@ -247,33 +262,37 @@ class Recovery {
   }
 }
 
-/** Counts segments that are known by their outlines. To be done before any that come after them. */
-export function addSealed(state: LogState, outlines: readonly SegmentMetadata[]): void {
-  for (const { number, size, trailer } of outlines)
+/** Registers sealed segments. Call it before adding any later segment. */
+export function addSealed(state: LogState, sealedSegments: readonly SegmentMetadata[]): void {
+  for (const { number, size, trailer } of sealedSegments)
     state.segments.add(number, size, size - trailer.sealAt);
 }
 
-/** Takes over what is live in sealed segments. @param last - the segment after them, whose head `state` has just been loaded from. */
-export function coverSealed(
+/**
+ * Indexes the live entries of sealed segments.
+ * @param last - the segment after them, whose checkpoint `state` has just loaded.
+ */
+export function indexSealed(
   state: LogState,
-  outlines: readonly SegmentMetadata[],
+  sealedSegments: readonly SegmentMetadata[],
   last: number,
-  pathOf: (number: number) => string,
+  getPath: (number: number) => string,
 ): null {
   const head = headBytes(state);
-  state.segments.countFramework(last, head);
-  for (const { number, runs, trailer } of outlines) {
-    // Nobody read its head. It is hardly longer than the newest, for topics only come, and leaves room for its entries.
+  state.segments.countOverhead(last, head);
+  for (const { number, runs, trailer } of sealedSegments) {
+    // Its checkpoint was not read. Estimate the size from the newest one, since topics are never
+    // removed, and cap it so that the entries fit.
     const entries = runs.reduce((sum, { bytes }) => sum + bytes, 0);
-    state.segments.countFramework(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
-    const problem = state.cover(number, runs);
+    state.segments.countOverhead(number, Math.max(0, Math.min(head, trailer.sealAt - entries)));
+    const problem = state.addSealedRuns(number, runs);
     if (problem !== null)
-      throw corruptionError(pathOf(number), trailer.directoryAt, `its directory names ${problem}`);
+      throw corruptionError(getPath(number), trailer.directoryAt, `its directory lists ${problem}`);
   }
   return null;
 }
 
-/** The bytes before the first commit of a segment whose head says what `state` holds. */
+/** The size of a segment header plus a checkpoint of `state`. */
 function headBytes(state: LogState): number {
   const builder = new FrameBuilder();
   state.writeCheckpoint(builder);

@@ -3,10 +3,13 @@ import { segmentNumber, temporarySuffix } from "../format/format.js";
 import type { DirectoryContents } from "./directory-contents.js";
 
 /**
- * Removes what a crash left half made or half removed. The directory is to be synced before anything else goes.
+ * Removes temporary files left by a crash. The caller must fsync the directory before removing
+ * anything else.
  *
- * A segment that is removed gets a temporary name first. If the sync behind that failed, a power cut may bring its name back, and would
- * leave a gap once the segment after it is gone; and no later sync changes that. So it gets its name back here, and loses it again.
+ * A segment is renamed to a temporary name before it is deleted. If the fsync after that rename
+ * failed, no later fsync makes it durable. A power failure could then restore the old name, and
+ * leave a gap once the next segment is removed. Renaming the file back and forth repeats the
+ * operation.
  */
 export async function removeTemporaries(
   fileSystem: FileSystem,

@@ -1,7 +1,7 @@
 import { corruptionError } from "../errors.js";
 import { FrameKind, segmentHeaderBytes, segmentName, trailerBytes } from "../format/format.js";
 import type { FrameHeader } from "../format/frame-codec.js";
-import type { Misfit } from "../state/log-state.js";
+import type { Inconsistency } from "../state/log-state.js";
 import type { FrameRecords } from "../write/frame-records.js";
 import type { FrameScanner, ScannedFrame } from "./frame-scanner.js";
 import type { ScanWindow } from "./scan-window.js";
@@ -10,44 +10,44 @@ import type { ScanWindow } from "./scan-window.js";
 export interface LogEnd {
   /** The last segment. */
   readonly segment: number;
-  /** Its length without what is cut. */
+  /** Its length, excluding any tail to be truncated. */
   readonly end: number;
   /** The offset of its last frame. */
   readonly lastFrame: number;
   /** That frame's checksum. */
   readonly previous: bigint;
-  /** Up to where all was on stable storage before that frame was written. */
+  /** The offset up to which the segment was durable when that frame was written. */
   readonly durable: number;
   /** Whether that frame is a seal. */
   readonly sealed: boolean;
 }
 
-/** What is done with the frames of a segment. */
+/** Receives the frames of a segment. */
 export interface FrameSink {
-  /** The frame at the head. */
-  checkpoint(records: FrameRecords): Misfit | null;
-  commit(records: FrameRecords): Misfit | null;
-  /** The seal, before it is known whether anything follows. */
-  seal(end: LogEnd, header: FrameHeader): Misfit | null;
-  /** Bytes are corrupt that were once durable. */
+  /** Called with the first frame. */
+  checkpoint(records: FrameRecords): Inconsistency | null;
+  commit(records: FrameRecords): Inconsistency | null;
+  /** Called with the seal, before the bytes after it are checked. */
+  seal(end: LogEnd, header: FrameHeader): Inconsistency | null;
+  /** Called when a sealed segment has corrupt bytes. */
   corrupt?(): void;
-  /** All up to here is sound; a seal at the very end does not count. */
+  /** Called when everything up to `end` is valid. Not called for a seal. */
   reached?(end: LogEnd): void;
-  /** Waited for before the next frame is read. */
+  /** Awaited before the next frame is read. */
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
-/** What there is to know of a segment before it is scanned. */
+/** The segment to scan. */
 export interface ScannedSegment {
   readonly path: string;
   readonly number: number;
   readonly headerChecksum: bigint;
   readonly isLast: boolean;
-  /** Whether the log was closed properly. */
+  /** Whether the log was shut down cleanly. */
   readonly clean: boolean;
 }
 
-/** Reads one segment frame by frame, and judges what is wrong with it. */
+/** Reads one segment frame by frame, and distinguishes a torn write from corruption. */
 export class SegmentScan {
   readonly #segment: ScannedSegment;
   readonly #window: ScanWindow;
@@ -82,7 +82,7 @@ export class SegmentScan {
     };
     while (end.end < this.#window.size || end.lastFrame === 0) {
       const read = await this.#scanner.read(end.end, this.#records);
-      const frame = read.corrupt ? await this.#judge(end, read) : read;
+      const frame = read.corrupt ? await this.#classifyInvalidFrame(end, read) : read;
       if (frame === null) return end;
       this.#apply(end, frame.header);
       const { kind, checksum, durable } = frame.header;
@@ -109,8 +109,8 @@ export class SegmentScan {
   }
 
   /**
-   * A seal that nothing follows is no end: a crash came before the next segment had a name. It is cut with all behind it, and made
-   * again when its time comes.
+   * A seal in the last segment means a crash occurred before the next segment was created. The seal
+   * and everything after it are truncated, and the segment is sealed again later.
    */
   #afterSeal(before: LogEnd, seal: LogEnd): LogEnd {
     const { path, isLast, clean } = this.#segment;
@@ -118,7 +118,7 @@ export class SegmentScan {
       throw corruptionError(
         path,
         before.end,
-        "it ends with a seal, though the log was closed properly",
+        "it ends with a seal, though the log was shut down cleanly",
       );
     if (isLast) return before;
     if (this.#window.size !== seal.end + trailerBytes)
@@ -127,10 +127,11 @@ export class SegmentScan {
   }
 
   /**
-   * Gives null if the corruption at the end of the segment passes for a torn write; throws if it must be corruption. Tools read logs that are
-   * being written, too: gives the frame if it has come meanwhile.
+   * Returns null if the invalid frame can be a torn write, and throws if it must be corruption. The
+   * tools also read logs that are being written, so this returns the frame if it has since become
+   * valid.
    */
-  async #judge(
+  async #classifyInvalidFrame(
     end: LogEnd,
     frame: ScannedFrame & { corrupt: true },
   ): Promise<(ScannedFrame & { corrupt: false }) | null> {
@@ -142,7 +143,7 @@ export class SegmentScan {
       throw corruptionError(
         path,
         offset,
-        `${problem}, within its head, which was durable before the file had its name`,
+        `${problem} in the checkpoint, which was synced before the segment was created`,
       );
     if (!isLast)
       throw corruptionError(
@@ -151,7 +152,7 @@ export class SegmentScan {
         `${problem}, though ${segmentName(number + 1)} follows it`,
       );
     if (clean)
-      throw corruptionError(path, offset, `${problem}, though the log was closed properly`);
+      throw corruptionError(path, offset, `${problem}, though the log was shut down cleanly`);
     const later = await this.#scanner.find(end.end + 1, end.end + 1);
     if (later === null) return null;
     const again = await this.#scanner.read(end.end, this.#records);
@@ -166,21 +167,25 @@ export class SegmentScan {
   #apply(end: LogEnd, header: FrameHeader): void {
     const { path } = this.#segment;
     if (header.previous !== end.previous)
-      throw corruptionError(path, end.end, "a frame that does not follow the one before it");
+      throw corruptionError(path, end.end, "the frame does not chain to the previous one");
     const atHead = end.lastFrame === 0;
     if ((header.kind === FrameKind.checkpoint) !== atHead)
-      throw corruptionError(path, end.end, `a frame of kind ${header.kind} where none may be`);
-    const misfit = this.#give(end, header, atHead);
-    if (misfit !== null)
-      throw corruptionError(path, misfit.offset === 0 ? end.end : misfit.offset, misfit.problem);
+      throw corruptionError(path, end.end, `unexpected frame of kind ${header.kind}`);
+    const inconsistency = this.#emit(end, header, atHead);
+    if (inconsistency !== null)
+      throw corruptionError(
+        path,
+        inconsistency.offset === 0 ? end.end : inconsistency.offset,
+        inconsistency.problem,
+      );
   }
 
-  #give(end: LogEnd, header: FrameHeader, atHead: boolean): Misfit | null {
+  #emit(end: LogEnd, header: FrameHeader, atHead: boolean): Inconsistency | null {
     if (header.kind === FrameKind.seal) return this.#sink.seal(end, header);
     return atHead ? this.#sink.checkpoint(this.#records) : this.#sink.commit(this.#records);
   }
 
-  /** How many bytes after `end` are not zeros that were written ahead. */
+  /** Returns how many bytes follow `end`, excluding preallocated zeros. */
   async tornBytes(end: number): Promise<number> {
     const last = await this.#window.lastNonZero(end);
     return last === null ? 0 : last + 1 - end;

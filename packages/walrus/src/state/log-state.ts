@@ -7,13 +7,16 @@ import { EntryTable } from "./entry-table.js";
 import { SegmentTable } from "./segment-table.js";
 import { type LiveCursor, TopicIndex } from "./topic-index.js";
 
-/** What the log holds: all topics, where their entries are, and all cursors. Changed by whole frames only, by recovery and by finished writes alike. */
+/**
+ * The in-memory state of the log: topics, entry locations and cursors. Both recovery and completed
+ * writes update it one whole frame at a time.
+ */
 export class LogState {
   readonly segments: SegmentTable = new SegmentTable();
   readonly #byId = new Map<number, TopicIndex>();
   readonly #byName = new Map<string, TopicIndex>();
-  /** The places in topics that do not exist yet, by the topic's name. */
-  readonly #early = new Map<string, Set<LiveCursor>>();
+  /** Positions watched in topics that do not exist yet, by topic name. */
+  readonly #pendingCursors = new Map<string, Set<LiveCursor>>();
 
   topic(name: string): TopicIndex | undefined {
     return this.#byName.get(name);
@@ -24,21 +27,21 @@ export class LogState {
     return this.#byId.values();
   }
 
-  /** Truncations of the topic move the place from now on, whether there is such a topic yet or not. */
-  watch(topic: string, place: LiveCursor): void {
-    const places = this.#byName.get(topic)?.liveCursors ?? this.#early.get(topic);
-    if (places === undefined) this.#early.set(topic, new Set([place]));
-    else places.add(place);
+  /** Registers a position so that truncations adjust it. The topic need not exist yet. */
+  watch(topic: string, location: LiveCursor): void {
+    const locations = this.#byName.get(topic)?.liveCursors ?? this.#pendingCursors.get(topic);
+    if (locations === undefined) this.#pendingCursors.set(topic, new Set([location]));
+    else locations.add(location);
   }
 
-  unwatch(topic: string, place: LiveCursor): void {
-    this.#byName.get(topic)?.liveCursors.delete(place);
-    const early = this.#early.get(topic);
-    if (early?.delete(place) && early.size === 0) this.#early.delete(topic);
+  unwatch(topic: string, location: LiveCursor): void {
+    this.#byName.get(topic)?.liveCursors.delete(location);
+    const pending = this.#pendingCursors.get(topic);
+    if (pending?.delete(location) && pending.size === 0) this.#pendingCursors.delete(topic);
   }
 
-  /** Applies a commit frame in `segment`. Gives null, or what makes no sense in it and at which record. */
-  applyCommit(records: FrameRecords, segment: number): Misfit | null {
+  /** Applies a commit frame of `segment`. Returns the first inconsistency, or null. */
+  applyCommit(records: FrameRecords, segment: number): Inconsistency | null {
     let declared = 0;
     let cursors = 0;
     for (let at = 0; at < records.count; at++) {
@@ -58,8 +61,8 @@ export class LogState {
     return null;
   }
 
-  /** Takes topics and cursors over from the head of a segment. Their entries, if any are live, are in other segments. */
-  loadCheckpoint(records: FrameRecords): Misfit | null {
+  /** Loads topics and cursors from a checkpoint. Their live entries are in earlier segments. */
+  loadCheckpoint(records: FrameRecords): Inconsistency | null {
     let declared = 0;
     let cursors = 0;
     for (let at = 0; at < records.count; at++) {
@@ -73,40 +76,43 @@ export class LogState {
     return null;
   }
 
-  /** Checks that the head of a later segment says what the segments before it lead to. */
-  matchCheckpoint(records: FrameRecords): Misfit | null {
+  /** Checks that a checkpoint agrees with the state built from the earlier segments. */
+  matchCheckpoint(records: FrameRecords): Inconsistency | null {
     const topics = [...this.#byId.values()];
-    for (const [at, said] of records.declarations.entries()) {
+    for (const [at, listed] of records.declarations.entries()) {
       const topic = topics[at];
       const same =
-        topic?.id === said.id &&
-        topic.name === said.name &&
-        topic.first === said.first &&
-        topic.next === said.next;
+        topic?.id === listed.id &&
+        topic.name === listed.name &&
+        topic.first === listed.first &&
+        topic.next === listed.next;
       if (!same)
         return {
-          problem: `it restates topic "${said.name}" otherwise than the records before`,
+          problem: `the checkpoint disagrees with earlier records about topic "${listed.name}"`,
           offset: records.offsets[at] ?? 0,
         };
     }
     if (topics.length !== records.declarations.length) {
       return {
-        problem: `it restates ${records.declarations.length} topics where there are ${topics.length}`,
+        problem: `the checkpoint lists ${records.declarations.length} topics instead of ${topics.length}`,
         offset: 0,
       };
     }
     const cursors = topics.flatMap(({ id, cursors: all }) =>
       [...all].map(([name, position]) => `${id} ${position} ${name}`),
     );
-    const restated = records.cursors.map(
+    const listedCursors = records.cursors.map(
       ({ topic, name, position }) => `${topic} ${position} ${name}`,
     );
     if (
-      cursors.length === restated.length &&
-      cursors.every((cursor, at) => cursor === restated[at])
+      cursors.length === listedCursors.length &&
+      cursors.every((cursor, at) => cursor === listedCursors[at])
     )
       return null;
-    return { problem: "it restates the cursors otherwise than the records before", offset: 0 };
+    return {
+      problem: "the checkpoint disagrees with earlier records about the cursors",
+      offset: 0,
+    };
   }
 
   /** Adds the records of a checkpoint to a frame. */
@@ -118,20 +124,20 @@ export class LogState {
     }
   }
 
-  /** Takes over what a sealed segment holds. Gives what makes no sense in it. */
-  cover(segment: number, runs: readonly RunEntry[]): string | null {
+  /** Indexes the runs of a sealed segment. Returns a description of any inconsistency. */
+  addSealedRuns(segment: number, runs: readonly RunEntry[]): string | null {
     for (const { topic: id, first, count, bytes, recordAt } of runs) {
       const topic = this.#byId.get(id);
       if (topic === undefined)
-        return `entries of topic ${id}, which the newest segment does not know`;
+        return `entries of topic ${id}, which is unknown to the newest segment`;
       const table = new EntryTable(segment, first, count, null);
       table.recordAt = recordAt;
-      topic.cover(table, bytes);
+      topic.addSealedRun(table, bytes);
     }
     return null;
   }
 
-  /** A topic that should have entries which no segment holds. */
+  /** Returns a topic with live entries that are in no segment, or null. */
   incompleteTopic(): TopicIndex | null {
     for (const topic of this.#byId.values()) {
       if (topic.missing !== null) return topic;
@@ -141,15 +147,18 @@ export class LogState {
 
   #declareNew(topic: TopicDeclaration | undefined): string | null {
     if (topic !== undefined && topic.first !== topic.next)
-      return `a new topic, "${topic.name}", that already has entries`;
+      return `new topic "${topic.name}" already has entries`;
     return this.declare(topic);
   }
 
-  /** Adds a topic whose entries, if it has any, are in other segments. Gives what makes no sense in it. */
+  /**
+   * Adds a topic whose entries, if any, are in other segments. Returns a description of any
+   * inconsistency.
+   */
   declare(topic: TopicDeclaration | undefined): string | null {
-    if (topic === undefined) return "a topic record that makes no sense";
+    if (topic === undefined) return "invalid topic record";
     if (topic.id !== this.#byId.size + 1)
-      return `topic "${topic.name}" has id ${topic.id} where ${this.#byId.size + 1} is due`;
+      return `topic "${topic.name}" has ID ${topic.id} instead of ${this.#byId.size + 1}`;
     if (this.#byName.has(topic.name)) return `topic "${topic.name}" is declared twice`;
     const index = new TopicIndex(
       topic.id,
@@ -157,9 +166,9 @@ export class LogState {
       topic.first,
       topic.next,
       this.segments,
-      this.#early.get(topic.name),
+      this.#pendingCursors.get(topic.name),
     );
-    this.#early.delete(topic.name);
+    this.#pendingCursors.delete(topic.name);
     this.#byId.set(topic.id, index);
     this.#byName.set(topic.name, index);
     return null;
@@ -168,13 +177,16 @@ export class LogState {
   #setCursor(type: number, cursor: CursorRecord | undefined): string | null {
     const topic = this.#byId.get(cursor?.topic ?? 0);
     if (cursor === undefined || topic === undefined)
-      return "a cursor of a topic that was not declared";
+      return "a cursor refers to an undeclared topic";
     if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
     else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
     return null;
   }
 
-  /** Appends the record at `at` and those after it that are the same topic's. Gives how many; 0 if the first makes no sense. */
+  /**
+   * Applies the consecutive appends to one topic starting at `at`. Returns their count, or 0 if the
+   * first is invalid.
+   */
   #append(records: FrameRecords, at: number, segment: number): number {
     return this.#byId.get(records.topics[at] ?? 0)?.appendAll(records, at, segment) ?? 0;
   }
@@ -183,38 +195,38 @@ export class LogState {
     const id = records.topics[at] ?? 0;
     const index = records.indexes[at] ?? 0;
     const topic = this.#byId.get(id);
-    if (topic === undefined) return `a record of topic ${id}, which was not declared`;
+    if (topic === undefined) return `a record refers to undeclared topic ${id}`;
     if (!Number.isSafeInteger(index))
-      return `an index beyond the safe integers in topic "${topic.name}"`;
+      return `an index in topic "${topic.name}" is not a safe integer`;
     const type = records.types[at] ?? 0;
     switch (type) {
       case RecordType.append:
-        // What fits has been appended before, many at a time.
-        return `entry ${index} of topic "${topic.name}" where ${topic.next} is due`;
+        // Valid appends were already applied in bulk by `#append`.
+        return `found entry ${index} of topic "${topic.name}" where ${topic.next} was expected`;
       case RecordType.move:
         if (index < topic.first || index >= topic.next)
-          return `entry ${index} of topic "${topic.name}" is moved, and does not exist`;
+          return `moved entry ${index} of topic "${topic.name}" does not exist`;
         topic.move(index, segment, records.offsets[at] ?? 0, records.lengths[at] ?? 0);
         return null;
       case RecordType.truncateBack:
         if (index < topic.first || index >= topic.next)
-          return `a back truncation of topic "${topic.name}" at ${index}, where nothing is`;
+          return `back truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateBack(index);
         return null;
       case RecordType.truncateFront:
         if (index <= topic.first)
-          return `a front truncation of topic "${topic.name}" at ${index}, where nothing is`;
+          return `front truncation of topic "${topic.name}" at ${index} is out of range`;
         topic.truncateFront(index);
         return null;
       default:
-        return `a record of unknown type ${type}`;
+        return `unknown record type ${type}`;
     }
   }
 }
 
-/** What is wrong with a frame whose bytes are as they were written. */
-export interface Misfit {
+/** A frame with valid checksums that contradicts the log state. */
+export interface Inconsistency {
   readonly problem: string;
-  /** In its segment; 0 where it is the frame as a whole. */
+  /** The offset of the record in its segment, or 0 if the whole frame is at fault. */
   readonly offset: number;
 }

@@ -3,26 +3,29 @@ import type { FrameRecords } from "../write/frame-records.js";
 import { EntryTable, type Run, recordBytes } from "./entry-table.js";
 import type { SegmentTable } from "./segment-table.js";
 
-/** A consumer's place in a topic, as the running program has it. */
+/** An in-memory position in a topic, which truncations adjust. */
 export interface LiveCursor {
   position: number;
 }
 
-/** Where the entries of one topic are: runs, in the order of their indexes, each within one segment. And who reads how far. */
+/**
+ * The entry locations and cursors of one topic. Entries are grouped into runs, in index order, each
+ * within one segment.
+ */
 export class TopicIndex {
   readonly id: number;
   readonly name: string;
-  /** The cursors on stable storage, by name: the index that each gives next. */
+  /** The stored cursor positions, by name. */
   readonly cursors: Map<string, number> = new Map();
-  /** Those that are open. */
+  /** The positions of open cursors and tail iterators. */
   readonly liveCursors: Set<LiveCursor>;
   readonly #segments: SegmentTable;
   readonly #runs: Run[] = [];
   #first: number;
   #next: number;
-  /** Front truncation has dropped no entry from here on: it passed over indexes that never had one. */
+  /** Front truncation dropped no entry at or above this index. It only skipped unused indexes. */
   #droppedTo: number;
-  #cuts = 0;
+  #backTruncations = 0;
 
   constructor(
     id: number,
@@ -41,7 +44,7 @@ export class TopicIndex {
     this.#droppedTo = first;
   }
 
-  /** The lowest index that is left. */
+  /** The lowest remaining index. */
   get first(): number {
     return this.#first;
   }
@@ -51,9 +54,9 @@ export class TopicIndex {
     return this.#next;
   }
 
-  /** How often its end was cut since the log was opened. */
-  get cuts(): number {
-    return this.#cuts;
+  /** The number of back truncations since the log was opened. */
+  get backTruncations(): number {
+    return this.#backTruncations;
   }
 
   /** Oldest first. */
@@ -61,18 +64,18 @@ export class TopicIndex {
     return this.#runs;
   }
 
-  /** The first index that should be there and is in no segment; null if all are. */
+  /** The first live index that is in no segment, or null. */
   get missing(): number | null {
-    let due = this.#first;
+    let expected = this.#first;
     for (const run of this.#runs) {
-      if (run.first !== due) return due;
-      due = run.next;
+      if (run.first !== expected) return expected;
+      expected = run.next;
     }
-    return due === this.#next ? null : due;
+    return expected === this.#next ? null : expected;
   }
 
-  /** The lowest index from which on every entry is in some segment. */
-  get wholeFrom(): number {
+  /** The lowest index from which all entries up to the end are in some segment. */
+  get completeFrom(): number {
     let from = this.#next;
     for (const run of this.#runs.toReversed()) {
       if (run.next !== from) return from;
@@ -81,11 +84,14 @@ export class TopicIndex {
     return from;
   }
 
-  /** Appends the records from `at` on, as far as they are this topic's next entries. Gives how many that are. */
+  /**
+   * Applies the records from `at` for as long as they are this topic's next entries. Returns their
+   * count.
+   */
   appendAll(records: FrameRecords, at: number, segment: number): number {
     const { types, topics, indexes, offsets, lengths } = records;
     const { id } = this;
-    // The last index of all is the greatest safe integer.
+    // The highest valid index is `Number.MAX_SAFE_INTEGER`.
     const limit = Math.min(records.count, at + Number.MAX_SAFE_INTEGER - this.#next + 1);
     let end = at;
     while (
@@ -96,7 +102,7 @@ export class TopicIndex {
     )
       end++;
     for (let record = at; record < end; ) {
-      const run = this.#growing(segment);
+      const run = this.#getAppendRun(segment);
       let bytes = 0;
       const start = record;
       for (; record < end && !run.table.isFull; record++) {
@@ -112,8 +118,11 @@ export class TopicIndex {
     return end - at;
   }
 
-  /** The run that takes the next entry: the last one, if it is in this segment and has room, or a new one. */
-  #growing(segment: number): Run {
+  /**
+   * Returns the run for the next entry: the last run if it is in this segment and has room,
+   * otherwise a new one.
+   */
+  #getAppendRun(segment: number): Run {
     const last = this.#runs[this.#runs.length - 1];
     if (
       last !== undefined &&
@@ -121,7 +130,7 @@ export class TopicIndex {
       last.next === this.#next &&
       last.table.recordAt === 0
     ) {
-      // What was cut from the end of the run is gone for good.
+      // Reuse the slots of entries truncated from the end of the run.
       last.table.count = last.next - last.table.first;
       if (!last.table.isFull) return last;
     }
@@ -143,7 +152,7 @@ export class TopicIndex {
     return run;
   }
 
-  /** Entry `index`, which exists, is in another place from now on. */
+  /** Updates the location of the existing entry `index`. */
   move(index: number, segment: number, offset: number, length: number): void {
     const at = this.#remove(index, index + 1);
     const before = this.#runs[at - 1];
@@ -156,8 +165,11 @@ export class TopicIndex {
     this.#push(grows ? before : this.#insert(at, new EntryTable(segment, index)), offset, length);
   }
 
-  /** Takes a run over from a sealed segment, as far as the topic still has these entries. Segments must come in order: later ones prevail. */
-  cover(table: EntryTable, bytes: number): void {
+  /**
+   * Indexes the part of a sealed run that is within the topic's bounds. Call it in segment order,
+   * because later segments take precedence.
+   */
+  addSealedRun(table: EntryTable, bytes: number): void {
     const first = Math.max(table.first, this.#first);
     const next = Math.min(table.next, this.#next);
     const liveBytes = first >= next ? 0 : Math.round((bytes * (next - first)) / table.count);
@@ -171,15 +183,15 @@ export class TopicIndex {
     if (next - first < table.count) this.#noteEstimate(run, bytes);
   }
 
-  /** Drops the entries at `index` and above. Needs `first <= index <= next`. */
+  /** Drops the entries at `index` and above. Requires `first <= index <= next`. */
   truncateBack(index: number): void {
     this.#remove(index, this.#next);
     this.#next = index;
-    this.#cuts++;
+    this.#backTruncations++;
     this.#clampCursors();
   }
 
-  /** Drops the entries below `index`, which may be beyond `next`. Needs `index >= first`. */
+  /** Drops the entries below `index`, which may be beyond `next`. Requires `index >= first`. */
   truncateFront(index: number): void {
     if (this.#first < this.#next) this.#droppedTo = Math.min(index, this.#next);
     this.#remove(this.#first, Math.min(index, this.#next));
@@ -188,13 +200,16 @@ export class TopicIndex {
     this.#clampCursors();
   }
 
-  /** Where a cursor that was at `position` stands: never outside of the topic. */
+  /** Clamps a position to the topic's bounds. */
   clamp(position: number): number {
     return Math.min(Math.max(position, this.#first), this.#next);
   }
 
-  /** What comes next for a reader who waits for entry `index`: the topic's first, if truncation went past it and dropped nothing from it on. */
-  following(index: number): number {
+  /**
+   * Returns where a reader waiting for `index` should continue: at `first` if truncation skipped
+   * `index` without dropping any entry from it on, otherwise at `index`.
+   */
+  getResumeIndex(index: number): number {
     return index < this.#droppedTo ? index : Math.max(index, this.#first);
   }
 
@@ -203,7 +218,10 @@ export class TopicIndex {
     for (const cursor of this.liveCursors) cursor.position = this.clamp(cursor.position);
   }
 
-  /** Takes `[from, to)` out of the runs; gives the place at which a run of these entries belongs. */
+  /**
+   * Removes `[from, to)` from the runs. Returns the array position where a run of these entries
+   * belongs.
+   */
   #remove(from: number, to: number): number {
     let at = this.#runFrom(from);
     for (
@@ -214,10 +232,10 @@ export class TopicIndex {
       const before = run.first < from;
       const after = run.next > to;
       if (before && after) this.#split(at, from);
-      else if (before) this.#cut(run, run.first, from);
-      else if (after) this.#cut(run, to, run.next);
+      else if (before) this.#shrink(run, run.first, from);
+      else if (after) this.#shrink(run, to, run.next);
       else {
-        this.#cut(run, run.first, run.first);
+        this.#shrink(run, run.first, run.first);
         this.#runs.splice(at, 1);
         this.#segments.countRuns(run.table.segment, -1);
         continue;
@@ -228,23 +246,23 @@ export class TopicIndex {
     return at;
   }
 
-  /** Makes two of a run. */
+  /** Splits a run at index `middle`. */
   #split(at: number, middle: number): void {
     const run = this.#runs[at];
     if (run === undefined) return;
     const counted = run.isEstimated ? null : countPart(run, middle, run.next);
     if (counted === null) this.#noteEstimate(run, run.bytes);
-    const bytes = counted ?? sharePart(run, middle, run.next);
+    const bytes = counted ?? estimatePart(run, middle, run.next);
     this.#runs.splice(at + 1, 0, { ...run, first: middle, bytes });
     this.#segments.countRuns(run.table.segment, 1);
     run.next = middle;
     run.bytes -= bytes;
   }
 
-  /** Leaves `[first, next)` of a run. */
-  #cut(run: Run, first: number, next: number): void {
+  /** Shrinks a run to `[first, next)`. */
+  #shrink(run: Run, first: number, next: number): void {
     const counted = countPart(run, first, next);
-    const bytes = counted ?? sharePart(run, first, next);
+    const bytes = counted ?? estimatePart(run, first, next);
     run.isEstimated = false;
     if (counted === null) this.#noteEstimate(run, run.bytes);
     this.#segments.countBytes(run.table.segment, bytes - run.bytes);
@@ -253,10 +271,10 @@ export class TopicIndex {
     run.bytes = bytes;
   }
 
-  /** @param bytes - those of the run before it was cut. */
+  /** @param bytes - the size of the run before it was shortened. */
   #noteEstimate(run: Run, bytes: number): void {
     run.isEstimated = true;
-    this.#segments.doubtfulBytes += bytes;
+    this.#segments.uncertainBytes += bytes;
   }
 
   /** The runs whose bytes are estimated. */
@@ -264,15 +282,18 @@ export class TopicIndex {
     return this.#runs.filter(({ isEstimated }) => isEstimated);
   }
 
-  /** Counts the bytes of a run, as far as it is still live. @param places - those of its table's entries. */
-  count(run: Run, places: Uint32Array): void {
-    const bytes = recordBytes(run.table, places, run.first, run.next);
+  /**
+   * Replaces a run's estimated size by the exact one.
+   * @param locations - the entry locations of its table.
+   */
+  count(run: Run, locations: Uint32Array): void {
+    const bytes = recordBytes(run.table, locations, run.first, run.next);
     this.#segments.correctBytes(run.table.segment, bytes - run.bytes);
     run.bytes = bytes;
     run.isEstimated = false;
   }
 
-  /** The place of the first run that ends beyond `index`. */
+  /** Returns the array position of the first run that ends after `index`. */
   #runFrom(index: number): number {
     let low = 0;
     let high = this.#runs.length;
@@ -310,8 +331,11 @@ export class TopicIndex {
     return this.#runs.filter((run) => run.table.segment === segment);
   }
 
-  /** A segment was sealed: its runs are on stable storage as `tables` says, in the order of {@link runsIn}. */
-  sealed(segment: number, tables: readonly EntryTable[]): void {
+  /**
+   * Replaces the tables of a newly sealed segment by `tables`, given in the order of
+   * {@link runsIn}.
+   */
+  markSealed(segment: number, tables: readonly EntryTable[]): void {
     let number = 0;
     for (const [at, run] of this.#runs.entries()) {
       if (run.table.segment !== segment) continue;
@@ -321,21 +345,30 @@ export class TopicIndex {
   }
 }
 
-/** The bytes of `[first, next)`, which is one end of a run, or nothing of it; null while only the segment has the lengths. Looks at the shorter part. */
+/**
+ * Returns the size of `[first, next)`, which is empty or one end of the run, by summing the shorter
+ * side. Returns null if the locations are not in memory.
+ */
 function countPart(
   { table, first: start, next: end, bytes, isEstimated }: Run,
   first: number,
   next: number,
 ): number | null {
   if (first === next) return 0;
-  const { places } = table;
-  if (places === null) return null;
+  const { locations } = table;
+  if (locations === null) return null;
   if (isEstimated || next - first <= (end - start) / 2)
-    return recordBytes(table, places, first, next);
-  return bytes - recordBytes(table, places, start, first) - recordBytes(table, places, next, end);
+    return recordBytes(table, locations, first, next);
+  return (
+    bytes - recordBytes(table, locations, start, first) - recordBytes(table, locations, next, end)
+  );
 }
 
-/** The same by the number of entries. */
-function sharePart({ first: start, next: end, bytes }: Run, first: number, next: number): number {
+/** Estimates the size of `[first, next)` from the number of entries. */
+function estimatePart(
+  { first: start, next: end, bytes }: Run,
+  first: number,
+  next: number,
+): number {
   return Math.round((bytes * (next - first)) / (end - start));
 }

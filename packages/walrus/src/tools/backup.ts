@@ -1,21 +1,24 @@
 import type { File, FileSystem } from "@octopii/interfaces";
 import { temporarySuffix } from "../format/format.js";
 import { readExactly } from "../recovery/read-exactly.js";
+import { removeIfExists, writeFileAtomically } from "../write/atomic-file.js";
 import { DirectorySyncer } from "../write/directory-syncer.js";
-import { removeIfThere, writeWholeFile } from "../write/whole-file.js";
-import { decodeAccount, encodeAccount, type RepairJournal } from "./repair-journal.js";
+import { decodeJournal, encodeJournal, type RepairJournal } from "./repair-journal.js";
 
 const copyChunkBytes = 1024 * 1024;
-const accountName = "repair.json";
+const journalName = "repair.json";
 const directoryName = /^repair-backup-(\d+)$/;
 
-/** Files as they were before a repair, in a directory beside them, with an account of what it does. */
+/** A subdirectory of the log with the original files and the journal of a repair. */
 export class Backup {
   readonly #fileSystem: FileSystem;
   readonly #log: string;
   readonly #kept = new Set<string>();
   #directory: string | null = null;
-  /** That of a repair that was interrupted. Its copies stay as they are: the files may have gone on since. */
+  /**
+   * The backup directory of an interrupted repair. Its copies are not reused, because the log may
+   * have changed since.
+   */
   #interrupted: string | null = null;
 
   constructor(fileSystem: FileSystem, log: string) {
@@ -23,44 +26,44 @@ export class Backup {
     this.#log = log;
   }
 
-  /** Where they are; null while there are none. */
+  /** The backup directory, or null if there is none yet. */
   get directory(): string | null {
     return this.#directory ?? this.#interrupted;
   }
 
   /**
-   * Takes over what the newest account tells of a repair that was interrupted. @returns it; null if there is none. A backup without an account is of a
-   * repair that had changed nothing yet.
+   * Returns the newest journal if its repair was interrupted, otherwise null. A backup without a
+   * journal belongs to a repair that had not changed anything.
    */
   async resume(): Promise<RepairJournal | null> {
     for (const directory of await this.#directories()) {
-      if (!(await this.#fileSystem.readDirectory(directory)).includes(accountName)) continue;
-      const noted = decodeAccount(await this.#read(`${directory}/${accountName}`));
-      if (noted === null || noted.isFinished) return null;
+      if (!(await this.#fileSystem.readDirectory(directory)).includes(journalName)) continue;
+      const stored = decodeJournal(await this.#read(`${directory}/${journalName}`));
+      if (stored === null || stored.isFinished) return null;
       this.#interrupted = directory;
-      return noted.account;
+      return stored.journal;
     }
     return null;
   }
 
-  /** Notes what is about to be done: it is on stable storage when this resolves. To be called before each change, and at the end. */
-  async note(account: RepairJournal, isFinished: boolean): Promise<void> {
-    // What is removed next must not go where a later repair sees no account.
+  /** Writes the journal durably. Call it before each change, and once at the end. */
+  async writeJournal(journal: RepairJournal, isFinished: boolean): Promise<void> {
+    // Files that are removed next must go to a directory in which a later repair finds a journal.
     if (!isFinished) this.#directory ??= await this.#make();
     const { directory } = this;
     if (directory === null) return;
-    const path = `${directory}/${accountName}`;
-    await removeIfThere(this.#fileSystem, path + temporarySuffix);
-    await writeWholeFile(
+    const path = `${directory}/${journalName}`;
+    await removeIfExists(this.#fileSystem, path + temporarySuffix);
+    await writeFileAtomically(
       this.#fileSystem,
       new DirectorySyncer(this.#fileSystem, directory),
       path,
-      [encodeAccount({ account, isFinished })],
+      [encodeJournal({ journal, isFinished })],
     );
   }
 
-  /** Copies files that are not copied yet; they are on stable storage when this resolves. */
-  async keep(names: readonly string[]): Promise<void> {
+  /** Durably copies the files that are not in the backup yet. */
+  async copyFiles(names: readonly string[]): Promise<void> {
     this.#directory ??= await this.#make();
     for (const name of names) {
       if (this.#kept.has(name)) continue;
@@ -70,8 +73,11 @@ export class Backup {
     await this.#fileSystem.syncDirectory(this.#directory);
   }
 
-  /** Removes a file from the log. Without a copy it goes into the backup itself, which takes no room. To be noted before. */
-  async take(name: string): Promise<void> {
+  /**
+   * Removes a file from the log. If it has no copy yet, moves it into the backup, which needs no
+   * extra space. Write the journal first.
+   */
+  async moveFile(name: string): Promise<void> {
     const path = `${this.#log}/${name}`;
     if (this.#directory === null || this.#kept.has(name)) await this.#fileSystem.remove(path);
     else {
@@ -81,7 +87,7 @@ export class Backup {
     await this.#fileSystem.syncDirectory(this.#log);
   }
 
-  /** Those of all repairs, newest first. */
+  /** Lists the backup directories, newest first. */
   async #directories(): Promise<string[]> {
     const names = await this.#fileSystem.readDirectory(this.#log);
     const numbers = names.flatMap((name) => directoryName.exec(name)?.[1] ?? []).map(Number);
@@ -103,11 +109,14 @@ export class Backup {
     }
   }
 
-  /** A new directory, or that of a repair that failed before it changed anything, which may be for want of the very room that its copies take. */
+  /**
+   * Creates a backup directory, or empties and reuses that of a repair that failed before changing
+   * anything. That repair may have run out of space because of its own copies.
+   */
   async #make(): Promise<string> {
     const [newest] = await this.#directories();
     const names = newest === undefined ? [] : await this.#fileSystem.readDirectory(newest);
-    if (newest !== undefined && !names.includes(accountName)) {
+    if (newest !== undefined && !names.includes(journalName)) {
       for (const name of names) await this.#fileSystem.remove(`${newest}/${name}`);
       return newest;
     }
@@ -137,7 +146,10 @@ export class Backup {
   }
 }
 
-/** Copies the first `size` bytes of a file. @param path - of `source`. */
+/**
+ * Copies the first `size` bytes of a file.
+ * @param path - the path of `source`, for errors.
+ */
 export async function copyBytes(
   source: File,
   target: File,

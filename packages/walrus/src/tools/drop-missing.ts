@@ -4,16 +4,19 @@ import type { Hasher } from "../format/hasher.js";
 import { segmentSeed } from "../format/segment-header.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
 import { FrameBuilder } from "../write/frame-builder.js";
-import type { LostEntries } from "./lost.js";
 import type { Replay } from "./replay.js";
+import type { LostEntries } from "./tail-loss.js";
 
-/** For each topic that has entries which no segment holds, or which cannot be read: all up to the last of them. */
+/**
+ * For each topic with missing or unreadable entries, returns the range up to and including the last
+ * of them.
+ */
 export function missingEntries({
   state,
   unreadable,
 }: Pick<Replay, "state" | "unreadable">): LostEntries[] {
   const missing: LostEntries[] = [];
-  for (const { name, first, wholeFrom } of state.topics()) {
+  for (const { name, first, completeFrom: wholeFrom } of state.topics()) {
     const corrupt = unreadable.find(({ topic }) => topic === name);
     const next = Math.max(corrupt === undefined ? first : corrupt.index + 1, wholeFrom);
     if (next > first) missing.push({ topic: name, first, next });
@@ -21,7 +24,10 @@ export function missingEntries({
   return missing;
 }
 
-/** Has topics begin behind the entries that are missing, by a commit at the end of the log: no index is ever given twice. */
+/**
+ * Appends a commit that truncates each topic's front past its missing entries, so that no index is
+ * reused.
+ */
 export async function dropMissing(
   file: File,
   missing: readonly LostEntries[],
@@ -33,7 +39,7 @@ export async function dropMissing(
   for (const { topic, next } of missing) {
     commit.add(RecordType.truncateFront, state.topic(topic)?.id ?? 0, next, null);
   }
-  const place = {
+  const location = {
     seed: segmentSeed(logId ?? new Uint8Array(16), end.segment, hasher),
     position: end.end,
     previous: end.previous,
@@ -41,6 +47,6 @@ export async function dropMissing(
   };
   await file.truncate(end.end);
   await file.sync();
-  await file.write(commit.finish(FrameKind.commit, place, hasher).buffers, end.end);
+  await file.write(commit.finish(FrameKind.commit, location, hasher).buffers, end.end);
   await file.sync();
 }

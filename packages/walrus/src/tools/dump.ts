@@ -1,25 +1,38 @@
 import { corruptionError } from "../errors.js";
-import { type DumpedRecord, RecordReceiver, recordsOf, TopicNames } from "./dumped-record.js";
-import { type LogDirectory, type Progress, readInUse, type ToolDependencies } from "./log-directory.js";
+import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
+import {
+  type LogDirectory,
+  type Progress,
+  readWithRetry,
+  type ToolDependencies,
+} from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
 /** Options of {@link dumpWalrus}. */
 export interface DumpOptions {
+  /** Called periodically with the number of bytes read. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
-  /** Waited for after the records of each frame, so that a slow receiver need not hold more than those. Must not reject. Default: no waiting. */
+  /**
+   * Backpressure: awaited after the records of each frame. Must not reject. Default: no waiting.
+   */
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
-/** How {@link dumpWalrus} ended. */
+/** The result of {@link dumpWalrus}. */
 export interface DumpReport {
-  /** False if a writer removed segments before they were known to be given. Records may be missing then, live ones too: they move to newer segments. */
+  /**
+   * False if a writer removed segments before they were fully dumped. Records may then be missing,
+   * including live entries, which move to newer segments.
+   */
   readonly isComplete: boolean;
 }
 
 /**
- * Gives every record of the log in a directory, in order, to `onRecord`. Where a sealed segment is corrupt, it goes on with the next one. Changes
- * nothing and takes no lock: of a log that is in use, segments that are removed meanwhile are left out, and the report says so.
- * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if anything was corrupt, even if it does not count any more, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
+ * Calls `onRecord` for every record of a log, in order. After corruption in a sealed segment,
+ * continues with the next segment. Read-only and takes no lock. If the log is in use, segments
+ * removed during the dump are skipped and `isComplete` is false.
+ * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` at the end if any data was corrupt, even dead
+ *   data; `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function dumpWalrus(
   directory: string,
@@ -29,13 +42,13 @@ export async function dumpWalrus(
 ): Promise<DumpReport> {
   const names = new TopicNames();
   const receiver = new RecordReceiver(onRecord);
-  // The last record that was given: a log that is read anew goes on behind it.
+  // The last record emitted. If the log has to be reread, the dump resumes after it.
   let last = { segment: 0, offset: 0 };
-  const give = (record: DumpedRecord): void => {
+  const emit = (record: DumpedRecord): void => {
     const { segment, offset } = record;
     if (segment < last.segment || (segment === last.segment && offset <= last.offset)) return;
     last = record;
-    receiver.give(record);
+    receiver.emit(record);
   };
   let lastBefore = last;
   let newest = 0;
@@ -46,19 +59,26 @@ export async function dumpWalrus(
     const { segments } = log.contents;
     if (last.segment === 0) newest = segments.at(-1) ?? 0;
     else if ((segments[0] ?? 0) > last.segment) isComplete = false;
-    // All that was there at the beginning is gone. A slow receiver would never catch up with what has come since.
+    // All segments that existed at the start are gone. A slow receiver would never catch up with
+    // the new ones.
     if ((segments[0] ?? 0) > newest) return { problem: null, deadCorruption: [] };
     return new Replayer(log, {
       onFrame: (frame, segment, records) => {
         names.learn(records);
-        recordsOf(frame, segment, records, names, give);
+        emitRecords(frame, segment, records, names, emit);
       },
       onProgress: (progress) => onProgress?.(progress),
       ready,
     }).run();
   };
-  const gotOn = (): boolean => last !== lastBefore;
-  const dumped = readInUse(directory, dependencies, dump, (replay) => replay.problem === null, gotOn);
+  const madeProgress = (): boolean => last !== lastBefore;
+  const dumped = readWithRetry(
+    directory,
+    dependencies,
+    dump,
+    (replay) => replay.problem === null,
+    madeProgress,
+  );
   const { problem, deadCorruption } = await dumped.catch((error: unknown) => {
     receiver.rethrow();
     throw error;
@@ -70,7 +90,7 @@ export async function dumpWalrus(
       corruption.file,
       corruption.offset,
       corruption.problem,
-      "What was left out does not count any more.",
+      "The skipped records are no longer live.",
     );
   return { isComplete };
 }

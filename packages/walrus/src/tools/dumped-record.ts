@@ -1,12 +1,12 @@
 import { RecordType } from "../format/format.js";
 import type { FrameRecords } from "../write/frame-records.js";
 
-/** One record of a log, payload aside. */
+/** One record of a log, without its payload. */
 export interface DumpedRecord {
   readonly segment: number;
-  /** Where it begins in its segment. */
+  /** The record's offset in its segment. */
   readonly offset: number;
-  /** In which frame it stands: the head of a segment, or a commit. */
+  /** The kind of frame that contains the record. */
   readonly frame: "checkpoint" | "commit";
   readonly type:
     | "append"
@@ -19,13 +19,16 @@ export interface DumpedRecord {
     | "unknown";
   readonly topic: string;
   readonly index: number;
-  /** The length of its payload. */
+  /** The payload length. */
   readonly bytes: number;
-  /** The name of the cursor that the record is about, if it is about one. */
+  /** The cursor name, for `cursor` and `dropCursor` records. */
   readonly cursor?: string;
 }
 
-/** Whom records are given to. What that throws is kept, for on its way out it would be taken for trouble with a file. */
+/**
+ * Wraps the caller's callback and remembers what it throws, which would otherwise be reported as an
+ * I/O error.
+ */
 export class RecordReceiver {
   readonly #onRecord: (record: DumpedRecord) => void;
   #thrown: { readonly error: unknown } | null = null;
@@ -34,7 +37,7 @@ export class RecordReceiver {
     this.#onRecord = onRecord;
   }
 
-  readonly give = (record: DumpedRecord): void => {
+  readonly emit = (record: DumpedRecord): void => {
     try {
       this.#onRecord(record);
     } catch (error) {
@@ -43,7 +46,7 @@ export class RecordReceiver {
     }
   };
 
-  /** Throws what it threw. */
+  /** Rethrows the callback's error, if any. */
   rethrow(): void {
     if (this.#thrown !== null) throw this.#thrown.error;
   }
@@ -55,7 +58,7 @@ const types: Readonly<Record<number, DumpedRecord["type"]>> = Object.fromEntries
   ).map((name) => [RecordType[name], name]),
 );
 
-/** The names of topics, as their records declare them. */
+/** Maps topic IDs to the names that topic records declare. */
 export class TopicNames {
   readonly #names = new Map<number, string>();
 
@@ -63,30 +66,30 @@ export class TopicNames {
     for (const { id, name } of records.declarations) this.#names.set(id, name);
   }
 
-  of(id: number): string {
+  get(id: number): string {
     return this.#names.get(id) ?? `(topic ${id})`;
   }
 }
 
-/** Gives each record of a frame. */
-export function recordsOf(
+/** Calls `emit` for each record of a frame. */
+export function emitRecords(
   frame: DumpedRecord["frame"],
   segment: number,
   records: FrameRecords,
   names: TopicNames,
-  give: (record: DumpedRecord) => void,
+  emit: (record: DumpedRecord) => void,
 ): void {
   let cursors = 0;
   for (let at = 0; at < records.count; at++) {
     const type = types[records.types[at] ?? 0] ?? "unknown";
     const cursor =
       type === "cursor" || type === "dropCursor" ? records.cursors[cursors++]?.name : undefined;
-    give({
+    emit({
       segment,
       offset: records.offsets[at] ?? 0,
       frame,
       type,
-      topic: names.of(records.topics[at] ?? 0),
+      topic: names.get(records.topics[at] ?? 0),
       index: records.indexes[at] ?? 0,
       bytes: records.lengths[at] ?? 0,
       ...(cursor === undefined ? {} : { cursor }),

@@ -1,8 +1,8 @@
 import { formatVersion } from "../format/format.js";
-import { readLogName } from "../recovery/log-name.js";
+import { readLogIdentity } from "../recovery/log-identity.js";
 import { recover, withFile } from "../recovery/recovery.js";
-import { readHeader, readOutline } from "../recovery/segment-metadata.js";
-import { type LogDirectory, readInUse, type ToolDependencies } from "./log-directory.js";
+import { readHeader, readSegmentMetadata } from "../recovery/segment-metadata.js";
+import { type LogDirectory, readWithRetry, type ToolDependencies } from "./log-directory.js";
 import { summarize, type TopicSummary } from "./verify.js";
 
 /** One segment of a log. */
@@ -10,13 +10,13 @@ export interface SegmentSummary {
   readonly number: number;
   readonly file: string;
   readonly bytes: number;
-  /** Whether another one follows. */
+  /** Whether another segment follows. */
   readonly sealed: boolean;
-  /** Runs of entries in it, by its own index; null if it is not sealed. */
+  /** The number of runs in its index. Null if it is not sealed. */
   readonly runs: number | null;
 }
 
-/** What a log says of itself. */
+/** The result of {@link inspectWalrus}. */
 export interface LogSummary {
   readonly directory: string;
   readonly formatVersion: number;
@@ -30,15 +30,16 @@ export interface LogSummary {
 }
 
 /**
- * Says what the log in a directory holds, as opening it would find it. Changes nothing and takes no lock.
+ * Summarises a log as `openWalrus()` would find it. Read-only and takes no lock.
  * @returns null if there is no log.
- * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
+ * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT`, `OCTOPII_WALRUS_UNSUPPORTED_VERSION`,
+ *   `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function inspectWalrus(
   directory: string,
   dependencies: ToolDependencies = {},
 ): Promise<LogSummary | null> {
-  return readInUse(directory, dependencies, summarizeLog, () => true);
+  return readWithRetry(directory, dependencies, summarizeLog, () => true);
 }
 
 async function summarizeLog({
@@ -50,7 +51,7 @@ async function summarizeLog({
 }: LogDirectory): Promise<LogSummary | null> {
   const log = await recover(fileSystem, directory, contents, hasher);
   if (log === null) return null;
-  const { id } = await readLogName(fileSystem, directory, contents, log.logId, hasher);
+  const { id } = await readLogIdentity(fileSystem, directory, contents, log.logId, hasher);
   const segments: SegmentSummary[] = [];
   for (const number of contents.segments) {
     const sealed = number !== log.end.segment;
@@ -58,7 +59,7 @@ async function summarizeLog({
     segments.push(
       await withFile(fileSystem, file, async (handle, bytes) => {
         const runs = sealed
-          ? (await readOutline(file, handle, bytes, number, hasher)).runs.length
+          ? (await readSegmentMetadata(file, handle, bytes, number, hasher)).runs.length
           : null;
         if (!sealed) await readHeader(file, handle, bytes, number, hasher);
         return { number, file, bytes, sealed, runs };

@@ -3,22 +3,22 @@ import { nodeFileSystem } from "@octopii/system";
 import { asWalrusError, WalrusError } from "../errors.js";
 import { segmentName } from "../format/format.js";
 import { type Hasher, openHasher } from "../format/hasher.js";
-import { type DirectoryContents, sortNames } from "../recovery/directory-contents.js";
-import { readMark } from "../recovery/recovery.js";
+import { classifyFiles, type DirectoryContents } from "../recovery/directory-contents.js";
+import { readShutdownMarker } from "../recovery/recovery.js";
 
-/** What the tools need from outside. Each defaults to the system's; the logger to silence. */
+/** Injected dependencies of the tools. The defaults are the real file system and no logging. */
 export interface ToolDependencies {
   readonly fileSystem?: FileSystem | undefined;
   readonly logger?: Logger | undefined;
 }
 
-/** How a tool reports that it gets on. */
+/** How many bytes a tool has read so far. */
 export interface Progress {
   readonly bytes: number;
   readonly totalBytes: number;
 }
 
-/** A directory with a log in it, as the tools see it. */
+/** A listed log directory, with the dependencies needed to read it. */
 export interface LogDirectory {
   readonly fileSystem: FileSystem;
   readonly directory: string;
@@ -28,19 +28,28 @@ export interface LogDirectory {
 }
 
 /**
- * Whether there is a log in a directory, sound or corrupt. Changes nothing.
- * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, also if there is no such directory
+ * Whether a directory contains a log, valid or corrupt. Read-only.
+ * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`, also if the directory does not exist
  */
-export async function containsWalrus(directory: string, dependencies: ToolDependencies = {}): Promise<boolean> {
+export async function containsWalrus(
+  directory: string,
+  dependencies: ToolDependencies = {},
+): Promise<boolean> {
   const { contents } = await listLog(directory, dependencies);
-  return contents.marked || contents.segments.length > 0;
+  return contents.hasShutdownMarker || contents.segments.length > 0;
 }
 
-/** Lists a log's directory. @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED` */
-export async function listLog(directory: string, dependencies: ToolDependencies): Promise<LogDirectory> {
+/**
+ * Lists a log's directory.
+ * @throws {WalrusError} `OCTOPII_WALRUS_IO_FAILED`
+ */
+export async function listLog(
+  directory: string,
+  dependencies: ToolDependencies,
+): Promise<LogDirectory> {
   const fileSystem = dependencies.fileSystem ?? nodeFileSystem;
   try {
-    const contents = sortNames(await fileSystem.readDirectory(directory));
+    const contents = classifyFiles(await fileSystem.readDirectory(directory));
     return {
       fileSystem,
       directory,
@@ -51,38 +60,41 @@ export async function listLog(directory: string, dependencies: ToolDependencies)
   } catch (error) {
     const { code } = error as { readonly code?: unknown };
     if (code === "ENOENT")
-      throw noDirectory(`There is no directory ${directory}; check the path.`, error);
+      throw noDirectory(`Directory ${directory} does not exist. Check the path.`, error);
     if (code === "ENOTDIR")
-      throw noDirectory(`${directory} is no directory; give that of the log.`, error);
+      throw noDirectory(
+        `${directory} is not a directory. Pass the directory that contains the log.`,
+        error,
+      );
     throw asWalrusError(error, "list", directory);
   }
 }
 
-/** So often a log is read again because files went meanwhile: each time it must lose another. */
+/** How often a log is read when files keep disappearing during the read. */
 const attempts = 5;
 
 /**
- * Reads a log that may be in use. What is wrong with it may come of files that went meanwhile, such as a segment in which nothing was live any
- * more, or the mark of a close that somebody has opened the log after: then it is read anew.
- * @param isSound - whether the result can stand whatever has changed.
- * @param gotOn - whether the last attempt was of use all the same: then it is not counted.
+ * Reads a log that may be in use. Retries after a failure if files disappeared meanwhile, such as a
+ * dead segment, or the clean shutdown marker of a log that was reopened.
+ * @param isValid - whether the result is acceptable regardless of concurrent changes.
+ * @param madeProgress - whether the last attempt made progress. Such attempts are not counted.
  */
-export async function readInUse<T>(
+export async function readWithRetry<T>(
   directory: string,
   dependencies: ToolDependencies,
   read: (log: LogDirectory) => Promise<T>,
-  isSound: (result: T) => boolean,
-  gotOn: () => boolean = () => false,
+  isValid: (result: T) => boolean,
+  madeProgress: () => boolean = () => false,
 ): Promise<T> {
   let left = attempts;
   for (;;) {
     const log = await listLog(directory, dependencies);
-    const closedAt = await closingOf(log);
+    const closedAt = await readMarkerChecksum(log);
     const triesAgain = async (): Promise<boolean> =>
-      (gotOn() || --left > 0) && hasLostFiles(log, closedAt, dependencies);
+      (madeProgress() || --left > 0) && hasLostFiles(log, closedAt, dependencies);
     try {
       const result = await read(log);
-      if (isSound(result) || !(await triesAgain())) return result;
+      if (isValid(result) || !(await triesAgain())) return result;
     } catch (error) {
       if (!(await triesAgain())) throw error;
     }
@@ -95,22 +107,27 @@ async function hasLostFiles(
   dependencies: ToolDependencies,
 ): Promise<boolean> {
   const log = await listLog(directory, dependencies);
-  const { marked, segments } = log.contents;
+  const { hasShutdownMarker, segments } = log.contents;
   if (before.segments.some((number) => !segments.includes(number))) return true;
-  return before.marked && (!marked || (await closingOf(log)) !== closedAt);
+  return (
+    before.hasShutdownMarker && (!hasShutdownMarker || (await readMarkerChecksum(log)) !== closedAt)
+  );
 }
 
-/** What tells one mark of a close from the next. Null if there is none to be read: what is wrong with it is for the tool to say. */
-async function closingOf({
+/**
+ * Returns the checksum that identifies the clean shutdown marker. Null if the marker is absent or
+ * unreadable, which the tool reports itself.
+ */
+async function readMarkerChecksum({
   fileSystem,
   directory,
   hasher,
   contents,
 }: LogDirectory): Promise<bigint | null> {
-  const mark = contents.marked
-    ? await readMark(fileSystem, directory, hasher).catch(() => null)
+  const marker = contents.hasShutdownMarker
+    ? await readShutdownMarker(fileSystem, directory, hasher).catch(() => null)
     : null;
-  return mark?.last ?? null;
+  return marker?.last ?? null;
 }
 
 function noDirectory(message: string, cause: unknown): WalrusError {

@@ -1,22 +1,24 @@
-import type { LostEntries } from "./lost.js";
+import type { LostEntries } from "./tail-loss.js";
 
-/** What a repair has found, done, and could not save. */
+/** What a repair has found, done and lost. */
 export interface RepairJournal {
   readonly problems: string[];
   readonly actions: string[];
   lost: LostEntries[];
   lostBytes: number;
   readonly otherLosses: string[];
-  /** What the log goes by from then on, since something is lost; null while nothing is. */
+  /** The log's new ID, assigned once data is lost. */
   newLogId: string | null;
-  /** The checksum of the last frame of a segment that was written anew, with all that counted in those after it; null if none was. */
+  /**
+   * The last frame checksum of a segment that was rewritten to include the live data of all later
+   * segments, or null.
+   */
   merged: string | null;
 }
 
-const FORMAT = 1;
+const journalFormat = 1;
 
-/** An account that says nothing yet. */
-export function emptyAccount(): RepairJournal {
+export function emptyJournal(): RepairJournal {
   return {
     problems: [],
     actions: [],
@@ -28,44 +30,54 @@ export function emptyAccount(): RepairJournal {
   };
 }
 
-/** Adds entries that are gone. @param isEnd - they are the end of their topics: whatever was lost before behind them was next to them. */
+/**
+ * Adds lost entries, merging adjacent ranges.
+ * @param isEnd - whether they are at the end of their topics. Higher ranges lost earlier are then
+ *   merged too.
+ */
 export function addLost(
-  account: RepairJournal,
+  journal: RepairJournal,
   more: readonly LostEntries[],
   isEnd: boolean,
 ): void {
   for (const { topic, first, next } of more) {
     const meets = (one: LostEntries): boolean =>
       one.topic === topic && one.next >= first && (isEnd || one.first <= next);
-    const all = [{ topic, first, next }, ...account.lost.filter(meets)];
+    const all = [{ topic, first, next }, ...journal.lost.filter(meets)];
     const merged = {
       topic,
       first: Math.min(...all.map((one) => one.first)),
       next: Math.max(...all.map((one) => one.next)),
     };
-    account.lost = [...account.lost.filter((one) => !meets(one)), merged];
+    journal.lost = [...journal.lost.filter((one) => !meets(one)), merged];
   }
 }
 
-/** Adds sentences on what else is gone, each once: a repair that goes on after an interruption may come to the same again. */
+/**
+ * Adds descriptions of other losses. Skips duplicates, because a resumed repair may find the same
+ * loss again.
+ */
 export function addOtherLosses({ otherLosses }: RepairJournal, sentences: readonly string[]): void {
   otherLosses.push(...sentences.filter((sentence) => !otherLosses.includes(sentence)));
 }
 
-/** How an account is kept beside the copies, so that a repair that was interrupted still says in the end what is lost. */
-export interface KeptAccount {
-  readonly account: RepairJournal;
+/** The journal as stored in the backup, so that a resumed repair still reports every loss. */
+export interface StoredJournal {
+  readonly journal: RepairJournal;
   readonly isFinished: boolean;
 }
 
-export function encodeAccount({ account, isFinished }: KeptAccount): Uint8Array {
+export function encodeJournal({ journal, isFinished }: StoredJournal): Uint8Array {
   return new TextEncoder().encode(
-    `${JSON.stringify({ format: FORMAT, isFinished, ...account }, null, 2)}\n`,
+    `${JSON.stringify({ format: journalFormat, isFinished, ...journal }, null, 2)}\n`,
   );
 }
 
-/** Null if it makes no sense, or is of another release: then the repair begins with an empty one. */
-export function decodeAccount(bytes: Uint8Array): KeptAccount | null {
+/**
+ * Returns null if the journal is invalid or has another format version. The repair then starts with
+ * an empty one.
+ */
+export function decodeJournal(bytes: Uint8Array): StoredJournal | null {
   try {
     const {
       format,
@@ -80,14 +92,14 @@ export function decodeAccount(bytes: Uint8Array): KeptAccount | null {
     } = JSON.parse(new TextDecoder().decode(bytes));
     const lists: unknown[] = [problems, actions, lost, otherLosses];
     if (
-      format !== FORMAT ||
+      format !== journalFormat ||
       typeof isFinished !== "boolean" ||
       typeof lostBytes !== "number" ||
       !lists.every(Array.isArray)
     )
       return null;
     return {
-      account: { problems, actions, lost, lostBytes, otherLosses, newLogId, merged },
+      journal: { problems, actions, lost, lostBytes, otherLosses, newLogId, merged },
       isFinished,
     };
   } catch {

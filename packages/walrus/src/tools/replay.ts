@@ -2,19 +2,23 @@ import { corruptionError, isWalrusError, nullIfCorrupt, type WalrusError } from 
 import type { CleanShutdownMarker } from "../format/clean-shutdown-marker.js";
 import { segmentSeed } from "../format/segment-header.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
-import { readLogName } from "../recovery/log-name.js";
+import { readLogIdentity } from "../recovery/log-identity.js";
 import {
   addSealed,
   checkComplete,
   checkFollows,
-  checkMark,
   checkNumbers,
-  coverSealed,
-  readMark,
+  checkShutdownMarker,
+  indexSealed,
+  readShutdownMarker,
   withFile,
 } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
-import { readHeader, readOutline, type SegmentMetadata } from "../recovery/segment-metadata.js";
+import {
+  readHeader,
+  readSegmentMetadata,
+  type SegmentMetadata,
+} from "../recovery/segment-metadata.js";
 import { type LogEnd, SegmentScan } from "../recovery/segment-scan.js";
 import { LogState } from "../state/log-state.js";
 import type { Corruption } from "../types.js";
@@ -23,40 +27,45 @@ import { buildSeal } from "../write/seal.js";
 import type { LogDirectory, Progress } from "./log-directory.js";
 import { findUnreadable, type UnreadableEntry } from "./unreadable.js";
 
-/** What a reader of every frame is told. */
+/** Callbacks for a replay. */
 export interface ReplayWatcher {
-  /** A frame whose checksums are right. @param kind - `checkpoint` or `commit`. */
+  /** Called for each checkpoint or commit frame with valid checksums. */
   onFrame?(kind: "checkpoint" | "commit", segment: number, records: FrameRecords): void;
   onProgress?(progress: Progress): void;
-  /** Waited for after each frame. */
+  /** Awaited after each frame. */
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
-/** How far a log could be read. */
+/** The result of replaying a log as far as it is readable. */
 export interface Replay {
   readonly state: LogState;
-  /** As the segments have it; null if there is none. */
+  /** The ID in the segment headers, or null. */
   readonly logId: Uint8Array | null;
-  /** What the log goes by; null if that cannot be read. */
+  /** The log's public ID. Null if it is unreadable. */
   readonly id: string | null;
-  /** Where the sound part ends, a seal at its end left out; null if there is none. */
+  /** The end of the valid prefix, excluding a final seal. Null if there is no valid prefix. */
   readonly end: LogEnd | null;
   readonly tornBytes: number;
-  readonly mark: CleanShutdownMarker | null;
-  /** Why it could not be read further, or all that was found wrong with its ends; null if it is sound. */
+  readonly marker: CleanShutdownMarker | null;
+  /** The error that stopped the replay or failed the final checks. Null if the log is valid. */
   readonly problem: WalrusError | null;
-  /** Corruption to what does not count any more, at most one place for each segment. It is no problem, and is not looked for where there is one. */
+  /** Corruption in dead data, at most one location per segment. Empty if `problem` is set. */
   readonly deadCorruption: readonly Corruption[];
-  /** Of each topic the last live entry that is corrupt. */
+  /** The last corrupt live entry of each topic. */
   readonly unreadable: readonly UnreadableEntry[];
-  /** Whether the log is one from end to end, corrupt frames in sealed segments aside: a problem is then one of what is not there or not readable. */
-  readonly isWhole: boolean;
+  /**
+   * Whether the replay reached the end, apart from corrupt frames in sealed segments. Any `problem`
+   * is then about missing or unreadable data.
+   */
+  readonly isComplete: boolean;
   readonly frames: number;
   readonly records: number;
   readonly bytes: number;
 }
 
-/** Reads every byte of a log, frame by frame, and holds each statement against the others. Changes nothing. */
+/**
+ * Reads every byte of a log and cross-checks commits, checkpoints, seals and markers. Read-only.
+ */
 export class Replayer {
   readonly #log: LogDirectory;
   readonly #watcher: ReplayWatcher;
@@ -64,18 +73,21 @@ export class Replayer {
   readonly #records = new FrameRecords();
   #buffer = new Uint8Array(0);
   #spare: Uint8Array | null = null;
-  #mark: CleanShutdownMarker | null = null;
+  #marker: CleanShutdownMarker | null = null;
   #before: { logId: Uint8Array; seal: bigint } | null = null;
   #end: LogEnd | null = null;
   #tornBytes = 0;
   #isWhole = false;
-  readonly #outlines: SegmentMetadata[] = [];
-  /** Corrupt segments that were passed over, with what was found there first. */
+  readonly #sealedSegments: SegmentMetadata[] = [];
+  /** The skipped corrupt segments, each with its first problem. */
   readonly #corruption = new Map<number, Corruption>();
   #unreadable: readonly UnreadableEntry[] = [];
-  /** Whether the segment that is being read has corrupt bytes, rather than sound ones that make no sense. */
+  /**
+   * Whether the current segment has a checksum failure, as opposed to valid but inconsistent
+   * records.
+   */
   #isCorrupt = false;
-  /** Whether what the log holds is to be taken from the next head, because frames before it could not be read. */
+  /** Whether to load the state from the next checkpoint, because earlier frames were unreadable. */
   #resumes = false;
   #frames = 0;
   #count = 0;
@@ -99,7 +111,7 @@ export class Replayer {
     let id: string | null = null;
     try {
       if (logId !== null)
-        ({ id } = await readLogName(fileSystem, directory, contents, logId, hasher));
+        ({ id } = await readLogIdentity(fileSystem, directory, contents, logId, hasher));
     } catch (error) {
       if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) throw error;
       problem ??= error;
@@ -110,11 +122,11 @@ export class Replayer {
       id,
       end: this.#end,
       tornBytes: this.#tornBytes,
-      mark: this.#mark,
+      marker: this.#marker,
       problem,
       deadCorruption: problem === null ? [...this.#corruption.values()] : [],
       unreadable: this.#unreadable,
-      isWhole: this.#isWhole,
+      isComplete: this.#isWhole,
       frames: this.#frames,
       records: this.#count,
       bytes: this.#bytes,
@@ -124,17 +136,19 @@ export class Replayer {
   async #readAll(): Promise<void> {
     const { directory, fileSystem, hasher, contents, path } = this.#log;
     const numbers = contents.segments;
-    let markProblem: unknown = null;
-    if (contents.marked) {
-      this.#mark = await readMark(fileSystem, directory, hasher).catch((error: unknown) => {
-        markProblem = error;
-        return nullIfCorrupt(error);
-      });
+    let markerProblem: unknown = null;
+    if (contents.hasShutdownMarker) {
+      this.#marker = await readShutdownMarker(fileSystem, directory, hasher).catch(
+        (error: unknown) => {
+          markerProblem = error;
+          return nullIfCorrupt(error);
+        },
+      );
     }
-    const totalBytes = await this.#sizeOf(numbers);
+    const totalBytes = await this.#getTotalSize(numbers);
     let gap: unknown = null;
     try {
-      checkNumbers(directory, numbers, this.#mark);
+      checkNumbers(directory, numbers, this.#marker);
     } catch (error) {
       gap = error;
     }
@@ -143,8 +157,8 @@ export class Replayer {
       try {
         await this.#segment(number, at === numbers.length - 1, totalBytes);
       } catch (error) {
-        if (at < numbers.length - 1 && (await this.#passOver(number, error))) continue;
-        // What is missing is the reason why the last one that is there does not fit.
+        if (at < numbers.length - 1 && (await this.#skipSegment(number, error))) continue;
+        // A missing segment explains why the last existing one is inconsistent.
         throw gap !== null &&
           at === numbers.length - 1 &&
           isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")
@@ -154,49 +168,50 @@ export class Replayer {
     }
     if (gap !== null) throw gap;
     this.#isWhole = true;
-    if (markProblem !== null) throw markProblem;
+    if (markerProblem !== null) throw markerProblem;
     if (this.#end === null) return;
     await this.#checkCorrupt();
     checkComplete(directory, numbers[0] ?? 0, this.#state);
-    if (this.#mark !== null && this.#before !== null)
-      checkMark(path(this.#end.segment), this.#mark, this.#before.logId, this.#end);
+    if (this.#marker !== null && this.#before !== null)
+      checkShutdownMarker(path(this.#end.segment), this.#marker, this.#before.logId, this.#end);
   }
 
   /**
-   * Frames of a sealed segment are needed for nothing but its live entries, which its index finds, so reading goes on with the next head. A corrupt
-   * index is another matter: it can be made anew, as long as it is known what the frames before it led to.
+   * Skips a sealed segment with corrupt frames and resumes at the next checkpoint. Only its live
+   * entries are needed, and its index locates them. A corrupt index is not skipped, because it can
+   * be rebuilt from the preceding frames.
    */
-  async #passOver(number: number, error: unknown): Promise<boolean> {
+  async #skipSegment(number: number, error: unknown): Promise<boolean> {
     if (!this.#isCorrupt || !isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return false;
-    let outline: SegmentMetadata;
+    let metadata: SegmentMetadata;
     try {
-      outline = await this.#outline(number);
+      metadata = await this.#readMetadata(number);
     } catch (failure) {
       if (!isWalrusError(failure, "OCTOPII_WALRUS_CORRUPT")) throw failure;
       return false;
     }
-    if (this.#end?.segment === number && this.#end.end === outline.trailer.sealAt) return false;
+    if (this.#end?.segment === number && this.#end.end === metadata.trailer.sealAt) return false;
     const { offset, problem } = error.details ?? {};
     this.#corruption.set(number, {
       file: this.#log.path(number),
       offset: Number(offset),
       problem: String(problem),
     });
-    this.#outlines.push(outline);
-    this.#before = { logId: outline.header.logId, seal: outline.trailer.seal };
-    this.#bytes += outline.size;
+    this.#sealedSegments.push(metadata);
+    this.#before = { logId: metadata.header.logId, seal: metadata.trailer.seal };
+    this.#bytes += metadata.size;
     this.#resumes = true;
     return true;
   }
 
-  #outline(number: number): Promise<SegmentMetadata> {
+  #readMetadata(number: number): Promise<SegmentMetadata> {
     const path = this.#log.path(number);
     return withFile(this.#log.fileSystem, path, (file, size) =>
-      readOutline(path, file, size, number, this.#log.hasher),
+      readSegmentMetadata(path, file, size, number, this.#log.hasher),
     );
   }
 
-  /** Whether anything live is corrupt in the segments that were passed over. */
+  /** Throws if a skipped segment has a corrupt live entry. */
   async #checkCorrupt(): Promise<void> {
     if (this.#corruption.size === 0 || this.#before === null) return;
     this.#unreadable = await findUnreadable(
@@ -209,7 +224,7 @@ export class Replayer {
     if (first !== undefined) throw first.error;
   }
 
-  async #sizeOf(numbers: readonly number[]): Promise<number> {
+  async #getTotalSize(numbers: readonly number[]): Promise<number> {
     let total = 0;
     for (const number of numbers)
       total += await withFile(
@@ -238,7 +253,7 @@ export class Replayer {
         this.#watcher.onProgress?.({ bytes: this.#bytes + read, totalBytes });
       const window = new ScanWindow(file, size, this.#buffer, onRead, this.#spare);
       const scan = new SegmentScan(
-        { path, number, headerChecksum: header.checksum, isLast, clean: this.#mark !== null },
+        { path, number, headerChecksum: header.checksum, isLast, clean: this.#marker !== null },
         window,
         new FrameScanner(window, seed, hasher),
         this.#records,
@@ -246,19 +261,19 @@ export class Replayer {
           checkpoint: (records) => this.#checkpoint(records, number, size, isOldest),
           commit: (records) => this.#commit(records, number),
           seal: (end, sealed) => {
-            const place = {
+            const location = {
               seed,
               position: end.end,
               previous: end.previous,
               durable: sealed.durable,
             };
             if (
-              buildSeal(this.#state, number, place, hasher).checksum === sealed.checksum ||
+              buildSeal(this.#state, number, location, hasher).checksum === sealed.checksum ||
               isLast
             )
               return null;
             return {
-              problem: "its directory does not say what is in the segment",
+              problem: "its index does not match its contents",
               offset: end.end,
             };
           },
@@ -275,18 +290,18 @@ export class Replayer {
       this.#bytes += size;
       if (isLast)
         this.#tornBytes =
-          this.#mark === null ? await thenSettled(window, scan.tornBytes(end.end)) : 0;
+          this.#marker === null ? await thenSettled(window, scan.tornBytes(end.end)) : 0;
       else await this.#checkTrailer(path, number, end);
       this.#before = { logId: header.logId, seal: end.previous };
     });
   }
 
   async #checkTrailer(path: string, number: number, end: LogEnd): Promise<void> {
-    const outline = await this.#outline(number);
-    const { trailer } = outline;
+    const metadata = await this.#readMetadata(number);
+    const { trailer } = metadata;
     if (trailer.sealAt !== end.lastFrame || trailer.seal !== end.previous)
-      throw corruptionError(path, end.end, "its trailer is that of another seal");
-    this.#outlines.push(outline);
+      throw corruptionError(path, end.end, "its trailer does not match its seal");
+    this.#sealedSegments.push(metadata);
   }
 
   #checkpoint(
@@ -295,34 +310,35 @@ export class Replayer {
     size: number,
     isOldest: boolean,
   ): ReturnType<LogState["loadCheckpoint"]> {
-    this.#note("checkpoint", records, number);
+    this.#reportFrame("checkpoint", records, number);
     if (!this.#resumes)
       return isOldest ? this.#state.loadCheckpoint(records) : this.#state.matchCheckpoint(records);
-    // Until here the old state stands, as that at the end of what is sound.
+    // Keep the old state, which matches the valid prefix, until the new one has loaded.
     const state = new LogState();
-    addSealed(state, this.#outlines);
+    addSealed(state, this.#sealedSegments);
     state.segments.add(number, size, 0);
-    const misfit =
-      state.loadCheckpoint(records) ?? coverSealed(state, this.#outlines, number, this.#log.path);
-    if (misfit !== null) return misfit;
+    const inconsistency =
+      state.loadCheckpoint(records) ??
+      indexSealed(state, this.#sealedSegments, number, this.#log.path);
+    if (inconsistency !== null) return inconsistency;
     this.#state = state;
     this.#resumes = false;
     return null;
   }
 
   #commit(records: FrameRecords, number: number): ReturnType<LogState["applyCommit"]> {
-    this.#note("commit", records, number);
+    this.#reportFrame("commit", records, number);
     return this.#state.applyCommit(records, number);
   }
 
-  #note(kind: "checkpoint" | "commit", records: FrameRecords, segment: number): void {
+  #reportFrame(kind: "checkpoint" | "commit", records: FrameRecords, segment: number): void {
     this.#frames++;
     this.#count += records.count;
     this.#watcher.onFrame?.(kind, segment, records);
   }
 }
 
-/** What a scan comes to, once nothing is being read ahead for it any more: the file is closed then. */
+/** Awaits a scan and then any read-ahead, so that the file can be closed. */
 async function thenSettled<Value>(
   window: { settled(): Promise<unknown> },
   scan: Promise<Value>,

@@ -3,43 +3,53 @@ import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
 import type { FrameRecords } from "../write/frame-records.js";
-import type { LostEntries } from "./lost.js";
+import type { LostEntries } from "./tail-loss.js";
 
-/** A topic as it was before the corruption, and what has become of it. */
-export interface RescuedTopic {
+/** A topic's state before the corruption and after salvaging. */
+export interface SalvagedTopic {
   readonly topic: TopicIndex;
-  /** Null if it was declared behind the corruption. */
+  /** Null if the topic was declared after the corruption. */
   readonly before: {
     readonly first: number;
     readonly next: number;
     readonly cursors: ReadonlyMap<string, number>;
   } | null;
-  /** The lowest index from which on entries were cut or replaced; that of the next append if none were. */
-  cutTo: number;
-  /** As records say: entries below are gone by right. */
+  /** The lowest index of any back truncation, or the topic's earlier end if there was none. */
+  backTruncatedTo: number;
+  /** Entries below this index were dropped by front truncation records. */
   truncatedTo: number;
-  /** Entries below are gone because some that come after them are. */
+  /** Entries below this index are lost, because they or later entries are unreadable. */
   lostTo: number;
-  /** How many records that cannot be read may have changed it since it was last known where it ends. */
+  /** How many unreadable records may have changed the topic since its end was last known. */
   unread: number;
-  /** Entries below may have been replaced by some that cannot be read, unless they have moved since. */
-  doubtTo: number;
+  /**
+   * Entries below this index may have been replaced by unreadable records, unless they have moved
+   * since.
+   */
+  uncertainTo: number;
   readonly moved: Set<number>;
 }
 
-/** It takes two records to replace an entry: one that cuts it off, and one that appends the other. A single one shows in what comes next. */
+/**
+ * Replacing an entry takes two records, a truncation and an append. A single missing record is
+ * evident from the records after it.
+ */
 const replacingRecords = 2;
 
 /**
- * Takes what can still be read behind corruption into a log's state. Where entries of a topic are missing, or may have been replaced, it begins behind them;
- * every truncation that is known of counts.
+ * Applies the readable records after a corrupt region to a log's state. A topic with missing or
+ * possibly replaced entries is truncated to start after them. All readable truncations are
+ * honoured.
  */
 export class Salvage {
   readonly #state: LogState;
   readonly #names: ReadonlyMap<number, string>;
-  readonly #topics = new Map<number, RescuedTopic>();
+  readonly #topics = new Map<number, SalvagedTopic>();
 
-  /** @param state - of the log up to the corruption. It is changed. @param names - of the topics that are declared anywhere behind it, by their ids. */
+  /**
+   * @param state - the state up to the corruption. It is modified.
+   * @param names - the names of topics declared after the corruption, by ID.
+   */
   constructor(state: LogState, names: ReadonlyMap<number, string>) {
     this.#state = state;
     this.#names = names;
@@ -49,11 +59,11 @@ export class Salvage {
     }
   }
 
-  get topics(): Iterable<RescuedTopic> {
+  get topics(): Iterable<SalvagedTopic> {
     return this.#topics.values();
   }
 
-  /** The entries that are gone, as far as those behind them tell. */
+  /** Returns the lost entries, as far as later records reveal them. */
   lost(): LostEntries[] {
     const gone = [...this.#topics.values()].filter(
       ({ lostTo, truncatedTo }) => lostTo > truncatedTo,
@@ -65,28 +75,28 @@ export class Salvage {
     }));
   }
 
-  /** Something stood here that cannot be read. @param records - how many at most. */
-  passOver(records: number): void {
+  /** Accounts for an unreadable region that held at most `records` records. */
+  skipUnreadable(records: number): void {
     if (records === 0) return;
-    for (const rescued of this.#topics.values()) {
-      rescued.unread += records;
-      rescued.moved.clear();
+    for (const salvaged of this.#topics.values()) {
+      salvaged.unread += records;
+      salvaged.moved.clear();
     }
   }
 
-  /** To be called at the end: has topics begin behind what may have been replaced. */
-  settle(): void {
-    for (const rescued of this.#topics.values()) {
-      const { topic, moved } = rescued;
-      let from = rescued.unread < replacingRecords ? rescued.doubtTo : topic.next;
+  /** Drops the entries that may have been replaced. Call it last. */
+  finish(): void {
+    for (const salvaged of this.#topics.values()) {
+      const { topic, moved } = salvaged;
+      let from = salvaged.unread < replacingRecords ? salvaged.uncertainTo : topic.next;
       while (moved.has(from - 1)) from--;
       if (from <= topic.first) continue;
-      rescued.lostTo = from;
+      salvaged.lostTo = from;
       topic.truncateFront(from);
     }
   }
 
-  /** Takes records that stand in `segment`. */
+  /** Applies records from `segment`. */
   apply(records: FrameRecords, segment: number): void {
     let declared = 0;
     let cursors = 0;
@@ -99,66 +109,67 @@ export class Salvage {
     }
   }
 
-  /** Gives how many records beyond the one at `at` were taken with it. */
+  /** Applies the record at `at`, and returns how many further records were applied with it. */
   #change(records: FrameRecords, at: number, segment: number): number {
-    const rescued = this.#topicOf(records.topics[at] ?? 0);
-    const { topic } = rescued;
+    const salvaged = this.#getTopic(records.topics[at] ?? 0);
+    const { topic } = salvaged;
     const index = records.indexes[at] ?? 0;
     switch (records.types[at]) {
       case RecordType.append:
-        this.#goTo(rescued, index);
+        this.#setNextIndex(salvaged, index);
         return Math.max(0, topic.appendAll(records, at, segment) - 1);
       case RecordType.move:
         if (index < topic.first || index >= topic.next) return 0;
         topic.move(index, segment, records.offsets[at] ?? 0, records.lengths[at] ?? 0);
-        rescued.moved.add(index);
+        salvaged.moved.add(index);
         return 0;
       case RecordType.truncateBack:
-        this.#goTo(rescued, index);
+        this.#setNextIndex(salvaged, index);
         return 0;
       case RecordType.truncateFront:
-        truncateFront(rescued, index);
+        truncateFront(salvaged, index);
         return 0;
       default:
         return 0;
     }
   }
 
-  /** Has the next append of a topic be `index`. */
-  #goTo(rescued: RescuedTopic, index: number): void {
-    const { topic } = rescued;
-    rescued.doubtTo = rescued.unread < replacingRecords ? Math.min(rescued.doubtTo, index) : index;
-    rescued.unread = 0;
+  /** Makes `index` the topic's next index. */
+  #setNextIndex(salvaged: SalvagedTopic, index: number): void {
+    const { topic } = salvaged;
+    salvaged.uncertainTo =
+      salvaged.unread < replacingRecords ? Math.min(salvaged.uncertainTo, index) : index;
+    salvaged.unread = 0;
     if (index > topic.next) {
-      rescued.lostTo = index;
+      salvaged.lostTo = index;
       topic.truncateFront(index);
     }
-    const cutTo = Math.max(index, topic.first);
-    if (cutTo === topic.next) return;
-    topic.truncateBack(cutTo);
-    rescued.cutTo = Math.min(rescued.cutTo, cutTo);
+    const backTruncatedTo = Math.max(index, topic.first);
+    if (backTruncatedTo === topic.next) return;
+    topic.truncateBack(backTruncatedTo);
+    salvaged.backTruncatedTo = Math.min(salvaged.backTruncatedTo, backTruncatedTo);
   }
 
-  /** A new topic, or one that the head of a later segment restates. */
+  /** Applies a new topic, or one listed in a later checkpoint. */
   #declare(said: TopicDeclaration | undefined): void {
     if (said === undefined) return;
-    const rescued = this.#topicOf(said.id);
-    truncateFront(rescued, said.first);
-    this.#goTo(rescued, said.next);
+    const salvaged = this.#getTopic(said.id);
+    truncateFront(salvaged, said.first);
+    this.#setNextIndex(salvaged, said.next);
   }
 
   #setCursor(type: number, cursor: CursorRecord | undefined): void {
     if (cursor === undefined) return;
-    const { topic } = this.#topicOf(cursor.topic);
+    const { topic } = this.#getTopic(cursor.topic);
     if (type === RecordType.dropCursor) topic.cursors.delete(cursor.name);
     else topic.cursors.set(cursor.name, topic.clamp(cursor.position));
   }
 
-  #topicOf(id: number): RescuedTopic {
+  #getTopic(id: number): SalvagedTopic {
     for (;;) {
       const known = this.#topics.get(id);
       if (known !== undefined) return known;
-      // Ids are given without gaps: a topic whose declaration is corrupt comes before the next one that is known.
+      // IDs are contiguous, so first create any topics whose declarations were corrupt.
       const next = this.#topics.size + 1;
       let name = this.#names.get(next) ?? `(topic ${next})`;
       while (this.#state.topic(name) !== undefined) name += "'";
@@ -168,21 +179,21 @@ export class Salvage {
     }
   }
 
-  #add(topic: TopicIndex, before: RescuedTopic["before"]): void {
+  #add(topic: TopicIndex, before: SalvagedTopic["before"]): void {
     const { first, next } = topic;
-    const doubt = { unread: 0, doubtTo: 0, moved: new Set<number>() };
+    const uncertainty = { unread: 0, uncertainTo: 0, moved: new Set<number>() };
     this.#topics.set(topic.id, {
       topic,
       before,
-      cutTo: next,
+      backTruncatedTo: next,
       truncatedTo: first,
       lostTo: first,
-      ...doubt,
+      ...uncertainty,
     });
   }
 }
 
-function truncateFront(rescued: RescuedTopic, index: number): void {
-  rescued.truncatedTo = Math.max(rescued.truncatedTo, index);
-  if (index > rescued.topic.first) rescued.topic.truncateFront(index);
+function truncateFront(salvaged: SalvagedTopic, index: number): void {
+  salvaged.truncatedTo = Math.max(salvaged.truncatedTo, index);
+  if (index > salvaged.topic.first) salvaged.topic.truncateFront(index);
 }

@@ -7,32 +7,36 @@ import { FrameScanner } from "../recovery/frame-scanner.js";
 import { withFile } from "../recovery/recovery.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { readHeader } from "../recovery/segment-metadata.js";
-import { isShortOfDescriptors } from "../write/directory-syncer.js";
+import { isOutOfDescriptors } from "../write/directory-syncer.js";
 import { FrameRecords } from "../write/frame-records.js";
-import { type DumpedRecord, RecordReceiver, recordsOf, TopicNames } from "./dumped-record.js";
+import { type DumpedRecord, emitRecords, RecordReceiver, TopicNames } from "./dumped-record.js";
 import { listLog, type ToolDependencies } from "./log-directory.js";
 
 /** Options of {@link tailWalrus}. */
 export interface TailLogOptions {
-  /** Ends the following; without it, it never ends. */
+  /** Stops following. Without it, the promise never resolves. */
   readonly signal?: AbortSignal | undefined;
-  /** How long to wait before looking again. Default 200. */
+  /** The delay between polls. Default 200. */
   readonly pollIntervalMs?: number | undefined;
-  /** Whether to give only what is written from now on. Default true. */
+  /** Whether to skip the records that already exist. Default true. */
   readonly onlyNew?: boolean | undefined;
-  /** Waited for after the records of each frame, so that a slow receiver need not hold more than those. Must not reject. Default: no waiting. */
+  /**
+   * Backpressure: awaited after the records of each frame. Must not reject. Default: no waiting.
+   */
   readonly ready?: (() => Promise<void>) | undefined;
 }
 
-/** What following needs from outside. */
+/** Injected dependencies of {@link tailWalrus}. */
 export interface TailLogDependencies extends ToolDependencies {
   readonly scheduler?: Scheduler | undefined;
 }
 
 /**
- * Gives the records of a log as they are written, by another process if need be: takes no lock and changes nothing. A frame is given once
- * all of it is in the file, which may be before it is on stable storage. Segments that are removed before their turn are left out, and so is
- * the rest of one that is corrupt. Resolves when the signal says so.
+ * Calls `onRecord` for records as they are written, possibly by another process, until the signal
+ * aborts. Read-only and takes no lock.
+ *
+ * A frame is reported once it is complete in the file, which may be before it is durable. Segments
+ * removed before they are read are skipped, as is the rest of a corrupt segment.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function tailWalrus(
@@ -87,8 +91,10 @@ class LogFollower {
   }
 
   /**
-   * Reads on as far as there is something whole. @param silent - gives nothing, and begins with the last segment: its head names all topics.
-   * @returns false if the process is short of descriptors: the next call reads what this one could not.
+   * Reads all new complete frames.
+   * @param silent - emits nothing, and starts at the last segment, whose checkpoint names all
+   *   topics.
+   * @returns false if the process is out of file descriptors. The next call then catches up.
    */
   async advance(silent: boolean): Promise<boolean> {
     const log = await listLog(this.#directory, this.#dependencies);
@@ -101,9 +107,10 @@ class LogFollower {
         await this.#read(number, log, silent);
       } catch (error) {
         this.#receiver.rethrow();
-        // It is corrupt: that is for verify to say. Or it was removed meanwhile, as its entries are gone.
+        // Skip a corrupt segment, which `verifyWalrus` reports, and a dead segment that was
+        // removed.
         const { cause } = error as { readonly cause?: { readonly code?: unknown } };
-        if (isShortOfDescriptors(cause)) return false;
+        if (isOutOfDescriptors(cause)) return false;
         if (!isWalrusError(error, "OCTOPII_WALRUS_CORRUPT") && cause?.code !== "ENOENT")
           throw error;
       }
@@ -123,12 +130,12 @@ class LogFollower {
       const { signal, ready } = this.#options;
       while (this.#offset < size && signal?.aborted !== true) {
         const frame = await scanner.read(this.#offset, this.#records);
-        // A seal that no segment follows yet is cut when the log is opened anew, and commits come in its place.
+        // A seal without a successor is truncated when the log is reopened, and commits replace it.
         if (frame.corrupt || frame.header.kind === FrameKind.seal) return;
         this.#offset = frame.end;
         this.#names.learn(this.#records);
         if (silent || frame.header.kind !== FrameKind.commit) continue;
-        recordsOf("commit", number, this.#records, this.#names, this.#receiver.give);
+        emitRecords("commit", number, this.#records, this.#names, this.#receiver.emit);
         if (ready !== undefined) await ready();
       }
     });

@@ -18,7 +18,7 @@ export interface UnreadableEntry {
 const batchEntries = 1024;
 const indexCacheBytes = 16 * 1024 * 1024;
 
-/** Reads all live entries of some segments. Gives for each topic the last one that is corrupt. */
+/** Reads the live entries of the given segments and returns the last corrupt one of each topic. */
 export async function findUnreadable(
   { fileSystem, directory, hasher }: LogDirectory,
   state: LogState,
@@ -47,7 +47,7 @@ export async function findUnreadable(
   return found;
 }
 
-/** Without its index nothing of a run can be found. */
+/** If a run's index is corrupt, all its entries are unreadable. */
 async function indexFailure(
   files: SegmentFiles,
   index: IndexCache,
@@ -56,16 +56,16 @@ async function indexFailure(
 ): Promise<UnreadableEntry | null> {
   files.hold(table.segment);
   try {
-    await index.places(table);
+    await index.locations(table);
     return null;
   } catch (error) {
-    return { topic, index: next - 1, error: corruptionOf(error) };
+    return { topic, index: next - 1, error: requireCorruption(error) };
   } finally {
     files.release(table.segment);
   }
 }
 
-/** Reads a run backwards, many entries at a time as long as they are sound. */
+/** Reads a run backwards in batches, then entry by entry after the first failure. */
 async function lastFailure(
   reader: LogReader,
   { name: topic }: TopicIndex,
@@ -80,14 +80,14 @@ async function lastFailure(
         })
       ).length;
     } catch (error) {
-      if (maxEntries === 1) return { topic, index: at, error: corruptionOf(error) };
+      if (maxEntries === 1) return { topic, index: at, error: requireCorruption(error) };
       maxEntries = 1;
     }
   }
   return null;
 }
 
-function corruptionOf(error: unknown): WalrusError {
+function requireCorruption(error: unknown): WalrusError {
   if (isWalrusError(error, "OCTOPII_WALRUS_CORRUPT")) return error;
   throw error;
 }

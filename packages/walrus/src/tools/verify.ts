@@ -1,9 +1,14 @@
 import type { WalrusError } from "../errors.js";
 import type { Corruption } from "../types.js";
-import { type LogDirectory, type Progress, readInUse, type ToolDependencies } from "./log-directory.js";
+import {
+  type LogDirectory,
+  type Progress,
+  readWithRetry,
+  type ToolDependencies,
+} from "./log-directory.js";
 import { type Replay, Replayer } from "./replay.js";
 
-/** One topic of a log, as its files say. */
+/** The bounds and cursor positions of one topic. */
 export interface TopicSummary {
   readonly name: string;
   readonly first: number;
@@ -11,38 +16,43 @@ export interface TopicSummary {
   readonly cursors: Readonly<Record<string, number>>;
 }
 
-/** What reading every byte of a log has shown. */
+/** The result of {@link verifyWalrus}. */
 export interface VerifyReport {
-  /** Whether nothing is wrong. A torn tail of a log that was not closed is nothing wrong: the next open cuts it. */
-  readonly sound: boolean;
-  /** What is wrong, with `details.file` and `details.offset`; null if nothing is. */
+  /**
+   * Whether the log has no problem. A torn tail after an unclean shutdown is not one: the next open
+   * truncates it.
+   */
+  readonly valid: boolean;
+  /** The problem found, with `details.file` and `details.offset`, or null. */
   readonly problem: WalrusError | null;
   /** Null if there is no log. */
   readonly logId: string | null;
-  /** Whether it was closed properly. */
+  /** Whether the log was shut down cleanly. */
   readonly clean: boolean;
   readonly tornBytes: number;
   /**
-   * Corruption to what does not count any more, such as entries that were truncated: at most one place for each segment. The log is sound all the same.
-   * Empty if there is a problem.
+   * Corruption in dead data, such as truncated entries, at most one location per segment. It does
+   * not make the log invalid. Empty if `problem` is set.
    */
   readonly deadCorruption: readonly Corruption[];
   readonly segments: number;
   readonly bytes: number;
   readonly frames: number;
   readonly records: number;
-  /** As far as the log is sound. */
+  /** The topics as of the end of the valid prefix. */
   readonly topics: readonly TopicSummary[];
 }
 
 /** Options of {@link verifyWalrus}. */
 export interface VerifyOptions {
+  /** Called periodically with the number of bytes read. */
   readonly onProgress?: ((progress: Progress) => void) | undefined;
 }
 
 /**
- * Reads every byte of the log in a directory and checks all checksums, the chain of frames and segments, and that the indexes of sealed
- * segments say what is in them. Changes nothing and takes no lock: of a log that is being written it may find an unfinished end.
+ * Reads every byte of a log. Verifies all checksums, the chain of frames and segments, and the
+ * indexes of sealed segments. Read-only and takes no lock, so it may report a torn tail for a log
+ * that is being written.
  * @throws {WalrusError} `OCTOPII_WALRUS_UNSUPPORTED_VERSION`, `OCTOPII_WALRUS_IO_FAILED`
  */
 export async function verifyWalrus(
@@ -52,16 +62,16 @@ export async function verifyWalrus(
 ): Promise<VerifyReport> {
   const { onProgress } = options;
   const verify = async (log: LogDirectory): Promise<VerifyReport> =>
-    reportOf(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
-  return readInUse(directory, dependencies, verify, ({ sound }) => sound);
+    toReport(log, await new Replayer(log, onProgress === undefined ? {} : { onProgress }).run());
+  return readWithRetry(directory, dependencies, verify, ({ valid: sound }) => sound);
 }
 
-function reportOf(log: LogDirectory, replay: Replay): VerifyReport {
+function toReport(log: LogDirectory, replay: Replay): VerifyReport {
   return {
-    sound: replay.problem === null,
+    valid: replay.problem === null,
     problem: replay.problem,
     logId: replay.id,
-    clean: log.contents.marked,
+    clean: log.contents.hasShutdownMarker,
     tornBytes: replay.tornBytes,
     deadCorruption: replay.deadCorruption,
     segments: log.contents.segments.length,
@@ -72,7 +82,7 @@ function reportOf(log: LogDirectory, replay: Replay): VerifyReport {
   };
 }
 
-/** The topics of what could be read. */
+/** Summarises the topics of a recovered or replayed log. */
 export function summarize({ state }: Pick<Replay, "state">): TopicSummary[] {
   return [...state.topics()].map(({ name, first, next, cursors }) => ({
     name,

@@ -1,12 +1,11 @@
 import type { File, FileSystem } from "@octopii/interfaces";
-import type { FramePlace } from "./frame-builder.js";
-import { ZeroFill } from "./zero-fill.js";
+import type { FrameLocation } from "./frame-builder.js";
+import { Preallocator } from "./preallocator.js";
 
-/** Frames up to this length are worth filling ahead for: longer ones spend their time on their own bytes. */
+/** Preallocation helps only frames up to this size. Larger ones are dominated by their own data. */
 const smallFrameBytes = 64 * 1024;
 
-/** What is known of a segment that is opened for writing. */
-export interface ActiveSegmentParts {
+export interface ActiveSegmentContext {
   readonly fileSystem: FileSystem;
   readonly number: number;
   readonly path: string;
@@ -14,52 +13,60 @@ export interface ActiveSegmentParts {
   readonly end: number;
   readonly previous: bigint;
   readonly used: boolean;
-  /** How far ahead the file is filled with zeros, and how far at most. */
   readonly preallocateBytes: number;
   readonly segmentBytes: number;
 }
 
-/** The segment that is written to. One write or sync at a time; filling ahead goes on beside them. */
+/**
+ * The segment being written. Allows one write or fsync at a time, concurrently with preallocation.
+ */
 export class ActiveSegment {
   readonly number: number;
   readonly path: string;
   readonly seed: bigint;
-  readonly #fill: ZeroFill;
-  /** Every write to it is durable when it returns. */
+  readonly #fill: Preallocator;
+  /** A handle whose writes are durable on return (`O_DSYNC`). */
   readonly #durable: File;
-  /** Writes to it are not, until it is synced. */
+  /** A handle whose writes need an explicit fsync. */
   readonly #plain: File;
   #end: number;
   #durableEnd: number;
   #previous: bigint;
   #used: boolean;
 
-  private constructor(parts: ActiveSegmentParts, durable: File, plain: File) {
-    this.number = parts.number;
-    this.path = parts.path;
-    this.seed = parts.seed;
+  private constructor(context: ActiveSegmentContext, durable: File, plain: File) {
+    this.number = context.number;
+    this.path = context.path;
+    this.seed = context.seed;
     this.#durable = durable;
     this.#plain = plain;
-    this.#fill = new ZeroFill(parts.preallocateBytes, parts.segmentBytes, plain);
-    this.#end = parts.end;
-    this.#durableEnd = parts.end;
-    this.#previous = parts.previous;
-    this.#used = parts.used;
+    this.#fill = new Preallocator(context.preallocateBytes, context.segmentBytes, plain);
+    this.#end = context.end;
+    this.#durableEnd = context.end;
+    this.#previous = context.previous;
+    this.#used = context.used;
   }
 
-  /** Opens all that the segment will ever need: a process that runs out of descriptors later must not lose its log by that. */
-  static async open(parts: ActiveSegmentParts): Promise<ActiveSegment> {
-    const { fileSystem, path } = parts;
+  /**
+   * Opens both handles up front, so that running out of file descriptors later cannot poison the
+   * log.
+   */
+  static async open(context: ActiveSegmentContext): Promise<ActiveSegment> {
+    const { fileSystem, path } = context;
     const durable = await fileSystem.open(path, { mode: "readWrite", durableWrites: true });
     try {
-      return new ActiveSegment(parts, durable, await fileSystem.open(path, { mode: "readWrite" }));
+      return new ActiveSegment(
+        context,
+        durable,
+        await fileSystem.open(path, { mode: "readWrite" }),
+      );
     } catch (error) {
       await durable.close();
       throw error;
     }
   }
 
-  /** Its length, zeros ahead left out: where the next frame goes. */
+  /** The offset of the next frame: the file length without preallocated zeros. */
   get end(): number {
     return this.#end;
   }
@@ -69,18 +76,18 @@ export class ActiveSegment {
     return this.#previous;
   }
 
-  /** Whether it has any frame besides its head. */
+  /** Whether it has any frame besides its checkpoint. */
   get used(): boolean {
     return this.#used;
   }
 
-  /** The bytes that were written and are not on stable storage for certain. */
+  /** The bytes written but not yet known to be durable. */
   get unsyncedBytes(): number {
     return this.#end - this.#durableEnd;
   }
 
   /** Where the next frame goes. */
-  get place(): FramePlace {
+  get location(): FrameLocation {
     return {
       seed: this.seed,
       position: this.#end,
@@ -89,17 +96,20 @@ export class ActiveSegment {
     };
   }
 
-  /** Writes a frame at the end. @param durable - it and all before it are on stable storage when this resolves. */
+  /**
+   * Appends a frame.
+   * @param durable - whether this and all earlier frames must be durable on return.
+   */
   async write(
     buffers: readonly Uint8Array[],
     byteLength: number,
     checksum: bigint,
     durable: boolean,
   ): Promise<void> {
-    if (this.#fill.isInTheWayOf(this.#end + byteLength)) await this.#fill.settled();
+    if (this.#fill.overlaps(this.#end + byteLength)) await this.#fill.settled();
     if (durable && this.#durableEnd === this.#end) {
       await this.#durable.write(buffers, this.#end);
-      // As in #syncPlain: a sync of zeros may have been under way since before this was written, and fail only now.
+      // As in `#syncPlain`: a concurrent preallocation fsync may still fail and drop this write.
       if (this.#fill.isUnsettled) await this.#fill.settled();
     } else {
       await this.#plain.write(buffers, this.#end);
@@ -112,7 +122,7 @@ export class ActiveSegment {
     if (durable && byteLength <= smallFrameBytes) this.#fill.keepAheadOf(this.#end);
   }
 
-  /** Everything that was written is on stable storage when this resolves. */
+  /** Makes all writes durable. */
   async sync(): Promise<void> {
     const end = this.#end;
     if (this.#durableEnd === end) return;
@@ -120,13 +130,16 @@ export class ActiveSegment {
     this.#durableEnd = end;
   }
 
-  /** A sync of zeros that fails may take for clean what was written beside them, and the next one would succeed without it. */
+  /**
+   * Waits for preallocation first. If its fsync fails, the kernel may mark our pages clean, and our
+   * fsync would then succeed without writing them.
+   */
   async #syncPlain(): Promise<void> {
     await this.#fill.settled();
     await this.#plain.sync();
   }
 
-  /** Everything is on stable storage, and the file ends where the log does. */
+  /** Removes the preallocated zeros and makes all writes durable. */
   async trim(): Promise<void> {
     await this.#fill.settled();
     const cuts = this.#fill.end > this.#end;

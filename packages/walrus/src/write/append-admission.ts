@@ -4,44 +4,49 @@ import { encodeCursorName } from "../format/record-codec.js";
 import type { WalrusConfig } from "../options.js";
 import type { LogState } from "../state/log-state.js";
 import type { BatchOperation, IndexRange } from "../types.js";
-import { checkPayload, checkRoom, checkTopicName, planBatch } from "./batch-plan.js";
+import { checkIndexesLeft, checkPayload, checkTopicName, planBatch } from "./batch-plan.js";
 import type { CommitQueue } from "./commit-queue.js";
 import type { DiskBudget } from "./disk-budget.js";
-import { vectoredFromBytes } from "./frame-builder.js";
+import { minVectoredBytes } from "./frame-builder.js";
 import type { Group, Settle } from "./group.js";
 import { PendingTruncations } from "./pending-truncations.js";
 
-/** Where a topic will stand once everything that was taken is written. */
-interface TakenTopic {
+/** A topic's bounds once all admitted calls are written. */
+interface AdmittedTopic {
   readonly id: number;
   first: number;
   next: number;
 }
 
-/** An entry that is to be written once more, further on. */
+/** An entry to be copied to the end of the log. */
 export interface MovedEntry {
   readonly index: number;
   readonly payload: Uint8Array;
 }
 
-/** A payload as a call that waits for room keeps it: the caller may use a short one again at once, as always. Throws if it was transferred. */
-function keep(payload: Uint8Array): Uint8Array {
-  return payload.length < vectoredFromBytes ? new Uint8Array(payload) : payload;
+/**
+ * Copies a short payload for a call that waits for space, because the caller may reuse it
+ * immediately. Throws if its buffer was transferred.
+ */
+function retainPayload(payload: Uint8Array): Uint8Array {
+  return payload.length < minVectoredBytes ? new Uint8Array(payload) : payload;
 }
 
-function keepAll(operations: readonly BatchOperation[]): BatchOperation[] {
+function retainPayloads(operations: readonly BatchOperation[]): BatchOperation[] {
   return operations.map((operation) =>
-    "append" in operation ? { ...operation, append: operation.append.map(keep) } : { ...operation },
+    "append" in operation
+      ? { ...operation, append: operation.append.map(retainPayload) }
+      : { ...operation },
   );
 }
 
 /**
- * Takes calls: gives them their indexes, and puts their records into the queue. Synchronous, unless an append has to wait for room on the disk;
- * either all of a call is taken or nothing.
+ * Admits calls: assigns their indexes and queues their records. A call is admitted entirely or not
+ * at all, and synchronously unless it has to wait for disk space.
  */
 export class AppendAdmission {
-  readonly cuts: PendingTruncations;
-  readonly #topics = new Map<string, TakenTopic>();
+  readonly truncations: PendingTruncations;
+  readonly #topics = new Map<string, AdmittedTopic>();
   readonly #queue: CommitQueue;
   readonly #config: WalrusConfig;
   readonly #budget: DiskBudget;
@@ -49,7 +54,7 @@ export class AppendAdmission {
   constructor(state: LogState, queue: CommitQueue, config: WalrusConfig, budget: DiskBudget) {
     for (const { id, name, first, next } of state.topics())
       this.#topics.set(name, { id, first, next });
-    this.cuts = new PendingTruncations(state);
+    this.truncations = new PendingTruncations(state);
     this.#queue = queue;
     this.#config = config;
     this.#budget = budget;
@@ -63,7 +68,10 @@ export class AppendAdmission {
     return [...this.#topics.keys()];
   }
 
-  /** @param signal - ends a wait for room. @param settle - of the promise that a call which has waited was given. */
+  /**
+   * @param signal - aborts a wait for space.
+   * @param settle - resolves the promise already returned to a call that had to wait.
+   */
   append(
     name: string,
     payload: Uint8Array,
@@ -74,7 +82,7 @@ export class AppendAdmission {
     checkPayload(payload, this.#config);
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
-    else checkRoom(name, known.next, 1);
+    else checkIndexesLeft(name, known.next, 1);
     const bytes =
       recordHeaderBytes + payload.length + (known === undefined ? maxTopicRecordBytes : 0);
     this.#checkLimits(bytes, known === undefined ? 1 : 0);
@@ -88,7 +96,7 @@ export class AppendAdmission {
     return group.wait(index, settle);
   }
 
-  /** As {@link append}. */
+  /** Takes the same `signal` and `settle` as {@link append}. */
   batch(
     operations: readonly BatchOperation[],
     durable: boolean,
@@ -98,22 +106,23 @@ export class AppendAdmission {
     if (!Array.isArray(operations)) throw new TypeError("A batch must be an array of operations.");
     const plan = planBatch(operations, (name) => this.#topics.get(name), this.#config);
     if (plan.bytes > this.#config.maxQueuedBytes) {
-      const message = `A batch of ${plan.bytes} bytes is over maxQueuedBytes, ${this.#config.maxQueuedBytes}; split it.`;
+      const message = `A batch of ${plan.bytes} bytes exceeds maxQueuedBytes (${this.#config.maxQueuedBytes}). Split it.`;
       throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
     }
     this.#checkLimits(plan.bytes, plan.newTopics);
-    // Whoever gives room back must not need room for it.
-    const needsRoom = settle === undefined && operations.some((operation) => "append" in operation);
-    if (needsRoom && !this.#budget.admits(plan.bytes))
+    // Truncations free space, so they must not wait for it.
+    const needsSpace =
+      settle === undefined && operations.some((operation) => "append" in operation);
+    if (needsSpace && !this.#budget.admits(plan.bytes))
       return this.#batchLater(plan.bytes, operations, durable, signal);
-    // Before anything counts: if there is no memory for all of it, nothing was taken.
-    this.#queue.gather(0, false).frame.reserve(plan.bytes - plan.outsideBytes);
+    // Allocate first, so that running out of memory admits no part of the batch.
+    this.#queue.gather(0, false).frame.reserve(plan.bytes - plan.externalBytes);
     const group = this.#queue.gather(plan.bytes, durable);
     for (const operation of operations) this.#execute(operation, group);
     return group.wait(plan.ranges, settle);
   }
 
-  /** Takes a truncation by itself, which never waits for room. */
+  /** Admits a single truncation. It never waits for space. */
   truncate(operation: BatchOperation, durable: boolean): Promise<void> {
     const { bytes, newTopics } = planBatch(
       [operation],
@@ -126,7 +135,7 @@ export class AppendAdmission {
     return group.wait(undefined);
   }
 
-  /** Apart from {@link append}, so that one that need not wait makes no closure. */
+  /** Separate from {@link append}, so that the fast path allocates no closure. */
   #appendLater(
     bytes: number,
     name: string,
@@ -134,10 +143,10 @@ export class AppendAdmission {
     durable: boolean,
     signal?: AbortSignal,
   ): Promise<number> {
-    const kept = keep(payload);
-    // Looked at once more: a long payload that was transferred meanwhile must not pass for an empty one.
+    const kept = retainPayload(payload);
+    // Check again, so that a long payload transferred during the wait is not written as empty.
     return this.#budget.wait(bytes, signal, (settle) =>
-      this.append(name, keep(kept), durable, signal, settle),
+      this.append(name, retainPayload(kept), durable, signal, settle),
     );
   }
 
@@ -147,13 +156,16 @@ export class AppendAdmission {
     durable: boolean,
     signal?: AbortSignal,
   ): Promise<readonly IndexRange[]> {
-    const kept = keepAll(operations);
+    const kept = retainPayloads(operations);
     return this.#budget.wait(bytes, signal, (settle) =>
-      this.batch(keepAll(kept), durable, signal, settle),
+      this.batch(retainPayloads(kept), durable, signal, settle),
     );
   }
 
-  /** Notes where a cursor stands, durably. @param isLast - taken however much waits: the log is closing, and nobody can try again. */
+  /**
+   * Stores a cursor position durably.
+   * @param isLast - bypasses the limits, because the log is closing and the caller cannot retry.
+   */
   cursor(name: string, cursor: string, position: number, isLast: boolean): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) checkTopicName(name);
@@ -167,7 +179,6 @@ export class AppendAdmission {
     return group.wait(undefined);
   }
 
-  /** Forgets a cursor. */
   dropCursor(name: string, cursor: string, durable: boolean): Promise<void> {
     const known = this.#topics.get(name);
     if (known === undefined) return Promise.resolve();
@@ -176,13 +187,16 @@ export class AppendAdmission {
     return group.wait(undefined);
   }
 
-  /** Has entries written once more, those that still exist; null if none are given. None may have been cut since it was read. */
+  /**
+   * Rewrites those of `entries` that still exist. Returns null if there are none to write. No entry
+   * may have been back-truncated since it was read.
+   */
   move(name: string, entries: readonly MovedEntry[]): Promise<void> | null {
     const topic = this.#topics.get(name);
     if (topic === undefined || entries.length === 0) return null;
     let bytes = 0;
     for (const { payload } of entries) bytes += recordHeaderBytes + payload.length;
-    // Their old places go only when the new ones are durable.
+    // The old segment may be removed only once the copies are durable.
     const group = this.#queue.gather(bytes, true, true);
     for (const { index, payload } of entries) {
       if (index >= topic.first && index < topic.next)
@@ -191,22 +205,22 @@ export class AppendAdmission {
     return group.wait(undefined);
   }
 
-  /** Drops the entries below `index` of each topic, however much waits: it gives room back. */
+  /** Drops the entries below `index` in each topic. Bypasses the limits, because it frees space. */
   dropFront(
-    places: readonly { readonly topic: string; readonly index: number }[],
+    locations: readonly { readonly topic: string; readonly index: number }[],
     durable: boolean,
   ): Promise<void> {
-    const group = this.#queue.gather(places.length * recordHeaderBytes, durable, true);
-    for (const { topic, index } of places) this.#execute({ topic, truncateFront: index }, group);
+    const group = this.#queue.gather(locations.length * recordHeaderBytes, durable, true);
+    for (const { topic, index } of locations) this.#execute({ topic, truncateFront: index }, group);
     return group.wait(undefined);
   }
 
-  /** A promise that resolves after everything that was taken before, and once it is on stable storage if `durable`. */
+  /** Resolves once all earlier calls are written, and synced if `durable`. */
   barrier(durable: boolean): Promise<void> {
     return this.#queue.gather(0, durable).wait(undefined);
   }
 
-  /** Has the segment that is written to ended, however short it is. */
+  /** Seals the active segment, however short, and starts a new one. */
   beginSegment(): Promise<void> {
     const group = this.#queue.gather(0, true);
     group.beginsSegment = true;
@@ -225,7 +239,7 @@ export class AppendAdmission {
       if (known === undefined || index >= known.next) return;
       group.frame.add(RecordType.truncateBack, known.id, index, null);
       known.next = index;
-      this.cuts.add(operation.topic, index);
+      this.truncations.add(operation.topic, index);
     } else {
       const index = operation.truncateFront;
       if (index <= (known?.first ?? 1)) return;
@@ -240,19 +254,19 @@ export class AppendAdmission {
     const { maxQueuedBytes, maxTopics } = this.#config;
     const queued = this.#queue.callersBytes;
     if (newTopics > 0 && this.#topics.size + newTopics > maxTopics) {
-      const message = `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}; raise it, or use fewer topics.`;
+      const message = `The log has ${this.#topics.size} topics and maxTopics is ${maxTopics}. Raise the limit or use fewer topics.`;
       throw new WalrusError("OCTOPII_WALRUS_TOO_MANY_TOPICS", message, { outcome: "failed" });
     }
     if (queued + bytes <= maxQueuedBytes) return;
-    const message = `${queued} bytes already wait for the disk and maxQueuedBytes is ${maxQueuedBytes}; wait for some appends and try again.`;
+    const message = `${queued} bytes are already queued and maxQueuedBytes is ${maxQueuedBytes}. Wait for some appends to finish and retry.`;
     throw new WalrusError("OCTOPII_WALRUS_BUSY", message, {
       outcome: "failed",
       details: { queuedBytes: queued },
     });
   }
 
-  #declare(name: string, group: Group): TakenTopic {
-    const topic: TakenTopic = { id: this.#topics.size + 1, first: 1, next: 1 };
+  #declare(name: string, group: Group): AdmittedTopic {
+    const topic: AdmittedTopic = { id: this.#topics.size + 1, first: 1, next: 1 };
     group.frame.addTopic(topic.id, name, 1, 1);
     this.#topics.set(name, topic);
     return topic;

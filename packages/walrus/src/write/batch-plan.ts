@@ -2,21 +2,20 @@ import { types } from "node:util";
 import { WalrusError } from "../errors.js";
 import { maxTopicNameBytes, maxTopicRecordBytes, recordHeaderBytes } from "../format/format.js";
 import type { BatchOperation, IndexRange } from "../types.js";
-import { vectoredFromBytes } from "./frame-builder.js";
+import { minVectoredBytes } from "./frame-builder.js";
 
-/** What every operation is checked against. */
 export interface BatchLimits {
   readonly maxRecordBytes: number;
 }
 
-/** What a batch would do. */
+/** The predicted effect of a batch. */
 export interface BatchPlan {
   readonly ranges: readonly IndexRange[];
   /** Payloads and record headers. */
   readonly bytes: number;
   readonly newTopics: number;
-  /** Those of the payloads that are written from where they are. */
-  readonly outsideBytes: number;
+  /** The bytes of the payloads that are written without copying. */
+  readonly externalBytes: number;
 }
 
 interface PlannedTopic {
@@ -29,32 +28,34 @@ const encoder = new TextEncoder();
 const nothing = new Uint8Array(0);
 const loneSurrogate = /\p{Surrogate}/u;
 
-/** Checks the name of a topic that does not exist yet. */
+/** Validates the name of a new topic. */
 export function checkTopicName(name: string): void {
   if (typeof name !== "string")
-    throw new TypeError(`A topic's name must be a string, not ${typeof name}.`);
+    throw new TypeError(`A topic name must be a string, not ${typeof name}.`);
   if (name === "" || loneSurrogate.test(name))
-    throw new TypeError("A topic's name must be a well-formed string of at least one character.");
+    throw new TypeError("A topic name must be a non-empty, well-formed string.");
   const bytes = encoder.encode(name).length;
   if (bytes <= maxTopicNameBytes) return;
-  const message = `A topic's name of ${bytes} bytes is too long; ${maxTopicNameBytes} are allowed.`;
+  const message = `A topic name of ${bytes} bytes is too long; the limit is ${maxTopicNameBytes}.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
 }
 
-/** Checks one payload. */
+/** Validates the type and size of a payload. */
 export function checkPayload(payload: Uint8Array, limits: BatchLimits): void {
-  // The first test is the quicker one; the second is right for arrays of another realm too.
+  // `instanceof` is faster; `isUint8Array` also accepts arrays from another realm.
   if (!(payload instanceof Uint8Array || types.isUint8Array(payload)))
     throw new TypeError("A payload must be a Uint8Array.");
-  if (payload.length === 0 && isGone(payload))
-    throw new TypeError("A payload's buffer was transferred; append it before that, or a copy.");
+  if (payload.length === 0 && isDetached(payload))
+    throw new TypeError(
+      "The payload's buffer was transferred. Append it before transferring, or append a copy.",
+    );
   if (payload.length <= limits.maxRecordBytes) return;
-  const message = `A payload of ${payload.length} bytes is over maxRecordBytes, ${limits.maxRecordBytes}; split it, or log a reference to it.`;
+  const message = `A payload of ${payload.length} bytes exceeds maxRecordBytes (${limits.maxRecordBytes}). Split it, or log a reference to it.`;
   throw new WalrusError("OCTOPII_WALRUS_TOO_LARGE", message, { outcome: "failed" });
 }
 
-/** Whether an array that seems to be empty has lost its buffer. Only an attempt to read it tells. */
-function isGone(payload: Uint8Array): boolean {
+/** Whether an apparently empty array has a detached buffer. Only reading it reveals that. */
+function isDetached(payload: Uint8Array): boolean {
   try {
     nothing.set(payload);
     return false;
@@ -63,20 +64,20 @@ function isGone(payload: Uint8Array): boolean {
   }
 }
 
-/** Checks an index that a caller gave. */
+/** Validates an index passed by the caller. */
 export function checkIndex(index: number): void {
   if (!Number.isSafeInteger(index) || index < 1)
-    throw new RangeError(`An index must be a whole number of at least 1, not ${String(index)}.`);
+    throw new RangeError(`An index must be an integer of at least 1, not ${String(index)}.`);
 }
 
-/** Makes sure that `count` more entries have safe indexes, and one index is left for the next. */
-export function checkRoom(name: string, next: number, count: number): void {
+/** Checks that `count` more entries, and the next index after them, are safe integers. */
+export function checkIndexesLeft(name: string, next: number, count: number): void {
   if (count <= Number.MAX_SAFE_INTEGER - next) return;
-  const message = `Topic "${name}" is at its last index; start a new topic.`;
+  const message = `Topic "${name}" has run out of indexes. Start a new topic.`;
   throw new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, { outcome: "failed" });
 }
 
-function belowFirst(name: string, index: number, first: number): WalrusError {
+function belowFirstError(name: string, index: number, first: number): WalrusError {
   const message = `Topic "${name}" cannot be truncated back to ${index}: it begins at ${first}. Truncate it at ${first} or above.`;
   return new WalrusError("OCTOPII_WALRUS_OUT_OF_RANGE", message, {
     outcome: "failed",
@@ -84,7 +85,7 @@ function belowFirst(name: string, index: number, first: number): WalrusError {
   });
 }
 
-/** One operation does one thing: a second would be passed over without a word. */
+/** Requires exactly one action per operation, because a second would be silently ignored. */
 function checkOperation(operation: BatchOperation): void {
   const isObject = typeof operation === "object" && operation !== null;
   const kinds = isObject
@@ -93,30 +94,30 @@ function checkOperation(operation: BatchOperation): void {
   if (kinds.length === 1) {
     if ("append" in operation && !Array.isArray(operation.append))
       throw new TypeError(
-        "An operation's append must be an array of payloads, also for a single one.",
+        "An operation's append must be an array of payloads, even for a single payload.",
       );
     return;
   }
   const found = kinds.length === 0 ? "none" : kinds.join(" and ");
   throw new TypeError(
-    `An operation of a batch must be an object with a topic and one of append, truncateBack and truncateFront, not ${found}; use one operation for each.`,
+    `A batch operation must be an object with a topic and exactly one of append, truncateBack and truncateFront, not ${found}. Use one operation for each.`,
   );
 }
 
-/** Works out what a batch does, operation by operation, and changes nothing. Throws if any operation cannot be done. */
+/** Computes the effect of a batch without changing anything. Throws if any operation is invalid. */
 export function planBatch(
   operations: readonly BatchOperation[],
-  boundsOf: (topic: string) => IndexRange | undefined,
+  getBounds: (topic: string) => IndexRange | undefined,
   limits: BatchLimits,
 ): BatchPlan {
   const topics = new Map<string, PlannedTopic>();
-  const plan = { ranges: [] as IndexRange[], bytes: 0, newTopics: 0, outsideBytes: 0 };
+  const plan = { ranges: [] as IndexRange[], bytes: 0, newTopics: 0, externalBytes: 0 };
   for (const operation of operations) {
     checkOperation(operation);
     const name = operation.topic;
     let topic = topics.get(name);
     if (topic === undefined) {
-      const bounds = boundsOf(name);
+      const bounds = getBounds(name);
       if (bounds === undefined) checkTopicName(name);
       topic = { first: bounds?.first ?? 1, next: bounds?.next ?? 1, exists: bounds !== undefined };
       topics.set(name, topic);
@@ -132,21 +133,21 @@ export function planBatch(
   return plan;
 }
 
-/** Moves `topic` on; gives the bytes of the operation's records, 0 if it needs none. */
+/** Advances `topic` and returns the size of the operation's records, or 0 for a no-op. */
 function planOperation(
   operation: BatchOperation,
   topic: PlannedTopic,
-  plan: { readonly ranges: IndexRange[]; outsideBytes: number },
+  plan: { readonly ranges: IndexRange[]; externalBytes: number },
   limits: BatchLimits,
 ): number {
   let bytes = 0;
   const before = topic.next;
   if ("append" in operation) {
-    checkRoom(operation.topic, topic.next, operation.append.length);
+    checkIndexesLeft(operation.topic, topic.next, operation.append.length);
     for (const payload of operation.append) {
       checkPayload(payload, limits);
       bytes += recordHeaderBytes + payload.length;
-      if (payload.length >= vectoredFromBytes) plan.outsideBytes += payload.length;
+      if (payload.length >= minVectoredBytes) plan.externalBytes += payload.length;
     }
     topic.next += operation.append.length;
     plan.ranges.push({ first: before, next: topic.next });
@@ -155,7 +156,7 @@ function planOperation(
   if ("truncateBack" in operation) {
     checkIndex(operation.truncateBack);
     if (operation.truncateBack < topic.first)
-      throw belowFirst(operation.topic, operation.truncateBack, topic.first);
+      throw belowFirstError(operation.topic, operation.truncateBack, topic.first);
     if (operation.truncateBack < topic.next) {
       bytes = recordHeaderBytes;
       topic.next = operation.truncateBack;

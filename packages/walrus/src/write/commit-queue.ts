@@ -1,25 +1,28 @@
 import { Group } from "./group.js";
 
-/** A group that has reached this length takes nothing more: what comes next goes into the next sync. */
+/** A group of this size is full. Further calls go into the next one. */
 const groupBytes = 4 * 1024 * 1024;
-/** Spare groups that are kept, with their buffers: one to gather in while another is written. */
+/** How many groups are pooled with their buffers: one to fill while another is written. */
 const spareGroups = 2;
 
-/** What waits for the disk, in order. While one group is written, the next gathers. */
+/** The group commit queue. The next group fills while the current one is written. */
 export class CommitQueue {
   readonly #groups: Group[] = [];
   readonly #spare: Group[] = [];
   #queuedBytes = 0;
-  #ownBytes = 0;
+  #internalBytes = 0;
 
-  /** The bytes that were taken and are not written yet, those in flight included. */
+  /** The bytes admitted but not yet written, including the write in flight. */
   get queuedBytes(): number {
     return this.#queuedBytes;
   }
 
-  /** Those of them that callers brought, which `maxQueuedBytes` limits. What the log moves is limited by its own steps. */
+  /**
+   * The queued bytes that came from callers, which `maxQueuedBytes` limits. Rewrites are bounded by
+   * their step size.
+   */
   get callersBytes(): number {
-    return this.#queuedBytes - this.#ownBytes;
+    return this.#queuedBytes - this.#internalBytes;
   }
 
   get isEmpty(): boolean {
@@ -27,10 +30,12 @@ export class CommitQueue {
   }
 
   /**
-   * The group that takes the records of one call, all of them.
-   * @param bytes - what they count for. @param durable - to be synced. @param isOwn - no caller asked for it.
+   * Returns the group that receives all records of one call.
+   * @param bytes - the size to account for them.
+   * @param durable - whether the group must be synced.
+   * @param isInternal - whether the records come from the log itself instead of a caller.
    */
-  gather(bytes: number, durable: boolean, isOwn = false): Group {
+  gather(bytes: number, durable: boolean, isInternal = false): Group {
     let group = this.#groups[this.#groups.length - 1];
     if (group === undefined || group.frame.byteLength >= groupBytes) {
       group = this.#spare.pop() ?? new Group();
@@ -39,27 +44,27 @@ export class CommitQueue {
     if (durable) group.durable = true;
     group.queuedBytes += bytes;
     this.#queuedBytes += bytes;
-    if (isOwn) {
-      group.ownBytes += bytes;
-      this.#ownBytes += bytes;
+    if (isInternal) {
+      group.internalBytes += bytes;
+      this.#internalBytes += bytes;
     }
     return group;
   }
 
-  /** The next group to write, which may still be added to. */
+  /** The next group to write. It may still grow. */
   get next(): Group | undefined {
     return this.#groups[0];
   }
 
-  /** The next group to write. Nothing is added to it any more. */
+  /** Removes the next group from the queue, so that it no longer grows. */
   take(): Group | undefined {
     return this.#groups.shift();
   }
 
-  /** A group that was taken is settled. */
+  /** Releases a group whose callers have been resolved or rejected. */
   done(group: Group): void {
     this.#queuedBytes -= group.queuedBytes;
-    this.#ownBytes -= group.ownBytes;
+    this.#internalBytes -= group.internalBytes;
     group.clear();
     if (this.#spare.length < spareGroups) this.#spare.push(group);
   }

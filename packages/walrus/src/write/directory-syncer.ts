@@ -1,9 +1,9 @@
 import type { FileSystem } from "@octopii/interfaces";
 
 /**
- * Puts the names in a log's directory on stable storage, one sync after the other. A sync that fails may have taken for clean what others
- * changed meanwhile, and a later one then succeeds without having written it. So none begins before the one before has been answered, and
- * after a failure all fail.
+ * Serialises the fsyncs of a log's directory. A failed fsync may mark concurrent changes as clean,
+ * so a later one could succeed without writing them. After one failure, all later calls therefore
+ * fail too.
  */
 export class DirectorySyncer {
   readonly #fileSystem: FileSystem;
@@ -15,20 +15,23 @@ export class DirectorySyncer {
     this.#directory = directory;
   }
 
-  /** Every name that was given or taken before is on stable storage when this resolves. */
+  /** Makes all earlier file creations, renames and removals durable. */
   sync(): Promise<void> {
     const synced = this.#last.then(() => this.#fileSystem.syncDirectory(this.#directory));
     this.#last = synced.catch((error: unknown) => {
-      if (!isShortOfDescriptors(error)) throw error;
+      if (!isOutOfDescriptors(error)) throw error;
     });
-    // Whoever syncs next hears of it.
+    // The next `sync()` reports the failure.
     this.#last.catch(() => undefined);
     return synced;
   }
 }
 
-/** The directory could not even be opened: nothing was synced, and nothing taken for clean, so it may be tried again. */
-export function isShortOfDescriptors(error: unknown): boolean {
+/**
+ * Whether the process or system ran out of file descriptors. The fsync then never ran, so retrying
+ * is safe.
+ */
+export function isOutOfDescriptors(error: unknown): boolean {
   const { code } = (error ?? {}) as { readonly code?: unknown };
   return code === "EMFILE" || code === "ENFILE";
 }

@@ -1,8 +1,11 @@
 import type { CursorRecord, TopicDeclaration } from "../format/record-codec.js";
 
-/** Columns of up to 64 bytes lie on V8's heap and cost next to nothing; heads and seals mostly need no more. */
+/**
+ * Typed arrays of up to 64 bytes live on the V8 heap and are cheap. Most checkpoints and seals need
+ * no more.
+ */
 const startCapacity = 8;
-/** Columns that one huge frame has made longer than this are not kept for the next. */
+/** Columns that have grown beyond this capacity are released after their frame. */
 const keepCapacity = 256 * 1024;
 
 function resized<T extends Uint8Array | Uint32Array | Float64Array>(from: T, to: T): T {
@@ -10,19 +13,19 @@ function resized<T extends Uint8Array | Uint32Array | Float64Array>(from: T, to:
   return to;
 }
 
-/** What the records of one frame say, payloads aside, in columns that are used again for the next frame. */
+/** The metadata of one frame's records, stored in reusable columns. */
 export class FrameRecords {
   count = 0;
   types: Uint8Array = new Uint8Array(0);
   topics: Uint32Array = new Uint32Array(0);
   indexes: Float64Array = new Float64Array(0);
-  /** Where each record begins in its segment. */
+  /** Each record's offset in its segment. */
   offsets: Uint32Array = new Uint32Array(0);
   /** Payload lengths. */
   lengths: Uint32Array = new Uint32Array(0);
-  /** What the topic records declare, in their order. */
+  /** The decoded topic records, in order. */
   readonly declarations: TopicDeclaration[] = [];
-  /** What the cursors' records say, in their order. */
+  /** The decoded cursor records, in order. */
   readonly cursors: CursorRecord[] = [];
 
   clear(): void {

@@ -4,22 +4,22 @@ import { FrameBuilder } from "./frame-builder.js";
 export type Settle = (value: unknown) => void;
 
 let resolveNew: Settle;
-/** One executor for all promises, so that an append makes no closure. */
+/** Shared by all promises, so that an append allocates no closure. */
 const executor = (resolve: Settle): void => {
   resolveNew = resolve;
 };
 
-/** The records that share one write, and who waits for them. */
+/** The records of one group commit, and the calls that wait for it. */
 export class Group {
   readonly frame: FrameBuilder = new FrameBuilder();
-  /** Whether anybody in it waits for stable storage. */
+  /** Whether any call in it requires an fsync. */
   durable = false;
-  /** Whether it goes into a new segment in any case, though it may have no records. */
+  /** Whether it forces a new segment, even if it has no records. */
   beginsSegment = false;
-  /** What the records count for. */
+  /** The size accounted for its records. */
   queuedBytes = 0;
-  /** The part of it that the log writes on its own account. */
-  ownBytes = 0;
+  /** The part of `queuedBytes` that the log itself wrote. */
+  internalBytes = 0;
   #resolves: Settle[] = [];
   #values: unknown[] = [];
 
@@ -29,8 +29,9 @@ export class Group {
   }
 
   /**
-   * A promise that gives `value` once the group is written, and durable if it is to be.
-   * @param settle - of a promise that the caller has already: it is resolved in the place of this one.
+   * Returns a promise that resolves with `value` once the group is written, and synced if
+   * `durable`.
+   * @param settle - resolves a promise that the caller already has, instead of the returned one.
    */
   wait<T>(value: T, settle?: Settle): Promise<T> {
     const promise = new Promise<unknown>(executor);
@@ -39,28 +40,29 @@ export class Group {
     return promise as Promise<T>;
   }
 
-  /** Resolves everybody who waits, in the order of their calls. */
+  /** Resolves the waiting calls in order. */
   resolve(): void {
     const resolves = this.#resolves;
     const values = this.#values;
     for (let at = 0; at < resolves.length; at++) resolves[at]?.(values[at]);
   }
 
-  /** Rejects everybody who waits, in the order of their calls. */
+  /** Rejects the waiting calls in order. */
   reject(error: Error): void {
-    // One promise that is rejected for all, so that no call need keep a function for what hardly ever happens.
+    // Resolving with one rejected promise saves each call from keeping a reject function for this
+    // rare case.
     const rejected = Promise.reject(error);
     rejected.catch(() => undefined);
     for (const resolve of this.#resolves) resolve(rejected);
   }
 
-  /** Makes the group as new. */
+  /** Resets the group for reuse. */
   clear(): void {
     this.frame.clear();
     this.durable = false;
     this.beginsSegment = false;
     this.queuedBytes = 0;
-    this.ownBytes = 0;
+    this.internalBytes = 0;
     this.#resolves = [];
     this.#values = [];
   }

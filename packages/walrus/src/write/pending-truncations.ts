@@ -1,53 +1,57 @@
 import type { LogState } from "../state/log-state.js";
 
-/** Tells which of the entries that a read gave are still those that have their indexes. */
-export interface CutWatch {
-  /** The lowest index at which a call has cut the topic's end, of those that were not written when the watch began; infinite if none has. */
+/** Detects back truncations that invalidate the result of a concurrent read. */
+export interface TruncationWatch {
+  /**
+   * The lowest index of any back truncation that was pending when the watch began or admitted
+   * since. Infinity if there is none.
+   */
   readonly lowest: number;
-  /** To be called when the read is dealt with. */
+  /** Call this once the read has been handled. */
   end(): void;
 }
 
-/** The cuts of a topic that were taken. */
-interface TakenCuts {
-  /** Counts on from where the state did, which counts those that are written. */
+/** The admitted back truncations of a topic. */
+interface AdmittedTruncations {
+  /** The number admitted. The topic's own counter has the number written. */
   count: number;
-  /** Where the last ones cut: at least all that are not written yet. */
+  /** The indexes of the most recent ones, including all that are not yet written. */
   readonly indexes: number[];
 }
 
 /**
- * Where calls cut the ends of topics. What lies below a cut is not touched by it, and can be read, moved and dropped meanwhile: whoever waited
- * until no cut is under way would wait for ever beside a writer that keeps replacing the last entry.
+ * Tracks back truncations that are admitted but not yet written. Entries below them can still be
+ * read, moved and dropped. Waiting until none is pending could block indefinitely if a writer keeps
+ * replacing the last entry.
  */
 export class PendingTruncations {
   readonly #state: LogState;
-  readonly #taken = new Map<string, TakenCuts>();
+  readonly #admitted = new Map<string, AdmittedTruncations>();
   readonly #watches = new Set<{ readonly topic: string; lowest: number }>();
 
   constructor(state: LogState) {
     this.#state = state;
   }
 
-  /** A call was taken that drops the entries from `index` on. */
+  /** Records an admitted truncation that drops the entries from `index` on. */
   add(topic: string, index: number): void {
-    const taken = this.#unwritten(topic) ?? { count: this.#written(topic), indexes: [] };
-    this.#taken.set(topic, taken);
-    taken.count++;
-    taken.indexes.push(index);
+    const admitted = this.#unwritten(topic) ?? { count: this.#written(topic), indexes: [] };
+    this.#admitted.set(topic, admitted);
+    admitted.count++;
+    admitted.indexes.push(index);
     for (const watch of this.#watches) {
       if (watch.topic === topic) watch.lowest = Math.min(watch.lowest, index);
     }
   }
 
-  /** From which index on the entries that the log shows are about to be cut; infinite if none are. */
+  /** Returns the lowest index that is about to be truncated, or Infinity. */
   lowest(topic: string): number {
     const indexes = this.#unwritten(topic)?.indexes ?? [];
     return indexes.reduce((lowest, index) => Math.min(lowest, index), Number.POSITIVE_INFINITY);
   }
 
-  /** To be called just before a read begins. */
-  watch(topic: string): CutWatch {
+  /** Starts a watch. Call it just before the read. */
+  watch(topic: string): TruncationWatch {
     const watch = {
       topic,
       lowest: this.lowest(topic),
@@ -57,13 +61,13 @@ export class PendingTruncations {
     return watch;
   }
 
-  #unwritten(topic: string): TakenCuts | undefined {
-    const taken = this.#taken.get(topic);
-    taken?.indexes.splice(0, taken.indexes.length - (taken.count - this.#written(topic)));
-    return taken;
+  #unwritten(topic: string): AdmittedTruncations | undefined {
+    const admitted = this.#admitted.get(topic);
+    admitted?.indexes.splice(0, admitted.indexes.length - (admitted.count - this.#written(topic)));
+    return admitted;
   }
 
   #written(topic: string): number {
-    return this.#state.topic(topic)?.cuts ?? 0;
+    return this.#state.topic(topic)?.backTruncations ?? 0;
   }
 }

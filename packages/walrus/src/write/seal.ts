@@ -2,36 +2,37 @@ import { FrameKind, RecordType } from "../format/format.js";
 import type { Hasher } from "../format/hasher.js";
 import {
   encodeDirectory,
-  encodePlaces,
+  encodeLocations,
   encodeTrailer,
   type RunEntry,
 } from "../format/segment-footer.js";
 import { EntryTable, type Run, recordBytes } from "../state/entry-table.js";
 import type { LogState } from "../state/log-state.js";
 import type { TopicIndex } from "../state/topic-index.js";
-import { FrameBuilder, type FramePlace } from "./frame-builder.js";
+import { FrameBuilder, type FrameLocation } from "./frame-builder.js";
 
-/** The end of a segment: its seal frame and trailer, which follow from the state alone. */
+/** The seal frame and trailer of a segment. They depend only on the log state. */
 export interface Seal {
   readonly buffers: readonly Uint8Array[];
   readonly byteLength: number;
   /** The seal frame's checksum. */
   readonly checksum: bigint;
-  /** To be called once the seal is on stable storage. Gives the tables that are there now, too. */
+  /** Updates the state once the seal is durable. Returns the entry tables that it stores. */
   readonly apply: () => EntryTable[];
 }
 
-function placesOf({ table, first, next }: Readonly<Run>): Uint32Array {
+function copyLocations({ table, first, next }: Readonly<Run>): Uint32Array {
   return (
-    table.places?.slice((first - table.first) * 2, (next - table.first) * 2) ?? new Uint32Array(0)
+    table.locations?.slice((first - table.first) * 2, (next - table.first) * 2) ??
+    new Uint32Array(0)
   );
 }
 
-/** Works out the seal of the segment that is written to. */
+/** Builds the seal of the active segment. */
 export function buildSeal(
   state: LogState,
   segment: number,
-  place: FramePlace,
+  location: FrameLocation,
   hasher: Hasher,
 ): Seal {
   const builder = new FrameBuilder();
@@ -40,16 +41,16 @@ export function buildSeal(
   for (const topic of state.topics()) {
     const tables: EntryTable[] = [];
     for (const run of topic.runsIn(segment)) {
-      const places = placesOf(run);
+      const locations = copyLocations(run);
       const count = run.next - run.first;
-      const recordAt = place.position + builder.byteLength;
-      builder.add(RecordType.run, topic.id, run.first, encodePlaces(places));
-      const table = new EntryTable(segment, run.first, count, places);
+      const recordAt = location.position + builder.byteLength;
+      builder.add(RecordType.run, topic.id, run.first, encodeLocations(locations));
+      const table = new EntryTable(segment, run.first, count, locations);
       directory.push({
         topic: topic.id,
         first: run.first,
         count,
-        bytes: recordBytes(table, places, run.first, run.next),
+        bytes: recordBytes(table, locations, run.first, run.next),
         recordAt,
       });
       table.recordAt = recordAt;
@@ -57,12 +58,12 @@ export function buildSeal(
     }
     if (tables.length > 0) sealed.push([topic, tables]);
   }
-  const directoryAt = place.position + builder.byteLength;
+  const directoryAt = location.position + builder.byteLength;
   builder.add(RecordType.directory, 0, directory.length, encodeDirectory(directory));
-  const frame = builder.finish(FrameKind.seal, place, hasher);
+  const frame = builder.finish(FrameKind.seal, location, hasher);
   const trailer = encodeTrailer(
-    { sealAt: place.position, directoryAt, seal: frame.checksum },
-    place.seed,
+    { sealAt: location.position, directoryAt, seal: frame.checksum },
+    location.seed,
     hasher,
   );
   return {
@@ -70,7 +71,7 @@ export function buildSeal(
     byteLength: frame.byteLength + trailer.length,
     checksum: frame.checksum,
     apply: () => {
-      for (const [topic, tables] of sealed) topic.sealed(segment, tables);
+      for (const [topic, tables] of sealed) topic.markSealed(segment, tables);
       return sealed.flatMap(([, tables]) => tables);
     },
   };

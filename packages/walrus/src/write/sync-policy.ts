@@ -1,16 +1,16 @@
 import type { Scheduler, Timer } from "@octopii/interfaces";
 import type { WalrusConfig } from "../options.js";
 
-/** Decides when what was written without a sync is synced. */
+/** Implements the `sync` option: decides when unsynced writes are synced. */
 export class SyncPolicy {
-  /** Whether a call that says nothing of syncing waits for stable storage. */
+  /** Whether calls wait for an fsync by default. */
   readonly syncsEveryCall: boolean;
   readonly #config: Pick<WalrusConfig, "sync" | "syncIntervalMs" | "syncBytes">;
   readonly #scheduler: Scheduler;
   readonly #onDue: () => void;
   #timer: Timer | null = null;
 
-  /** @param onDue - called when the interval is over. */
+  /** @param onDue - called when the sync interval expires. */
   constructor(
     config: Pick<WalrusConfig, "sync" | "syncIntervalMs" | "syncBytes">,
     scheduler: Scheduler,
@@ -22,12 +22,12 @@ export class SyncPolicy {
     this.#onDue = onDue;
   }
 
-  /** Whether a write that leaves so many bytes unsynced is to be synced at once. */
+  /** Whether a write that leaves `unsyncedBytes` unsynced must be synced immediately. */
   isDue(unsyncedBytes: number): boolean {
     return this.#config.sync === "bytes" && unsyncedBytes >= this.#config.syncBytes;
   }
 
-  /** A write ended. */
+  /** Called after each write, to start or cancel the interval timer. */
   wrote(unsyncedBytes: number): void {
     if (unsyncedBytes === 0) this.stop();
     else if (this.#config.sync === "interval" && this.#timer === null) {

@@ -31,8 +31,8 @@ import { seededRandom } from "../support/crash-disk.js";
 import { memoryFile } from "../support/memory-file.js";
 
 const factor = process.env.OCTOPII_TEST_LONG === "1" ? 10 : 1;
-const SEED = 77n;
-const WINDOW = 4096;
+const checksumSeed = 77n;
+const windowSize = 4096;
 
 let hasher: Hasher;
 const { stackTraceLimit } = Error;
@@ -98,7 +98,7 @@ function exampleFrame(): Uint8Array {
   builder.addTopic(1, "topic", 1, 1);
   builder.add(RecordType.append, 1, 1, new Uint8Array(20));
   builder.addCursor(1, "cursor", 1);
-  const place = { seed: SEED, position: 0, previous: 5n, durable: 0 };
+  const place = { seed: checksumSeed, position: 0, previous: 5n, durable: 0 };
   return Uint8Array.from(Buffer.concat(builder.finish(FrameKind.commit, place, hasher).buffers));
 }
 
@@ -127,12 +127,16 @@ function decoders(): [Uint8Array, Decode][] {
       encodeCleanShutdownMarker(mark, hasher),
       (bytes) => decodeCleanShutdownMarker("file", bytes, hasher),
     ],
-    [encodeTrailer(seal, SEED, hasher), (bytes) => decodeTrailer(bytes, SEED, hasher)],
+    [
+      encodeTrailer(seal, checksumSeed, hasher),
+      (bytes) => decodeTrailer(bytes, checksumSeed, hasher),
+    ],
     [encodeDirectory([run]), decodeDirectory],
     [encodeDirectory([run]), decodeLocations],
     [
       frame,
-      (bytes, view) => bytes.length >= 48 && readFrameHeader(bytes, view, 0, 0, SEED, hasher),
+      (bytes, view) =>
+        bytes.length >= 48 && readFrameHeader(bytes, view, 0, 0, checksumSeed, hasher),
     ],
     [frame.slice(48), record(decodeTopicRecord)],
     [frame.slice(-30), record(decodeCursorRecord)],
@@ -178,11 +182,11 @@ function forged(random: () => number): Uint8Array {
     const index = [0, 1, 2, below(100), Number.MAX_SAFE_INTEGER, 2 ** 53 * 3][below(6)] ?? 1;
     builder.add(type, below(4), index, new Uint8Array(below(30)).fill(below(256)));
   }
-  const place = { seed: SEED, position: 0, previous: 5n, durable: below(100) };
+  const place = { seed: checksumSeed, position: 0, previous: 5n, durable: below(100) };
   const bytes = Buffer.concat(builder.finish(1 + below(4), place, hasher).buffers);
   const copy = Uint8Array.from(bytes);
   if (below(3) === 0) {
-    const header = readFrameHeader(copy, toDataView(copy), 0, 0, SEED, hasher);
+    const header = readFrameHeader(copy, toDataView(copy), 0, 0, checksumSeed, hasher);
     const lie = {
       ...header,
       kind: below(5),
@@ -194,7 +198,7 @@ function forged(random: () => number): Uint8Array {
       toDataView(copy),
       { previous: 5n, durable: 0, digest: 0n, ...lie },
       0,
-      SEED,
+      checksumSeed,
       hasher,
     );
   }
@@ -205,15 +209,15 @@ test(`scans and applies ${factor * 60_000} mutated or forged frames without cras
   timeout: 600_000,
 }, async () => {
   const random = seededRandom(6);
-  const window = new Uint8Array(WINDOW);
+  const window = new Uint8Array(windowSize);
   const records = new FrameRecords();
-  const outcomes = { corrupt: 0, misfits: 0, applied: 0 };
+  const outcomes = { corrupt: 0, inconsistent: 0, applied: 0 };
   const example = exampleFrame();
   for (let input = 0; input < factor * 60_000; input++) {
     const bytes = input % 2 === 0 ? forged(random) : spoil(random, example.slice());
     const scanner = new FrameScanner(
       new ScanWindow(memoryFile(bytes), bytes.length, window),
-      SEED,
+      checksumSeed,
       hasher,
     );
     const frame = await scanner.read(0, records);
@@ -223,12 +227,12 @@ test(`scans and applies ${factor * 60_000} mutated or forged frames without cras
     }
     const state = new LogState();
     state.segments.add(1, bytes.length, 0);
-    const misfit =
+    const inconsistency =
       frame.header.kind === FrameKind.checkpoint
         ? state.loadCheckpoint(records)
         : state.applyCommit(records, 1);
-    if (misfit === null) outcomes.applied++;
-    else outcomes.misfits++;
+    if (inconsistency === null) outcomes.applied++;
+    else outcomes.inconsistent++;
   }
   for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(100);
 });

@@ -1,9 +1,9 @@
-/** So many turns of the event loop as everything in memory takes to come to rest. */
+/** Waits enough event loop turns for in-memory work to finish. */
 export async function rest(turns = 200): Promise<void> {
   for (let turn = 0; turn < turns; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-/** What has become of a call: its result, the code or message of its error, or `null` while it waits. */
+/** Tracks the outcome of a call: its result, its error code or message, or `null` while pending. */
 export function follow(call: Promise<unknown>): { outcome: unknown } {
   const followed: { outcome: unknown } = { outcome: null };
   call.then(

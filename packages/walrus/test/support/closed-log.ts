@@ -4,7 +4,11 @@ import { CrashDisk } from "./crash-disk.js";
 /** The path of a segment. */
 export const segment = (number: number): string => `/log/${String(number).padStart(16, "0")}.wal`;
 
-/** The files of a log of sixty entries in several segments, closed. */
+/** Returns the sorted paths of the segments among `files`. */
+export const listSegments = (files: Map<string, Uint8Array>): string[] =>
+  [...files.keys()].filter((name) => name.endsWith(".wal")).sort();
+
+/** Returns the files of a closed log with sixty entries. */
 export async function closedLog(segmentBytes = 4096): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log", segmentBytes }, { fileSystem: disk });

@@ -1,15 +1,18 @@
 import { createHash } from "node:crypto";
 import type { File, FileLock, FileSystem, OpenOptions } from "@octopii/interfaces";
 
-/** No array is ever changed, only replaced: so a crash, and all that it may leave, share what they have in common. */
+/** Contents are replaced and never modified, so crash images can share them. */
 interface Inode {
   /** What readers see. */
   current: Uint8Array;
-  /** What survives a crash for certain. */
+  /** What is certain to survive a crash. */
   durable: Uint8Array;
 }
 
-/** What a change has made of each content so far: crashes combine the same few changes in many ways. */
+/**
+ * Memoises the result of a change for each input, since crash images combine the same few changes
+ * in many ways.
+ */
 type Results = Map<Uint8Array, Uint8Array>;
 
 /** A change that a crash may keep or lose. */
@@ -74,7 +77,7 @@ function changed(
 
 const hashes = new WeakMap<Uint8Array, string>();
 
-function hashOf(content: Uint8Array): string {
+function hashContent(content: Uint8Array): string {
   let hash = hashes.get(content);
   if (hash === undefined) {
     hash = createHash("sha1").update(content).digest("base64");
@@ -83,7 +86,7 @@ function hashOf(content: Uint8Array): string {
   return hash;
 }
 
-/** A small generator, so that samples repeat. */
+/** A seeded random number generator (mulberry32). */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0;
   return () => {
@@ -95,8 +98,9 @@ export function seededRandom(seed: number): () => number {
 }
 
 /**
- * One directory in memory whose contents are volatile: writes until they are synced, names until the directory is. A write is torn at
- * any of a few places. `onIo` sees each change while it is still pending.
+ * An in-memory directory. Writes are volatile until the file is synced, and names until the
+ * directory is. A write can be torn at a few points. `onIo` is called while each change is still
+ * pending.
  */
 export class CrashDisk implements FileSystem {
   readonly #names = new Map<string, Inode>();
@@ -106,12 +110,15 @@ export class CrashDisk implements FileSystem {
   #confirmed = false;
   readonly #pieces: number;
   onIo: ((operation: Operation, path: string) => Promise<void>) | null = null;
-  /** Gives the error that an operation fails with, after it may have had its effect on what readers see. */
+  /**
+   * Returns the error that an operation fails with. The operation may already be visible to
+   * readers.
+   */
   fault: ((operation: Operation, path: string) => Error | null) | null = null;
 
   /**
-   * The number of the sync, of files or names, that fails. What it was to sync counts as clean from then on, as on some systems: readers
-   * see it, and no later sync makes it durable.
+   * Counts down to the file or directory fsync that fails. As on some kernels, its data then counts
+   * as clean: readers see it, but no later fsync makes it durable.
    */
   syncsUntilFailure: number = Number.POSITIVE_INFINITY;
 
@@ -126,7 +133,7 @@ export class CrashDisk implements FileSystem {
     this.#durableNames.set(path, inode);
   }
 
-  /** From now on every write fails. */
+  /** Makes all later writes fail. */
   failWrites(): void {
     this.fault = (operation, path) => (operation === "write" ? osError("EIO", path) : null);
   }
@@ -140,10 +147,10 @@ export class CrashDisk implements FileSystem {
     );
   }
 
-  /** The same for disks that readers cannot tell apart. */
+  /** Equal for disks whose visible contents are equal. */
   fingerprint(): string {
     return [...this.#names]
-      .map(([path, { current }]) => `${path} ${hashOf(current)}`)
+      .map(([path, { current }]) => `${path} ${hashContent(current)}`)
       .sort()
       .join();
   }
@@ -152,30 +159,35 @@ export class CrashDisk implements FileSystem {
     return this.#locked;
   }
 
-  /** The disk as the next process finds it when this one is killed and the machine runs on: what is pending is still pending. */
+  /**
+   * Returns the disk after a process kill without a power failure. Pending changes stay pending.
+   */
   afterKill(): CrashDisk {
     const disk = new CrashDisk(new Map(), this.#pieces);
     const copies = new Map<Inode, Inode>();
-    const copyOf = (inode: Inode): Inode => {
+    const copyInode = (inode: Inode): Inode => {
       const copy = copies.get(inode) ?? { ...inode };
       copies.set(inode, copy);
       return copy;
     };
-    for (const [path, inode] of this.#names) disk.#names.set(path, copyOf(inode));
-    for (const [path, inode] of this.#durableNames) disk.#durableNames.set(path, copyOf(inode));
+    for (const [path, inode] of this.#names) disk.#names.set(path, copyInode(inode));
+    for (const [path, inode] of this.#durableNames) disk.#durableNames.set(path, copyInode(inode));
     disk.#pending = this.#pending.map((change) =>
-      "inode" in change ? { ...change, inode: copyOf(change.inode) } : change,
+      "inode" in change ? { ...change, inode: copyInode(change.inode) } : change,
     );
     return disk;
   }
 
-  /** Corruptions a byte behind everybody's back. */
+  /** Overwrites one byte, bypassing the file API. */
   overwrite(path: string, at: number, byte: number): void {
     const inode = this.#inode(path);
     inode.current = inode.current.with(at, byte);
   }
 
-  /** What a crash now could leave, in every combination if there are at most `most` pending changes, and otherwise in `samples` of them. */
+  /**
+   * Returns the possible crash images. Tries every combination of up to `most` pending changes;
+   * beyond that, all prefixes and `samples` random combinations.
+   */
   crashes(random: () => number, most = 6, samples = 48): CrashDisk[] {
     const count = this.#pending.length;
     if (count <= most)
@@ -190,15 +202,15 @@ export class CrashDisk implements FileSystem {
   #after(keeps: (at: number) => boolean): CrashDisk {
     const names = new Map(this.#durableNames);
     const contents = new Map<Inode, Uint8Array>();
-    const contentOf = (inode: Inode): Uint8Array => contents.get(inode) ?? inode.durable;
+    const getContent = (inode: Inode): Uint8Array => contents.get(inode) ?? inode.durable;
     for (const [at, change] of this.#pending.entries()) {
       if (!keeps(at)) continue;
       if (change.kind === "write" || change.kind === "truncate")
-        contents.set(change.inode, changed(contentOf(change.inode), change));
+        contents.set(change.inode, changed(getContent(change.inode), change));
       else applyName(names, change);
     }
     const disk = new CrashDisk(new Map(), this.#pieces);
-    for (const [path, inode] of names) disk.#put(path, contentOf(inode));
+    for (const [path, inode] of names) disk.#put(path, getContent(inode));
     return disk;
   }
 
@@ -208,7 +220,7 @@ export class CrashDisk implements FileSystem {
     if (error !== null) throw error;
   }
 
-  /** A log may still be refused until its lock is confirmed, so nothing may change before. */
+  /** An open can still fail until its lock is confirmed, so it must change nothing before then. */
   #checkConfirmed(path: string): void {
     if (this.#locked && !this.#confirmed)
       throw new Error(`${path} is changed under a lock that is not confirmed`);
@@ -281,7 +293,7 @@ export class CrashDisk implements FileSystem {
   }
 
   #torn(inode: Inode, position: number, bytes: Uint8Array): Pending[] {
-    // The first cut goes through a frame's header, the others where they fall.
+    // The first tear splits a frame header. The others are evenly spaced.
     const head = 20;
     const size = Math.max(16, Math.ceil((bytes.length - head) / (this.#pieces - 1)));
     const cuts = [
@@ -338,7 +350,7 @@ export class CrashDisk implements FileSystem {
   }
 
   async makeDirectory(): Promise<void> {
-    // The one directory is there.
+    // The only directory always exists.
   }
 
   async syncDirectory(path: string): Promise<void> {

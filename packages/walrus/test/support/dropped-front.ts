@@ -4,7 +4,7 @@ interface Topic {
   readonly cursors: ReadonlyMap<string, number>;
 }
 
-/** What `describeLog` wrote, taken apart again. Entries must not be empty. */
+/** Parses the output of `describeLog`. Entries must not be empty. */
 function parse(log: string): Map<string, Topic> {
   const topics = new Map<string, Topic>();
   for (const line of log === "" ? [] : log.split("\n")) {
@@ -22,10 +22,10 @@ function parse(log: string): Map<string, Topic> {
   return topics;
 }
 
-/** How two descriptions of logs are compared. */
+/** Whether two log descriptions are equivalent. */
 export type Agreement = (one: string, other: string) => boolean;
 
-/** What both have of a topic, from the later of the two beginnings on; null if they differ in that. */
+/** Compares two topics from the later first index on. Returns null if they differ. */
 function common(one: Topic, other: Topic): { first: number; bytes: number } | null {
   const first = Math.max(one.first, other.first);
   const [left, right] = [one, other].map((topic) =>
@@ -48,17 +48,17 @@ function agreeOnTopics(
   );
 }
 
-/** Either may have dropped more than the other of what every cursor has passed, and nothing else. */
+/** The logs may differ only in entries that every cursor has passed. */
 export const agreeOnUnread: Agreement = (one, other) =>
   agreeOnTopics(one, other, (left, right) => {
     if (common(left, right) === null || left.cursors.size !== right.cursors.size) return false;
-    // A cursor that has yet to pass what was dropped was moved by that.
+    // Dropping an unread entry would have moved a cursor.
     return left.cursors.size === 0
       ? left.first === right.first
       : [...left.cursors].every(([name, at]) => right.cursors.get(name) === at);
   });
 
-/** Either may have dropped more of the oldest entries than the other, as long as the last `bytes` and more are there. */
+/** The logs may differ in their oldest entries, as long as they share at least the last `bytes`. */
 export function agreeOnLast(bytes: number): Agreement {
   return (one, other) => {
     let kept = 0;

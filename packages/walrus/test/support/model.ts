@@ -6,14 +6,14 @@ interface ModelTopic {
   cursors: Map<string, number>;
 }
 
-/** That a cursor was moved, and its place stored. */
+/** A stored cursor position. */
 export interface CursorMove {
   readonly topic: string;
   readonly cursor: string;
   readonly position: number;
 }
 
-/** What a log should hold: the contract in its simplest form. */
+/** The reference model of a log's contents. */
 export class Model {
   readonly topics: Map<string, ModelTopic> = new Map();
 
@@ -48,7 +48,7 @@ export class Model {
     this.topics.set(operation.topic, topic);
   }
 
-  /** All of it as one string. */
+  /** Serialises the contents like {@link describeLog}. */
   describe(): string {
     return [...this.topics]
       .map(([name, { first, entries, cursors }]) => describeTopic(name, first, entries, cursors))
@@ -56,18 +56,18 @@ export class Model {
   }
 }
 
-/** One topic in the words of {@link describeLog}. */
+/** Serialises one topic like {@link describeLog}. */
 export function describeTopic(
   name: string,
   first: number,
   entries: readonly Uint8Array[],
   cursors: ReadonlyMap<string, number>,
 ): string {
-  const places = [...cursors].map(([cursor, position]) => ` ${cursor}@${position}`).join("");
-  return `${name} ${first}: ${entries.map((entry) => Buffer.from(entry).toString("hex")).join(" ")}${places}`;
+  const positions = [...cursors].map(([cursor, position]) => ` ${cursor}@${position}`).join("");
+  return `${name} ${first}: ${entries.map((entry) => Buffer.from(entry).toString("hex")).join(" ")}${positions}`;
 }
 
-/** All that a log holds, in the words of {@link Model.describe}. */
+/** Serialises a log's contents, for comparison with {@link Model.describe}. */
 export async function describeLog(log: Walrus): Promise<string> {
   const lines: string[] = [];
   for (const name of log.topics()) {
@@ -75,7 +75,7 @@ export async function describeLog(log: Walrus): Promise<string> {
     const entries: Uint8Array[] = [];
     for await (const { index, payload } of log.entries(name, first, { maxEntries: 50 })) {
       if (index !== first + entries.length)
-        throw new Error(`entry ${index} of ${name} where ${first + entries.length} is due`);
+        throw new Error(`got entry ${index} of ${name} instead of ${first + entries.length}`);
       entries.push(payload);
     }
     if (first + entries.length !== next)
@@ -85,7 +85,7 @@ export async function describeLog(log: Walrus): Promise<string> {
   return lines.join("\n");
 }
 
-/** A payload that names itself, of `length` bytes or more. */
+/** Returns a payload that contains `name`, padded to at least `length` bytes. */
 export function payload(name: string, length = 0): Uint8Array {
   return Buffer.from(`<${name}>`.padEnd(length, "."));
 }

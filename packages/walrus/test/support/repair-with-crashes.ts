@@ -2,8 +2,8 @@ import { type RepairReport, repairWalrus } from "../../src/index.js";
 import { type CrashDisk, seededRandom } from "./crash-disk.js";
 
 /**
- * Repairs the log on a disk, and gives besides the report all that a crash could leave on the way, after every change.
- * @param most, samples - as `CrashDisk.crashes` takes them.
+ * Repairs a log. Returns the report and the crash images after every change. `most` and `samples`
+ * are passed to `CrashDisk.crashes`.
  */
 export async function repairWithCrashes(
   disk: CrashDisk,

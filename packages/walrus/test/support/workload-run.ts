@@ -9,19 +9,22 @@ import {
 import { Model } from "./model.js";
 import { type Burst, type Consumption, isConsumption } from "./workloads.js";
 
-/** Runs a workload, and knows at any moment what the log may hold if everything stops there. */
+/** Runs a workload and tracks which log contents are valid if it crashes now. */
 export class WorkloadRun {
   readonly #options: WalrusOptions;
   readonly #fileSystem: FileSystem;
   readonly #model = new Model();
-  /** What the log may hold after each call. */
+  /** The expected contents after each call. */
   readonly #after: string[] = [""];
   #acknowledged = 0;
-  /** How many calls were made; under a relaxed policy they count as acknowledged with the next barrier. */
+  /**
+   * How many calls have resolved. With deferred fsync, they count as acknowledged at the next
+   * barrier.
+   */
   #made = 0;
-  /** Whether every close must have left its mark: on a disk that fails it need not. */
+  /** Whether every close must leave a marker. Not required on a failing disk. */
   closesCleanly = true;
-  /** The log as it was opened last. */
+  /** The most recently opened log. */
   log: Walrus | null = null;
 
   constructor(options: WalrusOptions, fileSystem: FileSystem) {
@@ -29,12 +32,12 @@ export class WorkloadRun {
     this.#fileSystem = fileSystem;
   }
 
-  /** All that was acknowledged, and any of the calls after it, whole and in order. */
+  /** The valid contents: all acknowledged calls, plus any prefix of the later ones. */
   get allowed(): readonly string[] {
     return this.#after.slice(this.#acknowledged);
   }
 
-  /** From opening the log to closing it. */
+  /** Opens the log, runs the bursts and closes it. */
   async run(bursts: readonly Burst[]): Promise<void> {
     let log = await this.#open();
     for (const burst of bursts) {

@@ -9,10 +9,10 @@ export interface Consumption {
   readonly count: number;
 }
 
-/** Calls that are made without waiting for one another; `reopen` closes the log and opens it again; `sync` is a barrier. */
+/** Concurrent calls, or `reopen` (close and open), or `sync` (a barrier), or a cursor read. */
 export type Burst = readonly (readonly BatchOperation[])[] | "reopen" | "sync" | Consumption;
 
-/** Many topics, batches over several of them, entries short and long, segments that fill up. */
+/** Many topics, cross-topic batches, short and long entries, and segment rolls. */
 const manyTopics: readonly Burst[] = [
   [[{ topic: "a", append: [payload("a1"), payload("a2")] }]],
   [
@@ -50,7 +50,10 @@ function hardState(term: number): BatchOperation[] {
   ];
 }
 
-/** What a Raft node does: entries with hard state, conflicts that cut the end, snapshots that cut the front, old segments that go. */
+/**
+ * A Raft node's pattern: entries with hard state, back truncation on conflicts, and front
+ * truncation after snapshots.
+ */
 const raftLike: readonly Burst[] = [
   [
     hardState(1),
@@ -88,7 +91,10 @@ const busy = (from: number, count: number): Burst[] =>
     ],
   ]);
 
-/** One topic hardly moves while another runs through segment after segment: its entries are moved, and cut while they are. */
+/**
+ * An almost idle topic beside a busy one. Its entries are rewritten, and truncated during the
+ * rewrite.
+ */
 const slowAndBusy: readonly Burst[] = [
   [[{ topic: "slow", append: [payload("s1", 50), payload("s2", 400), payload("s3", 10)] }]],
   ...busy(1, 7),
@@ -128,7 +134,7 @@ const consumers: readonly Burst[] = [
   { topic: "jobs", cursor: "fast", count: 1 },
 ];
 
-/** For the policies that sync later: several writes between barriers, over the ends of segments. */
+/** For deferred fsync: several writes between barriers, across segment boundaries. */
 const relaxed: readonly Burst[] = [
   [[{ topic: "a", append: [payload("a1", 100)] }]],
   [[{ topic: "a", append: [payload("a2", 600)] }]],
@@ -152,7 +158,7 @@ const relaxed: readonly Burst[] = [
   [[{ topic: "b", append: [payload("b4", 50)] }]],
 ];
 
-/** One writer that waits for each of its small entries, the case that files are filled ahead for. */
+/** One sequential writer of small entries, the case that preallocation is for. */
 const oneWriter: readonly Burst[] = [
   ...Array.from(
     { length: 14 },
@@ -165,7 +171,7 @@ const oneWriter: readonly Burst[] = [
   ),
 ];
 
-/** Segments and zeros ahead so small that each workload runs over the ends of several. */
+/** Segments and preallocation small enough that each workload crosses several boundaries. */
 export const smallLog: WalrusOptions = {
   directory: "/log",
   segmentBytes: 4096,
@@ -184,7 +190,10 @@ export const workloads: readonly (readonly [string, readonly Burst[], Partial<Wa
   ["one writer", oneWriter, {}],
 ];
 
-/** Two long entries of one topic at a time, which fill most of a segment, and a short one of another. */
+/**
+ * Each burst appends two long entries, which fill most of a segment, and a short one to another
+ * topic.
+ */
 const pairs = (from: number, count: number): Burst[] =>
   Array.from({ length: count }, (_, at) => [
     [{ topic: "jobs", append: [payload(`p${from + at}`, 1300)] }],
@@ -196,7 +205,7 @@ const pairs = (from: number, count: number): Burst[] =>
 
 const fullLog = { maxDiskBytes: 4 * 4096 } as const;
 
-/** A log that is over its limit most of the time, and a reader whose place goes with the entries there. */
+/** A log that is mostly over its limit, and a cursor that eviction moves. */
 const evicting: readonly Burst[] = [
   ...pairs(1, 3),
   { topic: "jobs", cursor: "reader", count: 2 },
@@ -205,10 +214,10 @@ const evicting: readonly Burst[] = [
   ...pairs(8, 3),
 ];
 
-/** Writers who find the log full right behind a consumer, and wait until what it has passed is gone. */
+/** Writers that find the log full and wait until consumed entries are dropped. */
 const consumed: readonly Burst[] = [
   ...pairs(1, 2),
-  // Before anything is dropped: a cursor has a say from when it is opened.
+  // Open this cursor before anything is dropped, since it holds back retention only from then on.
   { topic: "jobs", cursor: "second", count: 1 },
   { topic: "jobs", cursor: "first", count: 4 },
   { topic: "jobs", cursor: "second", count: 3 },
@@ -220,7 +229,7 @@ const consumed: readonly Burst[] = [
   ]),
 ];
 
-/** Workloads in full logs, which drop entries by themselves: each with its options, and how to compare what two such logs hold. */
+/** Workloads in full logs that drop entries automatically, each with its options and comparison. */
 export const droppingWorkloads: readonly (readonly [
   string,
   readonly Burst[],

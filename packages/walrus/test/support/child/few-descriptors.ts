@@ -1,6 +1,6 @@
 /**
- * Uses a log while no file can be opened any more, then while somebody takes each descriptor that it gives back, and then in peace; says
- * what happened, as JSON. To be run with few descriptors allowed. Arguments: the directory.
+ * Uses a log with no free file descriptors, then while each freed descriptor is taken at once, then
+ * normally. Prints the results as JSON. Run it with a low `ulimit -n`. Argument: the directory.
  */
 import { closeSync, openSync } from "node:fs";
 import { openWalrus, type WalrusError } from "../../../src/index.js";
@@ -19,7 +19,7 @@ function takeAllDescriptors(): number[] {
   }
 }
 
-const told = ({ code, cause }: WalrusError): unknown => ({
+const toCodes = ({ code, cause }: WalrusError): unknown => ({
   code,
   cause: (cause as NodeJS.ErrnoException | undefined)?.code,
 });
@@ -29,13 +29,13 @@ const [log, plain] = [
   await openWalrus({ directory: `${options.directory}/plain` }),
 ];
 const taken = takeAllDescriptors();
-// Short writes have the file filled ahead, and those without a sync go another way than the others.
+// Short synced writes trigger preallocation, and unsynced writes use the other handle.
 for (let at = 0; at < 10; at++)
   await plain.append("a", new Uint8Array(100), { sync: at % 4 !== 3 });
 await plain.sync();
 await log.append("a", new Uint8Array(100));
-const read = await log.read("a", 1).catch(told);
-// A new segment needs no more descriptors than the one before it has given back.
+const read = await log.read("a", 1).catch(toCodes);
+// A new segment needs only the descriptors that the previous one released.
 for (let at = 1; at < 40; at++) await log.append("a", new Uint8Array(500));
 const segments = log.status().lastSegment;
 
@@ -46,13 +46,13 @@ while (written === null) {
   await log.append("a", new Uint8Array(500)).then(
     () => acknowledged++,
     (error: WalrusError) => {
-      written = told(error);
+      written = toCodes(error);
     },
   );
 }
 clearInterval(thief);
 const withoutRolling = await plain.append("a", new Uint8Array(100));
-// As the error says, and at once.
+// Close immediately, as the error message advises.
 taken.push(...takeAllDescriptors());
 const closing = setInterval(() => taken.push(...takeAllDescriptors()), 0);
 await log.close();

@@ -1,6 +1,7 @@
 /**
- * Writes one payload, finds it again as after a crash, and reads it; says how much memory each step took at most, as JSON in bytes: what the
- * caller holds is in it. Arguments: the directory, the payload's length.
+ * Writes one payload, recovers it as after a crash, and reads it. Prints the peak memory in bytes
+ * after each step as JSON, including the caller's copy. Arguments: the directory and the payload
+ * length.
  */
 import { rm } from "node:fs/promises";
 import { openWalrus } from "../../../src/index.js";
@@ -11,7 +12,7 @@ const peak = (): number => process.resourceUsage().maxRSS * 1024;
 
 const payload = Buffer.alloc(
   Number(length),
-  "not the same in any two places, for its length is odd",
+  "an odd-length pattern, so that misplaced blocks differ.",
 );
 payload.writeUInt32LE(payload.length, payload.length - 4);
 const before = peak();

@@ -1,17 +1,20 @@
 /**
- * A process that appends to a log until it is killed. Eight writers share one sync; every acknowledgement goes to standard output, in
- * one system call, before the next append of that writer. Arguments: the directory.
+ * Appends to a log until it is killed. Eight writers share each fsync. A writer prints each
+ * acknowledgement before its next append. Argument: the directory.
  */
 import { writeSync } from "node:fs";
 import { openWalrus } from "../../../src/index.js";
-import { entryOf } from "../writer-entries.js";
+import { createEntry } from "../writer-entries.js";
 
 const pause = new Int32Array(new SharedArrayBuffer(4));
 const log = await openWalrus({ directory: process.argv[2] ?? "", segmentBytes: 64 * 1024 });
-say(`ready ${log.status().recovery.tornBytes}\n`);
+print(`ready ${log.status().recovery.tornBytes}\n`);
 
-/** In one system call, so that a kill never cuts a line. A full pipe says EAGAIN until its reader has caught up. */
-function say(line: string): void {
+/**
+ * Uses one system call, so that a kill never splits a line. Retries while a full pipe returns
+ * EAGAIN.
+ */
+function print(line: string): void {
   for (;;) {
     try {
       writeSync(1, line);
@@ -26,13 +29,13 @@ function say(line: string): void {
 async function write(topic: string): Promise<void> {
   for (;;) {
     const { next } = log.bounds(topic);
-    const index = await log.append(topic, entryOf(topic, next));
-    if (index !== next) throw new Error(`entry ${index} of ${topic} where ${next} was due`);
-    say(`${topic} ${index}\n`);
-    // The front moves on, so that segments are removed while we are killed.
+    const index = await log.append(topic, createEntry(topic, next));
+    if (index !== next) throw new Error(`got entry ${index} of ${topic} instead of ${next}`);
+    print(`${topic} ${index}\n`);
+    // Truncate the front, so that some kills hit a segment removal.
     if (index % 400 === 0) {
       await log.truncateFront(topic, index - 300);
-      say(`${topic} front ${index - 300}\n`);
+      print(`${topic} front ${index - 300}\n`);
     }
   }
 }

@@ -1,19 +1,19 @@
-import { toDataView } from "@octopii/common";
 import {
   Corruption,
   type FormatRecord,
   type Frame,
   Segment,
   type Trailer,
+  toDataView,
   type Xxh64,
 } from "./segment.js";
 
-/** A topic as docs/WALRUS-FORMAT.md has it read. */
+/** A topic as docs/WALRUS-FORMAT.md defines it. */
 export interface FormatTopic {
   readonly name: string;
   first: number;
   next: number;
-  /** What was last said of each index; only those from `first` to `next - 1` are live. */
+  /** The latest record for each index. Only those from `first` to `next - 1` are live. */
   readonly entries: Map<
     number,
     { readonly segment: bigint; readonly offset: number; readonly payload: Uint8Array }
@@ -36,7 +36,7 @@ function readShutdownMarker(bytes: Uint8Array, xxh64: Xxh64): Mark {
   const isRight =
     bytes.length === 64 && new TextDecoder().decode(bytes.subarray(0, 8)) === "OCTOCLSD";
   if (!isRight || xxh64(0n, bytes.subarray(0, 56)) !== view.getBigUint64(56, true))
-    throw new Corruption("closed.mark", 0, "no valid mark");
+    throw new Corruption("closed.mark", 0, "no valid marker");
   const logId = Buffer.from(bytes.subarray(16, 32)).toString("hex");
   return {
     logId,
@@ -48,7 +48,7 @@ function readShutdownMarker(bytes: Uint8Array, xxh64: Xxh64): Mark {
 
 const utf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** Reads a log as the document says, in full or by the indexes of its sealed segments. */
+/** Reads a log as the document specifies, in full or through the indexes of its sealed segments. */
 export class FormatReader {
   readonly topics = new Map<number, FormatTopic>();
   readonly #segments: readonly Segment[];
@@ -69,18 +69,18 @@ export class FormatReader {
       if (segment.logId !== before.logId)
         throw new Corruption(segment.name, 24, "another log's segment");
       if (segment.previousSeal !== before.trailer().seal)
-        throw new Corruption(segment.name, 40, "another seal before it");
+        throw new Corruption(segment.name, 40, "the previous seal does not match");
     }
   }
 
-  /** "To read all of it, take segments in order and apply frames in order." */
+  /** The document's "full read". */
   readAll(): this {
     for (const segment of this.#segments) this.#scan(segment, segment === this.#segments.at(-1));
     this.#checkComplete();
     return this;
   }
 
-  /** "To open it quickly, read the header, trailer and directory of each sealed segment, and all of the last one." */
+  /** The document's "quick open". */
   readQuickly(): this {
     const last = this.#segments.at(-1);
     if (last === undefined) return this.readAll();
@@ -118,7 +118,7 @@ export class FormatReader {
     }
   }
 
-  /** @param sealed - what the directories of the segments before it say, if those were not read in full. */
+  /** @param sealed - the entries from the directories of earlier segments, in a quick open. */
   #scan(
     segment: Segment,
     isLast: boolean,
@@ -136,8 +136,7 @@ export class FormatReader {
       }
       if (frame.previous !== previous)
         throw new Corruption(name, at, "it does not follow the frame before it");
-      if ((frame.kind === 3) !== isHead)
-        throw new Corruption(name, at, "a checkpoint elsewhere than at the head");
+      if ((frame.kind === 3) !== isHead) throw new Corruption(name, at, "a misplaced checkpoint");
       if (frame.kind === 2) return this.#seal(segment, frame, isLast);
       if (isHead) this.#checkpoint(segment, frame, sealed);
       else for (const record of frame.records) this.#apply(segment, record);
@@ -152,7 +151,7 @@ export class FormatReader {
       mark.segment === segment.number &&
       mark.length === BigInt(at) &&
       mark.last === previous;
-    if (!isRight) throw new Corruption(name, at, "it does not end as its mark says");
+    if (!isRight) throw new Corruption(name, at, "it does not end where the marker says");
   }
 
   #checkpoint(
@@ -166,13 +165,13 @@ export class FormatReader {
     for (const record of records) this.#apply(segment, record, true);
     const isFirst = segment === this.#segments[0] || sealed !== undefined;
     if (!isFirst && this.#outline() !== before)
-      throw new Corruption(segment.name, start, "it restates something else than was said before");
+      throw new Corruption(segment.name, start, "the checkpoint disagrees with earlier records");
     for (const [id, { entries }] of this.topics) {
       for (const [index, entry] of held.get(id) ?? []) entries.set(index, entry);
     }
   }
 
-  /** Topics and cursors, as a checkpoint restates them. */
+  /** Serialises the topics and cursors that a checkpoint lists. */
   #outline(): string {
     return JSON.stringify(
       [...this.topics].map(([id, { name, first, next, cursors }]) => [
@@ -185,7 +184,7 @@ export class FormatReader {
     );
   }
 
-  /** "One record of type 128 for each run of its live entries in this segment, and at the end one of type 129." */
+  /** Checks that a seal has one run record (type 128) per live run, then a directory (type 129). */
   #seal(segment: Segment, { start, end, checksum, records }: Frame, isLast: boolean): void {
     const fail = (problem: string): never => {
       throw new Corruption(segment.name, start, problem);
@@ -194,7 +193,7 @@ export class FormatReader {
       return this.#mark === null ? undefined : fail("a closed log does not end with a seal");
     const { sealAt, seal } = segment.trailer();
     if (end + 40 !== segment.bytes.length || sealAt !== start || seal !== checksum)
-      fail("another trailer behind it");
+      fail("the trailer does not match");
     const listed = records.filter(({ type }) => type === 128);
     const said = listed.flatMap((run) =>
       [...copyLocations(run)].map(
@@ -221,7 +220,7 @@ export class FormatReader {
         view.getUint32(at * 32 + 4, true) * 8 === run.payload.length &&
         view.getBigUint64(at * 32 + 8, true) === run.index &&
         view.getUint32(at * 32 + 24, true) === run.offset;
-      if (!same) fail("its directory is another");
+      if (!same) fail("the directory does not match the runs");
     }
   }
 

@@ -1,12 +1,9 @@
-/*
- * A reader of the format, written from docs/WALRUS-FORMAT.md alone: it imports nothing of the package, and so shows that the document is
- * enough to read a log in any language. This half knows segments, frames and records; what they mean is in log.ts.
- */
+/* A reader written from docs/WALRUS-FORMAT.md alone. It imports nothing from the package, to show that the document is enough to read a log in any language. This file decodes segments, frames and records; log.ts interprets them. */
 
-/** `xxh64(seed, bytes)`, as the document writes it. */
+/** The document's `xxh64(seed, bytes)`. */
 export type Xxh64 = (seed: bigint, bytes: Uint8Array) => bigint;
 
-/** What the document calls corruption. */
+/** Corruption as the document defines it. */
 export class Corruption extends Error {
   constructor(file: string, offset: number, problem: string) {
     super(`${file} at ${offset}: ${problem}`);
@@ -32,7 +29,7 @@ export interface Frame {
 }
 
 const text = (bytes: Uint8Array): string => new TextDecoder("latin1").decode(bytes);
-export const viewOf = (bytes: Uint8Array): DataView =>
+export const toDataView = (bytes: Uint8Array): DataView =>
   new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 
 /** `xxh64` over `bytes` while the eight bytes at `field` hold `value`. */
@@ -44,11 +41,11 @@ function hashWith(
   value: number,
 ): bigint {
   const copy = bytes.slice();
-  viewOf(copy).setBigUint64(field, BigInt(value), true);
+  toDataView(copy).setBigUint64(field, BigInt(value), true);
   return xxh64(seed, copy);
 }
 
-/** Where a sealed segment says what is in it. */
+/** The decoded trailer of a sealed segment. */
 export interface Trailer {
   readonly sealAt: number;
   readonly directoryAt: number;
@@ -70,15 +67,15 @@ export class Segment {
       throw new Corruption(name, offset, problem);
     };
     if (bytes.length < 64) fail(0, "no segment header");
-    const view = viewOf(bytes);
-    if (text(bytes.subarray(0, 8)) !== "OCTOWAL1") fail(0, "another magic");
+    const view = toDataView(bytes);
+    if (text(bytes.subarray(0, 8)) !== "OCTOWAL1") fail(0, "wrong magic");
     this.headerChecksum = view.getBigUint64(56, true);
     if (xxh64(0n, bytes.subarray(0, 56)) !== this.headerChecksum) fail(56, "the header's checksum");
-    if (view.getUint16(8, true) !== 2) fail(8, "another version");
+    if (view.getUint16(8, true) !== 2) fail(8, "wrong version");
     if (view.getUint32(12, true) !== 0) fail(12, "an unknown feature");
     this.number = view.getBigUint64(16, true);
     if (`${this.number.toString().padStart(16, "0")}.wal` !== name)
-      fail(16, "another segment's name");
+      fail(16, "the name does not match the header");
     this.name = name;
     this.bytes = bytes;
     this.#xxh64 = xxh64;
@@ -87,14 +84,14 @@ export class Segment {
     this.previousSeal = view.getBigUint64(40, true);
     const seeded = new Uint8Array(24);
     seeded.set(logId);
-    viewOf(seeded).setBigUint64(16, this.number, true);
+    toDataView(seeded).setBigUint64(16, this.number, true);
     this.#seed = xxh64(0n, seeded);
   }
 
-  /** The frame at `start`; or why its bytes are not all right, which may be a torn write. */
+  /** Returns the frame at `start`, or a description of invalid bytes that may be a torn write. */
   frame(start: number): Frame | string {
     if (!this.#hasHeader(start)) return "no valid frame header";
-    const view = viewOf(this.bytes);
+    const view = toDataView(this.bytes);
     const kind = this.bytes[start + 4] ?? 0;
     const count = view.getUint32(start + 8, true);
     const length = view.getUint32(start + 12, true);
@@ -113,7 +110,7 @@ export class Segment {
       at += 24 + record.payload.length;
     }
     if (at !== end || this.#xxh64(this.#seed, checksums) !== view.getBigUint64(start + 32, true))
-      return "other records than it was written with";
+      return "the records do not match the digest";
     const durable = view.getUint32(start + 16, true);
     const previous = view.getBigUint64(start + 24, true);
     return {
@@ -127,9 +124,9 @@ export class Segment {
     };
   }
 
-  /** The record at `at`, which has to end by `end`; null if its bytes are not right. */
+  /** Returns the record at `at`, which must end by `end`, or null if it is invalid. */
   record(at: number, end: number): FormatRecord | null {
-    const view = viewOf(this.bytes);
+    const view = toDataView(this.bytes);
     if (at + 24 > end) return null;
     const length = view.getUint32(at, true);
     if (at + 24 + length > end) return null;
@@ -147,17 +144,17 @@ export class Segment {
       return false;
     return (
       hashWith(this.#xxh64, this.#seed, this.bytes.subarray(at, at + 48), 40, at) ===
-      viewOf(this.bytes).getBigUint64(at + 40, true)
+      toDataView(this.bytes).getBigUint64(at + 40, true)
     );
   }
 
-  /** Whether something later was written when the byte at `start` was on stable storage. */
+  /** Whether a later frame proves that the byte at `start` was durable. */
   wasDurable(start: number): boolean {
     for (let at = start + 1; at + 48 <= this.bytes.length; at++) {
       if (
         this.bytes[at] === 0x57 &&
         this.#hasHeader(at) &&
-        viewOf(this.bytes).getUint32(at + 16, true) > start
+        toDataView(this.bytes).getUint32(at + 16, true) > start
       )
         return true;
     }
@@ -167,7 +164,7 @@ export class Segment {
   trailer(): Trailer {
     const at = this.bytes.length - 40;
     const bytes = this.bytes.subarray(at);
-    const view = viewOf(bytes);
+    const view = toDataView(bytes);
     const isRight =
       at >= 64 && text(bytes.subarray(0, 4)) === "WLTR" && view.getUint16(4, true) === 2;
     if (!isRight || this.#xxh64(this.#seed, bytes.subarray(0, 32)) !== view.getBigUint64(32, true))

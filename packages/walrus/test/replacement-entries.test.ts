@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { type Entry, openWalrus, type Walrus, type WalrusOptions } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-const NEW = 42;
+const replacementByte = 42;
 
 async function begin(options: Partial<WalrusOptions>): Promise<Walrus> {
   const log = await openWalrus({ directory: "/log", ...options }, { fileSystem: new CrashDisk() });
@@ -10,11 +10,14 @@ async function begin(options: Partial<WalrusOptions>): Promise<Walrus> {
   return log;
 }
 
-/** Cuts the end of a topic after so many turns of a promise, and appends an entry in its place; gives its index. Null if too much is gone. */
+/**
+ * After `turns` microtasks, truncates the topic's end and appends a replacement. Returns its index,
+ * or null if the truncation was out of range.
+ */
 async function replaceEnd(log: Walrus, turns: number): Promise<number | null> {
   for (let turn = 0; turn < turns; turn++) await Promise.resolve();
   const cut = log.truncateBack("a", 5).catch((error: unknown) => error);
-  const index = await log.append("a", new Uint8Array([NEW]));
+  const index = await log.append("a", new Uint8Array([replacementByte]));
   return (await cut) === undefined ? index : null;
 }
 
@@ -22,7 +25,7 @@ async function rest(): Promise<void> {
   for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test("what replaces the end of a topic is not evicted with the old entries that had its indexes", async () => {
+test("does not evict a replacement entry with the old entries at its index", async () => {
   for (let turns = 0; turns < 60; turns++) {
     const log = await begin({ segmentBytes: 4096, maxDiskBytes: 16_384, whenFull: "evict" });
     for (let i = 0; i < 3; i++) await log.append("b", new Uint8Array(3500));
@@ -32,13 +35,16 @@ test("what replaces the end of a topic is not evicted with the old entries that 
     await rest();
     expect(log.bounds("a").first).toBeGreaterThan(1);
     if (index !== null)
-      expect(await log.get("a", index)).toEqual({ index, payload: new Uint8Array([NEW]) });
+      expect(await log.get("a", index)).toEqual({
+        index,
+        payload: new Uint8Array([replacementByte]),
+      });
     await log.close();
   }
 });
 
 test.each(["checkpoint", "consume", "close"] as const)(
-  "what replaces the end of a topic is not passed over by a %s beside it",
+  "does not skip a replacement entry during a concurrent %s",
   async (how) => {
     for (const retention of ["consumed", "manual"] as const) {
       const disk = new CrashDisk();
@@ -49,7 +55,10 @@ test.each(["checkpoint", "consume", "close"] as const)(
       let cursor = log.cursor("a", "reader", placement);
       await cursor.consume({ maxEntries: 9 });
       await cursor.consume();
-      const replaced = [log.truncateBack("a", 5), log.append("a", new Uint8Array([NEW]))];
+      const replaced = [
+        log.truncateBack("a", 5),
+        log.append("a", new Uint8Array([replacementByte])),
+      ];
       const beside = how === "close" ? log.close() : cursor[how]();
       await Promise.all([...replaced, beside]);
       const given = how === "consume" ? ((await beside) as Entry[]) : [];
@@ -57,20 +66,21 @@ test.each(["checkpoint", "consume", "close"] as const)(
       log = await openWalrus(options, { fileSystem: disk });
       cursor = log.cursor("a", "reader", placement);
       given.push(...(await cursor.consume()));
-      expect(given.at(-1)).toEqual({ index: 5, payload: new Uint8Array([NEW]) });
+      expect(given.at(-1)).toEqual({ index: 5, payload: new Uint8Array([replacementByte]) });
       await log.close();
     }
   },
 );
 
-test("what replaces the end of a topic is not dropped or passed over with the entries that were consumed", async () => {
+test("does not drop or skip a replacement entry with the consumed ones", async () => {
   for (let turns = 0; turns < 40; turns++) {
     const log = await begin({ retention: "consumed" });
     const cursor = log.cursor("a", "reader");
     const consuming = cursor.consume();
     const index = await replaceEnd(log, turns);
     const given = [...(await consuming), ...(await cursor.consume())];
-    if (index !== null) expect(given.at(-1)).toEqual({ index, payload: new Uint8Array([NEW]) });
+    if (index !== null)
+      expect(given.at(-1)).toEqual({ index, payload: new Uint8Array([replacementByte]) });
     await log.close();
   }
 });

@@ -1,11 +1,11 @@
 import type { File } from "@octopii/interfaces";
 import { expect, test } from "vitest";
-import { ZeroFill } from "../src/write/zero-fill.js";
+import { Preallocator } from "../src/write/preallocator.js";
 import { memoryFile } from "./support/memory-file.js";
 
 const kib = 1024;
 
-/** A file whose syncs end when they are told to. */
+/** A file whose fsyncs complete only when the test calls `synced()`. */
 function slowFile(): { readonly file: File; readonly written: string[]; synced(): Promise<void> } {
   const written: string[] = [];
   let finish = (): void => undefined;
@@ -25,34 +25,34 @@ function slowFile(): { readonly file: File; readonly written: string[]; synced()
     written,
     async synced() {
       finish();
-      // What follows is a few steps of promises, and nothing else.
+      // Only a few microtasks follow.
       for (let step = 0; step < 10; step++) await Promise.resolve();
     },
   };
 }
 
-test("a file is filled piece by piece, so that appends hardly wait for a sync of zeros, and no further once somebody waits for it", async () => {
+test("fills in pieces and stops early when a caller waits", async () => {
   const { file, written, synced } = slowFile();
-  const fill = new ZeroFill(1024 * kib, 4096 * kib, file);
+  const fill = new Preallocator(1024 * kib, 4096 * kib, file);
   fill.keepAheadOf(0);
   await synced();
   expect(written).toEqual(["256 to 384"]);
-  expect([fill.isInTheWayOf(256 * kib), fill.isInTheWayOf(256 * kib + 1)]).toEqual([false, true]);
+  expect([fill.overlaps(256 * kib), fill.overlaps(256 * kib + 1)]).toEqual([false, true]);
   await synced();
   expect(written).toEqual(["256 to 384", "384 to 512"]);
-  expect([fill.isInTheWayOf(384 * kib), fill.isInTheWayOf(384 * kib + 1)]).toEqual([false, true]);
+  expect([fill.overlaps(384 * kib), fill.overlaps(384 * kib + 1)]).toEqual([false, true]);
   const settled = fill.settled();
   await synced();
   await settled;
   expect(written).toHaveLength(2);
-  expect(fill.isInTheWayOf(4096 * kib)).toBe(false);
+  expect(fill.overlaps(4096 * kib)).toBe(false);
   expect(fill.end).toBe(512 * kib);
   fill.keepAheadOf(300 * kib);
   await synced();
   expect(written.at(-1)).toBe("512 to 640");
 });
 
-test("fills at whole offsets, whatever it is to fill at a time", async () => {
+test("writes at integer offsets for any preallocation size", async () => {
   for (const aheadBytes of [1, 3, 1_000_001]) {
     const positions: number[] = [];
     const file: File = {
@@ -60,7 +60,7 @@ test("fills at whole offsets, whatever it is to fill at a time", async () => {
       write: async (_, position) => void positions.push(position),
       sync: async () => undefined,
     };
-    const fill = new ZeroFill(aheadBytes, 4096 * kib, file);
+    const fill = new Preallocator(aheadBytes, 4096 * kib, file);
     fill.keepAheadOf(1_001);
     await fill.settled();
     expect(positions.length).toBeGreaterThan(0);

@@ -9,7 +9,7 @@ const options: WalrusOptions = {
   maxQueuedBytes: 3_000,
 };
 
-/** Closes the log, and tells what touched the disk after that. */
+/** Closes the log and returns any disk operations that happen afterwards. */
 async function closeAndWatch(log: Walrus, disk: CrashDisk): Promise<string[]> {
   const onIo = disk.onIo;
   await log.close();
@@ -23,7 +23,7 @@ async function closeAndWatch(log: Walrus, disk: CrashDisk): Promise<string[]> {
   return late;
 }
 
-test("a log is closed whole though its queue is full and the places of cursors are to be stored", async () => {
+test("closes cleanly with a full queue and unstored cursor positions", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus(options, { fileSystem: disk });
   await log.append("a", new Uint8Array(1));
@@ -43,7 +43,7 @@ test("a log is closed whole though its queue is full and the places of cursors a
   await again.close();
 });
 
-test("a log that cannot be closed in good order leaves no file open", async () => {
+test("leaves no file open when close() fails", async () => {
   const disk = new CrashDisk();
   const open = disk.open.bind(disk);
   let handles = 0;
@@ -65,7 +65,7 @@ test("a log that cannot be closed in good order leaves no file open", async () =
   expect(handles).toBe(0);
 });
 
-/** Everything a log does, at once, until it is closed. */
+/** Runs every kind of operation concurrently until the log is closed. */
 async function crowd(
   log: Walrus,
   random: () => number,
@@ -108,7 +108,7 @@ async function crowd(
   return Promise.all([...topics, ...topics, ...topics].map(worker));
 }
 
-test("nothing touches the disk of a log that was closed in the middle of everything, and nothing is missing in it", async () => {
+test("does no I/O after close() and loses nothing when closed under load", async () => {
   for (let seed = 0; seed < 60; seed++) {
     const random = seededRandom(seed);
     const disk = new CrashDisk();

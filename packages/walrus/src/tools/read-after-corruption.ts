@@ -11,34 +11,38 @@ import { segmentSeed } from "../format/segment-header.js";
 import { readExactly } from "../recovery/read-exactly.js";
 import { withFile } from "../recovery/recovery.js";
 import type { LogEnd } from "../recovery/segment-scan.js";
+import { removeIfExists } from "../write/atomic-file.js";
 import { FrameBuilder } from "../write/frame-builder.js";
 import type { FrameRecords } from "../write/frame-records.js";
-import { removeIfThere } from "../write/whole-file.js";
 import { copyBytes } from "./backup.js";
 import type { LogDirectory } from "./log-directory.js";
-import { type LostEntries, unreadable } from "./lost.js";
-import { readAround } from "./read-around.js";
+import { readCorruptSegment } from "./read-corrupt-segment.js";
 import type { Replay } from "./replay.js";
-import { Salvage, type RescuedTopic } from "./salvage.js";
+import { Salvage, type SalvagedTopic } from "./salvage.js";
+import { describeUnreadable, type LostEntries } from "./tail-loss.js";
 
-/** A commit that has reached this length is written. */
+/** A commit is written once it reaches this size. */
 const commitBytes = 4 * 1024 * 1024;
 
-/** What is behind corruption, and can be told of it. */
+/** The result of reading past a corrupt region. */
 export interface Findings {
   readonly lost: readonly LostEntries[];
-  /** Stretches that tell nothing any more, one sentence each. */
+  /** One sentence for each unreadable region. */
   readonly unread: readonly string[];
   readonly lostBytes: number;
   /**
-   * Puts what could be read, or nothing, in the place of all that is there from the corruption on, in one step. @param note - told the checksum of the last
-   * frame before that.
+   * Atomically replaces everything from the corruption onwards by the salvaged records, or by
+   * nothing.
+   * @param beforeRename - called with the checksum of the new last frame before the replacement.
    */
-  readonly write: (withRescued: boolean, note: (last: bigint) => Promise<void>) => Promise<void>;
+  readonly write: (
+    withSalvaged: boolean,
+    beforeRename: (last: bigint) => Promise<void>,
+  ) => Promise<void>;
 }
 
-/** Reads all that is sound from the end of the sound part of a log on. Changes nothing yet but `replay.state`. */
-export async function readBehind(
+/** Reads all valid records after the valid prefix of a log. Modifies only `replay.state`. */
+export async function readAfterCorruption(
   log: LogDirectory,
   replay: Replay,
   end: LogEnd,
@@ -47,15 +51,15 @@ export async function readBehind(
   const later = log.contents.segments.filter((number) => number >= end.segment);
   const unread: string[] = [];
   let lostBytes = 0;
-  // A log that was closed was durable up to there, even if its last segments are missing now.
-  const { segment: last, end: closedAt } = replay.mark ?? {
+  // A cleanly closed log was durable up to the marker, even if its last segments are now missing.
+  const { segment: last, end: closedAt } = replay.marker ?? {
     segment: log.contents.segments.at(-1) ?? 0,
     end: 0,
   };
   const read = async (
     segment: number,
-    give: Parameters<typeof readAround>[1],
-    pass: Parameters<typeof readAround>[2],
+    emit: Parameters<typeof readCorruptSegment>[1],
+    onSkip: Parameters<typeof readCorruptSegment>[2],
   ): Promise<boolean> => {
     const path = log.path(segment);
     const from = segment === end.segment ? end.end : segmentHeaderBytes;
@@ -63,39 +67,39 @@ export async function readBehind(
     const durable = segment < last ? Number.POSITIVE_INFINITY : closedAt;
     const part = { path, seed, hasher: log.hasher, from, durable };
     return withFile(log.fileSystem, path, (file, size) =>
-      readAround({ ...part, file, size }, give, pass),
+      readCorruptSegment({ ...part, file, size }, emit, onSkip),
     );
   };
   const names = new Map<number, string>();
   for (const segment of later) {
-    const learn: Parameters<typeof readAround>[1] = ({ declarations }) => {
+    const learn: Parameters<typeof readCorruptSegment>[1] = ({ declarations }) => {
       for (const { id, name } of declarations) names.set(id, name);
     };
     await read(segment, learn, ({ at, next }) => {
       lostBytes += next - at;
-      unread.push(unreadable(segment, at, next));
+      unread.push(describeUnreadable(segment, at, next));
     });
   }
-  const rescue = new Salvage(replay.state, names);
+  const salvage = new Salvage(replay.state, names);
   let due: number | null = end.segment;
   for (const segment of later) {
-    if (segment !== due) rescue.passOver(Number.POSITIVE_INFINITY);
-    const apply = (records: FrameRecords): void => rescue.apply(records, segment);
-    const isWhole = await read(segment, apply, ({ records }) => rescue.passOver(records));
-    due = isWhole ? segment + 1 : null;
+    if (segment !== due) salvage.skipUnreadable(Number.POSITIVE_INFINITY);
+    const apply = (records: FrameRecords): void => salvage.apply(records, segment);
+    const isComplete = await read(segment, apply, ({ records }) => salvage.skipUnreadable(records));
+    due = isComplete ? segment + 1 : null;
   }
-  rescue.settle();
+  salvage.finish();
   return {
-    lost: rescue.lost(),
+    lost: salvage.lost(),
     unread,
     lostBytes,
-    write: (withRescued, note) =>
-      new CarryOver(log, logId, end).write(withRescued ? rescue.topics : [], note),
+    write: (withSalvaged, beforeRename) =>
+      new SegmentRewrite(log, logId, end).write(withSalvaged ? salvage.topics : [], beforeRename),
   };
 }
 
-/** Writes a segment anew: what is sound of it, and behind that what was rescued. */
-class CarryOver {
+/** Rewrites a segment as its valid prefix followed by the salvaged records. */
+class SegmentRewrite {
   readonly #log: LogDirectory;
   readonly #logId: Uint8Array;
   readonly #end: LogEnd;
@@ -112,13 +116,13 @@ class CarryOver {
   }
 
   async write(
-    topics: Iterable<RescuedTopic>,
-    note: (last: bigint) => Promise<void>,
+    topics: Iterable<SalvagedTopic>,
+    beforeRename: (last: bigint) => Promise<void>,
   ): Promise<void> {
     const { fileSystem, directory, path } = this.#log;
     const final = path(this.#end.segment);
     const temporary = final + temporarySuffix;
-    await removeIfThere(fileSystem, temporary);
+    await removeIfExists(fileSystem, temporary);
     const target = await fileSystem.open(temporary, { mode: "create" });
     try {
       await withFile(fileSystem, final, (source) =>
@@ -130,16 +134,19 @@ class CarryOver {
     } finally {
       await target.close();
     }
-    await note(this.#previous);
+    await beforeRename(this.#previous);
     await fileSystem.rename(temporary, final);
     await fileSystem.syncDirectory(directory);
   }
 
-  async #writeTopic(target: File, { topic, before, cutTo }: RescuedTopic): Promise<void> {
+  async #writeTopic(
+    target: File,
+    { topic, before, backTruncatedTo }: SalvagedTopic,
+  ): Promise<void> {
     const frame = this.#frame;
     const { id, name, first } = topic;
     if (before === null) frame.addTopic(id, name, 1, 1);
-    const next = Math.min(cutTo, before?.next ?? 1);
+    const next = Math.min(backTruncatedTo, before?.next ?? 1);
     if (before !== null && next < before.next) frame.add(RecordType.truncateBack, id, next, null);
     if (first > (before?.first ?? 1)) frame.add(RecordType.truncateFront, id, first, null);
     await this.#writeEntries(target, topic, Math.max(next, first));
@@ -152,23 +159,26 @@ class CarryOver {
     }
   }
 
-  /** @param next - the index of the next append: entries below it were there before, and have moved. */
+  /**
+   * @param next - the index of the next append. Lower entries already exist and are written as
+   *   moves.
+   */
   async #writeEntries(
     target: File,
-    { id, runs }: RescuedTopic["topic"],
+    { id, runs }: SalvagedTopic["topic"],
     next: number,
   ): Promise<void> {
     const { segment, end } = this.#end;
     for (const { table, first, next: last } of runs) {
-      const { places } = table;
-      if (places === null || table.segment < segment) continue;
+      const { locations } = table;
+      if (locations === null || table.segment < segment) continue;
       const path = this.#log.path(table.segment);
       await withFile(this.#log.fileSystem, path, async (source) => {
         for (let index = first; index < last; index++) {
           const at = (index - table.first) * 2;
-          const offset = places[at] ?? 0;
+          const offset = locations[at] ?? 0;
           if (table.segment === segment && offset < end) continue;
-          const payload = new Uint8Array(places[at + 1] ?? 0);
+          const payload = new Uint8Array(locations[at + 1] ?? 0);
           await readExactly(source, payload, offset + recordHeaderBytes, path);
           this.#frame.add(index < next ? RecordType.move : RecordType.append, id, index, payload);
           if (this.#frame.byteLength >= commitBytes) await this.#commit(target);
@@ -181,14 +191,18 @@ class CarryOver {
     if (this.#frame.count === 0) return;
     const { hasher } = this.#log;
     const seed = segmentSeed(this.#logId, this.#end.segment, hasher);
-    // The file gets its name when all of it is on stable storage.
-    const place = {
+    // The file is renamed only after it is fully synced, so all earlier frames count as durable.
+    const location = {
       seed,
       position: this.#position,
       previous: this.#previous,
       durable: this.#position,
     };
-    const { buffers, byteLength, checksum } = this.#frame.finish(FrameKind.commit, place, hasher);
+    const { buffers, byteLength, checksum } = this.#frame.finish(
+      FrameKind.commit,
+      location,
+      hasher,
+    );
     await target.write(buffers, this.#position);
     this.#position += byteLength;
     this.#previous = checksum;

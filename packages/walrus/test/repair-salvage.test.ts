@@ -6,8 +6,10 @@ import { repairWithCrashes } from "./support/repair-with-crashes.js";
 const segment = "/log/0000000000000001.wal";
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
-/** A log that was closed after `write`, in one segment. */
-async function logOf(write: (log: Walrus) => Promise<unknown>): Promise<Map<string, Uint8Array>> {
+/** Runs `write` on a single-segment log, closes it and returns its files. */
+async function createLog(
+  write: (log: Walrus) => Promise<unknown>,
+): Promise<Map<string, Uint8Array>> {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
   await write(log);
@@ -15,7 +17,10 @@ async function logOf(write: (log: Walrus) => Promise<unknown>): Promise<Map<stri
   return disk.files();
 }
 
-/** Spoils `length` bytes that stand `distance` before the payload `words`, repairs the log, and gives what it holds then. */
+/**
+ * Corrupts `length` bytes at `distance` before the payload `words`, repairs the log and returns its
+ * contents.
+ */
 async function repaired(
   files: Map<string, Uint8Array>,
   words: string,
@@ -48,26 +53,26 @@ describe("the head of a segment", () => {
     return disk.files();
   };
 
-  it("is made anew wherever a byte of it is corrupt, and the log keeps its id", async () => {
+  it("is rebuilt after any single corrupt byte, keeping the log ID", async () => {
     const files = await twoSegments();
-    const sound = files.get(second) as Uint8Array;
-    // Up to where the next frame begins: by its whole mark, for among random bytes there is one of its letters now and then.
-    const length = Buffer.from(sound).indexOf("WLFR", 65);
+    const valid = files.get(second) as Uint8Array;
+    // Search for the next frame's whole magic, since random bytes may match part of it.
+    const length = Buffer.from(valid).indexOf("WLFR", 65);
     expect(length).toBeGreaterThan(112);
     for (let at = 0; at < length; at += 3) {
       const disk = new CrashDisk(
-        new Map(files).set(second, sound.with(at, (sound[at] as number) ^ 1)),
+        new Map(files).set(second, valid.with(at, (valid[at] as number) ^ 1)),
       );
       expect(await repairWalrus("/log", {}, { fileSystem: disk })).toMatchObject({
         changed: true,
         lost: [],
         newLogId: null,
       });
-      expect(Buffer.compare(disk.files().get(second) as Uint8Array, sound)).toBe(0);
+      expect(Buffer.compare(disk.files().get(second) as Uint8Array, valid)).toBe(0);
     }
   });
 
-  it("that is made anew after a loss does not bring the old id back", async () => {
+  it("does not restore the old ID when rebuilt after a loss", async () => {
     const files = await twoSegments();
     const { logId } = await openWalrus(
       { directory: "/log" },
@@ -87,12 +92,12 @@ describe("the head of a segment", () => {
     await expect(old).rejects.toMatchObject({ code: "OCTOPII_WALRUS_WRONG_LOG" });
   });
 
-  it("is beyond repair where no other is sound, and then nothing is changed", async () => {
+  it("cannot be repaired if all heads are corrupt, and nothing is changed", async () => {
     const files = await twoSegments();
     for (const name of [segment, second]) files.get(name)?.fill(0, 0, 600);
     const disk = new CrashDisk(files);
     await expect(repairWalrus("/log", {}, { fileSystem: disk })).rejects.toThrow(
-      "nothing was changed; restore a backup",
+      "nothing was changed. Restore it from a backup",
     );
     expect(disk.files()).toEqual(files);
   });
@@ -100,7 +105,7 @@ describe("the head of a segment", () => {
 
 describe("a repair", () => {
   const replaced = (): Promise<Map<string, Uint8Array>> =>
-    logOf(async (log) => {
+    createLog(async (log) => {
       for (const words of [...range("old", 1, 8)]) await log.append("a", text(words));
       await log.append("idle", text("kept"));
       await log.appendBatch([
@@ -110,24 +115,24 @@ describe("a repair", () => {
       for (const words of range("new", 9, 12)) await log.append("a", text(words));
     });
 
-  it("finds what stands behind a record whose length is corrupt, and serves nothing that it replaced", async () => {
+  it("finds the records after one with a corrupt length, and serves no replaced entry", async () => {
     // The truncation is the record before that of new5.
     const { lost, entries } = await repaired(await replaced(), "new5", 48);
     expect(entries).toEqual([...range("old", 1, 4), ...range("new", 5, 12)]);
     expect(lost).toEqual([]);
   });
 
-  it("has topics begin behind entries that may have been replaced by what cannot be read", async () => {
+  it("drops entries that unreadable records may have replaced", async () => {
     const { lost, entries } = await repaired(await replaced(), "new5", 48, 24 + 28 * 4);
     expect(entries).toEqual(range("new", 9, 12));
     expect(lost).toContainEqual({ topic: "a", first: 1, next: 9 });
   });
 
   it.each(["never", "interval", "always"] as const)(
-    "keeps what follows corruption in a log that was closed, with sync %s",
+    "keeps the entries after corruption in a closed log, with sync %s",
     async (sync) => {
       const disk = new CrashDisk();
-      const log = await openWalrus({ directory: "/log", sync: sync }, { fileSystem: disk });
+      const log = await openWalrus({ directory: "/log", sync }, { fileSystem: disk });
       for (const words of range("entry", 1, 9)) await log.append("a", text(words));
       await log.close();
       const { lost, entries } = await repaired(disk.files(), "entry4", 0);
@@ -148,7 +153,7 @@ describe("a repair", () => {
       (files: Map<string, Uint8Array>) => files.delete("/log/0000000000000002.wal"),
     ],
   ])(
-    "of %s loses the same wherever a crash interrupts it",
+    "loses the same entries to %s wherever a crash interrupts it",
     { timeout: 60_000 },
     async (_, segmentBytes, spoil) => {
       const disk = new CrashDisk();
@@ -176,11 +181,11 @@ describe("a repair", () => {
     },
   );
 
-  it("does not look for records in every number of a long payload", async () => {
+  it("does not probe every number in a long payload for a record", async () => {
     const numbers = new Uint8Array(
       Uint32Array.from({ length: 50_000 }, (_, at) => at % 60_000).buffer,
     );
-    const files = await logOf(async (log) => {
+    const files = await createLog(async (log) => {
       await log.append("a", text("first"));
       await log.appendBatch([
         { topic: "a", append: [numbers] },
@@ -206,7 +211,7 @@ describe("a repair", () => {
     await log.close();
   });
 
-  it("loses no other topic's entries for one record of a commit", async () => {
+  it("loses no other topic's entries to one corrupt record of a commit", async () => {
     const write = async (log: Walrus): Promise<void> => {
       for (let i = 1; i <= 5; i++)
         await log.appendBatch(
@@ -214,7 +219,7 @@ describe("a repair", () => {
         );
     };
     for (const topic of ["b", "c", "d"]) {
-      const { lost, entries } = await repaired(await logOf(write), "a3", 24, 1, topic);
+      const { lost, entries } = await repaired(await createLog(write), "a3", 24, 1, topic);
       expect(entries).toEqual(range(topic, 1, 5));
       expect(lost).toEqual([{ topic: "a", first: 1, next: 4 }]);
     }

@@ -1,9 +1,9 @@
-/** Wakes those who wait for the log to change, as soon as the change is one for them. */
-export class Changes {
-  /** What each waits for, and what wakes it. */
+/** A condition variable for readers that wait for the log to change. */
+export class ChangeNotifier {
+  /** Maps each waiter's wake function to its condition. */
   readonly #waiting = new Map<() => void, () => boolean>();
 
-  /** Whoever has something now goes on. */
+  /** Wakes the waiters whose condition now holds. */
   notify(): void {
     for (const [wake, isDue] of this.#waiting) {
       if (!isDue()) continue;
@@ -13,8 +13,9 @@ export class Changes {
   }
 
   /**
-   * Resolves once `isDue`, which is asked now and after every change; rejects with the signal's reason.
-   * @param isDue - looks at the state of the log alone, so that nothing is missed between two questions. Cheap: each commit asks everybody.
+   * Resolves once `isDue` returns true, or rejects with the signal's reason.
+   * @param isDue - evaluated now and after every change. It must depend only on the log state, so
+   *   that no change is missed, and be cheap, because each commit evaluates all conditions.
    */
   until(isDue: () => boolean, signal: AbortSignal): Promise<void> {
     return new Promise((resolve, reject) => {

@@ -1,51 +1,38 @@
-import type { File } from "@octopii/interfaces";
 import {
   FrameKind,
   frameHeaderBytes,
   recordHeaderBytes,
   segmentHeaderBytes,
 } from "../format/format.js";
-import type { Hasher } from "../format/hasher.js";
 import { FrameScanner } from "../recovery/frame-scanner.js";
 import { ScanWindow, windowBytes } from "../recovery/scan-window.js";
 import { FrameRecords } from "../write/frame-records.js";
-import { findRecord, placeBehind, readRecords } from "./loose-records.js";
+import { type CorruptPart, findRecord, readRecordEnd, readRecords } from "./record-search.js";
 
-/** Part of a segment that is to be read though it is corrupt. */
-export interface CorruptPart {
-  readonly path: string;
-  readonly file: File;
-  readonly size: number;
-  readonly seed: bigint;
-  readonly hasher: Hasher;
-  /** Where the first frame begins. */
-  readonly from: number;
-  /** Up to where all is known to have been on stable storage. */
-  readonly durable: number;
-}
-
-/** A stretch that cannot be read. */
+/** An unreadable region. */
 export interface Unread {
   readonly at: number;
   readonly next: number;
-  /** How many records that changed something may have stood there, at most. */
+  /** An upper bound on the number of state-changing records that it held. */
   readonly records: number;
 }
 
-/** Sound records in a row, and the stretch before them. */
+/** Consecutive valid records, and the unreadable region before them. */
 interface Row {
   readonly before: Omit<Unread, "records">;
   readonly records: FrameRecords;
 }
 
 /**
- * Gives every sound record of a part of a segment, in order, until its seal. A frame that nothing durable follows counts as a write that was cut off:
- * whole or not at all. @param pass - told of stretches that cannot be read, between the records around them. @returns whether it came to the seal.
+ * Emits every valid record of a part of a segment, in order, up to the seal. A corrupt frame with
+ * no durable frame after it counts as a torn write and is dropped entirely.
+ * @param onSkip - called for each unreadable region, in order with the records.
+ * @returns whether the seal was reached.
  */
-export async function readAround(
+export async function readCorruptSegment(
   part: CorruptPart,
-  give: (records: FrameRecords) => void,
-  pass: (unread: Unread) => void,
+  emit: (records: FrameRecords) => void,
+  onSkip: (unread: Unread) => void,
 ): Promise<boolean> {
   const { file, size, seed, hasher, from, durable } = part;
   const window = new ScanWindow(file, size, new Uint8Array(Math.min(size, windowBytes)));
@@ -56,13 +43,13 @@ export async function readAround(
     const frame = await scanner.read(at, records);
     if (!frame.corrupt) {
       if (frame.header.kind === FrameKind.seal) return true;
-      give(records);
+      emit(records);
       at = frame.end;
       continue;
     }
     if (at >= durable && (await scanner.find(at + 1, at + 1)) === null) {
-      // The log ends here, so nothing that stood there counts.
-      pass({ at, next: end, records: 0 });
+      // This is a torn write at the end of the log, so its records do not count.
+      onSkip({ at, next: end, records: 0 });
       return false;
     }
     const header = await scanner.headerAt(at);
@@ -80,11 +67,12 @@ export async function readAround(
       ...body,
       count: isKnown ? header.count : null,
     });
-    // Of a seal only the header is corrupt.
+    // This is a seal with only its header corrupt.
     if (isSeal && rows.length === 1 && rows[0]?.records.count === 0) return true;
-    // A checkpoint only says again what is known from before.
+    // A checkpoint only repeats known state.
     const count = at === segmentHeaderBytes ? 0 : (header?.count ?? 0);
-    // A file that was cut within a frame tells of the log as it was there, like one that was cut between two.
+    // A file truncated inside a frame shows the log as of that point, like one truncated between
+    // frames.
     const unknown = header === null ? Number.POSITIVE_INFINITY : 0;
     const missing = isKnown
       ? Math.max(0, count - rows.reduce((sum, row) => sum + row.records.count, 0))
@@ -93,8 +81,8 @@ export async function readAround(
       const room = before.next - Math.max(before.at, at + frameHeaderBytes);
       const unread = { at: before.at, next: Math.min(before.next, Math.max(end, before.at)) };
       if (before.next > before.at)
-        pass({ ...unread, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
-      give(row);
+        onSkip({ ...unread, records: Math.min(missing, Math.floor(room / recordHeaderBytes)) });
+      emit(row);
     }
     if (isSeal) return true;
     at = next;
@@ -102,19 +90,19 @@ export async function readAround(
   return false;
 }
 
-/** What of a segment a corrupt frame takes up. */
+/** The extent of a corrupt frame. */
 interface CorruptFrame {
-  /** What is before `from` and belongs to the first stretch that is unread. */
+  /** Where the first unreadable region starts. Before `from` if the header is corrupt. */
   readonly unreadFrom: number;
   readonly from: number;
   readonly limit: number;
-  /** How many records it has; null if its header is corrupt. */
+  /** The record count, or null if the header is corrupt. */
   readonly count: number | null;
 }
 
 /**
- * Reads what is sound of a corrupt frame. Each record has its own checksum, and is looked for byte by byte: the length of a corrupt one tells nothing,
- * unless it is the only one that is missing then.
+ * Reads the valid records of a corrupt frame by searching byte by byte for valid checksums. A
+ * corrupt record's length field is trusted only if it leaves that record as the only one missing.
  */
 async function readRows(
   part: CorruptPart,
@@ -125,7 +113,8 @@ async function readRows(
   let isSeal = false;
   let found = 0;
   for (let at = from, last = unreadFrom; last < limit && !isSeal; last = at) {
-    const rest = count === null ? null : await restBehind(part, at, limit, count - found - 1);
+    const rest =
+      count === null ? null : await readRemainingRecords(part, at, limit, count - found - 1);
     if (rest !== null) {
       rows.push({ before: { at: last, next: rest.from }, records: rest.records });
       break;
@@ -139,9 +128,12 @@ async function readRows(
   return { rows, isSeal };
 }
 
-/** The records behind a corrupt one, if they are as many as are missing yet, up to the end of their frame. */
-async function restBehind(part: CorruptPart, at: number, limit: number, count: number) {
-  const from = await placeBehind(part, at, limit);
+/**
+ * Reads the records after a corrupt one. Returns null unless exactly `count` of them reach the end
+ * of the frame.
+ */
+async function readRemainingRecords(part: CorruptPart, at: number, limit: number, count: number) {
+  const from = await readRecordEnd(part, at, limit);
   if (from === null) return null;
   const records = new FrameRecords();
   const { end } = await readRecords(part, from, limit, records);

@@ -7,7 +7,7 @@ const segmentBytes = 4096;
 const payload = (mark: number): Uint8Array => new Uint8Array(500).fill(mark);
 const lasting = [1, 2, 3, 4].map((index) => ({ index, payload: payload(index) }));
 
-/** A log of five entries, on a disk where no read is over before the next write. */
+/** A log of five entries, on a disk where every read overlaps the next write. */
 async function begin(options: Partial<WalrusOptions> = {}): Promise<Walrus> {
   const disk = new CrashDisk();
   const log = await openWalrus(
@@ -19,7 +19,7 @@ async function begin(options: Partial<WalrusOptions> = {}): Promise<Walrus> {
   return log;
 }
 
-/** Writes some fifteen segments. */
+/** Writes about fifteen segments. */
 async function keepReplacingTheLast(log: Walrus): Promise<void> {
   for (let round = 0; round < 100; round++) {
     await log.appendBatch([
@@ -29,8 +29,8 @@ async function keepReplacingTheLast(log: Walrus): Promise<void> {
   }
 }
 
-describe("beside a writer that replaces the last entry of a topic without a pause", () => {
-  it("room comes back", async () => {
+describe("while a writer keeps replacing the last entry of a topic", () => {
+  it("reclaims space", async () => {
     const log = await begin();
     await keepReplacingTheLast(log);
     expect(log.status().segments).toBeLessThan(8);
@@ -38,7 +38,7 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     await log.close();
   });
 
-  it("eviction keeps the log at its limit", async () => {
+  it("evicts to stay at the limit", async () => {
     const log = await begin({ maxDiskBytes: 4 * segmentBytes, whenFull: "evict" });
     await keepReplacingTheLast(log);
     expect(log.status().bytes).toBeLessThan(6 * segmentBytes);
@@ -47,7 +47,7 @@ describe("beside a writer that replaces the last entry of a topic without a paus
   });
 
   it.each(["at-most-once", "at-least-once"] as const)(
-    "a cursor gives the others, and they are dropped, %s",
+    "delivers and drops the stable entries: %s",
     async (mode) => {
       const log = await begin({ retention: "consumed" });
       const cursor = log.cursor("a", "worker", { mode });
@@ -60,7 +60,7 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     },
   );
 
-  it("a cursor that has had all that lasts hears so, and can be stored", async () => {
+  it("returns an empty batch to a caught-up cursor, and stores its position", async () => {
     const log = await begin();
     const cursor = log.cursor("a", "worker", { mode: "at-least-once" });
     await cursor.consume({ maxEntries: lasting.length });
@@ -71,7 +71,7 @@ describe("beside a writer that replaces the last entry of a topic without a paus
     await log.close();
   });
 
-  it("a tail gives the others, and nothing that was replaced", async () => {
+  it("tails the stable entries and no replaced one", async () => {
     const log = await begin();
     const tail = log.tail("a", 1);
     const given = follow(Promise.all(lasting.map(async () => (await tail.next()).value)));

@@ -5,7 +5,7 @@ import { openWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { describeLog, payload } from "./support/model.js";
 
-/** A payload whose buffer was given to another thread. */
+/** Returns a payload whose buffer is detached. */
 function transferred(length: number): Uint8Array {
   const bytes = new Uint8Array(length).fill(1);
   structuredClone(bytes, { transfer: [bytes.buffer] });
@@ -13,18 +13,18 @@ function transferred(length: number): Uint8Array {
 }
 
 describe("a payload whose buffer was transferred", () => {
-  it.each([10, 100_000])("is refused, and leaves nothing behind: of %i bytes", async (length) => {
+  it.each([10, 100_000])("is rejected without side effects: %i bytes", async (length) => {
     const disk = new CrashDisk();
     const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
     await log.append("a", payload("a1"));
     await expect(log.append("a", transferred(length))).rejects.toThrow(
-      "A payload's buffer was transferred",
+      "The payload's buffer was transferred",
     );
     const batch = [
       { topic: "a", append: [payload("never")] },
       { topic: "b", append: [payload("never"), transferred(length)] },
     ];
-    await expect(log.appendBatch(batch)).rejects.toThrow("A payload's buffer was transferred");
+    await expect(log.appendBatch(batch)).rejects.toThrow("The payload's buffer was transferred");
     expect(await log.append("a", payload("a2"))).toBe(2);
     expect(await log.append("a", new Uint8Array(0))).toBe(3);
     const before = await describeLog(log);
@@ -38,11 +38,11 @@ describe("a payload whose buffer was transferred", () => {
     await again.close();
   });
 
-  it("while it waits behind a write, with its checksum made already, fails that write and costs nothing that was acknowledged", async () => {
+  it("fails its write if already checksummed, and loses nothing acknowledged", async () => {
     const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
     const log = await openWalrus({ directory });
     await log.append("a", payload("a1"));
-    // So much is written at once, and what comes behind it gets its checksums meanwhile.
+    // This is large enough to be written immediately. The next frame is checksummed meanwhile.
     const first = log.append("b", new Uint8Array(200_000));
     const long = new Uint8Array(100_000).fill(1);
     const behind = [log.append("c", long)];
@@ -58,12 +58,12 @@ describe("a payload whose buffer was transferred", () => {
     await rm(directory, { recursive: true });
   });
 
-  it("while it is being written fails that write, and what the log took before is there", async () => {
+  it("fails its write if in flight, and keeps the earlier entries", async () => {
     const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
     const log = await openWalrus({ directory });
     await log.append("a", payload("a1"));
     const long = new Uint8Array(300_000).fill(1);
-    // The write waits for zeros that are being synced ahead of it.
+    // The write waits for the preallocation fsync.
     const appended = log.append("b", long);
     structuredClone(long, { transfer: [long.buffer] });
     await expect(appended).rejects.toMatchObject({ code: "OCTOPII_WALRUS_IO_FAILED" });

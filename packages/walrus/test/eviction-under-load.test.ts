@@ -5,7 +5,7 @@ import { CrashDisk } from "./support/crash-disk.js";
 
 const mib = 1024 * 1024;
 
-it("a log that evicts stays near its limit, however fast appends come while it moves what is live", async () => {
+it("keeps an evicting log near its limit when appends outpace a rewrite", async () => {
   const segmentBytes = 8 * mib;
   const options = {
     directory: "/log",
@@ -15,11 +15,12 @@ it("a log that evicts stays near its limit, however fast appends come while it m
     sync: "never",
   } as const;
   const log = await openWalrus(options, { fileSystem: new CrashDisk() });
-  // The oldest segment is live, and behind it is nothing but what was consumed.
+  // The oldest segment is live, and all later ones are dead.
   for (let i = 0; i < 28; i++) await log.append("kept", new Uint8Array(mib / 4));
   for (let i = 0; i < 22; i++) await log.append("consumed", new Uint8Array(mib));
   await log.truncateFront("consumed", 23);
-  // The peak differs by a few MiB with the step of the move at which the writers set in; were the log to go on moving, it would be twice as high.
+  // The peak varies by a few MiB depending on when the writers start. If the rewrite did not stop,
+  // it would be twice as high.
   await Promise.resolve();
   let most = 0;
   const writers = Array.from({ length: 8 }, async () => {

@@ -9,10 +9,10 @@ import { describeLog } from "./support/model.js";
 import { WorkloadRun } from "./support/workload-run.js";
 import { smallLog, workloads } from "./support/workloads.js";
 
-/** How often the system did less than it was asked to. */
+/** Counts the short writes and reads. */
 const short = vi.hoisted(() => ({ writes: 0, reads: 0, random: (): number => 1 }));
 
-/** Node's own calls on real files, which now and then write or read only a part, as POSIX allows. */
+/** Makes Node.js randomly write or read only part of a buffer, as POSIX allows. */
 vi.mock("node:fs", async (importOriginal) => {
   const real = await importOriginal<typeof Fs>();
   const part = (length: number, kind: "writes" | "reads"): number => {
@@ -20,7 +20,7 @@ vi.mock("node:fs", async (importOriginal) => {
     short[kind]++;
     return 1 + Math.floor(short.random() * (length - 1));
   };
-  const partOf = (buffers: readonly Uint8Array[]): Uint8Array[] => {
+  const takePart = (buffers: readonly Uint8Array[]): Uint8Array[] => {
     const some = buffers.slice(0, part(buffers.length, "writes"));
     const last = some.pop() ?? new Uint8Array(0);
     return [...some, last.subarray(0, part(last.length, "writes"))];
@@ -32,7 +32,7 @@ vi.mock("node:fs", async (importOriginal) => {
   };
   const cutAll = (call: unknown): Call => {
     return (file, buffers, ...rest) =>
-      (call as Call)(file, partOf(buffers as Uint8Array[]), ...rest);
+      (call as Call)(file, takePart(buffers as Uint8Array[]), ...rest);
   };
   return {
     ...real,
@@ -48,7 +48,7 @@ vi.mock("node:fs", async (importOriginal) => {
 test.each([
   ["asynchronous", nodeFileSystem],
   ["blocking", blockingFileSystem],
-])("a log on real files is whole where %s writes and reads end short", async (_, fileSystem) => {
+])("handles short %s writes and reads on real files", async (_, fileSystem) => {
   const directory = await mkdtemp(`${tmpdir()}/octopii-walrus-`);
   Object.assign(short, { writes: 0, reads: 0, random: seededRandom(3) });
   try {

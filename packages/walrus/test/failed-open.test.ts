@@ -9,7 +9,7 @@ import { openWalrus, prepareWalrus, type WalrusOptions } from "../src/index.js";
 import { closedLog } from "./support/closed-log.js";
 import { CrashDisk } from "./support/crash-disk.js";
 import { payload } from "./support/model.js";
-import { simulatedSnapshotOf, snapshotOf } from "./support/snapshot.js";
+import { snapshotDirectory, snapshotSimulatedDirectory } from "./support/snapshot.js";
 
 const segment = "0000000000000001.wal";
 
@@ -31,8 +31,8 @@ async function edit(
   await writeFile(`${directory}/${name}`, bytes);
 }
 
-/** Why a log is refused: what is done to it, and the options that it is opened with. */
-const refusals: Record<
+/** Reasons for a failed open: how to spoil the log, and the options to open it with. */
+const failures: Record<
   string,
   { code: string; spoil: () => Promise<void>; options?: Partial<WalrusOptions> }
 > = {
@@ -40,7 +40,7 @@ const refusals: Record<
     code: "CORRUPT",
     spoil: () => edit(segment, (bytes) => void bytes.fill(0xee, 120, 124)),
   },
-  "a corrupt mark": {
+  "a corrupt marker": {
     code: "CORRUPT",
     spoil: () => edit("closed.mark", (bytes) => void bytes.fill(7, 33, 40)),
   },
@@ -71,9 +71,9 @@ async function writeClaim(name: string, pid: number, nonce: string): Promise<voi
   );
 }
 
-/** Who was there before, and what is left of them. */
+/** The lock files left by earlier processes. */
 const owners: Record<string, () => Promise<void>> = {
-  nobody: async () => undefined,
+  "no earlier owner": async () => undefined,
   "a killed owner": async () =>
     writeClaim("lock", spawnSync(process.execPath, ["--version"]).pid, "aa"),
   "a killed owner and one that was killed while it opened the log": async () => {
@@ -84,31 +84,31 @@ const owners: Record<string, () => Promise<void>> = {
   },
 };
 
-const cases = Object.keys(refusals).flatMap((why) =>
+const cases = Object.keys(failures).flatMap((why) =>
   Object.keys(owners).map((who) => [why, who] as const),
 );
 
 test.each(cases)(
-  "refused for %s after %s, a directory is left as it was, to the last byte",
+  "leaves the directory unchanged when open fails for %s after %s",
   async (why, who) => {
     const log = await openWalrus({ directory });
     for (let index = 0; index < 3; index++) await log.append("a", payload(`${index}`, 100));
     await log.close();
-    const { code, spoil, options } = refusals[why] ?? expect.fail();
+    const { code, spoil, options } = failures[why] ?? expect.fail();
     await spoil();
     await owners[who]?.();
     await writeFile(`${directory}/0000000000000009.wal.tmp`, "half a segment");
-    const before = await snapshotOf(directory);
+    const before = await snapshotDirectory(directory);
     for (let round = 0; round < 2; round++) {
       await expect(openWalrus({ directory, ...options })).rejects.toMatchObject({
         code: `OCTOPII_WALRUS_${code}`,
       });
-      expect(await snapshotOf(directory)).toEqual(before);
+      expect(await snapshotDirectory(directory)).toEqual(before);
     }
   },
 );
 
-test("a log that opens leaves only its own lock of all those that were left, and none when it is closed", async () => {
+test("replaces stale lock files by its own, and removes that on close", async () => {
   await owners["a killed owner and one that was killed while it opened the log"]?.();
   const log = await openWalrus({ directory });
   expect(await readdir(directory)).toEqual([segment, "lock"]);
@@ -119,15 +119,15 @@ test("a log that opens leaves only its own lock of all those that were left, and
   expect(await readdir(directory)).toEqual([segment, "closed.mark"]);
 });
 
-test("a live owner's directory is left as it was", async () => {
+test("leaves a live owner's directory unchanged", async () => {
   await (await openWalrus({ directory })).close();
   await writeClaim("lock", process.ppid, "aa");
-  const before = await snapshotOf(directory);
+  const before = await snapshotDirectory(directory);
   await expect(openWalrus({ directory })).rejects.toMatchObject({ code: "OCTOPII_WALRUS_LOCKED" });
-  expect(await snapshotOf(directory)).toEqual(before);
+  expect(await snapshotDirectory(directory)).toEqual(before);
 });
 
-test("on a simulated disk too, with and without the lock of a killed owner, which the next open takes", async () => {
+test("leaves a simulated disk unchanged on a failed open, and later takes a stale lock", async () => {
   const world = createSimulation({ seed: 1 });
   let process = world.process("node");
   const open = (options: Partial<WalrusOptions> = {}) => {
@@ -136,10 +136,13 @@ test("on a simulated disk too, with and without the lock of a killed owner, whic
       openWalrus({ directory: "log", ...options }, { fileSystem, scheduler, random }),
     );
   };
-  const refuse = async (code: string, options: Partial<WalrusOptions> = {}): Promise<void> => {
-    const before = await simulatedSnapshotOf(world, process, "log");
+  const expectOpenError = async (
+    code: string,
+    options: Partial<WalrusOptions> = {},
+  ): Promise<void> => {
+    const before = await snapshotSimulatedDirectory(world, process, "log");
     await expect(open(options)).rejects.toMatchObject({ code: `OCTOPII_WALRUS_${code}` });
-    expect(await simulatedSnapshotOf(world, process, "log")).toEqual(before);
+    expect(await snapshotSimulatedDirectory(world, process, "log")).toEqual(before);
   };
   const path = `log/${segment}`;
   for (const killed of [false, true]) {
@@ -151,11 +154,11 @@ test("on a simulated disk too, with and without the lock of a killed owner, whic
     process = process.restart();
     expect(process.disk.readCached("log/lock") !== null).toBe(killed);
     process.disk.flipByte(path, 120);
-    await refuse("CORRUPT");
+    await expectOpenError("CORRUPT");
     process.disk.flipByte(path, 120);
-    await refuse("WRONG_LOG", { expectedLogId: "0123456789abcdef".repeat(2) });
+    await expectOpenError("WRONG_LOG", { expectedLogId: "0123456789abcdef".repeat(2) });
     process.disk.failNext("read", { code: "EIO" });
-    await refuse("IO_FAILED");
+    await expectOpenError("IO_FAILED");
   }
   const former = process.disk.readCached("log/lock");
   const log = await open();
@@ -164,7 +167,7 @@ test("on a simulated disk too, with and without the lock of a killed owner, whic
   expect(process.disk.readCached("log/lock")).toBe(null);
 });
 
-test("an open that may not write to the last segment leaves the mark of the close", async () => {
+test("keeps the clean shutdown marker when the last segment is not writable", async () => {
   const fileSystem = new CrashDisk(await closedLog());
   const before = fileSystem.files();
   const open = fileSystem.open.bind(fileSystem);

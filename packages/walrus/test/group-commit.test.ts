@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { openWalrus } from "../src/index.js";
 import { CrashDisk } from "./support/crash-disk.js";
 
-/** Turns that pass when the test says so. */
+/** A scheduler whose turns the test advances by hand. */
 class Turns implements Scheduler {
   readonly #waiting: (() => void)[] = [];
   setTimer(): never {
@@ -26,7 +26,7 @@ async function settled(): Promise<void> {
 
 const text = (words: string): Uint8Array => new TextEncoder().encode(words);
 
-test("who was alone goes on without waiting for the turn to end, and takes along what is appended beside it", async () => {
+test("writes a lone writer's next append in the same turn, with any concurrent ones", async () => {
   const turns = new Turns();
   const log = await openWalrus(
     { directory: "/log" },
@@ -48,7 +48,7 @@ test("who was alone goes on without waiting for the turn to end, and takes along
     ]),
   ).toEqual([3, 4, 1]);
   expect(log.status().syncs).toBe(syncs + 2);
-  // Three were set free, and only one comes back: it waits for the others until the turn is over.
+  // Three calls resolved but only one follows, so it waits for more until the turn ends.
   const alone = log.append("a", text("5"));
   await settled();
   expect(log.status().syncs).toBe(syncs + 2);
@@ -56,7 +56,7 @@ test("who was alone goes on without waiting for the turn to end, and takes along
   expect(await alone).toBe(5);
 });
 
-test("what is long is written at once, one write at a time, and everybody hears in the order of the calls", async () => {
+test("writes large groups immediately, one at a time, and resolves in call order", async () => {
   const turns = new Turns();
   const disk = new CrashDisk();
   let writing = 0;
@@ -81,13 +81,13 @@ test("what is long is written at once, one write at a time, and everybody hears 
     },
   };
   const log = await openWalrus({ directory: "/log" }, { fileSystem: watched, scheduler: turns });
-  const heard: number[] = [];
+  const resolved: number[] = [];
   const calls = Array.from({ length: 2000 }, () =>
-    log.append("a", new Uint8Array(400).fill(1)).then((index) => heard.push(index)),
+    log.append("a", new Uint8Array(400).fill(1)).then((index) => resolved.push(index)),
   );
-  expect(turns.waiting, "nothing waited for a turn but what came before there was much").toBe(1);
+  expect(turns.waiting, "only the first small group waited for a turn").toBe(1);
   await Promise.all(calls);
-  expect(heard).toEqual(Array.from({ length: 2000 }, (_, at) => at + 1));
+  expect(resolved).toEqual(Array.from({ length: 2000 }, (_, at) => at + 1));
   expect(most).toBe(1);
   expect(log.status().syncs).toBeGreaterThan(1);
   const again = await openWalrus(
@@ -101,18 +101,18 @@ test("what is long is written at once, one write at a time, and everybody hears 
     for (const { index, payload } of entries)
       if (payload.every((byte) => byte === 1)) read.push(index);
   }
-  expect(read).toEqual(heard);
+  expect(read).toEqual(resolved);
 });
 
-test("entries over many spans of a file come back forwards and backwards", async () => {
+test("reads entries across many spans forwards and backwards", async () => {
   const disk = new CrashDisk();
   const log = await openWalrus({ directory: "/log" }, { fileSystem: disk });
-  const payloadOf = (index: number): Uint8Array => new Uint8Array(1000).fill(index % 251);
+  const createPayload = (index: number): Uint8Array => new Uint8Array(1000).fill(index % 251);
   const count = 6000;
   for (let at = 1; at <= count; at += 500) {
     await log.appendBatch([
-      { topic: "a", append: Array.from({ length: 500 }, (_, more) => payloadOf(at + more)) },
-      // A gap that is read around.
+      { topic: "a", append: Array.from({ length: 500 }, (_, more) => createPayload(at + more)) },
+      // A gap too large for one read to cover.
       { topic: "b", append: [new Uint8Array(40_000)] },
     ]);
   }
@@ -127,7 +127,8 @@ test("entries over many spans of a file come back forwards and backwards", async
   );
   for (const entries of [forwards, backwards]) {
     for (const { index, payload } of entries)
-      if (Buffer.compare(payload, payloadOf(index)) !== 0) expect.fail(`entry ${index} differs`);
+      if (Buffer.compare(payload, createPayload(index)) !== 0)
+        expect.fail(`entry ${index} differs`);
   }
   expect((await log.read("a", 10, { ...options, maxBytes: 2_500_000 })).length).toBe(2500);
   await log.close();
@@ -145,7 +146,7 @@ function bound(disk: CrashDisk): FileSystem {
   };
 }
 
-test("a loop of syncs with nothing to sync lets the event loop turn", async () => {
+test("yields to the event loop in a loop of no-op sync() calls", async () => {
   const log = await openWalrus({ directory: "/log" }, { fileSystem: new CrashDisk() });
   await log.sync();
   let hasTurned = false;

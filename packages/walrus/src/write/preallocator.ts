@@ -1,32 +1,42 @@
 import type { File } from "@octopii/interfaces";
 
-const ZEROS = new Uint8Array(64 * 1024);
-
-/** So much is written and synced at a time: appends wait for the sync of it, for a whole filling of a MiB three times as long. */
-const pieceBytes = 128 * 1024;
-
-/** A full disk is not the filler's business: the append that needs the room says so. */
-const harmless: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
+const zeroBlock = new Uint8Array(64 * 1024);
 
 /**
- * Keeps the file of a segment filled with zeros, on stable storage, some way ahead of where the log ends. A small write that is synced
- * then changes bytes only, not the file's length and blocks, which on ext4 and XFS spares a commit of the file system's journal per sync.
+ * How much is written and synced at a time. Appends wait for that fsync, which takes three times as
+ * long for a full MiB.
  */
-export class ZeroFill {
+const pieceBytes = 128 * 1024;
+
+/** Preallocation ignores a full disk. The append that needs the space reports it. */
+const diskFullCodes: ReadonlySet<unknown> = new Set(["ENOSPC", "EDQUOT", "EFBIG"]);
+
+/**
+ * Preallocates a segment by writing and syncing zeros ahead of the log's end. A small synced write
+ * then changes neither the file size nor its block map, which saves a journal commit per fsync on
+ * ext4 and XFS.
+ */
+export class Preallocator {
   readonly #aheadBytes: number;
-  /** A filling starts when this much is left, and so far ahead of what is written meanwhile. */
+  /**
+   * Filling starts when this much is left, and at least this far ahead of concurrent writes if
+   * nothing is left.
+   */
   readonly #quarter: number;
   readonly #limit: number;
   readonly #file: File;
   #end = 0;
   #start = 0;
   #filling: Promise<void> | null = null;
-  /** Whether somebody waits for the filling to end: then it ends with the piece at hand. */
+  /** Whether a caller waits in `settled()`. Filling then stops after the current piece. */
   #isAwaited = false;
   #failure: unknown = null;
   #stopped: boolean;
 
-  /** @param aheadBytes - how much to fill at a time; 0 for never. @param limit - the offset to which it is worth while. */
+  /**
+   * @param aheadBytes - how much to fill at a time. 0 disables preallocation.
+   * @param limit - the offset at which to stop filling.
+   */
   constructor(aheadBytes: number, limit: number, file: File) {
     this.#aheadBytes = aheadBytes;
     this.#quarter = Math.floor(aheadBytes / 4);
@@ -35,22 +45,25 @@ export class ZeroFill {
     this.#stopped = aheadBytes === 0;
   }
 
-  /** Up to where the file may have been filled. */
+  /** The offset up to which the file may have been filled. */
   get end(): number {
     return this.#end;
   }
 
-  /** Whether bytes up to `end` may not be written before {@link settled}. */
-  isInTheWayOf(end: number): boolean {
+  /** Whether a write that ends at `end` must wait for {@link settled}. */
+  overlaps(end: number): boolean {
     return this.#failure !== null || (this.#filling !== null && end > this.#start);
   }
 
-  /** Whether anybody has to wait for {@link settled} to know that no sync of zeros failed. */
+  /** Whether a caller must await {@link settled} to rule out a failed fsync. */
   get isUnsettled(): boolean {
     return this.#filling !== null || this.#failure !== null;
   }
 
-  /** Resolves when nothing is being filled, which is soon. Rejects if a sync failed: then nobody knows what else it was to sync. */
+  /**
+   * Stops filling after the current piece. Rejects if an fsync failed, because it may have dropped
+   * other writes too.
+   */
   async settled(): Promise<void> {
     this.#isAwaited = true;
     await this.#filling;
@@ -58,10 +71,10 @@ export class ZeroFill {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Starts to fill if a quarter or less is left beyond `position`. */
+  /** Starts filling if at most a quarter of `aheadBytes` is left after `position`. */
   keepAheadOf(position: number): void {
     if (this.#stopped || this.#filling !== null || this.#end - position > this.#quarter) return;
-    // What is written while the file is being filled goes below, so that the two never meet.
+    // Leave a gap for concurrent appends, so that the two writes never overlap.
     const start = Math.max(this.#end, position + (this.#end > position ? 0 : this.#quarter));
     const end = Math.min(this.#limit, start + this.#aheadBytes);
     if (start >= end) return;
@@ -85,14 +98,14 @@ export class ZeroFill {
     } catch (error) {
       this.#stopped = true;
       const code = error instanceof Error && "code" in error ? error.code : undefined;
-      if (isSyncing || !harmless.has(code)) this.#failure = error;
+      if (isSyncing || !diskFullCodes.has(code)) this.#failure = error;
     }
   }
 }
 
 function zeros(length: number): Uint8Array[] {
   const pieces: Uint8Array[] = [];
-  for (let left = length; left > 0; left -= ZEROS.length)
-    pieces.push(left >= ZEROS.length ? ZEROS : ZEROS.subarray(0, left));
+  for (let left = length; left > 0; left -= zeroBlock.length)
+    pieces.push(left >= zeroBlock.length ? zeroBlock : zeroBlock.subarray(0, left));
   return pieces;
 }

@@ -11,7 +11,10 @@ const open = (options: Partial<WalrusOptions>): Promise<Walrus> =>
     { fileSystem: new CrashDisk() },
   );
 
-/** Appends to one of many topics after the other, and truncates each at once; gives what became of the first call that did not go through. */
+/**
+ * Appends to the topics in turn and truncates each immediately. Returns the outcome of the first
+ * call that does not succeed.
+ */
 async function cycle(log: Walrus, topics: number, rounds: number): Promise<unknown> {
   for (let round = 0; round < rounds; round++) {
     const topic = `a topic with a name of some length ${round % topics}`;
@@ -24,9 +27,9 @@ async function cycle(log: Walrus, topics: number, rounds: number): Promise<unkno
 }
 
 describe.each(["wait", "reject"] as const)(
-  "a log whose segments are mostly their heads: %s",
+  "a log whose segments are mostly checkpoints: %s",
   (whenFull) => {
-    it.each([1, 3])("goes on though %i small entries stay for good", async (kept) => {
+    it.each([1, 3])("keeps accepting appends while %i small entries stay live", async (kept) => {
       const log = await open({ whenFull });
       for (let at = 0; at < kept; at++) await log.append(`kept ${at}`, new Uint8Array(10));
       expect(await cycle(log, 45, 400)).toBe("all taken");
@@ -40,7 +43,7 @@ describe.each(["wait", "reject"] as const)(
       [55, 100],
       [80, 0],
     ])(
-      "comes to rest once it is full of what stays, with %i topics and entries of %i bytes",
+      "stops rewriting once full of live data: %i topics, %i-byte entries",
       async (topics, bytes) => {
         const log = await open({ whenFull });
         expect(await cycle(log, topics, topics)).toBe("all taken");
@@ -51,7 +54,7 @@ describe.each(["wait", "reject"] as const)(
         };
         while (typeof (await append()) === "number");
         const { records } = log.status();
-        // Nobody moves anything in vain for those that come after.
+        // Further appends must not trigger useless rewrites.
         for (let again = 0; again < 3; again++)
           expect(await append()).toBe(whenFull === "wait" ? null : "OCTOPII_WALRUS_FULL");
         expect(log.status().records).toBe(records);
@@ -61,7 +64,7 @@ describe.each(["wait", "reject"] as const)(
   },
 );
 
-it("an append gets the room of the oldest segment if little of it is live, though nothing else is dead", async () => {
+it("rewrites a nearly dead oldest segment for an append, with no other dead data", async () => {
   const log = await open({});
   const whole = (topic: string) => [
     { topic, append: Array.from({ length: 3 }, () => new Uint8Array(1200)) },

@@ -3,8 +3,11 @@ import { RecordType, recordHeaderBytes } from "../../src/format/format.js";
 import type { Hasher } from "../../src/format/hasher.js";
 import { writeRecordHeader } from "../../src/format/record-codec.js";
 
-/** A record of topic 1 with its checksum, as the documented format says, and the offset for which that holds. */
-export function sealedRecord(
+/**
+ * Builds a checksummed record of topic 1 as documented. Returns it with the offset at which it is
+ * valid.
+ */
+export function checksummedRecord(
   index: number,
   payload: Uint8Array,
   seed: bigint,

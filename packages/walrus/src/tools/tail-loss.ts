@@ -10,40 +10,40 @@ import { FrameRecords } from "../write/frame-records.js";
 import type { LogDirectory } from "./log-directory.js";
 import type { Replay } from "./replay.js";
 
-/** Entries of one topic that are gone. */
+/** A range of lost entries in one topic. */
 export interface LostEntries {
   readonly topic: string;
-  /** The first that is gone. */
+  /** The first lost index. */
   readonly first: number;
-  /** The index after the last of which anything is known. */
+  /** The index after the last entry known to be lost. */
   readonly next: number;
 }
 
-/** What is known of that which a cut takes away. */
-export interface Survey {
+/** What truncating a torn tail loses, as far as it can be read. */
+export interface TailLoss {
   readonly entries: LostEntries[];
-  /** Places of cursors, one sentence each. */
-  readonly places: string[];
-  /** Stretches that tell nothing any more, one sentence each. */
+  /** One sentence for each lost cursor position. */
+  readonly positions: string[];
+  /** One sentence for each unreadable region. */
   readonly unread: string[];
   readonly bytes: number;
 }
 
-/** Says that a part of a segment cannot be read. */
-export function unreadable(segment: number, at: number, next: number): string {
-  return `Whatever else stood in the ${next - at} bytes from offset ${at} of ${segmentName(segment)} on, which cannot be read.`;
+/** Describes an unreadable region of a segment. */
+export function describeUnreadable(segment: number, at: number, next: number): string {
+  return `Any other records in the ${next - at} unreadable bytes at offset ${at} of ${segmentName(segment)}.`;
 }
 
-/** Reads what can still be read at the torn end of a log, and gives the entries that it tells of. */
-export async function surveyLost(
+/** Reads the remains of a torn tail and reports the entries and cursor positions in it. */
+export async function findTailLoss(
   log: LogDirectory,
   { state, logId }: Replay,
   end: LogEnd,
-): Promise<Survey> {
+): Promise<TailLoss> {
   const names = new Map<number, string>();
   const ends = new Map<number, number>();
-  const places = new Map<string, CursorRecord>();
-  const see = (topic: number, next: number): void =>
+  const locations = new Map<string, CursorRecord>();
+  const extendEnd = (topic: number, next: number): void =>
     void ends.set(topic, Math.max(next, ends.get(topic) ?? 0));
   for (const { id, name } of state.topics()) names.set(id, name);
   const unread: string[] = [];
@@ -56,12 +56,13 @@ export async function surveyLost(
       log.hasher,
     );
     const used = ((await window.lastNonZero(Math.min(from, size))) ?? from - 1) + 1;
-    const give = (records: FrameRecords): void => {
-      note(records, names, see);
-      for (const place of records.cursors) places.set(`${place.topic} ${place.name}`, place);
+    const emit = (records: FrameRecords): void => {
+      collectEnds(records, names, extendEnd);
+      for (const location of records.cursors)
+        locations.set(`${location.topic} ${location.name}`, location);
     };
-    await readTorn(scanner, from, used, give, (at, next) =>
-      unread.push(unreadable(number, at, next)),
+    await readTorn(scanner, from, used, emit, (at, next) =>
+      unread.push(describeUnreadable(number, at, next)),
     );
     return used - from;
   });
@@ -71,58 +72,66 @@ export async function surveyLost(
     const first = name === undefined ? 1 : (state.topic(name)?.next ?? 1);
     if (next > first) entries.push({ topic: name ?? `(topic ${id})`, first, next });
   }
-  return { entries, places: lostPlaces(state, names, places.values()), unread, bytes };
+  return {
+    entries,
+    positions: describeLostPositions(state, names, locations.values()),
+    unread,
+    bytes,
+  };
 }
 
-/** Places that differ from those that the log has without what is cut. */
-function lostPlaces(
+/** Describes the cursor positions that differ from those in the truncated log. */
+function describeLostPositions(
   state: LogState,
   names: ReadonlyMap<number, string>,
-  places: Iterable<CursorRecord>,
+  locations: Iterable<CursorRecord>,
 ): string[] {
   const sentences: string[] = [];
-  for (const { topic: id, name, position } of places) {
+  for (const { topic: id, name, position } of locations) {
     const topic = names.get(id) ?? `(topic ${id})`;
     const now = state.topic(topic)?.cursors.get(name);
     if (now === position) continue;
-    const rest = now === undefined ? "is not stored any more" : `is at ${now} again`;
+    const rest = now === undefined ? "is no longer stored" : `is at ${now} again`;
     sentences.push(
-      `The place of cursor "${name}" in topic "${topic}": it was at ${position}, and ${rest}.`,
+      `The position of cursor "${name}" in topic "${topic}": it was at ${position}, and ${rest}.`,
     );
   }
   return sentences;
 }
 
-/** Gives every sound frame from a place on, of a corrupt one the records before the corruption, and says what it passed over. */
+/**
+ * Emits every valid frame from `from` on, and the valid leading records of each corrupt frame.
+ * Reports the skipped regions to `onSkip`.
+ */
 async function readTorn(
   scanner: FrameScanner,
   from: number,
   end: number,
-  give: (records: FrameRecords) => void,
-  pass: (at: number, next: number) => void,
+  emit: (records: FrameRecords) => void,
+  onSkip: (at: number, next: number) => void,
 ): Promise<void> {
   const records = new FrameRecords();
   for (let at = from; at < end; ) {
     const frame = await scanner.read(at, records);
-    give(records);
+    emit(records);
     if (!frame.corrupt && frame.header.kind === FrameKind.seal) return;
     const next = frame.corrupt ? ((await scanner.find(at + 1)) ?? end) : frame.end;
-    if (frame.corrupt) pass(at, next);
+    if (frame.corrupt) onSkip(at, next);
     at = next;
   }
 }
 
-function note(
+function collectEnds(
   records: FrameRecords,
   names: Map<number, string>,
-  see: (topic: number, next: number) => void,
+  extendEnd: (topic: number, next: number) => void,
 ): void {
   for (const { id, name, next } of records.declarations) {
     names.set(id, name);
-    see(id, next);
+    extendEnd(id, next);
   }
   for (let at = 0; at < records.count; at++) {
     if (records.types[at] === RecordType.append)
-      see(records.topics[at] ?? 0, (records.indexes[at] ?? 0) + 1);
+      extendEnd(records.topics[at] ?? 0, (records.indexes[at] ?? 0) + 1);
   }
 }

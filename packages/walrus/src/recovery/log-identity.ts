@@ -1,0 +1,41 @@
+import { toHex } from "@octopii/common";
+import type { FileSystem } from "@octopii/interfaces";
+import { markerBytes, repairMarkerName } from "../format/format.js";
+import type { Hasher } from "../format/hasher.js";
+import { decodeRepairMarker } from "../format/repair-marker.js";
+import type { DirectoryContents } from "./directory-contents.js";
+import { readExactly } from "./read-exactly.js";
+import { withFile } from "./recovery.js";
+
+/** The ID that a log reports to its callers. */
+export interface LogIdentity {
+  /** Hexadecimal. The ID in the segment headers, unless a repair lost data. */
+  readonly id: string;
+  /** Whether a repair lost data. */
+  readonly lostData: boolean;
+}
+
+/**
+ * Reads the log's public ID, taking the repair marker into account.
+ * @param logId - the ID in the segment headers.
+ * @throws {WalrusError} `OCTOPII_WALRUS_CORRUPT` if the repair marker is corrupt, `_IO_FAILED`
+ */
+export async function readLogIdentity(
+  fileSystem: FileSystem,
+  directory: string,
+  { hasRepairMarker }: DirectoryContents,
+  logId: Uint8Array,
+  hasher: Hasher,
+): Promise<LogIdentity> {
+  const ownId = toHex(logId);
+  if (!hasRepairMarker) return { id: ownId, lostData: false };
+  const path = `${directory}/${repairMarkerName}`;
+  const marker = await withFile(fileSystem, path, async (file, size) => {
+    const bytes = new Uint8Array(Math.min(size, markerBytes + 1));
+    await readExactly(file, bytes, 0, path);
+    return decodeRepairMarker(path, bytes, hasher);
+  });
+  // Ignore a marker left by an earlier log in this directory.
+  const isOurs = toHex(marker.logId) === ownId;
+  return { id: isOurs ? toHex(marker.newId) : ownId, lostData: isOurs };
+}

@@ -1,0 +1,151 @@
+import { toDataView } from "@octopii/common";
+import type { File } from "@octopii/interfaces";
+import {
+  firstFooterType,
+  maxTopicRecordBytes,
+  RecordType,
+  recordHeaderBytes,
+} from "../format/format.js";
+import type { Hasher } from "../format/hasher.js";
+import {
+  decodeCursorRecord,
+  decodeTopicRecord,
+  recordEncoding,
+  recordIndex,
+  recordLength,
+  recordTopic,
+  recordType,
+  verifyRecord,
+} from "../format/record-codec.js";
+import { readExactly } from "../recovery/read-exactly.js";
+import type { ScanWindow } from "../recovery/scan-window.js";
+import type { FrameRecords } from "../write/frame-records.js";
+
+/** The part of a corrupt segment to read. */
+export interface CorruptPart {
+  readonly path: string;
+  readonly file: File;
+  readonly size: number;
+  readonly seed: bigint;
+  readonly hasher: Hasher;
+  /** The offset of the first frame to read. */
+  readonly from: number;
+  /** The offset up to which the segment is known to have been durable. */
+  readonly durable: number;
+}
+
+/**
+ * The search budget, in bytes hashed: the fixed cost of one probe, and the allowance per byte
+ * searched. A budget is needed because numbers in a payload can look like record headers, each with
+ * its own length.
+ */
+const probeBytes = 4096;
+const searchBytesPerByte = 16;
+const minSearchBytes = 64 * 1024 * 1024;
+
+/**
+ * Returns the offset of the first valid record in `[from, limit)`. Returns `limit` if there is none
+ * or the search budget runs out.
+ */
+export async function findRecord(
+  part: CorruptPart,
+  window: ScanWindow,
+  from: number,
+  limit: number,
+): Promise<number> {
+  let left = minSearchBytes + searchBytesPerByte * (limit - from);
+  for (let at = from; at + recordHeaderBytes <= limit && left > 0; at++) {
+    if (!window.has(at, recordHeaderBytes)) await window.load(at);
+    if (!window.has(at, recordHeaderBytes)) return limit;
+    if (!isLikely(window.view, window.at(at), limit - at)) continue;
+    if ((await readValidRecord(part, at, limit)) !== null) return at;
+    left -= probeBytes + recordLength(window.view, window.at(at));
+  }
+  return limit;
+}
+
+/**
+ * Returns the end of the corrupt record at `at` according to its length field, or null if that is
+ * past `limit`.
+ */
+export async function readRecordEnd(
+  { file, path }: CorruptPart,
+  at: number,
+  limit: number,
+): Promise<number | null> {
+  if (at + recordHeaderBytes > limit) return null;
+  const head = new Uint8Array(recordHeaderBytes);
+  await readExactly(file, head, at, path);
+  const next = at + recordHeaderBytes + recordLength(toDataView(head), 0);
+  return next > limit ? null : next;
+}
+
+/**
+ * Reads consecutive valid records regardless of frames, stopping at a seal record. Returns where
+ * they end.
+ */
+export async function readRecords(
+  part: CorruptPart,
+  from: number,
+  limit: number,
+  records: FrameRecords,
+): Promise<{ end: number; isSeal: boolean }> {
+  for (let at = from; ; ) {
+    const bytes = await readValidRecord(part, at, limit);
+    if (bytes === null) return { end: at, isSeal: false };
+    const view = toDataView(bytes);
+    if (recordType(view, 0) >= firstFooterType) return { end: at, isSeal: true };
+    addRecord(bytes, view, at, records);
+    at += bytes.length;
+  }
+}
+
+/** A cheap plausibility check that rules out most offsets without computing a checksum. */
+function isLikely(view: DataView, at: number, room: number): boolean {
+  const type = recordType(view, at);
+  const length = recordHeaderBytes + recordLength(view, at);
+  if (
+    length > room ||
+    recordEncoding(view, at) !== 0 ||
+    !Number.isSafeInteger(recordIndex(view, at))
+  )
+    return false;
+  if (type === RecordType.run || type === RecordType.directory) return true;
+  if (type < RecordType.append || type > RecordType.dropCursor || recordTopic(view, at) === 0)
+    return false;
+  if (type === RecordType.append || type === RecordType.move) return true;
+  const isTruncation = type === RecordType.truncateBack || type === RecordType.truncateFront;
+  return length <= (isTruncation ? recordHeaderBytes : maxTopicRecordBytes);
+}
+
+/** Reads the record at `at`. Returns null unless it has a valid checksum and decodes. */
+async function readValidRecord(
+  { file, path, seed, hasher }: CorruptPart,
+  at: number,
+  limit: number,
+): Promise<Uint8Array | null> {
+  if (at + recordHeaderBytes > limit) return null;
+  const head = new Uint8Array(recordHeaderBytes);
+  await readExactly(file, head, at, path);
+  if (!isLikely(toDataView(head), 0, limit - at)) return null;
+  const bytes = new Uint8Array(recordHeaderBytes + recordLength(toDataView(head), 0));
+  await readExactly(file, bytes, at, path);
+  const view = toDataView(bytes);
+  if (!verifyRecord(bytes, view, 0, at, seed, hasher)) return null;
+  const type = recordType(view, 0);
+  if (type === RecordType.topic && decodeTopicRecord(bytes, view, 0) === null) return null;
+  const isCursor = type === RecordType.cursor || type === RecordType.dropCursor;
+  return isCursor && decodeCursorRecord(bytes, view, 0) === null ? null : bytes;
+}
+
+function addRecord(bytes: Uint8Array, view: DataView, at: number, records: FrameRecords): void {
+  const type = recordType(view, 0);
+  const declaration = type === RecordType.topic ? decodeTopicRecord(bytes, view, 0) : null;
+  if (declaration !== null) records.declarations.push(declaration);
+  const cursor =
+    type === RecordType.cursor || type === RecordType.dropCursor
+      ? decodeCursorRecord(bytes, view, 0)
+      : null;
+  if (cursor !== null) records.cursors.push(cursor);
+  records.add(type, recordTopic(view, 0), recordIndex(view, 0), at, recordLength(view, 0));
+}
